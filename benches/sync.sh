@@ -13,6 +13,8 @@
 # 10 or 1000 entries. In djdns the change is proposed, approved and sealed on one node and followed live by
 # the other. In Knot it is made with knotc and sent with NOTIFY and IXFR. In git the lines are changed,
 # committed, and fetched from a `git daemon`. Each change is one step: a batch, a transaction, a commit.
+# The 1000 entries are then changed twice more: `again` in the same way, and `open` with the vote held back until
+# the other node has the proposal. Packets that the idle nodes exchange do not count for Knot and git.
 #
 # Turns: how often the direction of the data changes. Two are a round trip. TCP segments without data and QUIC
 # packets that hold only an acknowledgement do not count.
@@ -121,7 +123,8 @@ djdns_taker() {
     wait_for 25331 "$names" "$(address "$names")"
 }
 
-# Counts turns until it gets SIGTERM, and prints their number. A packet on the loopback appears twice.
+# Counts turns until it gets SIGTERM, and prints their number and the bytes of other programs. A packet on the
+# loopback appears twice.
 cat > "$scratch/turns.pl" <<'PERL'
 use strict;
 use warnings;
@@ -129,7 +132,7 @@ my %gives = map { $_ => 1 } 25311, 25321, 25322, 25341;
 my %takes = map { $_ => 1 } 25312, 25331, 25332;
 socket(my $all, 17, 3, unpack('n', pack('S', 3))) or die "socket: $!";
 setsockopt($all, 1, 20, pack('q q', 0, 100_000)) or die "setsockopt: $!";
-my ($turns, $last, $stop) = (0, '', 0);
+my ($turns, $others, $last, $stop) = (0, 0, '', 0);
 $SIG{TERM} = sub { $stop = 1 };
 $| = 1;
 open(my $ready, '>', $ARGV[0]) or die;
@@ -139,6 +142,10 @@ while (!$stop) {
     next unless defined $from && unpack('x10 C', $from) != 4 && unpack('x12 n', $frame) == 0x800;
     my ($head, $length, $protocol) = (4 * (unpack('x14 C', $frame) & 15), unpack('x16 n x5 C', $frame));
     my ($source, $target) = unpack('x' . (14 + $head) . ' n n', $frame);
+    if ($ARGV[1] !~ /^djdns/ && !grep { /^(25311|25312|25341)$/ } $source, $target) {
+        $others += $length;
+        next;
+    }
     my $data = $length - $head - 8;
     $data = $length - $head - 4 * (unpack('x' . (26 + $head) . ' C', $frame) >> 4) if $protocol == 6;
     my $is_quic = $protocol == 17 && ($source == 25322 || $target == 25322);
@@ -147,17 +154,17 @@ while (!$stop) {
     $turns++ if $way ne $last;
     $last = $way;
 }
-print "$turns\n";
+print "$turns $others\n";
 PERL
 
 record() { printf '%s %s %s %s\n' "$1" "$2" "$3" "$4" >> "$scratch/results"; }
 
 # Runs "$@" and records its time, transferred bytes and turns under the name $1.
 measured() {
-    local what=$1 started bytes took came counter
+    local what=$1 started bytes took came counter turns others
     shift
     rm -f "$scratch/counts"
-    perl "$scratch/turns.pl" "$scratch/counts" > "$scratch/turns" & counter=$!
+    perl "$scratch/turns.pl" "$scratch/counts" "$what" > "$scratch/turns" & counter=$!
     until [ -e "$scratch/counts" ]; do sleep 0.01; done
     started=$(now_us)
     bytes=$(crossed)
@@ -166,7 +173,8 @@ measured() {
     came=$(($(crossed) - bytes))
     kill "$counter"
     wait "$counter" || true
-    record "$what" "$took" "$came" "$(cat "$scratch/turns")"
+    read -r turns others < "$scratch/turns"
+    record "$what" "$took" "$((came - others))" "$turns"
 }
 
 # Like `wait_for`, but over the servers' own sockets, which do not use the loopback.
@@ -188,8 +196,8 @@ djdns_has() {
     done
 }
 
-# The address that this round gives to name number $1, below 192.0.0.0/8.
-changed() { printf '192.%d.%d.%d' $((round % 250)) $(($1 / 256 % 256)) $(($1 % 256)); }
+# The address that this round gives to name number $1, with `network` as its first octet.
+changed() { printf '%d.%d.%d.%d' "$network" $((round % 250)) $(($1 / 256 % 256)) $(($1 % 256)); }
 
 knot_change() {
     local n
@@ -238,11 +246,18 @@ edit_zone() {
 
 # The only participant proposes and approves a change. Waits until the receiving node has it sealed.
 djdns_change() {
-    local before
+    local before batch
     before=$(height "$scratch/follower")
     if [ "$2" -eq 1 ]; then
         own "$scratch/founder" propose bench set "$(printf 'n%07d' "$1")" A "$(changed "$1")" \
             > "$scratch/proposed" 2>&1 || fail "$(tail -n 3 "$scratch/proposed")"
+    elif [ "${3:-}" = open ]; then
+        own "$scratch/founder" propose bench apply "$scratch/page.zone" --no-vote > "$scratch/batch" \
+            2> "$scratch/proposed" || fail "$(tail -n 3 "$scratch/proposed")"
+        batch=$(grep -om 1 '^[0-9a-f]\{8\}' "$scratch/batch")
+        until [[ $(own "$scratch/follower" proposals bench --json) == *"$batch"* ]]; do sleep 0.05; done
+        own "$scratch/founder" vote bench "$batch" > "$scratch/proposed" 2>&1 \
+            || fail "$(tail -n 3 "$scratch/proposed")"
     else
         own "$scratch/founder" propose bench apply "$scratch/page.zone" > "$scratch/proposed" 2>&1 \
             || fail "$(tail -n 3 "$scratch/proposed")"
@@ -289,13 +304,19 @@ git_giver
 for ((round = 1; round <= rounds; round++)); do
     measured knot_first knot_taker
     measured djdns_first djdns_taker
-    first=$((round * 3000))
+    first=$((round * 3000)) network=192
     for many in 1 10 1000; do
         measured "knot_$many" knot_change "$first" "$many"
         edit_zone "$first" "$many" "$scratch/page.zone"
         measured "djdns_$many" djdns_change "$first" "$many"
         measured "git_$many" git_change "$first" "$many"
         first=$((first + many))
+    done
+    for how in again open; do
+        network=$((network + 1))
+        measured "knot_$how" knot_change "$((first - 1000))" 1000
+        edit_zone "$((first - 1000))" 1000 "$scratch/page.zone"
+        measured "djdns_$how" djdns_change "$((first - 1000))" 1000 "$how"
     done
     measured knot_live knot_live "$first"
     edit_zone "$first" 1 "$scratch/page.zone"
@@ -311,6 +332,7 @@ for what in knot_first djdns_first; do line "$what"; done
 for many in 1 10 1000; do
     for who in knot djdns git; do line "${who}_$many"; done
 done
+for what in knot_again djdns_again knot_open djdns_open; do line "$what"; done
 printf '%-22s %9.3f s\n' 'knot live' "$(column knot_live 2 | awk '{ print $1 / 1e6 }')" \
     'djdns live' "$(column djdns_live 2 | awk '{ print $1 / 1e6 }')"
 ratio "first sync, verified / AXFR between two Knots, time" "$(column djdns_first 2)" "$(column knot_first 2)"
@@ -322,5 +344,8 @@ for many in 1 10 1000; do
         ratio "$many changes: bytes / $name" "$(column "djdns_$many" 3)" "$(column "${peer}_$many" 3)"
         ratio "$many changes: turns / $name" "$(column "djdns_$many" 4)" "$(column "${peer}_$many" 4)"
     done
+done
+for how in again open; do
+    ratio "1000 changes, $how: bytes / IXFR" "$(column "djdns_$how" 3)" "$(column "knot_$how" 3)"
 done
 ratio "live at the other side / Knot's secondary, time" "$(column djdns_live 2)" "$(column knot_live 2)"

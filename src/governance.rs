@@ -28,6 +28,7 @@ pub mod attest;
 pub mod attestations;
 pub mod ballot;
 pub mod chain;
+pub(crate) mod covered;
 pub mod envelope;
 mod evidence;
 pub mod forks;
@@ -111,6 +112,8 @@ pub enum Refusal {
     BeforeJoining,
     #[error("a newer presence of this participant is already known")]
     OldPresence,
+    #[error("it has no signature, and is not sealed with a batch of its author that lists it")]
+    NotCovered,
 }
 
 /// A participant's ballot as it counts on one operation.
@@ -201,6 +204,9 @@ impl Governance {
     /// # Errors
     /// Any [`Refusal`]; nothing has changed then.
     pub fn admit(&mut self, statement: &Statement) -> Result<Vec<Owner>, Refusal> {
+        if statement.is_covered() {
+            return Err(Refusal::NotCovered);
+        }
         let touched = self.take(statement)?;
         Ok(self.walk_all(touched))
     }

@@ -51,7 +51,7 @@
 //! | G11 | `governance::evidence`, `governance::admission`, `governance::absence` | built |
 //! | G12 | `cli::page::survival` | built |
 //! | G13 | [`governance::petition`], [`governance::petition::inbox`], [`sync::outbox`], `node::petitions::outbox`, `node::petitions::inbox` | built |
-//! | S1 | [`governance::seal`], `governance::apply_seal` | built |
+//! | S1 | [`governance::seal`], `governance::apply_seal`, `governance::covered` | built |
 //! | S2 | [`governance::seal`], [`governance::speakers`], [`governance::rounds`] | built |
 //! | S3 | [`governance::seal`], [`governance::rounds`] | built |
 //! | S4 | [`governance::sealing`], [`governance::height`], [`governance::rounds::objections`] | built |
@@ -69,7 +69,7 @@
 //! | N1 | [`network`], [`network::tls`] | built |
 //! | N2 | [`sync`], `sync::page_lookup`, `sync::page`, [`dns::fetch`], `peers::missing_pages`, `node::retention` | built |
 //! | N3 | [`sync`], `sync::reconcile`, `sync::catch_up` | built |
-//! | N4 | `sync::announce`, `sync::want_list` | built |
+//! | N4 | `sync::announce`, `sync::want_list`, `sync::seal_delta` | built |
 //! | N5 | [`page::trie`], [`governance::snapshot`], `sync::snapshot`, `node::install_snapshot` | built |
 //! | N6 | [`network`], [`network::wire`], [`sync`], [`sync::message`], `sync::peer_manager` | built |
 //! | N7 | `sync::book`, `sync::book::group`, `sync::turnover` | built |

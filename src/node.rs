@@ -47,6 +47,7 @@ mod consensus;
 pub mod content;
 pub(crate) mod damage;
 pub mod env;
+pub(crate) mod export_snapshot;
 pub mod follow_policy;
 pub(crate) mod forks;
 pub mod freshness;

@@ -54,6 +54,7 @@ pub(crate) mod peer_rates;
 mod peer_state;
 mod reconcile;
 mod rounds;
+mod seal_delta;
 mod seals;
 mod serve;
 mod snapshot;
@@ -392,7 +393,8 @@ pub trait Replica {
     /// The beacons in a page (D6).
     fn beacons(&self, page: &Id) -> Vec<Beacon>;
 
-    /// A statement or a seal record by its id, from the open set or the log.
+    /// A statement or a seal record by its id, from the open set or the log. A sealed operation may lack its
+    /// signature (S1).
     fn stored(&self, page: &Id, id: &Id) -> Option<Vec<u8>>;
 
     /// The newest seals of a page that operations may name (N5), from the log or the installed snapshot.

@@ -130,6 +130,8 @@ pub enum Request {
     Content(ContentRequest),
     /// A request about agents.
     Agent(AgentRequest),
+    /// [`Request::Bundle`] without the history below the newest seal. All parts are read on one connection.
+    Snapshot { page: PageSelector, from: u64 },
 }
 
 /// The answer to a request.

@@ -28,6 +28,10 @@ impl Governance {
     /// Keeps two statements that contradict each other, unless a pair with smaller ids is kept.
     /// Returns whether it was kept.
     pub(super) fn note_pair(&mut self, one: &Statement, other: &Statement) -> bool {
+        // Peers check evidence by its own signatures.
+        if one.is_covered() || other.is_covered() {
+            return false;
+        }
         let (one, other) = if one.id() < other.id() { (one, other) } else { (other, one) };
         let ids = |(one, other): &(Statement, Statement)| (one.id(), other.id());
         let pair = (one.clone(), other.clone());

@@ -4,9 +4,13 @@
 //! here for a proposal, has the proposals of other nodes checked, and hands in the committed seal.
 //! A page that one host seals alone (S7) takes the same way in one step. Callers pass the time.
 
-use std::collections::{BTreeSet, HashMap};
+use std::{
+    cell::LazyCell,
+    collections::{BTreeSet, HashMap},
+};
 
 use super::{
+    covered::Cover,
     operation::{Change, Register},
     seal::{Certificate, CertificateRefusal, Contents, Seal, SealRecord},
     *,
@@ -404,7 +408,11 @@ impl Governance {
             return Err(SealRefusal::TooLarge(bytes));
         }
         let mut bare = self.bare();
+        let cover = LazyCell::new(|| Cover::new(contents, &support));
         for statement in statements.iter().chain(&support) {
+            if statement.is_covered() && !cover.proves(statement) {
+                return Err(SealRefusal::Statement(statement.id(), Refusal::NotCovered));
+            }
             let taken = bare.take(statement);
             taken.map_err(|refusal| SealRefusal::Statement(statement.id(), refusal))?;
         }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use super::{
     ballot::{Ballot, Batch},
+    covered,
     envelope::{self, Envelope},
     operation::{Change, Operation},
     presence::{Presence, PresenceRefusal},
@@ -159,6 +160,18 @@ impl Statement {
         Ok(Statement::new(author, body, &envelope, bytes))
     }
 
+    /// [`Statement::admit_by`] for statements that come with a seal. Operations may be [`covered`], which the seal's
+    /// replay checks.
+    pub(crate) fn admit_listed(
+        known: &KnownKeys,
+        bytes: &[u8],
+    ) -> Result<Statement, StatementRefusal> {
+        match covered::is_covered(bytes) {
+            true => Statement::reopen(bytes),
+            false => Statement::admit_by(known, bytes),
+        }
+    }
+
     /// Reads a statement that was admitted before, from a log whose checksums prove it unchanged:
     /// checks everything but the key and the signature.
     ///
@@ -211,6 +224,11 @@ impl Statement {
     /// The bytes as received, stored and sent.
     pub fn bytes(&self) -> &[u8] {
         &self.0.bytes
+    }
+
+    /// Whether it is an operation that relies on the signature of a batch.
+    pub(crate) fn is_covered(&self) -> bool {
+        covered::is_covered(self.bytes())
     }
 
     /// The seal that an operation or a batch is based on (G3).

@@ -183,13 +183,7 @@ impl Node {
         self.stash(id, Some(&genesis.encode()), &leaves).map_err(AdoptRefusal::Here)?;
         let passage = snapshot.passage();
         self.append_parts(id, snapshot::passage_records(&passage)).map_err(AdoptRefusal::Here)?;
-        let newest = snapshot.proofs.last().map(|proof| &proof.seal);
-        Ok(Landing {
-            height: newest.map_or(0, |seal| seal.height),
-            seal: newest.map_or(Id::ZERO, Seal::id),
-            passage: Id::hash(&[&passage]),
-            gone,
-        })
+        Ok(snapshot::landing(snapshot, &passage, gone))
     }
 
     /// Ends the jump of a page that is held.
@@ -453,7 +447,7 @@ impl Node {
 }
 
 /// The state that this genesis founds without entries, or an empty one.
-fn founding_state(genesis: &[u8]) -> Trie {
+pub(super) fn founding_state(genesis: &[u8]) -> Trie {
     let raw = RawPage { genesis: genesis.to_vec(), entries: Vec::new() };
     Page::reopen(&raw).map_or_else(|_| Trie::default(), |page| page.state().clone())
 }

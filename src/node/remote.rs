@@ -17,7 +17,7 @@ use super::{
     log::{
         append::PendingAppend,
         replay::{self, Check, Note, Step, WholeRefusal},
-        verify_parallel::{Admitted, admit_each},
+        verify_parallel::{Admitted, admit_all_listed, admit_each},
     },
     petitions::inbox,
     sentence,
@@ -392,9 +392,7 @@ impl Node {
     /// Admits the statements that came with a seal.
     fn admit_listed(&self, page: &Id, statements: &[Vec<u8>]) -> Result<Vec<Statement>, Refused> {
         let bytes: Vec<&[u8]> = statements.iter().map(Vec::as_slice).collect();
-        let admitted: Result<Vec<Statement>, _> =
-            admit_each(&self.known_keys(), &bytes, |each| each.collect());
-        let admitted = admitted
+        let admitted = admit_all_listed(&self.known_keys(), &bytes)
             .map_err(|(_, refusal)| Refused::Fault(format!("a statement of a seal: {refusal}")))?;
         match admitted.iter().find(|statement| statement.page() != *page) {
             Some(other) => Err(Refused::Fault(format!(

@@ -28,6 +28,7 @@ use crate::{
     governance::{
         Governance,
         attestations::Attestations,
+        covered::is_covered,
         forks::{Decision, Forks},
         seal::SealRecord,
         snapshot::Window,
@@ -300,6 +301,8 @@ fn replay_since(
                 records.push(record.clone());
             }
             (_, Some(Kind::Seal) | None) => {}
+            // It counted only in its seal. Nodes that have its signature offer it again (S1).
+            _ if is_covered(&record.bytes) => {}
             _ => {
                 let Ok(statement) = Statement::reopen(&record.bytes) else { continue };
                 // A statement that counts only under a removed seal is dropped.

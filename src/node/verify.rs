@@ -13,6 +13,7 @@ use crate::{
     governance::{
         Governance,
         chain::{ChainProof, ChainRefusal, Known, verify_chain},
+        covered::is_covered,
         seal::SealRecord,
         sealing::SealRefusal,
         snapshot::Snapshot,
@@ -124,6 +125,7 @@ fn verify_once(
     compare(&replayed, &served).map_err(|what| fault(&what))?;
     let seals = page_log.seals();
     let statements = page_log.said.len() - seals;
+    let signed = page_log.said.iter().filter(|(_, bytes)| !is_covered(bytes));
     Ok(Verified {
         cut: node.cut(&id),
         page_id: id.to_string(),
@@ -131,7 +133,7 @@ fn verify_once(
         full,
         entries,
         statements,
-        signatures: if full { page_log.said.len() } else { 0 },
+        signatures: if full { signed.count() } else { 0 },
         seals,
         held_from: page_log.held_from(),
         certificates,

@@ -11,17 +11,17 @@ use super::{
     delta_codec::statement_id,
     fork_search,
     future_seals::hold,
-    message::{Above, Named, Next, Request},
+    message::{Above, Named, Request},
     peer_manager::PeerManager,
     peer_state::{PeerState, is_due},
-    seals::{check, listed, read_seals},
-    serve::kind_of,
+    seal_delta,
+    seals::{check, kind_of, listed, read_seals},
     want_list::WantList,
 };
 use crate::{
-    governance::{Governance, seal::SealRecord, statement::Statement},
+    governance::{Refusal, covered::Cover, seal::SealRecord, statement::Statement},
     id::Id,
-    key::PublicKey,
+    key::{KnownKeys, PublicKey},
     limits::*,
     page::entry::Rdata,
 };
@@ -57,7 +57,8 @@ struct Batch {
     checked: Option<Id>,
     /// Those that are lacking here, each with the peer that was asked for it and when its answer is late.
     lacking: BTreeMap<Id, Option<(PublicKey, u64)>>,
-    came: BTreeMap<Id, Vec<u8>>,
+    /// Those that came, each with its sender.
+    came: BTreeMap<Id, (Statement, PublicKey)>,
     /// Statements that came along with the seals.
     given: BTreeMap<Id, Vec<u8>>,
     /// Peers that have none of those that are lacking.
@@ -80,15 +81,53 @@ impl Batch {
         }
     }
 
+    /// Whether it waits for the answer of this peer.
+    fn awaits(&self, peer: &PublicKey, above: Above) -> bool {
+        self.is_asked && self.peer == *peer && self.above == above.height
+    }
+
+    /// Takes a lacking statement. Its signature is checked while it is known which peer sent it: the id does not
+    /// include that.
+    fn take(&mut self, id: Id, bytes: &[u8], from: PublicKey) -> Result<(), String> {
+        let statement = Statement::admit_listed(&KnownKeys::default(), bytes)
+            .map_err(|why| format!("the statement {}: {why}", id.short()))?;
+        self.lacking.remove(&id);
+        self.came.insert(id, (statement, from));
+        Ok(())
+    }
+
     /// Takes lacking statements from those that came along with the seals.
     fn take_given(&mut self) -> Result<(), String> {
         let lacking: Vec<Id> = self.lacking.keys().copied().collect();
         for id in lacking {
             let Some(bytes) = self.given.remove(&id) else { continue };
-            Statement::admit(&bytes)
-                .map_err(|why| format!("the statement {}: {why}", id.short()))?;
-            self.lacking.remove(&id);
-            self.came.insert(id, bytes);
+            self.take(id, &bytes, self.peer)?;
+        }
+        Ok(())
+    }
+
+    /// Checks the operations that came without a signature, once all batches of their seal are here. Those that no
+    /// batch proves are lacking again: their sender may have them from a seal of another history.
+    ///
+    /// # Errors
+    /// The sender of the seal itself sent such an operation.
+    fn check_covered(&mut self, record: &SealRecord, replica: &dyn Replica) -> Result<(), String> {
+        if !self.lacking.is_empty() || !self.came.values().any(|(it, _)| it.is_covered()) {
+            return Ok(());
+        }
+        let find = |id: &Id| match self.came.get(id) {
+            Some((batch, _)) => Some(batch.clone()),
+            None => Statement::reopen(&replica.stored(&record.seal.page, id)?).ok(),
+        };
+        let support = record.contents.batches.iter().chain(&record.contents.ballots);
+        let cover = Cover::new(&record.contents, &support.filter_map(find).collect::<Vec<_>>());
+        let unproved = self.came.extract_if(.., |_, (it, _)| it.is_covered() && !cover.proves(it));
+        for (id, (_, from)) in unproved {
+            if from == self.peer {
+                return Err(format!("the statement {}: {}", id.short(), Refusal::NotCovered));
+            }
+            self.without.insert(from);
+            self.lacking.insert(id, None);
         }
         Ok(())
     }
@@ -158,13 +197,7 @@ impl CatchUp {
         if !is_late && (behind > SEALS_REPLAYED_MAX as u64 || has_no_seals) {
             return Step::TooFar;
         }
-        let open = &held.governance;
-        let (whole, mut batches) = (open.operation_count() == 0, largest_batches(open));
-        if open.page().roster().len() > SEATS_LISTED_MAX {
-            batches.truncate(SEALS_BATCHES_MAX - 1);
-            batches.insert(0, Id::ZERO);
-        }
-        let next = Next { page: page.id, height: ours.height, whole, batches };
+        let next = seal_delta::request(&held.governance);
         let late_at = manager.late_at(&peer);
         if page.ask(&peer, Request::Seals(next), manager) {
             let before = self.batch.replace(Batch::new(peer, ours.height, late_at));
@@ -184,10 +217,7 @@ impl CatchUp {
         page: &mut PageContext,
         manager: &mut PeerManager,
     ) -> Option<Vec<Rdata>> {
-        let is_ours = |batch: &&mut Batch| {
-            batch.is_asked && batch.peer == *peer && batch.above == above.height
-        };
-        let Some(batch) = self.batch.as_mut().filter(is_ours) else {
+        let Some(batch) = self.batch.as_mut().filter(|batch| batch.awaits(peer, above)) else {
             let is_overtaken = self.overtaken.remove(peer);
             let is_evidence = page.standing().is_some_and(|ours| above.height < ours.height);
             if items.is_none() && (is_overtaken || is_evidence) {
@@ -222,6 +252,12 @@ impl CatchUp {
             }
         }
         None
+    }
+
+    /// Ends a request whose answer is of no use, because the page has moved on since.
+    pub fn on_outdated(&mut self, peer: &PublicKey, above: Above) {
+        self.batch.take_if(|batch| batch.awaits(peer, above));
+        self.overtaken.remove(peer);
     }
 
     /// Checks and applies the next seal, once all statements that it lists are here.
@@ -284,11 +320,17 @@ impl CatchUp {
                 return Step::Wait;
             }
         }
-        if !batch.lacking.is_empty() {
-            self.ask_lacking(record.seal.height, page, manager);
+        if let Err(why) = batch.check_covered(&record, replica) {
+            self.batch = None;
+            manager.lied(&peer, why);
             return Step::Wait;
         }
-        let statements = std::mem::take(&mut batch.came).into_values().collect();
+        if !batch.lacking.is_empty() {
+            self.ask_lacking(&record, page, manager);
+            return Step::Wait;
+        }
+        let came = std::mem::take(&mut batch.came).into_values();
+        let statements = came.map(|(statement, _)| statement.bytes().to_vec()).collect();
         batch.records.pop_front();
         let sealed = Sealed { record: record.encode(), statements };
         match replica.follow(&page.id, &peer, vec![sealed]) {
@@ -306,13 +348,21 @@ impl CatchUp {
     }
 
     /// Requests the statements that the seal lists and that are lacking, in parts from all peers that stand there.
-    fn ask_lacking(&mut self, height: u64, page: &mut PageContext, manager: &mut PeerManager) {
+    fn ask_lacking(
+        &mut self,
+        record: &SealRecord,
+        page: &mut PageContext,
+        manager: &mut PeerManager,
+    ) {
+        let height = record.seal.height;
+        // A peer may have the operations of a batch only without their signatures.
+        let for_seal: &[Id] = if record.contents.batches.is_empty() { &[] } else { &[Id::ZERO] };
         loop {
             let now = manager.now.ticks;
             if let Some(at) = page.blocked_until(now) {
                 return page.wake(at);
             }
-            let most = page.rows_max(STATEMENT_BYTES_LIKELY, STATEMENTS_IDS_MAX);
+            let most = page.rows_max(STATEMENT_BYTES_LIKELY, STATEMENTS_IDS_MAX - for_seal.len());
             let Some(batch) = &mut self.batch else { return };
             let is_open = |asked: &Option<(PublicKey, u64)>| asked.is_none_or(|(_, at)| at <= now);
             let unasked = batch.lacking.iter().filter(|(_, asked)| is_open(asked));
@@ -341,7 +391,8 @@ impl CatchUp {
                 }
                 return page.wake(now + 1000);
             };
-            let request = Request::Statements(Named { page: page.id, ids: ids.clone() });
+            let request =
+                Request::Statements(Named { page: page.id, ids: [for_seal, &ids].concat() });
             if !page.ask(&peer, request, manager) {
                 return page.wake(now + 1000);
             }
@@ -369,16 +420,9 @@ impl CatchUp {
             batch.without.insert(*peer);
         }
         for (id, bytes) in sealed {
-            // Signatures are checked while it is known which peer sent them: the id does not cover them.
-            match Statement::admit(&bytes) {
-                Ok(_) => {
-                    batch.lacking.remove(&id);
-                    batch.came.insert(id, bytes);
-                }
-                Err(why) => {
-                    manager.lied(peer, format!("the statement {}: {why}", id.short()));
-                    break;
-                }
+            if let Err(why) = batch.take(id, &bytes, *peer) {
+                manager.lied(peer, why);
+                break;
             }
         }
         for id in ours {
@@ -388,17 +432,4 @@ impl CatchUp {
         }
         rest
     }
-}
-
-/// The largest open batches with more than one operation. The answer is compressed against their lists.
-fn largest_batches(page: &Governance) -> Vec<Id> {
-    let rows = page.batches().filter_map(|batch| {
-        let operations = batch.as_batch()?.operations.len();
-        (operations > 1).then(|| (operations, batch.id()))
-    });
-    let mut rows: Vec<(usize, Id)> = rows.collect();
-    rows.sort_unstable_by(|a, b| b.cmp(a));
-    let mut ids: Vec<Id> = rows.into_iter().take(SEALS_BATCHES_MAX).map(|(_, id)| id).collect();
-    ids.sort_unstable();
-    ids
 }

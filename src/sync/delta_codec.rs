@@ -1,7 +1,7 @@
 //! Delta compression of lists of statements and seals.
 //!
 //! Statements of one page repeat the page id, the keys of their authors, and the seals that they refer to. Each item is
-//! encoded as steps: new bytes, a copy from the history, or the origin version of the last owner (G3), which the reader
+//! encoded as steps: new bytes, a copy from the history, or the version of the last owner (G3), which the reader
 //! computes. The history has all earlier bytes, the ids of earlier operations as a batch lists them, and a context that
 //! both sides know. The result is identical byte for byte, so ids and signatures stay valid.
 //!
@@ -9,16 +9,19 @@
 //! item   (length << 1 | ids) step*          ids: first append the ids of the items before to the history
 //! step   (count << 2 | 0) bytes             new
 //!        (count << 2 | 1) distance          copied from this distance back in the history
-//!        (count << 2 | 2)                   the origin version of the owner of `count` octets before it
+//!        (count << 2 | 2)                   the version of the owner of `count` octets before it
 //! ```
 //! Numbers are encoded like the lengths in [`trie_codec`](crate::page::trie_codec).
+
+use std::collections::HashMap;
 
 use crate::{
     governance::{envelope::Envelope, seal::SealRecord},
     id::{Id, Kind},
+    key::PublicKey,
     limits::BATCH_BYTES_MAX,
     page::{
-        codec,
+        Page, codec,
         name::Owner,
         origin_version,
         trie_codec::{PartsRefusal, read_length, take, write_length},
@@ -44,8 +47,18 @@ pub enum PackRefusal {
 
 /// The context that both sides know: the page, and bytes that items may copy.
 pub struct Common {
-    page: Id,
+    versions: Versions,
     history: Vec<u8>,
+}
+
+/// The versions of entries that both sides know (G3).
+pub(super) enum Versions {
+    /// The origin versions of the page with this id.
+    Origin(Id),
+    /// Those under the reader's newest seal.
+    Sealed(Box<Page>),
+    /// Some of the same, for the writer, which has that state no longer.
+    Replaced(HashMap<Owner, Id>),
 }
 
 /// The minimum length of a copy. Fewer bytes are shorter as new ones.
@@ -63,7 +76,14 @@ const VERSION: usize = 2;
 impl Common {
     /// The context of a page: its id.
     pub fn page(page: &Id) -> Common {
-        Common { page: *page, history: codec::encode(page) }
+        Common { versions: Versions::Origin(*page), history: codec::encode(page) }
+    }
+
+    /// Adds the reader's newest seal with the versions under it, and the writer's node key.
+    pub(super) fn with_base(mut self, seal: &Id, versions: Versions, writer: &PublicKey) -> Common {
+        self.history.extend(codec::encode(seal));
+        self.history.extend(codec::encode(&writer.raw()));
+        Common { versions, ..self }
     }
 
     /// Adds the lists of operations of these batches, which both sides hold.
@@ -82,14 +102,14 @@ impl Common {
 
 /// The bytes so far, and the ids of items that are not appended yet.
 struct History {
-    page: Id,
+    versions: Versions,
     bytes: Vec<u8>,
     ids: Vec<u8>,
 }
 
 impl History {
     fn new(common: Common) -> History {
-        History { page: common.page, bytes: common.history, ids: Vec::new() }
+        History { versions: common.versions, bytes: common.history, ids: Vec::new() }
     }
 
     fn told(&mut self, from: usize) {
@@ -103,11 +123,16 @@ impl History {
         self.bytes.append(&mut self.ids);
     }
 
-    /// The origin version of the owner at the end of the history, before the head of an id.
+    /// The version of the owner at the end of the history, before the head of an id.
     fn version(&self, owner_bytes: usize) -> Option<Id> {
         let before = self.bytes.strip_suffix(&ID_HEAD)?;
         let owner = &before[before.len().checked_sub(owner_bytes)?..];
-        Some(origin_version(&self.page, &Owner::from_wire(owner).ok()?))
+        let owner = Owner::from_wire(owner).ok()?;
+        match &self.versions {
+            Versions::Origin(page) => Some(origin_version(page, &owner)),
+            Versions::Sealed(page) => Some(page.version(&owner)),
+            Versions::Replaced(versions) => versions.get(&owner).copied(),
+        }
     }
 }
 
@@ -216,7 +241,7 @@ impl Packer {
         (COPY, equal, history.len() - from)
     }
 
-    /// The length of the owner at the end of the history, if its origin version follows.
+    /// The length of the owner at the end of the history, if its version follows.
     fn owner_before(&self, rest: &[u8]) -> Option<usize> {
         let before = self.history.bytes.strip_suffix(&ID_HEAD)?;
         // An owner is encoded as `bin 8`, with at most 254 octets.

@@ -16,7 +16,7 @@ use super::{
     page::Page,
     page_lookup::PageLookup,
     peer_manager::{Asked, Charge, PeerManager},
-    rounds,
+    rounds, seal_delta,
     serve::Handed,
     turnover::Replacement,
 };
@@ -333,13 +333,17 @@ impl SyncEngine {
             };
             return rounds::on_answer(peer, said.as_ref(), &mut page.context, manager, replica);
         }
+        let mut sealed = None;
+        if let (Request::Seals(next), Some(_)) = (request, answer) {
+            sealed = replica.held(&id).map(|held| held.governance.page().clone());
+            if seal_delta::is_outdated(next, sealed.as_ref()) {
+                return page.on_outdated_seals(peer, next.above());
+            }
+        }
         let items: Option<Vec<Rdata>> = answer.and_then(|answer| {
             let read = match request {
                 Request::Statements(_) => request.read_packed(answer, |_| Some(Common::page(&id))),
-                Request::Seals(next) => request.read_packed(answer, |bits| {
-                    let (common, here) = next.common(replica, bits);
-                    (here == bits).then_some(common)
-                }),
+                Request::Seals(next) => seal_delta::read(answer, peer, next, sealed, replica),
                 _ => request.read_items(answer),
             };
             read.inspect_err(|why| manager.lied(peer, format!("an answer: {why}"))).ok()

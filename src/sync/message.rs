@@ -126,7 +126,8 @@ pub struct Next {
     pub whole: bool,
     /// Open batches that the requester has. The answer is compressed against their lists. Sorted; at most
     /// [`SEALS_BATCHES_MAX`]. [`Id::ZERO`] among them is none: the requester reads certificates that leave out seats
-    /// (S1). Released programs ignore it.
+    /// (S1). Nor is the id of its newest seal: it reads answers that build on that seal (N4). Released programs ignore
+    /// both.
     pub batches: Vec<Id>,
 }
 
@@ -160,7 +161,8 @@ pub struct At {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Named {
     pub page: Id,
-    /// Sorted; at most [`STATEMENTS_IDS_MAX`].
+    /// Sorted; at most [`STATEMENTS_IDS_MAX`]. [`Id::ZERO`] among them is none: a seal lists the others, so operations
+    /// may come without their signatures (S1). Released programs ignore it.
     pub ids: Vec<Id>,
 }
 
@@ -254,6 +256,13 @@ impl Address {
             _ => return None,
         };
         Some(SocketAddr::new(ip, self.port))
+    }
+}
+
+impl Named {
+    /// Whether the requester takes covered operations.
+    pub(crate) fn is_for_seal(&self) -> bool {
+        self.ids.first() == Some(&Id::ZERO)
     }
 }
 
@@ -354,7 +363,9 @@ impl Request {
             Request::Standings(pages) => pages.len(),
             Request::Chain(_) => LADDER_RUNGS_MAX,
             Request::Subtrees(parts) | Request::Open(parts) => parts.parts.len(),
-            Request::Seals(next) if next.whole => SEALS_REPLAYED_MAX + BATCH_ROWS_MAX,
+            Request::Seals(next) if next.whole || !next.batches.is_empty() => {
+                SEALS_REPLAYED_MAX + BATCH_ROWS_MAX
+            }
             Request::Seals(_) => SEALS_REPLAYED_MAX,
             Request::Statements(named) => named.ids.len() + BATCH_ROWS_MAX,
             Request::Peers(_) => PEERS_ANSWER_MAX,

@@ -19,7 +19,7 @@ use super::{
     want_list::WantList,
 };
 use crate::{
-    governance::seal::SealRecord,
+    governance::{covered::is_covered, seal::SealRecord},
     id::{Id, Kind},
     key::PublicKey,
     limits::*,
@@ -495,6 +495,11 @@ impl Page {
         }
     }
 
+    /// Ends a request for seals above one that is no longer the newest here.
+    pub fn on_outdated_seals(&mut self, peer: &PublicKey, above: Above) {
+        self.catch_up.on_outdated(peer, above);
+    }
+
     fn on_seals(
         &mut self,
         peer: &PublicKey,
@@ -527,7 +532,9 @@ impl Page {
         let is_answer = items.is_some();
         let page = &mut self.context;
         let came = self.want_list.on_statements(peer, asked, items, page, manager);
-        let rest = self.catch_up.on_statements(peer, asked, came, is_answer, manager);
+        let mut rest = self.catch_up.on_statements(peer, asked, came, is_answer, manager);
+        // Covered operations count only with their seal, which may have been applied meanwhile.
+        rest.retain(|(_, bytes)| !(asked.is_for_seal() && is_covered(bytes)));
         if !rest.is_empty() {
             self.admit(peer, rest, manager, replica);
         }

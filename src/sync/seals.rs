@@ -7,8 +7,9 @@ use crate::{
     governance::{
         Governance,
         seal::{Contents, SealRecord},
+        statement::Statement,
     },
-    id::Id,
+    id::{Id, Kind},
     key::PublicKey,
     page::entry::Rdata,
 };
@@ -42,6 +43,20 @@ pub fn check(record: &SealRecord, page: &Governance) -> Result<(), String> {
 pub fn listed(contents: &Contents) -> impl Iterator<Item = &Id> {
     let operations = contents.presences.iter().chain(&contents.operations);
     operations.chain(&contents.batches).chain(&contents.ballots)
+}
+
+/// The kind of an encoded statement; none for a seal record.
+pub fn kind_of(bytes: &[u8]) -> Option<Kind> {
+    // A statement is an array of four that begins with its kind. A seal record is not.
+    let kind = bytes.strip_prefix(&[0x94])?.first()?;
+    Kind::from_tag(*kind)
+}
+
+/// The operations in a batch; none for other statements.
+pub fn operations_of(bytes: &[u8]) -> Option<Vec<Id>> {
+    kind_of(bytes).filter(|kind| *kind == Kind::Batch)?;
+    let batch = Statement::reopen(bytes).ok()?;
+    batch.as_batch().map(|batch| batch.operations.clone())
 }
 
 /// Whether a seal is an ancestor of the newest one here: its record is stored, or it is in the window of a

@@ -12,16 +12,13 @@ use std::{
 use super::{
     Held, Replica,
     delta_codec::{self, Common},
-    message::{Above, At, Named, Next, OpenAnswer, Parts, Request, Standing, write_items},
+    message::{Above, At, Named, OpenAnswer, Parts, Request, Standing, write_items},
+    seal_delta,
+    seals::{kind_of, operations_of},
 };
 use crate::{
     beacon::Beacon,
-    governance::{
-        chain::ChainProof,
-        seal::{Certificate, Contents, Seal, SealRecord},
-        snapshot::Window,
-        statement::Statement,
-    },
+    governance::{chain::ChainProof, covered::is_covered, seal::SealRecord, snapshot::Window},
     id::{Id, Kind},
     key::PublicKey,
     limits::*,
@@ -68,7 +65,9 @@ pub fn answer(
         Request::Chain(above) => chain(held, above),
         Request::Subtrees(parts) => subtrees(held, parts),
         Request::Window(at) => items(held.and_then(|_| window(at, replica)), 0),
-        Request::Seals(next) => seals(held, next, replica),
+        Request::Seals(next) => {
+            held.and_then(|held| seal_delta::write(&held, next, replica)).unwrap_or_default()
+        }
         Request::Statements(named) => statements(held.is_some(), named, replica),
         Request::Open(parts) => open(held, parts),
         Request::Peers(page) => {
@@ -136,12 +135,6 @@ fn open(held: Option<Held>, parts: &Parts) -> Vec<u8> {
     codec::encode(&OpenAnswer { root: held.open.root(), parts })
 }
 
-/// The record of a seal.
-fn record(held: &Held, replica: &dyn Replica, id: &Id) -> Option<SealRecord> {
-    let page = held.governance.page().id();
-    SealRecord::decode(&replica.stored(&page, id)?).ok()
-}
-
 /// The window of seals below this one, if it is the newest.
 fn window(at: &At, replica: &dyn Replica) -> Option<Vec<u8>> {
     if replica.held(&at.page)?.governance.page().seal() != at.seal {
@@ -160,7 +153,8 @@ fn statements(is_held: bool, named: &Named, replica: &dyn Replica) -> Vec<u8> {
         let left = room.checked_sub(bytes.len() + 64);
         left.map(|left| room = left).is_some()
     };
-    let stored = |id: &Id| replica.stored(&named.page, id).filter(|_| is_held);
+    let is_readable = |bytes: &Vec<u8>| is_held && (named.is_for_seal() || !is_covered(bytes));
+    let stored = |id: &Id| replica.stored(&named.page, id).filter(is_readable);
     let asked: Vec<Vec<u8>> = named.ids.iter().filter_map(stored).take_while(&mut fits).collect();
     let (mut operations, mut others) = (Vec::new(), Vec::new());
     for bytes in asked {
@@ -176,144 +170,4 @@ fn statements(is_held: bool, named: &Named, replica: &dyn Replica) -> Vec<u8> {
     }
     let items = operations.iter().chain(&others).map(Vec::as_slice);
     delta_codec::pack(items, Common::page(&named.page))
-}
-
-pub(super) fn kind_of(bytes: &[u8]) -> Option<Kind> {
-    // A statement is an array of four that begins with its kind. A seal record is not.
-    let kind = bytes.strip_prefix(&[0x94])?.first()?;
-    Kind::from_tag(*kind)
-}
-
-/// The operations in a batch; none for other statements.
-pub(super) fn operations_of(bytes: &[u8]) -> Option<Vec<Id>> {
-    kind_of(bytes).filter(|kind| *kind == Kind::Batch)?;
-    let batch = Statement::reopen(bytes).ok()?;
-    batch.as_batch().map(|batch| batch.operations.clone())
-}
-
-/// The records of the next seals, if there are few and all are stored, with the statements that they list if requested.
-/// The first octet has a bit for each of the named batches that is stored here.
-fn seals(held: Option<Held>, next: &Next, replica: &dyn Replica) -> Vec<u8> {
-    let Some(held) = held else { return Vec::new() };
-    let newest = held.governance.page().head();
-    let top = newest.height.min(next.height.saturating_add(SEALS_REPLAYED_MAX as u64));
-    let behind = top.saturating_sub(next.height);
-    // A peer that is further behind fetches the state. As evidence of a fork (T4), the seals right above the height are
-    // needed.
-    let mut heads = held.governance.known_seals();
-    let head =
-        if top == newest.height { Some(newest) } else { heads.find(|head| head.height == top) };
-    let Some(mut id) = head.filter(|_| behind > 0).map(|head| head.seal) else { return Vec::new() };
-    let mut records = Vec::new();
-    while (records.len() as u64) < behind {
-        let Some(record) = record(&held, replica, &id) else { return Vec::new() };
-        id = record.seal.previous;
-        records.push(record);
-    }
-    let (mut items, mut room) = (Vec::new(), ANSWER_BYTES_MAX - 64);
-    for record in records.iter().rev().take(SEALS_REPLAYED_MAX) {
-        // A peer that gets no seals fetches the state.
-        let Some(bytes) = encoded(record, held.ladder.top(), next) else { break };
-        let left = room.checked_sub(bytes.len() + 64);
-        if left.is_none() && !items.is_empty() {
-            break;
-        }
-        room = left.unwrap_or(0);
-        if next.whole {
-            items.extend(listed(record, replica, &mut room));
-        }
-        items.push(bytes);
-    }
-    let (common, here) = next.common(replica, u8::MAX);
-    [vec![here], delta_codec::pack(items.iter().map(Vec::as_slice), common)].concat()
-}
-
-/// A seal's record as the requester can read it. `newest` is the newest seal and its certificate with all seats.
-fn encoded(
-    record: &SealRecord,
-    newest: Option<(&Seal, &Certificate)>,
-    next: &Next,
-) -> Option<Vec<u8>> {
-    if !record.certificate.is_short() || next.batches.first() == Some(&Id::ZERO) {
-        return Some(record.encode());
-    }
-    let (_, certificate) = newest.filter(|(seal, _)| **seal == record.seal)?;
-    Some(SealRecord { certificate: certificate.clone(), ..record.clone() }.encode())
-}
-
-/// The statements that a seal lists, operations first; nothing unless all of them are stored and fit.
-fn listed(record: &SealRecord, replica: &dyn Replica, room: &mut usize) -> Vec<Vec<u8>> {
-    let Contents { presences, operations, batches, ballots } = &record.contents;
-    let ids = operations.iter().chain(presences).chain(batches).chain(ballots);
-    let mut left = Some(*room);
-    let found = ids.map(|id| {
-        let bytes = replica.stored(&record.seal.page, id)?;
-        left = left?.checked_sub(bytes.len() + 64);
-        left.map(|_| bytes)
-    });
-    let found: Option<Vec<Vec<u8>>> = found.collect();
-    *room = left.filter(|_| found.is_some()).unwrap_or(*room);
-    found.unwrap_or_default()
-}
-
-impl Next {
-    /// The context that both sides know for compression: the named batches that are stored here and have their bit set.
-    /// Also returns the bits of these batches.
-    pub(super) fn common(&self, replica: &dyn Replica, bits: u8) -> (Common, u8) {
-        let mut here = 0;
-        let mut batches = Vec::new();
-        for (n, id) in self.batches.iter().enumerate().take(SEALS_BATCHES_MAX) {
-            let bytes = replica.stored(&self.page, id).filter(|_| bits & 1 << n != 0);
-            if let Some(operations) = bytes.and_then(|bytes| operations_of(&bytes)) {
-                here |= 1 << n;
-                batches.push((*id, operations));
-            }
-        }
-        let rows = batches.iter().map(|(id, operations)| (id, &operations[..]));
-        (Common::page(&self.page).with_batches(rows), here)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::{governance::seal::Commit, key::RawKey, key::SecretKey};
-
-    /// S1 accepts: a request of a released program, which gets the newest certificate with all seats.
-    #[test]
-    fn released_programs_get_all_seats() {
-        let (id, node) = (Id::hash(&[b"x"]), SecretKey::from_seed(&[1; 32]));
-        let seal = Seal {
-            page: id,
-            height: 3,
-            previous: id,
-            time: 9,
-            state_root: id,
-            contents: Contents::default().root(),
-        };
-        let certificate = |seats| {
-            let signature = node.sign(Kind::Vote, &id, b"vote");
-            let commits = vec![Commit { node: node.public().raw(), seats, signature }];
-            Certificate { commits, ..Certificate::default() }
-        };
-        let whole = certificate(vec![RawKey([7; 32])]);
-        let record = |certificate: &Certificate| SealRecord {
-            seal: seal.clone(),
-            contents: Contents::default(),
-            certificate: certificate.clone(),
-        };
-        let short = record(&certificate(Vec::new()));
-        let next = |batches| Next { page: id, height: 2, whole: false, batches };
-        let check =
-            |newest: Option<(&Seal, &Certificate)>, batches, expect: Option<&SealRecord>| {
-                let found = encoded(&short, newest, &next(batches));
-                assert_eq!(found, expect.map(SealRecord::encode));
-            };
-        check(Some((&seal, &whole)), vec![id], Some(&record(&whole)));
-        check(Some((&seal, &whole)), vec![Id::ZERO, id], Some(&short));
-        check(None, vec![Id::ZERO], Some(&short));
-        check(None, vec![], None);
-        let later = Seal { height: 4, ..seal.clone() };
-        check(Some((&later, &whole)), vec![], None);
-    }
 }

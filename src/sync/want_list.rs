@@ -11,7 +11,7 @@ use super::{
     delta_codec::statement_id,
     message::{Named, Request},
     peer_manager::{Charge, PeerManager},
-    serve::operations_of,
+    seals::operations_of,
 };
 use crate::{id::Id, key::PublicKey, limits::*, page::entry::Rdata};
 

@@ -17,6 +17,8 @@ use crate::{
         request::{Answer, PageSelector, Request},
         shell_word::typed,
     },
+    governance::{covered::is_covered, seal::SealRecord},
+    id::Kind,
     page::{
         apex::Nameservers,
         bundle,
@@ -31,7 +33,8 @@ use crate::{
 /// Write a page to a file.
 ///
 /// A zone file (RFC 1035) or JSON has the present records, for other DNS software and for scripts. A
-/// bundle has every signed statement, so that another node can check and use the page.
+/// bundle has every signed statement, so that another node can check and use the page. A snapshot is a
+/// bundle without the history, which every version of djdns imports.
 ///
 /// --height writes the records as an earlier seal made them final. `djdns page history` shows the heights.
 /// To go back to them, propose the file with `djdns propose PAGE apply FILE`.
@@ -61,6 +64,8 @@ enum Format {
     Zone,
     /// All signed statements
     Bundle,
+    /// A bundle without the history: the sealed state with its proof, and open proposals
+    Snapshot,
     /// One JSON object
     Json,
 }
@@ -112,9 +117,14 @@ impl Export {
                 "a bundle always has the whole history. Leave --height out, or write a zone file",
             ));
         }
+        if format == Format::Snapshot && self.height.is_some() {
+            return Err(Fault::usage(
+                "a snapshot is always of the newest seal. Leave --height out, or write a zone file",
+            ));
+        }
         let source = Source { page: self.page, height: self.height };
         let mut out = Out::open(self.output.as_deref())?;
-        if format == Format::Bundle && out.is_terminal() {
+        if matches!(format, Format::Bundle | Format::Snapshot) && out.is_terminal() {
             return Err(Fault::refused(
                 "a bundle is binary and cannot be shown on a terminal. Write it to a file with `-o FILE`",
             ));
@@ -122,7 +132,9 @@ impl Export {
         match format {
             Format::Zone => zone(context, &source, &mut out)?,
             Format::Json => json(context, &source, &mut out)?,
-            Format::Bundle => export_bundle(context, &source.page, &mut out)?,
+            Format::Bundle | Format::Snapshot => {
+                export_bundle(context, &source.page, format, &mut out)?;
+            }
         }
         out.finish()
     }
@@ -267,23 +279,42 @@ fn rows(part: &Part) -> Outcome<Vec<AnswerRow>> {
     Ok(rows)
 }
 
-fn export_bundle(context: &mut Context, page: &str, out: &mut Out) -> Outcome {
+fn export_bundle(context: &mut Context, page: &str, format: Format, out: &mut Out) -> Outcome {
     let mut bytes = Vec::new();
     let mut writer = bundle::Writer::begin(&mut bytes);
-    let mut from = Some(0);
+    let (mut from, mut has_short_forms) = (Some(0), false);
     while let Some(start) = from {
-        let request = Request::Bundle { page: page.to_owned(), from: start };
+        let request = match format {
+            Format::Snapshot => Request::Snapshot { page: page.to_owned(), from: start },
+            _ => Request::Bundle { page: page.to_owned(), from: start },
+        };
         let (records, next) =
             ask!(context, request, Answer::Bundle { records, next } => (records, next));
         for (kind, record) in &records {
+            has_short_forms = has_short_forms || is_short_form(*kind, &record.0);
             writer.record(*kind, &record.0, &mut bytes).map_err(Fault::refused)?;
             out.write(&bytes)?;
             bytes.clear();
         }
         from = next.filter(|next| *next > start);
     }
+    if has_short_forms {
+        context.note(
+            "note: the first release of djdns cannot import this bundle, which has large batches or seals in a \
+             shorter form. For such a node, export with `--format snapshot`",
+        );
+    }
     writer.end(&mut bytes);
     out.write(&bytes)
+}
+
+/// Whether a record leaves out a signature or seats (S1).
+fn is_short_form(kind: u8, bytes: &[u8]) -> bool {
+    match Kind::from_tag(kind) {
+        Some(Kind::Operation) => is_covered(bytes),
+        Some(Kind::Seal) => SealRecord::decode(bytes).is_ok_and(|it| it.certificate.is_short()),
+        _ => false,
+    }
 }
 
 #[cfg(test)]

@@ -26,7 +26,9 @@ use crate::{
         BATCH_ROWS_MAX, CONTROL_PART_BYTES, FOUNDING_ENTRIES_MAX, LOG_WAIT, OPEN_OPERATIONS_MAX,
     },
     node::{
-        Node, Progress, follow_policy,
+        Node, Progress,
+        export_snapshot::Records,
+        follow_policy,
         import::{self, Imported},
         log::{
             replay::{self, PageLog},
@@ -50,6 +52,8 @@ pub struct NodeSession {
     node: Arc<Node>,
     staged: PageLog,
     reading: Option<Reading>,
+    /// The rest of a snapshot that is being exported.
+    exporting: Option<Records>,
     /// A file that is being added.
     incoming: Option<Incoming>,
     /// The user of the client, by number.
@@ -101,6 +105,7 @@ impl Session for NodeSession {
                 self.contents(&page, Some(height), after, progress)?
             }
             Request::Bundle { page, from } => bundle(&node, &node.select(&page)?, from)?,
+            Request::Snapshot { page, from } => self.snapshot(&page, from)?,
             Request::Draft { page, author, owners, slots } => {
                 Answer::Draft(draft(&node, &node.select(&page)?, author, &owners, slots)?)
             }
@@ -202,7 +207,7 @@ pub(crate) fn choose(node: &Node, page: &PageSelector, digits: &str) -> Result<C
 impl NodeSession {
     pub fn new(node: Arc<Node>) -> NodeSession {
         let (reading, incoming, user) = (None, None, rustix::process::getuid().as_raw());
-        NodeSession { node, staged: PageLog::default(), reading, incoming, user }
+        NodeSession { node, staged: PageLog::default(), reading, exporting: None, incoming, user }
     }
 
     fn stage(
@@ -231,6 +236,28 @@ impl NodeSession {
             )));
         }
         Ok(Answer::Staged)
+    }
+
+    /// The next part of a bundle without history. All parts come from the same state.
+    fn snapshot(&mut self, selector: &PageSelector, from: u64) -> Result<Answer, Failure> {
+        let page = self.node.select(selector)?;
+        let mut rest = match self.exporting.take() {
+            Some(rest) if from > 0 => rest,
+            // A page without a seal has no history to leave out.
+            _ if page.page().height() == 0 => return bundle(&self.node, &page, from),
+            _ if from == 0 => self.node.export_snapshot(&page)?,
+            _ => return Err(Failure::refused("the page changed during its export: try again")),
+        };
+        let (mut records, mut bytes) = (Vec::new(), 0);
+        while bytes < CONTROL_PART_BYTES {
+            let Some(record) = rest.next() else {
+                return Ok(Answer::Bundle { records, next: None });
+            };
+            bytes += record.bytes.len();
+            records.push((record.kind, Rdata(record.bytes.into())));
+        }
+        self.exporting = Some(rest);
+        Ok(Answer::Bundle { records, next: from.checked_add(1) })
     }
 
     /// The next part of a page's contents. All parts come from the same state.

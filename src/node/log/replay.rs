@@ -1,12 +1,12 @@
 //! Replays a page from its log or a bundle: founding, statements and seals.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use serde::{Deserialize, Serialize};
 
 use super::{
     snapshot::{Download, LandingRefusal, SnapshotRecord},
-    verify_parallel::admit_all,
+    verify_parallel::admit_all_listed,
 };
 use crate::{
     control::states::states,
@@ -293,7 +293,7 @@ impl PageLog {
         watch: Watch,
     ) -> Result<Governance, WholeRefusal> {
         let (known, seen, uncounted) = (KnownKeys::default(), HashMap::new(), Vec::new());
-        let mut replay = Replay { page, known, check, seen, uncounted };
+        let mut replay = Replay { page, known, check, seen, uncounted, covered: BTreeMap::new() };
         let total = self.said.len() as u64;
         let mut from = 0;
         // The first snapshot is the page's first state already.
@@ -305,6 +305,7 @@ impl PageLog {
                 from += part.len();
                 progress("replaying", from as u64, total);
             }
+            replay.check_none_covered()?;
             if let Some(jump) = jump {
                 replay.jump(jump, &self.raw.genesis, watch)?;
             }
@@ -359,6 +360,8 @@ struct Replay {
     /// Statements that did not count when they came. A seal made elsewhere may list one all the
     /// same, as a ballot that its voter withdrew later. Any other one is a fault of the page.
     uncounted: Vec<(Id, Refusal)>,
+    /// Covered operations since the last seal. The next one must apply and prove all of them (S1).
+    covered: BTreeMap<Id, Statement>,
 }
 
 /// Statements whose signatures are checked at a time, on all cores (choice).
@@ -375,7 +378,7 @@ impl Replay {
         let statements = part.iter().filter(|(kind, _)| *kind != Kind::Seal);
         let statements: Vec<&[u8]> = statements.map(|(_, bytes)| bytes.as_slice()).collect();
         let read = match self.check {
-            Check::Full => admit_all(&self.known, &statements),
+            Check::Full => admit_all_listed(&self.known, &statements),
             Check::Trusted | Check::Chained => {
                 let reopen = |(n, bytes): (usize, &&[u8])| {
                     Statement::reopen(bytes).map_err(|refusal| (n, refusal))
@@ -393,7 +396,11 @@ impl Replay {
                 if statement.kind() != *kind {
                     return Err(WholeRefusal::OtherKind(n, kind.word(), statement.kind().word()));
                 }
-                self.statement(statement);
+                if !statement.is_covered() {
+                    self.statement(statement);
+                } else if let Some(twice) = self.covered.insert(statement.id(), statement) {
+                    return Err(WholeRefusal::NotAdmitted(twice.id(), Refusal::Known));
+                }
             }
         }
         Ok(())
@@ -419,7 +426,7 @@ impl Replay {
     fn seal(&mut self, bytes: &[u8], watch: Watch) -> Result<(), WholeRefusal> {
         let record = SealRecord::decode(bytes)
             .map_err(|refusal| WholeRefusal::Record(Kind::Seal as u8, refusal))?;
-        let find = |id: &Id| self.seen.get(id).cloned();
+        let find = |id: &Id| self.covered.get(id).or_else(|| self.seen.get(id)).cloned();
         let sealed = match self.check {
             Check::Trusted | Check::Chained => self.page.reopen_seal(&record, &find),
             Check::Full => self.page.admit_seal(&record, &find),
@@ -434,8 +441,17 @@ impl Replay {
         }
         for id in record.contents.presences.iter().chain(&record.contents.operations) {
             self.seen.remove(id);
+            self.covered.remove(id);
         }
-        Ok(())
+        self.check_none_covered()
+    }
+
+    /// Refuses operations without a signature that no seal has proved.
+    fn check_none_covered(&self) -> Result<(), WholeRefusal> {
+        match self.covered.keys().next() {
+            Some(id) => Err(WholeRefusal::NotAdmitted(*id, Refusal::NotCovered)),
+            None => Ok(()),
+        }
     }
 }
 

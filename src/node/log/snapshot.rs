@@ -209,6 +209,17 @@ pub fn passage_records(passage: &[u8]) -> Vec<Record> {
     passage.chunks(LOG_ENTRIES_CHUNK_BYTES).enumerate().map(part).collect()
 }
 
+/// The end of a jump to this snapshot, with its encoded passage and the keys that it removes.
+pub(crate) fn landing(snapshot: &Snapshot, passage: &[u8], gone: Vec<Id>) -> Landing {
+    let newest = snapshot.proofs.last().map(|proof| &proof.seal);
+    Landing {
+        height: newest.map_or(0, |seal| seal.height),
+        seal: newest.map_or(Id::ZERO, Seal::id),
+        passage: Id::hash(&[passage]),
+        gone,
+    }
+}
+
 /// The record that ends a jump.
 pub fn landing_record(landing: &Landing) -> Record {
     Record::unnamed(bundle::JUMP, bundle::write_landing(landing))

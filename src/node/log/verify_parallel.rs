@@ -39,8 +39,27 @@ pub fn admit_each<R>(
     all: &[&[u8]],
     take: impl FnOnce(&mut dyn Iterator<Item = Admitted>) -> R,
 ) -> R {
+    each_by(&|bytes| Statement::admit_by(known, bytes), all, take)
+}
+
+/// [`admit_all`] for statements that come with their seals, so that operations may be covered.
+pub(crate) fn admit_all_listed(
+    known: &KnownKeys,
+    all: &[&[u8]],
+) -> Result<Vec<Statement>, (usize, StatementRefusal)> {
+    each_by(&|bytes| Statement::admit_listed(known, bytes), all, |admitted| admitted.collect())
+}
+
+/// The check of one statement.
+type Admit<'a> = &'a (dyn Fn(&[u8]) -> Result<Statement, StatementRefusal> + Sync);
+
+fn each_by<R>(
+    admit: Admit,
+    all: &[&[u8]],
+    take: impl FnOnce(&mut dyn Iterator<Item = Admitted>) -> R,
+) -> R {
     let cores = thread::available_parallelism().map_or(1, usize::from);
-    let parts = Parts { known, all, next: AtomicUsize::new(0) };
+    let parts = Parts { admit, all, next: AtomicUsize::new(0) };
     let helpers = cores.min(all.len() / PART).saturating_sub(1);
     thread::scope(|scope| {
         let (sender, receiver) = mpsc::channel();
@@ -60,7 +79,7 @@ pub fn admit_each<R>(
 
 /// Statements in parts. Each thread takes the next part when it is free.
 struct Parts<'a> {
-    known: &'a KnownKeys,
+    admit: Admit<'a>,
     all: &'a [&'a [u8]],
     next: AtomicUsize,
 }
@@ -73,9 +92,8 @@ impl Parts<'_> {
         let part = self.next.fetch_add(1, Ordering::Relaxed);
         let from = part.checked_mul(PART).filter(|from| *from < self.all.len())?;
         let some = &self.all[from..self.all.len().min(from + PART)];
-        let admit = |(n, bytes): (usize, &&[u8])| {
-            Statement::admit_by(self.known, bytes).map_err(|why| (from + n, why))
-        };
+        let admit =
+            |(n, bytes): (usize, &&[u8])| (self.admit)(bytes).map_err(|why| (from + n, why));
         Some((part, some.iter().enumerate().map(admit).collect()))
     }
 

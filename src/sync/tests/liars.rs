@@ -8,12 +8,13 @@ use crate::{
     page::{codec, entry::Rdata},
     sync::{
         Input, Replica, Want,
-        delta_codec::{self, Common},
+        delta_codec::{self, Common, Versions},
         message::{Request, write_items},
     },
 };
 
-/// The context of packed answers; none for other requests. There are no open batches here.
+/// The context of packed answers; none for other requests. There are no open batches here, and entries have their origin
+/// versions.
 fn common(request: &Request) -> Option<Common> {
     matches!(request, Request::Statements(_) | Request::Seals(_))
         .then(|| Common::page(&request.page().unwrap()))
@@ -21,7 +22,13 @@ fn common(request: &Request) -> Option<Common> {
 
 pub fn items(request: &Request, answer: &[u8]) -> Vec<Vec<u8>> {
     let items = match common(request) {
-        Some(common) => request.read_packed(answer, |_| Some(common)),
+        Some(common) => request.read_packed(answer, |bits| match request {
+            Request::Seals(next) if bits != 0 => {
+                let (versions, liar) = (Versions::Origin(next.page), node_key(1).public());
+                Some(common.with_base(&next.batches[0], versions, &liar))
+            }
+            _ => Some(common),
+        }),
         None => request.read_items(answer),
     };
     items.unwrap_or_default().into_iter().map(|item| item.0.to_vec()).collect()

@@ -9,13 +9,19 @@ use super::{Home, Id};
 use crate::{
     key::PublicKey,
     page::name::Name,
-    sync::{Event, Input, Moment, Output, SyncEngine, Want, answer},
+    sync::{Event, Input, Moment, Output, SyncEngine, Want, answer, message::Request},
 };
 
 pub struct Member {
     pub home: Home,
     pub sync: SyncEngine,
     pub events: Vec<Event>,
+    /// Bytes of its requests and their answers.
+    pub bytes: usize,
+    /// Changes its requests on their way.
+    pub asks: fn(&mut Request),
+    /// Changes its answers on their way.
+    pub answers: fn(&Request, &mut Vec<u8>),
 }
 
 pub struct TestNetwork {
@@ -35,6 +41,9 @@ impl TestNetwork {
             sync: SyncEngine::new(home.node.key(), n as u64, None),
             home,
             events: Vec::new(),
+            bytes: 0,
+            asks: |_| {},
+            answers: |_, _| {},
         };
         let members = homes.into_iter().enumerate().map(member).collect();
         let (links, queue) = Default::default();
@@ -95,8 +104,13 @@ impl TestNetwork {
             Output::Ask { ask, peer, request, .. } => {
                 let member = &self.members[self.who(&peer)];
                 let handed = member.sync.handed();
-                let given = answer(&me, address(at), &request, &*member.home.node, &handed);
-                let answer = Ok(given.expect("what is asked can be answered"));
+                let mut asked = Request::decode(&request).unwrap();
+                (self.members[at].asks)(&mut asked);
+                let given = answer(&me, address(at), &asked.encode(), &*member.home.node, &handed);
+                let mut given = given.expect("what is asked can be answered");
+                (member.answers)(&asked, &mut given);
+                self.members[at].bytes += request.len() + given.len();
+                let answer = Ok(given);
                 self.queue.push_back((at, Input::Answered { ask, answer }));
             }
             Output::Connect { addresses, key } => {

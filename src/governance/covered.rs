@@ -1,0 +1,56 @@
+//! Covered operations: sealed changes that the signature of their batch proves (S1, G5b).
+//!
+//! A batch is its author's signed list of operation ids, and an id is the hash of an operation. So the operation's own
+//! signature proves nothing more, and is most of its bytes on the wire. A covered operation has zeros in its place.
+//!
+//! Such an operation counts only in its seal. It is never open and never evidence: every peer must be able to check
+//! each statement of the open set by itself (N3).
+
+use std::collections::BTreeSet;
+
+use super::{operation::Change, seal::Contents, statement::Statement};
+use crate::{
+    id::{Id, Kind},
+    key::PublicKey,
+};
+
+/// Stands for the signature, which ends an envelope. It is valid under no key: its point has a small order (P3).
+const NO_SIGNATURE: [u8; 64] = [0; 64];
+
+/// Whether these bytes claim to be a covered operation. [`Cover`] checks the claim.
+pub(crate) fn is_covered(bytes: &[u8]) -> bool {
+    bytes.starts_with(&[0x94, Kind::Operation as u8]) && bytes.ends_with(&NO_SIGNATURE)
+}
+
+/// An operation without its signature. Its id stays the same.
+pub(crate) fn without_signature(operation: &Statement) -> Vec<u8> {
+    let bytes = operation.bytes();
+    [&bytes[..bytes.len() - NO_SIGNATURE.len()], &NO_SIGNATURE].concat()
+}
+
+/// The operations of one seal that its batches prove, each with its page and author.
+pub(crate) struct Cover(BTreeSet<(Id, Id, PublicKey)>);
+
+impl Cover {
+    /// The cover by statements that the seal with these contents lists. Their signatures must have been checked.
+    pub(crate) fn new<'s>(
+        contents: &Contents,
+        listed: impl IntoIterator<Item = &'s Statement>,
+    ) -> Cover {
+        let applied: BTreeSet<&Id> = contents.operations.iter().collect();
+        let mut rows = BTreeSet::new();
+        for statement in listed {
+            let Some(batch) = statement.as_batch() else { continue };
+            let ids = batch.operations.iter().filter(|id| applied.contains(id));
+            rows.extend(ids.map(|id| (*id, statement.page(), statement.author())));
+        }
+        Cover(rows)
+    }
+
+    /// Whether an operation needs no signature of its own. Those of Track 2 always do: windows show them alone (N5).
+    pub(crate) fn proves(&self, statement: &Statement) -> bool {
+        let change = statement.as_operation().map(|operation| &operation.change);
+        matches!(change, Some(Change::SetEntry(_)))
+            && self.0.contains(&(statement.id(), statement.page(), statement.author()))
+    }
+}

@@ -1,0 +1,69 @@
+//! Exports a page without its history: a snapshot at the newest seal, and the open statements (N5, N8).
+//!
+//! Such a bundle has no seal records, so it has none of the short forms that the first release cannot read (S1).
+
+use super::{
+    Node,
+    install_snapshot::founding_state,
+    log::{
+        append::PendingAppend,
+        snapshot::{landing, landing_record, leaves_records, passage_records},
+    },
+};
+use crate::{
+    control::request::Failure,
+    governance::{
+        Governance,
+        snapshot::{Snapshot, Trust},
+    },
+    id::{Id, Kind},
+    page::trie::Trie,
+    store::Record,
+};
+
+/// The records of a bundle, made as they are taken.
+pub(crate) type Records = Box<dyn Iterator<Item = Record> + Send + Sync>;
+
+impl Node {
+    /// The records of a bundle with the present state of a page that has a seal.
+    ///
+    /// # Errors
+    /// [`Failure`] when the page was sealed or removed meanwhile.
+    pub(crate) fn export_snapshot(&self, page: &Governance) -> Result<Records, Failure> {
+        let certificates = self.state().certificates(page);
+        let snapshot = Snapshot {
+            genesis: page.page().genesis().encode(),
+            proofs: certificates.above(0),
+            state: page.page().state().clone(),
+            window: self.window(&page.page().id()).unwrap_or_default(),
+        };
+        let sealed = Governance::founded_by(&snapshot, Trust::Checked).map_err(|why| {
+            Failure::refused(format!(
+                "the state of {} cannot be proved: {why}. It may have been sealed just now: try again",
+                page.page().name()
+            ))
+        })?;
+        let mut open = PendingAppend::new(sealed, certificates);
+        for statement in page.open_set() {
+            // A statement that does not count on the snapshot would make the bundle invalid.
+            let _ = open.statement(statement, false);
+        }
+        let founded = founding_state(&snapshot.genesis);
+        let gone =
+            founded.iter().map(|(key, _)| *key).filter(|key| snapshot.state.get(key).is_none());
+        let passage = snapshot.passage();
+        let end = landing_record(&landing(&snapshot, &passage, gone.collect()));
+        let genesis = Record::unnamed(Kind::Genesis as u8, snapshot.genesis);
+        let jump = leaves(snapshot.state).chain(passage_records(&passage)).chain([end]);
+        Ok(Box::new([genesis].into_iter().chain(jump).chain(open.records)))
+    }
+}
+
+/// All leaves of a state, one record at a time.
+fn leaves(state: Trie) -> impl Iterator<Item = Record> {
+    let mut last: Option<Id> = None;
+    std::iter::from_fn(move || {
+        let after = last;
+        leaves_records(state.after(after.as_ref()).inspect(|(key, _)| last = Some(**key))).next()
+    })
+}
