@@ -18,6 +18,7 @@ mod atomic_file;
 pub mod backup;
 pub mod content;
 pub mod disk;
+mod extents;
 pub mod fake;
 mod frame;
 mod image;
@@ -39,7 +40,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 
 use bytes::Bytes;
 
-use disk::Disk;
+use disk::{Access, Disk};
+use extents::{Extent, Extents};
 use frame::{FileHead, Place, Records};
 use index::{Index, IndexFault};
 use lock::Lock;
@@ -136,6 +138,7 @@ struct Owner {
     pages: RwLock<BTreeMap<Id, Arc<Page>>>,
     /// `None` after a failure. Lookups then read the logs.
     index: RwLock<Option<Index>>,
+    extents: Mutex<Extents>,
     /// Held while a page is created or removed, or the anchors are replaced.
     structure: Mutex<()>,
     /// Held while an image is written.
@@ -438,7 +441,7 @@ impl Store {
             return self.find_in_logs(id);
         };
         for (page, spot) in &spots {
-            if let Some(record) = self.record_at(page, *spot).filter(|record| record.id == *id) {
+            if let Some(record) = self.record_at(page, *spot, id) {
                 return Ok(Some(record));
             }
         }
@@ -453,7 +456,7 @@ impl Store {
         let spots = self.indexed(|index| index.find(id));
         let found = spots.as_ref().map(|spots| {
             let mut here = spots.iter().filter(|(of, _)| of == page);
-            here.find_map(|(_, spot)| self.record_at(page, *spot)).filter(|found| found.id == *id)
+            here.find_map(|(_, spot)| self.record_at(page, *spot, id))
         });
         match (found, spots.is_some_and(|spots| spots.iter().any(|(of, _)| of == page))) {
             (Some(Some(record)), _) => Ok(Some(record)),
@@ -589,14 +592,26 @@ impl Store {
         self.owner.as_ref()?.with_index(call)
     }
 
-    /// Reads the record at an index entry, if there is one.
-    fn record_at(&self, page: &Id, spot: Spot) -> Option<Record> {
+    /// Reads the record at an index entry, if it has this id.
+    fn record_at(&self, page: &Id, spot: Spot, id: &Id) -> Option<Record> {
+        let owner = self.owner.as_ref()?;
+        let is_meant = |record: &Record| record.id == *id;
+        let extent = lock(&owner.extents).get(page, spot);
+        if let Some(extent) = extent {
+            owner.page(page).ok()?.acknowledged().ok()?;
+            let log = self.disk.open(&self.log_path(page), Access::Read).ok()?;
+            if let Some(record) = extent.read(&*log, spot.offset).filter(is_meant) {
+                return Some(record);
+            }
+        }
         let mut scan = self.scan(page, CHUNK_POINT).ok()?;
         scan.seek(spot.offset).ok()?;
-        match scan.step().ok()? {
-            Step::Frame { frame, .. } => Records::of(frame).nth(spot.position as usize)?.ok(),
-            Step::End | Step::Torn => None,
+        let Step::Frame { frame, .. } = scan.step().ok()? else { return None };
+        if frame.len() > CHUNK_POINT {
+            let extents = Extent::all(frame);
+            lock(&owner.extents).insert(page, spot.offset, extents);
         }
+        Records::of(frame).nth(spot.position as usize)?.ok().filter(is_meant)
     }
 
     fn find_in_logs(&self, id: &Id) -> Result<Option<Record>, StoreError> {

@@ -508,6 +508,32 @@ proptest! {
     }
 }
 
+#[test]
+fn a_large_change_is_read_once_for_many_lookups() {
+    let (disk, ct) = (FakeDisk::new(), page("ct."));
+    let (store, _) = open(&disk);
+    let mut all: Vec<Record> = (0..1000).map(|n| named(&format!("record {n:04}"))).collect();
+    store.found(&ct, NONCE, all.clone()).expect("it is founded");
+    let check = |records: &[Record]| {
+        for record in records {
+            assert_eq!(store.find_in(&ct, &record.id).expect("it looks").as_ref(), Some(record));
+        }
+    };
+    check(&all);
+    // Another log has other records at the same places.
+    all.reverse();
+    store.replace(&ct, NONCE, all.clone()).expect("there is room");
+    check(&all);
+    // Only the lookup of a damaged record reads it.
+    let path = log_path(Path::new(DIR), &ct);
+    let mut log = disk.bytes(&path);
+    let at = log.windows(all[0].bytes.len()).position(|bytes| bytes == all[0].bytes);
+    log[at.expect("it is stored")] ^= 1;
+    disk.set_bytes(&path, &log);
+    check(&all[1..]);
+    assert!(matches!(store.find_in(&ct, &all[0].id), Err(StoreError::Damaged(_))));
+}
+
 /// P5 refuses: a change larger than one frame of the log may be; nothing of it is stored.
 #[test]
 fn a_change_may_be_as_large_as_a_frame() {

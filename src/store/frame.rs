@@ -214,7 +214,12 @@ impl<'a> Records<'a> {
     /// The records of a whole frame.
     pub fn of(frame: &'a [u8]) -> Records<'a> {
         let end = frame.len().saturating_sub(DIGEST_BYTES);
-        Records { rest: frame.get(HEAD_BYTES..end).unwrap_or_default() }
+        Records::in_payload(frame.get(HEAD_BYTES..end).unwrap_or_default())
+    }
+
+    /// The records in a part of a payload that begins with one.
+    pub fn in_payload(rest: &'a [u8]) -> Records<'a> {
+        Records { rest }
     }
 
     fn take(&mut self, count: usize) -> Option<&'a [u8]> {

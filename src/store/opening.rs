@@ -75,6 +75,7 @@ pub(super) fn open(
         _lock: lock,
         pages: RwLock::new(pages),
         index: RwLock::new(index),
+        extents: Mutex::default(),
         structure: Mutex::new(()),
         images: Mutex::new(()),
         is_full: AtomicBool::new(false),

@@ -1,0 +1,85 @@
+//! Remembers where the records of large frames lie, with a hash of each.
+//!
+//! A frame has one digest, so a lookup has to read all of it. A batch is one frame, and peers ask for each of its
+//! operations. With the extents of a frame that was checked, a lookup reads and checks only its own record.
+
+use std::collections::BTreeMap;
+
+use super::{
+    Record,
+    disk::DiskFile,
+    frame::{HEAD_BYTES, Records, record_bytes},
+    log::Spot,
+};
+use crate::{id::Id, limits::LOG_EXTENTS_MAX};
+
+/// The place of a record in its frame, and the hash of its octets there.
+#[derive(Clone, Copy)]
+pub struct Extent {
+    start: u32,
+    len: u32,
+    hash: Id,
+}
+
+/// The extents of frames, by page and offset. Those of a log that was replaced since fail their check.
+#[derive(Default)]
+pub struct Extents {
+    frames: BTreeMap<(Id, u64), Vec<Extent>>,
+    /// The number of extents that were added since `frames` was empty.
+    count: usize,
+}
+
+impl Extent {
+    /// The extents of all records in a frame whose digest is right.
+    pub fn all(frame: &[u8]) -> Vec<Extent> {
+        let mut end = HEAD_BYTES;
+        let extent = |record: Record| {
+            let (start, len) = (end, record_bytes(&record));
+            end += len;
+            Extent { start: start as u32, len: len as u32, hash: Id::hash(&[&frame[start..end]]) }
+        };
+        Records::of(frame).map_while(Result::ok).map(extent).collect()
+    }
+
+    /// Reads the record from the frame at this offset of a log, if it is still there and unchanged.
+    pub fn read(&self, log: &dyn DiskFile, frame: u64) -> Option<Record> {
+        let mut bytes = vec![0; self.len as usize];
+        let count = log.read_at(frame + u64::from(self.start), &mut bytes).ok()?;
+        (Id::hash(&[&bytes[..count]]) == self.hash)
+            .then(|| Records::in_payload(&bytes).next()?.ok())?
+    }
+}
+
+impl Extents {
+    /// The extent of a record, if its frame is remembered.
+    pub fn get(&self, page: &Id, spot: Spot) -> Option<Extent> {
+        self.frames.get(&(*page, spot.offset))?.get(spot.position as usize).copied()
+    }
+
+    /// Remembers a frame. If there is no room, all others are forgotten.
+    pub fn insert(&mut self, page: &Id, frame: u64, extents: Vec<Extent>) {
+        if self.count + extents.len() > LOG_EXTENTS_MAX {
+            *self = Extents::default();
+        }
+        self.count += extents.len();
+        self.frames.insert((*page, frame), extents);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn extents_are_remembered_up_to_a_limit() {
+        let (page, extent) = (Id::ZERO, Extent { start: 0, len: 0, hash: Id::ZERO });
+        let mut extents = Extents::default();
+        for (frame, count, has_first) in
+            [(0, LOG_EXTENTS_MAX - 1, true), (1, 1, true), (2, 1, false)]
+        {
+            extents.insert(&page, frame, vec![extent; count]);
+            let has = |offset| extents.get(&page, Spot { offset, position: 0 }).is_some();
+            assert_eq!((has(0), has(frame)), (has_first, true));
+        }
+    }
+}
