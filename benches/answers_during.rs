@@ -216,7 +216,7 @@ impl Daemon {
         let home = tempfile::tempdir().expect("a directory");
         let mut child = Command::new("taskset")
             .args(["-c", core, djdns, "serve", "--dns", "127.0.0.1:0"])
-            .args(["--listen", "off", "--http", "off", "--data-dir"])
+            .args(["--listen", "off", "--http", "off", "--upstream", "127.0.0.1:9", "--data-dir"])
             .arg(home.path().join("data"))
             .env("HOME", home.path())
             .stdout(Stdio::piped())

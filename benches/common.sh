@@ -136,8 +136,8 @@ serve_on() {
         "$djdns" --data-dir "$home/data" "$@"
 }
 
-# Options of `serve` that disable peers and HTTP.
-alone=(--listen off --http off)
+# Options of `serve` that disable peers and HTTP, and ask no resolver.
+alone=(--listen off --http off --upstream 127.0.0.1:9)
 
 # Configures NSD at port $1 for the zone $2 in the file `zone`. $3 has further server options.
 write_nsd() {
