@@ -102,6 +102,7 @@ impl Access {
     }
 
     /// Whether this client is answered.
+    #[inline]
     pub fn allows(&self, client: IpAddr) -> bool {
         let client = client.to_canonical();
         client.is_loopback() || self.prefixes.iter().any(|prefix| prefix.contains(client))

@@ -30,10 +30,17 @@ pub struct Batch {
     slots: Box<[Slot]>,
     parts: Box<[libc::iovec]>,
     headers: Box<[libc::mmsghdr]>,
-    queries: Box<[[u8; DNS_UDP_QUERY_BYTES_MAX]]>,
+    queries: Box<[[u8; QUERY_STRIDE]]>,
     answers: Box<[Room]>,
     /// How many slots hold a datagram.
     received: usize,
+}
+
+/// A received datagram, with the buffer for its answer.
+pub(super) struct Datagram<'b> {
+    pub(super) query: &'b [u8],
+    pub(super) room: &'b mut Room,
+    slot: &'b mut Slot,
 }
 
 /// Source address of one datagram, and the lengths of the query and its answer.
@@ -55,6 +62,9 @@ union Address {
     v6: libc::sockaddr_in6,
 }
 
+/// Distance between the buffers of queries. At a power of two all of them would compete for the same cache sets.
+const QUERY_STRIDE: usize = DNS_UDP_QUERY_BYTES_MAX + 64;
+
 const ADDRESS_BYTES: libc::socklen_t = size_of::<Address>() as libc::socklen_t;
 
 // SAFETY: the pointers in `headers` and `parts` lead into this batch only. Only the system calls follow them,
@@ -70,7 +80,7 @@ impl Batch {
             slots: vec![slot; DNS_UDP_BATCH].into(),
             parts: vec![part; DNS_UDP_BATCH].into(),
             headers: vec![header; DNS_UDP_BATCH].into(),
-            queries: vec![[0; DNS_UDP_QUERY_BYTES_MAX]; DNS_UDP_BATCH].into(),
+            queries: vec![[0; QUERY_STRIDE]; DNS_UDP_BATCH].into(),
             answers: vec![[0; UDP_ANSWER_BYTES_MAX as usize]; DNS_UDP_BATCH].into(),
             received: 0,
         }
@@ -87,7 +97,7 @@ impl Batch {
         for ((slot, query), (part, header)) in
             kept.zip(self.parts.iter_mut().zip(&mut self.headers))
         {
-            *part = part_of(query);
+            *part = part_of(&mut query[..DNS_UDP_QUERY_BYTES_MAX]);
             header.msg_hdr = message(&mut slot.from, ADDRESS_BYTES, part);
         }
         let (list, len) = (self.headers.as_mut_ptr(), self.headers.len() as libc::c_uint);
@@ -111,6 +121,16 @@ impl Batch {
         let slot = &self.slots[..self.received][n];
         let from = slot.from.read(slot.from_len);
         (&self.queries[n][..slot.query_len], &mut self.answers[n], from)
+    }
+
+    /// The received datagrams, and the places for their answers.
+    pub(super) fn split(&mut self) -> impl Iterator<Item = Datagram<'_>> {
+        let buffers = self.queries.iter().zip(&mut self.answers);
+        self.slots[..self.received].iter_mut().zip(buffers).map(|(slot, (query, room))| Datagram {
+            query: &query[..slot.query_len],
+            room,
+            slot,
+        })
     }
 
     /// Sets the length of the answer to this datagram, in octets.
@@ -159,7 +179,22 @@ impl Default for Batch {
     }
 }
 
+impl Datagram<'_> {
+    /// The source address.
+    #[inline]
+    pub(super) fn source(&self) -> Option<SocketAddr> {
+        self.slot.from.read(self.slot.from_len)
+    }
+
+    /// Sets the length of the answer, in octets.
+    #[inline]
+    pub(super) fn answer(&mut self, len: usize) {
+        self.slot.answer_len = len.min(self.room.len());
+    }
+}
+
 impl Address {
+    #[inline]
     fn read(&self, len: libc::socklen_t) -> Option<SocketAddr> {
         // SAFETY: every bit pattern is valid for each variant.
         let (family, v4, v6) = unsafe { (self.family, self.v4, self.v6) };

@@ -1,13 +1,16 @@
 //! Answers the queries of one UDP batch: by the fast path, from responses of the last seconds, or the usual way.
 
-use std::{net::IpAddr, sync::Arc};
+use std::{
+    net::{IpAddr, SocketAddr},
+    sync::Arc,
+};
 
 use arc_swap::Guard;
 use tokio::sync::Semaphore;
 
 use super::{
     Access, QueryObserver, Service, Source, Transport, View,
-    batch::Room,
+    batch::{Batch, Datagram, Room},
     cookie::Moment,
     counters::Tally,
     fast_path::{self, FastPathOutcome, SimpleQuery},
@@ -15,27 +18,28 @@ use super::{
     query_name::QueryName,
     response_cache::ResponseCache,
     service::{Answering, Begun},
+    view::{Group, Place},
 };
+
+/// Buffers for the queried names of a group.
+pub(super) type Paths = [QueryName; Group::NAMES];
 
 /// State for answering one batch of queries: the view, access list and clock are read once.
 pub(super) struct BatchContext<'s> {
     service: &'s Service,
-    view: Guard<Arc<View>>,
     access: Guard<Arc<Access>>,
     is_short: bool,
     arrival: u64,
     /// Set by the first cookie of the batch.
     moment: Option<Moment<'s>>,
     tally: Tally,
-    /// The queried name.
-    path: QueryName,
     replies: &'s mut ResponseCache,
     /// Permits for queries that are forwarded.
     waiting: &'s Arc<Semaphore>,
 }
 
 /// Why a query has no answer yet.
-pub(super) enum NotNow {
+enum NotNow {
     Later(Answering),
     /// The message is not a query.
     Never,
@@ -52,37 +56,88 @@ impl<'s> BatchContext<'s> {
         replies.set_epoch(service.0.outside.as_ref().map_or(0, |outside| outside.epoch()));
         BatchContext {
             service,
-            view: service.0.views.load(),
             access: service.0.access.load(),
             // The query log needs details that the fast path does not collect.
             is_short: !is_logging,
             arrival: service.arrival(),
             moment: None,
             tally: Tally::default(),
-            path: QueryName::ROOT,
             replies,
             waiting,
         }
     }
 
-    /// Writes the answer to a UDP query into `room`, and returns its length in octets.
-    pub(super) fn answer(
+    /// Answers all queries of a batch. `later` gets those that must wait, with their source addresses.
+    pub(super) fn answer_all(
         &mut self,
-        message: &[u8],
+        batch: &mut Batch,
+        paths: &mut Paths,
+        later: &mut dyn FnMut(Answering, &[u8], SocketAddr),
+    ) {
+        let view = self.service.0.views.load();
+        let (mut group, mut datagrams) = (Group::new(&view), batch.split());
+        // The first query goes alone, and finds the page that the others are likely in.
+        let mut size = 1;
+        loop {
+            let mut taken = [const { None }; Group::NAMES];
+            let mut usuals = [const { None }; Group::NAMES];
+            let mut count = 0;
+            for path in &mut paths[..size] {
+                let Some(datagram) = datagrams.next() else { break };
+                let is_short = self.is_short
+                    && datagram.source().is_some_and(|from| self.access.allows(from.ip()));
+                if is_short {
+                    usuals[count] = SimpleQuery::read(datagram.query, path);
+                }
+                taken[count] = Some(datagram);
+                count += 1;
+            }
+            if count == 0 {
+                return;
+            }
+            for (n, usual) in usuals[..count].iter().enumerate() {
+                usual.iter().for_each(|usual| group.begin(n, usual.path));
+            }
+            group.load();
+            for n in 0..count {
+                let Some(datagram) = &mut taken[n] else { continue };
+                let Some(from) = datagram.source() else { continue };
+                let answered = match &mut usuals[n] {
+                    Some(usual) => {
+                        let place = group.place(n, usual.path, usual.qtype);
+                        self.answer(&view, place, usual, from.ip(), datagram)
+                    }
+                    None => {
+                        begin(self.service, self.waiting, datagram.query, from.ip(), datagram.room)
+                            .map(|(len, _)| len)
+                    }
+                };
+                match answered {
+                    Ok(len) => datagram.answer(len),
+                    Err(NotNow::Later(answering)) => later(answering, datagram.query, from),
+                    Err(NotNow::Never) => {}
+                }
+            }
+            size = Group::NAMES;
+        }
+    }
+
+    /// Writes the answer to a common query, and returns its length in octets.
+    #[inline]
+    fn answer(
+        &mut self,
+        view: &View,
+        place: Place<'_>,
+        usual: &mut SimpleQuery<'_>,
         client: IpAddr,
-        room: &mut Room,
+        Datagram { query: message, room, .. }: &mut Datagram<'_>,
     ) -> Result<usize, NotNow> {
         let service = self.service;
-        let is_short = self.is_short && self.access.allows(client);
-        let usual = if is_short { SimpleQuery::read(message, &mut self.path) } else { None };
-        let Some(mut usual) = usual else {
-            return begin(service, self.waiting, message, client, room).map(|(len, _)| len);
-        };
-        service.give_cookie(&mut usual, client, &mut self.moment);
+        service.give_cookie(usual, client, &mut self.moment);
         let recursive = service.0.outside.is_some();
-        let (written, is_outside) = match fast_path::look(&self.view, &usual, recursive, room) {
+        let (written, is_outside) = match fast_path::look_at(view, place, usual, recursive, room) {
             FastPathOutcome::Written(written) => (Some(written), false),
-            FastPathOutcome::Outside => (self.replies.find(&usual, self.arrival, room), true),
+            FastPathOutcome::Outside => (self.replies.find(usual, self.arrival, room), true),
             FastPathOutcome::Unusual | FastPathOutcome::TooLong => (None, false),
         };
         if let Some(written) = written {
@@ -92,7 +147,7 @@ impl<'s> BatchContext<'s> {
         let (len, source) = begin(service, self.waiting, message, client, room)?;
         // Without a clock stored responses would never expire.
         if is_outside && source == Source::Cache && service.0.observer.is_some() {
-            self.replies.keep(&usual, &room[..len], self.arrival);
+            self.replies.keep(usual, &room[..len], self.arrival);
         }
         Ok(len)
     }

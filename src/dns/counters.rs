@@ -55,6 +55,7 @@ pub struct Tally([[u64; Source::ALL.len()]; 2]);
 
 impl Tally {
     /// Counts one answer with NOERROR or NXDOMAIN.
+    #[inline]
     pub fn add(&mut self, rcode: Rcode, source: Source) {
         self.0[usize::from(rcode == Rcode::NXDOMAIN)][source as usize] += 1;
     }

@@ -17,6 +17,7 @@ use super::{
     batch::Room,
     forward::loops,
     names::Names,
+    octets,
     packed_name::{PackedName, Prebuilt, RECORD_HEAD},
     query_name::QueryName,
     suffix,
@@ -120,10 +121,22 @@ pub(super) fn look<const ROOM: usize>(
     recursive: bool,
     room: &mut [u8; ROOM],
 ) -> FastPathOutcome {
+    look_at(view, view.place(usual.path, usual.qtype), usual, recursive, room)
+}
+
+/// [`look`] for a query whose place is known.
+#[inline(always)]
+pub(super) fn look_at<const ROOM: usize>(
+    view: &View,
+    place: Place<'_>,
+    usual: &SimpleQuery<'_>,
+    recursive: bool,
+    room: &mut [u8; ROOM],
+) -> FastPathOutcome {
     if loops::is_probe(usual.path) {
         return FastPathOutcome::Unusual;
     }
-    let found = match view.place(usual.path, usual.qtype) {
+    let found = match place {
         Place::Page(found) => found,
         Place::Nowhere => return FastPathOutcome::Outside,
         Place::Missing(..) => return FastPathOutcome::Unusual,
@@ -152,6 +165,7 @@ pub(super) fn look<const ROOM: usize>(
 }
 
 /// Writes the answer, if it fits.
+#[inline(always)]
 fn write<const ROOM: usize>(
     usual: &SimpleQuery<'_>,
     at: At<'_>,
@@ -193,7 +207,8 @@ fn write<const ROOM: usize>(
     let is_authoritative = !matches!(said, Said::Elsewhere(..));
     let [_, _, asked, flags, ..] = *usual.header;
     let additional = additional + u16::from(usual.opt.is_some());
-    let [answers, authority, additional] = [answers, authority, additional].map(u16::to_be_bytes);
+    let [answers, authority, additional] =
+        [answers.to_be_bytes(), authority.to_be_bytes(), additional.to_be_bytes()];
     let header = [
         usual.header[0],
         usual.header[1],
@@ -208,12 +223,12 @@ fn write<const ROOM: usize>(
         additional[0],
         additional[1],
     ];
-    writer.room[..HEADER].copy_from_slice(&header);
+    *writer.room.first_chunk_mut()? = header;
     Some(writer.at)
 }
 
 /// Looks up the name in its page.
-#[inline]
+#[inline(always)]
 fn say<'v>(
     page: &'v PageView,
     usual: &SimpleQuery<'_>,
@@ -256,11 +271,16 @@ fn absent<'v>(
     encloser: usize,
     cut: usize,
 ) -> Said<'v> {
-    let mut wildcard = [0; 2 + NAME_BYTES_MAX];
-    let above = usual.path.owner(encloser, cut);
-    wildcard[..2].copy_from_slice(b"\x01*");
-    wildcard[2..2 + above.len()].copy_from_slice(above);
-    if let Some(node) = page.node(&wildcard[..2 + above.len()]) {
+    let wildcard = match usual.path.owner(encloser, cut) {
+        [] => page.node(b"\x01*"),
+        above => {
+            let mut owner = [0; 2 + NAME_BYTES_MAX];
+            owner[..2].copy_from_slice(b"\x01*");
+            owner[2..2 + above.len()].copy_from_slice(above);
+            page.node(&owner[..2 + above.len()])
+        }
+    };
+    if let Some(node) = wildcard {
         return matched(node, usual.qtype);
     }
     match page.meta().name.is_root() && encloser == cut {
@@ -289,6 +309,7 @@ fn exact(node: Option<PackedName<'_>>, qtype: RecordType) -> Said<'_> {
 }
 
 /// Whether records of this type have targets whose addresses go into the additional section.
+#[inline]
 fn leads(qtype: RecordType) -> bool {
     matches!(
         qtype,
@@ -297,6 +318,7 @@ fn leads(qtype: RecordType) -> bool {
 }
 
 impl<'q> SimpleQuery<'q> {
+    #[inline(always)]
     pub(super) fn read(message: &'q [u8], path: &'q mut QueryName) -> Option<SimpleQuery<'q>> {
         let header = message.first_chunk::<HEADER>()?;
         // QR must be 0, while AA, TC and RD are ignored. One question, and at most one other record, the OPT.
@@ -323,6 +345,7 @@ impl<'q> SimpleQuery<'q> {
     }
 
     /// Maximum length of the answer in octets.
+    #[inline]
     pub(super) fn limit(&self) -> usize {
         if self.is_on_stream {
             return u16::MAX.into();
@@ -333,6 +356,7 @@ impl<'q> SimpleQuery<'q> {
 }
 
 /// A compression pointer to the queried name from this label on (RFC 1035 section 4.1.4).
+#[inline]
 fn pointer(path: &QueryName, label: usize) -> [u8; 2] {
     let before = path.wire().len() - path.suffix(label).len();
     (0xc000 | (HEADER + before) as u16).to_be_bytes()
@@ -347,18 +371,19 @@ struct Writer<'r, const ROOM: usize> {
 
 impl<const ROOM: usize> Writer<'_, ROOM> {
     /// Appends octets; `None` when they do not fit.
-    #[inline]
+    #[inline(always)]
     fn push(&mut self, bytes: &[u8]) -> Option<()> {
         let end = self.at + bytes.len();
         if end > self.limit {
             return None;
         }
-        self.room.get_mut(self.at..end)?.copy_from_slice(bytes);
+        octets::copy(self.room.get_mut(self.at..end)?, bytes);
         self.at = end;
         Some(())
     }
 
     /// Appends prebuilt records. Their owner is the queried name, or the name that the pointer leads to.
+    #[inline(always)]
     fn records(&mut self, set: Prebuilt<'_>, owner: Option<[u8; 2]>, ttl_max: u32) -> Option<()> {
         let mut start = self.at;
         self.push(set.records)?;
@@ -435,6 +460,7 @@ impl<const ROOM: usize> Writer<'_, ROOM> {
     }
 
     /// Appends the page's SOA, which limits how long the negative answer may be cached (RFC 2308).
+    #[inline(always)]
     fn soa(&mut self, path: &QueryName, at: At<'_>) -> Option<()> {
         // The root's name is shorter than a pointer.
         match at.cut > 0 && at.cut == path.labels() {

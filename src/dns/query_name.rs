@@ -34,6 +34,7 @@ impl QueryName {
 
     /// Does the same as [`QueryName::read`], and overwrites this name. After `false` its content is
     /// undefined.
+    #[inline]
     pub fn read_into(&mut self, bytes: &[u8]) -> bool {
         let (mut at, mut labels) = (0, 0);
         loop {
@@ -47,8 +48,7 @@ impl QueryName {
                 let (Some(wire), Some(name)) = (self.wire.get_mut(..end), bytes.get(..end)) else {
                     return false;
                 };
-                wire.copy_from_slice(name);
-                lower(wire);
+                copy_lower(wire, name);
                 (self.len, self.labels) = (end as u8, labels as u8);
                 return true;
             }
@@ -105,22 +105,34 @@ impl QueryName {
     }
 }
 
-/// Converts a name in wire form to lower case, eight octets at a time. Length octets are below 64, and letters are not.
+/// Copies a name in wire form in lower case, eight octets at a time. Length octets are below 64, and letters are not.
 #[inline]
-fn lower(wire: &mut [u8]) {
+fn copy_lower(wire: &mut [u8], name: &[u8]) {
+    let Some(last) = name.len().checked_sub(8) else {
+        wire.copy_from_slice(name);
+        return wire.make_ascii_lowercase();
+    };
+    let mut at = 0;
+    while let (Some(to), Some(from)) = (wire[at..].first_chunk_mut(), name[at..].first_chunk()) {
+        *to = lower(*from);
+        if at == last {
+            break;
+        }
+        at = last.min(at + 8);
+    }
+}
+
+#[inline]
+fn lower(octets: [u8; 8]) -> [u8; 8] {
     const EACH: u64 = 0x0101_0101_0101_0101;
     const TOP: u64 = 0x80 * EACH;
-    let (chunks, rest) = wire.as_chunks_mut::<8>();
-    for chunk in chunks {
-        let word = u64::from_le_bytes(*chunk);
-        let low = word & !TOP;
-        // The top bit of each octet says whether it is at least `A`, and whether it is above `Z`.
-        let from_a = low + u64::from(0x80 - b'A') * EACH;
-        let above_z = low + u64::from(0x80 - b'Z' - 1) * EACH;
-        let upper = from_a & !above_z & !word & TOP;
-        *chunk = (word | upper >> 2).to_le_bytes();
-    }
-    rest.make_ascii_lowercase();
+    let word = u64::from_le_bytes(octets);
+    let low = word & !TOP;
+    // The top bit of each octet says whether it is at least `A`, and whether it is above `Z`.
+    let from_a = low + u64::from(0x80 - b'A') * EACH;
+    let above_z = low + u64::from(0x80 - b'Z' - 1) * EACH;
+    let upper = from_a & !above_z & !word & TOP;
+    (word | upper >> 2).to_le_bytes()
 }
 
 impl From<&Name> for QueryName {
@@ -172,7 +184,8 @@ mod tests {
         for octet in 0..=u8::MAX {
             for len in [7, 8, 20] {
                 let mut octets = vec![octet; len];
-                lower(&mut octets);
+                let name = octets.clone();
+                copy_lower(&mut octets, &name);
                 assert_eq!(octets, vec![octet.to_ascii_lowercase(); len]);
             }
         }

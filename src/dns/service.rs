@@ -310,6 +310,7 @@ impl Service {
     }
 
     /// Adds the cookie to the response if the query has one. The first cookie of a batch reads the clock.
+    #[inline]
     pub(super) fn give_cookie<'s>(
         &'s self,
         usual: &mut SimpleQuery<'_>,

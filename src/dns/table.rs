@@ -7,6 +7,7 @@
 
 use std::{
     hash::{BuildHasher, Hasher},
+    hint::black_box,
     mem,
 };
 
@@ -17,7 +18,7 @@ use foldhash::{
 };
 use imbl::Vector;
 
-use super::packed_name::PackedName;
+use super::{octets, packed_name::PackedName};
 
 mod builder;
 
@@ -51,6 +52,15 @@ pub type Seeds = [u64; 2];
 /// The octets may be a slice of a larger allocation, which lives as long as any slice of it.
 #[derive(Clone)]
 struct Bucket(Bytes);
+
+/// A lookup in steps, between which other lookups can go on.
+#[derive(Clone, Copy)]
+pub(super) struct Probe<'t> {
+    bucket: &'t Bucket,
+    tag: u8,
+    /// The first name with that tag, after [`Probe::choose`].
+    candidate: Option<PackedName<'t>>,
+}
 
 /// Names per bucket in a new table (choice: their tags fit in one cache line with the rest).
 const BUILT: usize = 16;
@@ -112,9 +122,17 @@ impl Table {
     /// Finds the name with this owner (lower-case wire form).
     #[inline]
     pub fn get(&self, owner: &[u8]) -> Option<PackedName<'_>> {
+        let mut probe = self.probe(owner);
+        probe.choose();
+        probe.get(owner)
+    }
+
+    /// Begins [`Table::get`], without reading the bucket.
+    #[inline]
+    pub(super) fn probe(&self, owner: &[u8]) -> Probe<'_> {
         let hash = self.hashing.hash(owner);
-        let bucket = self.buckets.get(index(hash, self.buckets.len()))?;
-        bucket.find(tag(hash), owner).map(|(_, node)| node)
+        let bucket = &self.buckets[index(hash, self.buckets.len())];
+        Probe { bucket, tag: tag(hash), candidate: None }
     }
 
     /// All names, unordered.
@@ -202,6 +220,63 @@ impl Default for Table {
     fn default() -> Table {
         Table::new()
     }
+}
+
+impl<'t> Probe<'t> {
+    /// Brings the tags and offsets of a usual bucket into the processor's cache.
+    #[inline]
+    pub(super) fn load_bucket(&self) {
+        load_ends(&self.bucket.0[..self.bucket.0.len().min(HEAD + (1 + END) * BUILT)]);
+    }
+
+    /// Chooses the candidate by its tag.
+    #[inline]
+    pub(super) fn choose(&mut self) {
+        let (tags, ends, nodes) = self.bucket.parts();
+        // Other octets follow the tags, so a fixed number can be compared without a branch.
+        let first = match self.bucket.0[HEAD..].first_chunk() {
+            Some(octets) if tags.len() <= 32 => position(octets, self.tag),
+            _ => memchr::memchr(self.tag, tags).unwrap_or(tags.len()),
+        };
+        self.candidate = (first < tags.len()).then(|| PackedName(node(ends, nodes, first)));
+    }
+
+    /// Brings the candidate into the processor's cache.
+    #[inline]
+    pub(super) fn load_name(&self) {
+        load_ends(self.candidate.map_or(&[], |candidate| candidate.0));
+    }
+
+    /// Ends the lookup, after [`Probe::choose`].
+    #[inline]
+    pub(super) fn get(&self, owner: &[u8]) -> Option<PackedName<'t>> {
+        match octets::equal(self.candidate?.owner(), owner) {
+            true => self.candidate,
+            false => self.bucket.find(self.tag, owner).map(|(_, node)| node),
+        }
+    }
+}
+
+/// Reads the first and the last octet. No later instruction waits for them.
+#[inline]
+fn load_ends(octets: &[u8]) {
+    if let [first, .., last] = octets {
+        black_box(first ^ last);
+    }
+}
+
+/// The index of the first octet that is `tag`, or 32.
+#[inline]
+fn position(octets: &[u8; 32], tag: u8) -> usize {
+    const EACH: u64 = 0x0101_0101_0101_0101;
+    let mut bits = 0;
+    for (n, word) in octets.as_chunks().0.iter().enumerate() {
+        let differences = u64::from_le_bytes(*word) ^ (EACH * u64::from(tag));
+        // Marks the first zero octet, and perhaps later octets. The product gathers the marks in its top octet.
+        let marks = (differences.wrapping_sub(EACH) & !differences) >> 7 & EACH;
+        bits |= ((marks.wrapping_mul(0x0102_0408_1020_4080) >> 56) as u32) << (8 * n);
+    }
+    bits.trailing_zeros() as usize
 }
 
 impl Hashing {

@@ -16,8 +16,10 @@ use std::{
 use foldhash::quality::RandomState;
 use imbl::{GenericHashMap, shared_ptr::DefaultSharedPtr};
 
+mod group;
 mod image;
 
+pub(super) use group::Group;
 pub use image::{Image, ImageFault};
 
 use super::{

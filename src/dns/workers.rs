@@ -18,6 +18,7 @@ use std::{
     time::Duration,
 };
 
+use futures_util::FutureExt;
 use tokio::{
     io::Interest,
     net,
@@ -30,9 +31,10 @@ use tokio::{
 use super::{
     Service, Transport,
     batch::Batch,
-    batch_context::{BatchContext, NotNow},
+    batch_context::{BatchContext, Paths},
     cpu_affinity,
     options::Client,
+    query_name::QueryName,
     response_cache::ResponseCache,
     service::Answering,
     shutdown::Shutdown,
@@ -120,6 +122,9 @@ struct Source {
     socket: Arc<UdpSocket>,
     /// The same socket, while the runtime waits for its datagrams.
     waiting: Option<net::UdpSocket>,
+    /// The same socket, while it is too busy for that: for a socket in an epoll, the kernel takes a lock and calls the
+    /// epoll after each answer that it has sent, which is a twentieth of the time per answer.
+    busy: Option<UdpSocket>,
 }
 
 /// Hands the sockets to a runtime.
@@ -127,21 +132,21 @@ fn register(runtime: &Runtime, sockets: Vec<UdpSocket>) -> io::Result<Vec<Source
     let _runtime = runtime.enter();
     let register = |socket: UdpSocket| {
         let waiting = net::UdpSocket::from_std(socket.try_clone()?)?;
-        Ok(Source { socket: Arc::new(socket), waiting: Some(waiting) })
+        Ok(Source { socket: Arc::new(socket), waiting: Some(waiting), busy: None })
     };
     sockets.into_iter().map(register).collect()
 }
 
 impl Source {
-    /// Hands the socket back to the runtime, which had it before.
-    async fn wait_again(&mut self, mut resting: io::Result<UdpSocket>) {
-        loop {
-            match resting.and_then(net::UdpSocket::from_std) {
-                Ok(waiting) => break self.waiting = Some(waiting),
+    /// Hands a busy socket back to the runtime.
+    async fn wait_again(&mut self) {
+        while self.waiting.is_none() {
+            let socket = self.busy.take().map_or_else(|| self.socket.try_clone(), Ok);
+            match socket.and_then(net::UdpSocket::from_std) {
+                Ok(waiting) => self.waiting = Some(waiting),
                 Err(error) => {
                     tracing::warn!(%error, "cannot wait for UDP queries; trying again");
                     sleep(100 * AGAIN).await;
-                    resting = self.socket.try_clone();
                 }
             }
         }
@@ -152,6 +157,13 @@ struct Worker {
     context: WorkerContext,
 }
 
+/// The memory that a worker uses for every batch.
+struct Buffers {
+    batch: Batch,
+    paths: Box<Paths>,
+    replies: ResponseCache,
+}
+
 /// Each query that waits holds a clone.
 type Alive = mpsc::Sender<()>;
 
@@ -159,7 +171,8 @@ impl Worker {
     /// Answers queries until the server shuts down, and then those that are open.
     async fn answer(self, mut sources: Vec<Source>) {
         let (alive, mut answered) = mpsc::channel(1);
-        let (mut batch, mut replies) = (Batch::new(), ResponseCache::new());
+        let paths = Box::new([QueryName::ROOT; _]);
+        let mut buffers = Buffers { batch: Batch::new(), paths, replies: ResponseCache::new() };
         let mut shutdown = self.context.shutdown.clone();
         let mut stop = std::pin::pin!(shutdown.begun());
         let mut next = 0;
@@ -171,27 +184,14 @@ impl Worker {
             };
             // The other sockets come first then.
             next = at + 1;
-            let Source { socket, waiting } = &mut sources[at];
-            // The runtime waits for new datagrams after `WouldBlock`, the only error here.
-            let received = waiting.as_ref().map(|waiting| {
-                waiting.try_io(Interest::READABLE, || {
-                    let received = receive(socket, &mut batch)?;
-                    if (1..MANY).contains(&received) {
-                        self.drain(socket, received, &mut batch, &mut replies, &alive);
-                        return Err(io::ErrorKind::WouldBlock.into());
-                    }
-                    Ok(received)
-                })
-            });
-            if let Some(Ok(received)) = received
-                && let Some(waiting) = waiting.take()
-            {
-                let resting = waiting.into_std();
-                self.drain(socket, received, &mut batch, &mut replies, &alive);
-                sources[at].wait_again(resting).await;
+            let is_busy = self.turn(&mut sources[at], &mut buffers, &alive);
+            if !is_busy {
+                sources[at].wait_again().await;
+            } else if stop.as_mut().now_or_never().is_some() {
+                break;
             }
-            // Queries that wait are answered between two batches.
-            if alive.strong_count() > 1 {
+            // Between two turns the runtime looks at the other sockets, and answers queries that wait.
+            if is_busy || alive.strong_count() > 1 {
                 yield_now().await;
             }
         }
@@ -200,60 +200,49 @@ impl Worker {
         let _ = answered.recv().await;
     }
 
-    /// Answers a batch and the next ones, for a limited number of batches.
-    ///
-    /// Under load the runtime does not wait for the socket meanwhile: for a socket in an epoll, the kernel takes a lock
-    /// and calls the epoll after each answer that it has sent, which is a twentieth of the time per answer.
-    fn drain(
-        &self,
-        socket: &Arc<UdpSocket>,
-        mut received: usize,
-        batch: &mut Batch,
-        replies: &mut ResponseCache,
-        alive: &Alive,
-    ) {
-        // A panic in one query must not stop the worker.
-        let drain = AssertUnwindSafe(|| {
-            for _ in 0..ROUNDS {
-                self.answer_all(socket, batch, received, replies, alive);
-                if received < DNS_UDP_BATCH {
-                    return;
-                }
-                received = match receive(socket, batch) {
-                    Ok(received) => received,
-                    Err(_) => return,
-                };
+    /// Answers a limited number of batches from one socket. Returns whether it may have more.
+    fn turn(&self, source: &mut Source, buffers: &mut Buffers, alive: &Alive) -> bool {
+        let Source { socket, waiting, busy } = source;
+        let mut answer_batch = || {
+            let received = receive(socket, &mut buffers.batch)?;
+            // A panic in one query must not stop the worker.
+            if catch_unwind(AssertUnwindSafe(|| self.answer_all(socket, buffers, alive))).is_err() {
+                tracing::error!("a UDP query was not answered because of a bug in djdns");
             }
-            self.answer_all(socket, batch, received, replies, alive);
-        });
-        if catch_unwind(drain).is_err() {
-            tracing::error!("a UDP query was not answered because of a bug in djdns");
+            io::Result::Ok(received)
+        };
+        if let Some(ready) = waiting {
+            // The runtime waits for new datagrams after `WouldBlock`, the only error here.
+            let many = ready.try_io(Interest::READABLE, || match answer_batch()? {
+                1..MANY => Err(io::ErrorKind::WouldBlock.into()),
+                _ => Ok(()),
+            });
+            if many.is_err() {
+                return false;
+            }
+            *busy = waiting.take().and_then(|waiting| waiting.into_std().ok());
         }
+        for _ in 0..ROUNDS {
+            match answer_batch() {
+                Err(_) => return false,
+                Ok(received) if received < DNS_UDP_BATCH && alive.strong_count() > 1 => break,
+                Ok(_) => {}
+            }
+        }
+        true
     }
 
     fn answer_all(
         &self,
         socket: &Arc<UdpSocket>,
-        batch: &mut Batch,
-        received: usize,
-        replies: &mut ResponseCache,
+        Buffers { batch, paths, replies }: &mut Buffers,
         alive: &Alive,
     ) {
         let WorkerContext { service, waiting, .. } = &self.context;
         let mut batch_context = BatchContext::new(service, replies, waiting);
-        for n in 0..received {
-            let (query, room, from) = batch.slot(n);
-            let Some(from) = from else { continue };
-            let len = match batch_context.answer(query, from.ip(), room) {
-                Ok(len) => len,
-                Err(NotNow::Never) => 0,
-                Err(NotNow::Later(answering)) => {
-                    self.answer_later(answering, query, from, socket, alive.clone());
-                    0
-                }
-            };
-            batch.answer(n, len);
-        }
+        batch_context.answer_all(batch, paths, &mut |answering, query, from| {
+            self.answer_later(answering, query, from, socket, alive.clone());
+        });
         batch_context.finish();
         let lost = batch.send(socket.as_fd());
         if lost > 0 {
@@ -291,7 +280,7 @@ fn poll_ready(sources: &[Source], next: usize, context: &mut Context<'_>) -> Pol
     let mut places = (next..next + count).map(|n| n % count);
     let ready = places.find(|n| {
         let waiting = sources[*n].waiting.as_ref();
-        waiting.is_some_and(|waiting| waiting.poll_recv_ready(context).is_ready())
+        waiting.is_none_or(|waiting| waiting.poll_recv_ready(context).is_ready())
     });
     ready.map_or(Poll::Pending, Poll::Ready)
 }
@@ -313,12 +302,12 @@ fn receive(socket: &UdpSocket, batch: &mut Batch) -> io::Result<usize> {
     Ok(0)
 }
 
-/// Datagrams in a batch from which on a socket is drained (choice: a runtime takes a socket back in the time of some ten
+/// Datagrams in a batch from which on a socket is busy (choice: a runtime takes a socket back in the time of some ten
 /// calls of an epoll).
 const MANY: usize = 16;
 
 /// The pause before the system is asked again for something that it had no room for.
 const AGAIN: Duration = Duration::from_millis(1);
 
-/// Maximum of full batches from one socket before the next socket's turn (choice: a millisecond or two).
+/// Maximum of batches from one socket before the next socket's turn (choice: a millisecond or two).
 const ROUNDS: usize = 8;

@@ -22,6 +22,7 @@ const TIMERS: [u32; 3] = [3600, 600, 604_800];
 pub const SOA_BYTES: usize = SERVER.len() + MAILBOX.len() + 20;
 
 /// The data of a page's SOA (RFC 1035 section 3.3.13); MINIMUM is [`NEGATIVE_TTL`].
+#[inline]
 pub fn soa_rdata(serial: u32) -> [u8; SOA_BYTES] {
     let mut rdata = [0; SOA_BYTES];
     let (names, numbers) = rdata.split_at_mut(SERVER.len() + MAILBOX.len());

@@ -34,6 +34,7 @@ pub(in crate::dns) struct Opt {
 impl Opt {
     /// Reads the OPT of a common query: version 0 (RFC 6891 section 6.1.3), and the last record of the
     /// message.
+    #[inline]
     pub(super) fn read(record: &[u8]) -> Option<Opt> {
         let (head, options) = record.split_first_chunk::<OPT>()?;
         let [0, 0, 41, high, low, _, 0, flags, _, len_high, len_low] = *head else { return None };
@@ -62,10 +63,12 @@ impl Opt {
     }
 
     /// Octets of the OPT in the response, with this extended error.
+    #[inline]
     pub(super) fn answer_len(&self, stale: Option<u16>) -> usize {
         OPT + self.options_len(stale)
     }
 
+    #[inline]
     fn options_len(&self, stale: Option<u16>) -> usize {
         self.given.map_or(0, |given| given.len()) + stale.map_or(0, |_| EDE_HEAD + STALE.len())
     }
@@ -92,6 +95,7 @@ pub(in crate::dns) fn begins_with_cookie(options: &[u8]) -> bool {
 }
 
 /// The extended error for an answer that may be outdated (RFC 8914).
+#[inline]
 pub(super) fn stale_code(is_fresh: bool, rcode: Rcode) -> Option<u16> {
     match rcode {
         _ if is_fresh => None,
@@ -102,6 +106,7 @@ pub(super) fn stale_code(is_fresh: bool, rcode: Rcode) -> Option<u16> {
 
 impl<const ROOM: usize> Writer<'_, ROOM> {
     /// Appends the OPT: the cookie, then the extended error, in the order of [`super::super::response`].
+    #[inline(always)]
     pub(super) fn opt(&mut self, opt: &Opt, stale: Option<u16>) -> Option<()> {
         let [high, low] = UDP_ANSWER_BYTES_MAX.to_be_bytes();
         self.push(&[0, 0, 41, high, low, 0, 0, u8::from(opt.dnssec_ok) << 7, 0])?;

@@ -46,6 +46,7 @@ impl Probes {
 }
 
 /// Whether a name is a probe of any djdns.
+#[inline]
 pub fn is_probe(name: &QueryName) -> bool {
     name.labels() == 3 && name.suffix(1) == ZONE && usize::from(name.wire()[0]) == DIGITS
 }

@@ -1,0 +1,195 @@
+//! Looks up the names of several queries together.
+//!
+//! A lookup waits for memory twice: for its bucket, and for the name in it. Each step is taken for all names before the
+//! next one, so that the processor waits for all of them at once (group prefetching). Names in the page of an earlier
+//! name also skip the walk from the anchor.
+
+use super::{Found, PageView, Place, View};
+use crate::{
+    dns::{octets, query_name::QueryName, suffix, table::Probe},
+    page::record::RecordType,
+};
+
+/// Lookups in one view. [`Group::begin`] is called for each name, then [`Group::load`], then [`Group::place`].
+pub(in crate::dns) struct Group<'v> {
+    view: &'v View,
+    /// The page that the last walk ended in, if the walk of every name below it passes it.
+    last: Option<Reached<'v>>,
+    begun: [Option<Begun<'v>>; Group::NAMES],
+}
+
+/// A page, with the TTL limit of the way to it.
+#[derive(Clone, Copy)]
+struct Reached<'v> {
+    page: &'v PageView,
+    name: &'v [u8],
+    labels: usize,
+    ttl_max: u32,
+}
+
+/// A lookup of the label right before a page's name, which begins at label `cut`.
+#[derive(Clone, Copy)]
+struct Begun<'v> {
+    page: &'v PageView,
+    ttl_max: u32,
+    cut: usize,
+    probe: Probe<'v>,
+}
+
+impl<'v> Group<'v> {
+    /// Names in a group (choice: about the loads that a processor has under way).
+    pub(in crate::dns) const NAMES: usize = 16;
+
+    pub(in crate::dns) fn new(view: &'v View) -> Group<'v> {
+        Group { view, last: None, begun: [None; Group::NAMES] }
+    }
+
+    /// Begins the lookup of name number `n`, if its page is known.
+    #[inline]
+    pub(in crate::dns) fn begin(&mut self, n: usize, path: &QueryName) {
+        let Some(Reached { page, name, labels, ttl_max }) = self.last else { return };
+        let cut = path.labels().saturating_sub(labels);
+        if cut > 0 && octets::equal(path.suffix(cut), name) {
+            let probe = page.nodes.probe(path.owner(cut - 1, cut));
+            self.begun[n] = Some(Begun { page, ttl_max, cut, probe });
+        }
+    }
+
+    /// Loads the memory of all lookups that have begun.
+    #[inline]
+    pub(in crate::dns) fn load(&mut self) {
+        for begun in &self.begun {
+            begun.iter().for_each(|begun| begun.probe.load_bucket());
+        }
+        for begun in &mut self.begun {
+            begun.iter_mut().for_each(|begun| begun.probe.choose());
+        }
+        for begun in &self.begun {
+            begun.iter().for_each(|begun| begun.probe.load_name());
+        }
+    }
+
+    /// Ends the lookup of name number `n`, with the result of [`View::place`].
+    #[inline]
+    pub(in crate::dns) fn place(
+        &mut self,
+        n: usize,
+        path: &QueryName,
+        qtype: RecordType,
+    ) -> Place<'v> {
+        if let Some(Begun { page, ttl_max, cut, probe }) = self.begun[n].take() {
+            let first = probe.get(path.owner(cut - 1, cut));
+            if first.is_none_or(|node| node.link().is_none()) {
+                return Place::Page(Found { page, cut, ttl_max, first: Some(first) });
+            }
+        }
+        self.walk(path, qtype)
+    }
+
+    fn walk(&mut self, path: &QueryName, qtype: RecordType) -> Place<'v> {
+        let place = self.view.place(path, qtype);
+        if let Place::Page(Found { page, cut, ttl_max, first: Some(_) }) = place {
+            let (name, labels) = (page.meta.name.wire(), path.labels() - cut);
+            // Names below the page take another way if the suffix, an anchor or an allowed name may lie there too.
+            let is_only_way = path.suffix(cut) == name
+                && !suffix::SUFFIX.ends_with(name)
+                && self.view.anchor_depths >> labels <= 1
+                && self.view.allowed.iter().all(|allowed| allowed.wire().len() <= name.len());
+            if is_only_way {
+                self.last = Some(Reached { page, name, labels, ttl_max });
+            }
+        }
+        place
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::{collection::vec, prelude::*, sample::select};
+
+    use super::*;
+    use crate::{
+        dns::view::PageMeta,
+        id::Id,
+        page::{
+            entry::RecordSets,
+            name::{Name, Owner},
+            record::PageLink,
+        },
+    };
+
+    const PAGES: [&str; 8] =
+        ["", "ct.", "a.ct.", "a.a.ct.", "com.", "a.com.", "alt.", "djdns.alt."];
+
+    fn name(text: &str) -> Name {
+        Name::parse(if text.is_empty() { "." } else { text }).unwrap()
+    }
+
+    fn id(text: &str) -> Id {
+        Id::hash(&[text.as_bytes()])
+    }
+
+    /// Pages with the name `www`, each behind a soft link. Anchors lead to pages that are missing.
+    fn view(anchors: &[&str], allowed: &[&str]) -> View {
+        let mut view = View::new().with_anchor(&Name::root(), id(""));
+        for (n, text) in (0..).zip(PAGES) {
+            let meta = PageMeta {
+                name: name(text),
+                id: id(text),
+                serial: 1,
+                fresh: n != 2,
+                absence_ttl: 9,
+            };
+            view = view.with_page(meta, []);
+            let mut put = |page: &str, owner: &str, rtype, data| {
+                let owner = Owner::parse(owner, &name(page)).unwrap();
+                let sets = RecordSets::gather([(rtype, 3600, data)], &owner, &name(page)).unwrap();
+                view = view.with_entry(&id(page), &owner, &sets, Some(300 - n));
+            };
+            put(text, "www", RecordType::A, vec![192, 0, 2, 1]);
+            if let Some((label, above)) = text.split_once('.') {
+                let link = PageLink { page: id(text), beacons: vec![] };
+                put(above, label, RecordType::PAGE, link.to_rdata().unwrap());
+            }
+        }
+        let view = view.allowing(allowed.iter().map(|text| name(text)));
+        anchors.iter().fold(view, |view, text| view.with_anchor(&name(text), id("missing")))
+    }
+
+    fn shown(place: Place<'_>) -> String {
+        match place {
+            Place::Page(Found { page, cut, ttl_max, first }) => {
+                let first = first.map(|node| node.map(|node| node.0));
+                format!("{} {cut} {ttl_max} {first:?}", page.meta.name)
+            }
+            Place::Missing(label, id, _) => format!("{label} {id}"),
+            Place::Nowhere => String::new(),
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn a_group_finds_the_places_of_single_walks(
+            anchors in vec(select(&["x.ct.", "www.a.ct.", "x."][..]), 0..2),
+            allowed in vec(select(&["com.", "www.com.", "a.com."][..]), 0..2),
+            groups in vec(vec((
+                select(&["", "www.", "x.", "x.www.", "localhost."][..]),
+                select(&PAGES[..]),
+                select(&["", "", "djdns.alt."][..]),
+                select(&[RecordType::A, RecordType::PAGE, RecordType::BEACON][..]),
+            ), 1..=Group::NAMES), 1..12),
+        ) {
+            let view = view(&anchors, &allowed);
+            let mut group = Group::new(&view);
+            for queries in groups {
+                let path = |(a, b, c, _): &(&str, &str, &str, _)| QueryName::from(&name(&[*a, b, c].concat()));
+                queries.iter().enumerate().for_each(|(n, query)| group.begin(n, &path(query)));
+                group.load();
+                for (n, query) in queries.iter().enumerate() {
+                    let (path, qtype) = (path(query), query.3);
+                    prop_assert_eq!(shown(group.place(n, &path, qtype)), shown(view.place(&path, qtype)));
+                }
+            }
+        }
+    }
+}
