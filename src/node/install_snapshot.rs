@@ -214,6 +214,8 @@ impl Node {
         match snapshot.proofs.last() {
             Some(ChainProof { seal, certificate, .. }) => {
                 self.show_seal(&mut state, next, (seal, certificate), &changed);
+                // A snapshot may share no memory with the state before it.
+                state.of(&id).below = None;
             }
             None => self.replace(&mut state, next, &changed),
         }

@@ -201,7 +201,9 @@ impl Node {
         owners: &[Owner],
     ) {
         let id = page.page().id();
-        state.of(&id).attestations.sealed(&page, seal, certificate);
+        let held = state.of(&id);
+        held.below = held.governance.as_ref().map(|before| before.page().clone());
+        held.attestations.sealed(&page, seal, certificate);
         if state.is_shown {
             let (serial, absence_ttl) =
                 (page.page().height() as u32, page.page().parameters().soft_ttl_max);

@@ -16,7 +16,7 @@ use crate::{
     },
     id::Id,
     key::PublicKey,
-    page::trie::Trie,
+    page::{Page, trie::Trie},
 };
 
 #[derive(Default)]
@@ -35,6 +35,8 @@ pub(crate) struct State {
 pub(crate) struct PageState {
     /// None while the page is fetched, its log is damaged, or its log is not read yet.
     pub governance: Option<Governance>,
+    /// The page before the last seals that were applied. It shares all but their changes with the present one.
+    pub below: Option<Page>,
     /// When this process first had it, in milliseconds of the monotonic clock.
     pub held_since: Option<u64>,
     /// Why its log cannot be read.

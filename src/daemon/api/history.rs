@@ -61,7 +61,7 @@ pub fn with_diff(node: &Node, page: &Governance, after: usize) -> Result<Answer,
     Ok(Answer::HistoryDiff { events, more: rows.peek().is_some() })
 }
 
-/// Adds to an answer about operations what the ended ones replaced, which only the log still has.
+/// Adds to an answer about operations what the ended ones replaced.
 ///
 /// # Errors
 /// [`Failure`] when the log cannot be read.
@@ -78,15 +78,12 @@ pub fn with_replaced(
     let first = first.map(|one| (&one.id, &mut one.change, &mut one.diff));
     let ended = alone.chain(first).filter_map(|(id, change, diff)| {
         let id = Id::from_hex(id).filter(|id| page.proposal(id).is_none())?;
-        Some((id, change, diff))
+        Some((id, (change, diff)))
     });
-    let mut ended = ended.peekable();
-    if ended.peek().is_some() {
-        let versions = Versions::read(node, page.page())?;
-        for (id, change, lines) in ended {
-            if let Some(changed) = versions.changed(&id) {
-                (*change, *lines) = (describe(&changed), diff(&changed));
-            }
+    let (ids, places): (Vec<Id>, Vec<_>) = ended.unzip();
+    for (changed, (change, lines)) in node.changes(page.page(), &ids)?.into_iter().zip(places) {
+        if let Some(changed) = changed {
+            (*change, *lines) = (describe(&changed), diff(&changed));
         }
     }
     Ok(answer)

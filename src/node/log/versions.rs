@@ -43,6 +43,35 @@ pub struct Changed {
     pub after: RecordSets,
 }
 
+impl Node {
+    /// [`Versions::changed`] for these operations. The log is read only if one of them replaces a version that is no longer
+    /// in memory: commands show what they have just sealed, and the log of a large page takes long.
+    ///
+    /// # Errors
+    /// [`Failure`] when the log cannot be read.
+    pub(crate) fn changes(&self, page: &Page, ids: &[Id]) -> Result<Vec<Option<Changed>>, Failure> {
+        let below = self.state().pages.get(&page.id()).and_then(|held| held.below.clone());
+        let recent = |id: &Id| {
+            let record = self.store.find_in(&page.id(), id).ok()??;
+            let statement = Statement::reopen(&record.bytes).ok()?;
+            let set = match &statement.as_operation()?.change {
+                Change::SetEntry(set) => set,
+                Change::SetRoster(_) => return Some(None),
+                Change::SetLink(_) => return None,
+            };
+            let below = below.as_ref().filter(|below| below.version(&set.owner) == set.parent)?;
+            let before = below.entry(&set.owner).map(|entry| entry.sets).unwrap_or_default();
+            let after = RecordSets::admit(set.sets.clone(), &set.owner, page.name()).ok()?;
+            Some(Some(Changed { owner: set.owner.clone(), before: Some(before), after }))
+        };
+        if let Some(all) = ids.iter().map(recent).collect() {
+            return Ok(all);
+        }
+        let versions = Versions::read(self, page)?;
+        Ok(ids.iter().map(|id| versions.changed(id)).collect())
+    }
+}
+
 impl Versions {
     /// Reads the log of a page.
     ///

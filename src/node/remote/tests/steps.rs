@@ -404,3 +404,23 @@ fn a_shifting_clock_difference_stops_seals_once() {
     seal(&home, &id, 2);
     assert_eq!((home.page(&id).page().height(), home.node.held().len()), (3, 1));
 }
+
+#[test]
+fn the_newest_change_is_shown_without_the_log() {
+    let (id, raw) = found("club.ct");
+    let a = sealer(11, &clock(), &raw, &id, 3);
+    let applied = SealRecord::decode(&a.sealed(&id).record).unwrap().contents.operations;
+    let shown = |home: &Home| {
+        let changed = home.node.changes(home.page(&id).page(), &applied).ok()?.pop()??;
+        Some((changed.owner, changed.before?, changed.after))
+    };
+    let from_log = shown(&a.again()).unwrap();
+    assert!(!from_log.1.is_empty() && from_log.1 != from_log.2);
+    // Damages the first change of the log.
+    let path = Path::new("/data/pages").join(id.to_string()).join("log");
+    let mut log = a.disk.bytes(&path);
+    log[100] ^= 1;
+    a.disk.set_bytes(&path, &log);
+    assert!(a.node.read_whole(&id).is_err());
+    assert_eq!(shown(&a), Some(from_log));
+}
