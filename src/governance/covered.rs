@@ -8,19 +8,9 @@
 
 use std::collections::BTreeSet;
 
-use super::{operation::Change, seal::Contents, statement::Statement};
-use crate::{
-    id::{Id, Kind},
-    key::PublicKey,
-};
-
-/// Stands for the signature, which ends an envelope. It is valid under no key: its point has a small order (P3).
-const NO_SIGNATURE: [u8; 64] = [0; 64];
-
-/// Whether these bytes claim to be a covered operation. [`Cover`] checks the claim.
-pub(crate) fn is_covered(bytes: &[u8]) -> bool {
-    bytes.starts_with(&[0x94, Kind::Operation as u8]) && bytes.ends_with(&NO_SIGNATURE)
-}
+pub(crate) use super::envelope::is_covered;
+use super::{envelope::NO_SIGNATURE, operation::Change, seal::Contents, statement::Statement};
+use crate::{id::Id, key::PublicKey};
 
 /// An operation without its signature. Its id stays the same.
 pub(crate) fn without_signature(operation: &Statement) -> Vec<u8> {

@@ -29,6 +29,14 @@ pub fn sign(kind: Kind, page: &Id, body: Vec<u8>, key: &SecretKey) -> Vec<u8> {
     codec::encode(&Envelope { kind: kind as u8, page: *page, body, signature })
 }
 
+/// Stands for the signature, which ends an envelope. It is valid under no key: its point has a small order (P3).
+pub(super) const NO_SIGNATURE: [u8; 64] = [0; 64];
+
+/// Whether these bytes claim to be a covered operation. The replay of its seal checks the claim.
+pub(crate) fn is_covered(bytes: &[u8]) -> bool {
+    bytes.starts_with(&[0x94, Kind::Operation as u8]) && bytes.ends_with(&NO_SIGNATURE)
+}
+
 impl Envelope {
     /// Reads an envelope of at most `max` bytes. The module of its kind reads the body.
     ///

@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 use super::{
     ballot::{Ballot, Batch},
-    covered,
     envelope::{self, Envelope},
     operation::{Change, Operation},
     presence::{Presence, PresenceRefusal},
@@ -160,13 +159,13 @@ impl Statement {
         Ok(Statement::new(author, body, &envelope, bytes))
     }
 
-    /// [`Statement::admit_by`] for statements that come with a seal. Operations may be [`covered`], which the seal's
+    /// [`Statement::admit_by`] for statements that come with a seal. Operations may be covered, which the seal's
     /// replay checks.
     pub(crate) fn admit_listed(
         known: &KnownKeys,
         bytes: &[u8],
     ) -> Result<Statement, StatementRefusal> {
-        match covered::is_covered(bytes) {
+        match envelope::is_covered(bytes) {
             true => Statement::reopen(bytes),
             false => Statement::admit_by(known, bytes),
         }
@@ -228,7 +227,7 @@ impl Statement {
 
     /// Whether it is an operation that relies on the signature of a batch.
     pub(crate) fn is_covered(&self) -> bool {
-        covered::is_covered(self.bytes())
+        envelope::is_covered(self.bytes())
     }
 
     /// The seal that an operation or a batch is based on (G3).
