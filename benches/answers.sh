@@ -42,7 +42,8 @@ start knot knotd -c "$scratch/knot/knot.conf"
 start bare "$answers" bare "127.0.0.1:$((port + 2))"
 serve_on "$server_core" "$scratch" serve --dns "127.0.0.1:$((port + 3))" "${alone[@]}"
 declare -A at=([nsd]=$port [knot]=$((port + 1)) [bare]=$((port + 2)) [djdns]=$((port + 3)))
-order=(nsd djdns knot bare)
+# The closest two are measured one after the other.
+order=(nsd djdns bare knot)
 
 load() { taskset -c "$client_core" "$answers" "$1" "127.0.0.1:${at[$2]}" "$names" "${@:3}"; }
 # The last server answers within seconds.

@@ -128,7 +128,7 @@ impl Table {
     }
 
     /// Begins [`Table::get`], without reading the bucket.
-    #[inline]
+    #[inline(always)]
     pub(super) fn probe(&self, owner: &[u8]) -> Probe<'_> {
         let hash = self.hashing.hash(owner);
         let bucket = &self.buckets[index(hash, self.buckets.len())];
@@ -230,7 +230,7 @@ impl<'t> Probe<'t> {
     }
 
     /// Chooses the candidate by its tag.
-    #[inline]
+    #[inline(always)]
     pub(super) fn choose(&mut self) {
         let (tags, ends, nodes) = self.bucket.parts();
         // Other octets follow the tags, so a fixed number can be compared without a branch.
@@ -248,7 +248,7 @@ impl<'t> Probe<'t> {
     }
 
     /// Ends the lookup, after [`Probe::choose`].
-    #[inline]
+    #[inline(always)]
     pub(super) fn get(&self, owner: &[u8]) -> Option<PackedName<'t>> {
         match octets::equal(self.candidate?.owner(), owner) {
             true => self.candidate,

@@ -211,21 +211,34 @@ impl Worker {
             }
             io::Result::Ok(received)
         };
+        let have_tasks = || alive.strong_count() > 1;
         if let Some(ready) = waiting {
             // The runtime waits for new datagrams after `WouldBlock`, the only error here.
-            let many = ready.try_io(Interest::READABLE, || match answer_batch()? {
-                1..MANY => Err(io::ErrorKind::WouldBlock.into()),
-                _ => Ok(()),
+            let many = ready.try_io(Interest::READABLE, || {
+                let mut total = 0;
+                loop {
+                    let received = answer_batch()?;
+                    total += received;
+                    if received == 0 || total >= MANY {
+                        return Ok(());
+                    }
+                    // Several datagrams at once are likely followed by more.
+                    if received == 1 || have_tasks() {
+                        return Err(io::ErrorKind::WouldBlock.into());
+                    }
+                }
             });
             if many.is_err() {
                 return false;
             }
             *busy = waiting.take().and_then(|waiting| waiting.into_std().ok());
         }
-        for _ in 0..ROUNDS {
+        for round in 1..=TURN {
             match answer_batch() {
                 Err(_) => return false,
-                Ok(received) if received < DNS_UDP_BATCH && alive.strong_count() > 1 => break,
+                Ok(received) if have_tasks() && (received < DNS_UDP_BATCH || round >= ROUNDS) => {
+                    break;
+                }
                 Ok(_) => {}
             }
         }
@@ -302,12 +315,15 @@ fn receive(socket: &UdpSocket, batch: &mut Batch) -> io::Result<usize> {
     Ok(0)
 }
 
-/// Datagrams in a batch from which on a socket is busy (choice: a runtime takes a socket back in the time of some ten
+/// Datagrams in a row from which on a socket is busy (choice: a runtime takes a socket back in the time of some ten
 /// calls of an epoll).
 const MANY: usize = 16;
 
 /// The pause before the system is asked again for something that it had no room for.
 const AGAIN: Duration = Duration::from_millis(1);
 
-/// Maximum of batches from one socket before the next socket's turn (choice: a millisecond or two).
+/// Maximum of batches from one socket before the next socket's turn (choice: about what its buffer holds).
+const TURN: usize = 32;
+
+/// Maximum of batches while forwarded queries wait (choice: a millisecond or two).
 const ROUNDS: usize = 8;
