@@ -29,22 +29,31 @@ pub struct Face {
     may_wait: bool,
     /// Where the first answer came from.
     source: OnceLock<Source>,
+    /// A long response for a transport of djdns, which hickory did not write.
+    long: OnceLock<Vec<u8>>,
 }
 
 impl Face {
     /// Makes a handler for this service.
     pub fn new(service: Service) -> Face {
-        Face { service, transport: None, may_wait: true, source: OnceLock::new() }
+        Face {
+            service,
+            transport: None,
+            may_wait: true,
+            source: OnceLock::new(),
+            long: OnceLock::new(),
+        }
     }
 
     /// Makes a handler for one request of this transport.
     pub(super) fn of(service: Service, transport: Transport, may_wait: bool) -> Face {
-        Face { service, transport: Some(transport), may_wait, source: OnceLock::new() }
+        Face { transport: Some(transport), may_wait, ..Face::new(service) }
     }
 
-    /// Where the answer came from.
-    pub(super) fn source(&self) -> Source {
-        self.source.get().copied().unwrap_or_default()
+    /// The response to its one request, and where the answer came from.
+    pub(super) fn finish(self, responder: Responder) -> (Vec<u8>, Source) {
+        let bytes = self.long.into_inner().unwrap_or_else(|| responder.take());
+        (bytes, self.source.into_inner().unwrap_or_default())
     }
 
     fn client(&self, request: &Request) -> Client {
@@ -72,6 +81,10 @@ impl RequestHandler for Face {
         let reply = self.service.find(&query, request.as_slice(), client, self.may_wait).await;
         // A handler of hickory's server has many answers.
         let _ = self.source.set(reply.source);
+        if reply.is_long && self.transport.is_some() {
+            let _ = self.long.set(reply.write(&query));
+            return nothing;
+        }
         let none = if query.question.is_none() { response::read_queries(&[]) } else { None };
         let queries = none.as_ref().unwrap_or(&request.queries);
         to.send_response(reply.message(queries)).await.unwrap_or_else(|error| {
@@ -98,7 +111,7 @@ impl Responder {
     }
 
     /// The response; empty if there is none.
-    pub(super) fn take(mut self) -> Vec<u8> {
+    fn take(mut self) -> Vec<u8> {
         Arc::get_mut(&mut self.0).and_then(|sheet| sheet.written.take()).unwrap_or_default()
     }
 }

@@ -4,7 +4,7 @@
 
 use hickory_proto::{
     ProtoError,
-    op::{Edns, MessageType, Metadata, OpCode, ResponseCode},
+    op::{Edns, EmitAndCount, MessageType, Metadata, OpCode, ResponseCode, emit_message_parts},
     rr::{
         Name, RData, Record, RecordType as Type,
         rdata::{CNAME, NS, NULL, PTR, opt::EdnsOption::Unknown},
@@ -27,6 +27,10 @@ use crate::{
     page::record::RecordType,
 };
 
+mod long;
+
+use long::{Question, SHORT_RECORDS_MAX, Section};
+
 const HEADER: usize = 12;
 /// Octets of an OPT without options.
 const OPT: usize = 11;
@@ -42,6 +46,8 @@ pub(super) struct Response {
     authority: Vec<Record>,
     additional: Vec<Record>,
     edns: Option<Edns>,
+    /// Whether it has so many records that only [`Response::write`] fits them into the client's size.
+    pub(super) is_long: bool,
     pub(super) source: Source,
 }
 
@@ -80,15 +86,17 @@ impl Response {
         };
         let needed: usize =
             answer.additional[..answer.needed].iter().map(|part| usize::from(part.count)).sum();
+        let parts = answer.answer.iter().chain(&answer.authority).chain(&answer.additional);
+        let records: usize = parts.clone().map(|part| usize::from(part.count)).sum();
         let mut response = Response {
             metadata,
             answer: read(&answer.answer),
             authority: read(&answer.authority),
             additional: read(&answer.additional),
             edns,
+            is_long: records > SHORT_RECORDS_MAX,
             source: answer.source,
         };
-        let parts = answer.answer.iter().chain(&answer.authority).chain(&answer.additional);
         if parts.map(|part| octets(part, asked.len())).sum::<usize>() > room {
             response.cut(asked, room, needed);
         }
@@ -106,10 +114,14 @@ impl Response {
         let mut bytes = Vec::new();
         let mut encoder = encoder(&mut bytes, read_name(asked).as_ref());
         encoder.set_max_size(u16::try_from(encoder.len() + room).unwrap_or(u16::MAX));
+        let mut emit = |records: &[Record]| match self.is_long {
+            true => Section(records).emit(&mut encoder),
+            false => encoder.emit_all(records.iter()),
+        };
         for section in [&mut self.answer, &mut self.authority] {
             if self.metadata.truncation {
                 section.clear();
-            } else if let Err(error) = encoder.emit_all(section.iter()) {
+            } else if let Err(error) = emit(section) {
                 section.truncate(written(&error));
                 self.metadata.truncation = true;
             }
@@ -122,7 +134,7 @@ impl Response {
             one.name == other.name && one.record_type() == other.record_type()
         };
         for set in self.additional.chunk_by(is_one_set) {
-            if encoder.emit_all(set.iter()).is_err() {
+            if emit(set).is_err() {
                 break;
             }
             kept += set.len();
@@ -159,8 +171,31 @@ impl Response {
         // The question was read before, so this never fails.
         let Some(queries) = read_queries(raw) else { return Vec::new() };
         let asked = query.question.as_ref().and_then(|question| read_name(question.path.wire()));
+        if self.is_long {
+            return self.write_long(raw, asked.as_ref()).unwrap_or_default();
+        }
         encode(self.message(&queries), asked.as_ref())
             .map_or_else(|_| Vec::new(), |(_, bytes)| bytes)
+    }
+
+    fn write_long(&self, question: &[u8], asked: Option<&Name>) -> Result<Vec<u8>, ProtoError> {
+        let mut bytes = Vec::new();
+        let mut encoder = encoder(&mut bytes, asked);
+        encoder.set_offset(0);
+        emit_message_parts(
+            &self.metadata,
+            &mut Question(question),
+            &mut Section(&self.answer),
+            &mut Section(&self.authority),
+            &mut Section(&self.additional),
+            self.edns.as_ref(),
+            None,
+            &mut encoder,
+        )?;
+        if let Some(options) = self.edns.as_ref().and_then(padded_options) {
+            pad(&mut bytes, options);
+        }
+        Ok(bytes)
     }
 }
 
@@ -188,15 +223,12 @@ pub(super) fn encode<'a>(
     >,
     asked: Option<&Name>,
 ) -> Result<(ResponseInfo, Vec<u8>), ProtoError> {
-    let options = response.edns().map_or(0, options_len);
-    let is_padded = response.edns().is_some_and(|edns| {
-        matches!(edns.options().as_ref().last(), Some((_, Unknown(PADDING_OPTION, _))))
-    });
+    let padded = response.edns().and_then(padded_options);
     let mut bytes = Vec::with_capacity(512);
     let mut encoder = encoder(&mut bytes, asked);
     encoder.set_offset(0);
     let info = response.destructive_emit(&mut encoder)?;
-    if is_padded {
+    if let Some(options) = padded {
         pad(&mut bytes, options);
     }
     Ok((info, bytes))
@@ -225,8 +257,11 @@ fn pad(bytes: &mut Vec<u8>, options: usize) {
     bytes.resize(padded, 0);
 }
 
-fn options_len(edns: &Edns) -> usize {
-    edns.options().as_ref().iter().map(|(_, option)| OPTION + usize::from(option.len())).sum()
+/// Octets of the options, if they end with padding.
+fn padded_options(edns: &Edns) -> Option<usize> {
+    let options = edns.options().as_ref();
+    matches!(options.last(), Some((_, Unknown(PADDING_OPTION, _))))
+        .then(|| options.iter().map(|(_, option)| OPTION + usize::from(option.len())).sum())
 }
 
 /// How many records were written before one did not fit.

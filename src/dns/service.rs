@@ -210,7 +210,7 @@ impl Service {
             let handler = Face::of(service.clone(), client.transport, room.is_some());
             let responder = Responder::new(&request);
             handler.handle_request::<_, TokioTime>(&request, responder.clone()).await;
-            let (answer, source) = (responder.take(), handler.source());
+            let (answer, source) = handler.finish(responder);
             if matches!(signing, Signing::None) {
                 return (answer, source);
             }

@@ -70,7 +70,7 @@ fn start() -> Node {
 
 fn page() -> View {
     let lines: String =
-        (0..2500).map(|i| format!("many 300 A 10.0.{}.{}\n", i / 250, i % 250)).collect();
+        (0..3000).map(|i| format!("many 300 A 10.0.{}.{}\n", i / 250, i % 250)).collect();
     let view = View::new().with_anchor(&fixtures::name("ct."), fixtures::page_id("ct."));
     fixtures::with_page(&view, "ct.", &(lines + "www 300 A 192.0.2.1\n"))
 }
@@ -259,7 +259,7 @@ async fn long_answers_are_whole_and_counted_by_protocol() {
     let (mut dot, doh, doq) = (node.dot().await, node.doh().await, node.doq().await);
     let many = fixtures::query("many.ct.", 1, Some(1232));
     for answer in [dot.ask(&many).await, doh.post(&many).await.2, doq.ask(&many).await] {
-        assert_eq!(render(&answer).len(), 2501);
+        assert_eq!(render(&answer).len(), 3001);
     }
     doh.get(&many).await;
     let counted = node.witness.counted().transports;
@@ -278,7 +278,7 @@ async fn padding_and_other_options_are_answered() {
     long[11] = 1;
     long.extend([&[0, 0, 41, 4, 208, 0, 0, 0, 0, 0, padding.len() as u8], padding].concat());
     let padded = asked(&[&cookie, padding]);
-    for (query, blocks) in [(&padded, 1), (&long, 122)] {
+    for (query, blocks) in [(&padded, 1), (&long, 103)] {
         for answer in [dot.ask(query).await, doh.post(query).await.2, doq.ask(query).await] {
             assert_eq!(answer.len(), 468 * blocks);
             assert_eq!(render(&answer)[0], "NOERROR aa rd ra edns");
@@ -568,7 +568,7 @@ async fn a_hundred_concurrent_posts_are_answered() {
     }
     while let Some(done) = asking.join_next().await {
         let (name, (status, _, body)) = done.unwrap();
-        let records = if name == "www.ct." { 1 } else { 2500 };
+        let records = if name == "www.ct." { 1 } else { 3000 };
         assert_eq!((status, render(&body).len()), (StatusCode::OK, 1 + records));
     }
     node.serving.shutdown().await;

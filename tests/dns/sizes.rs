@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use djdns::dns::{Client, Reply, Service, Transport, View, respond};
-use hickory_proto::op::Message;
+use hickory_proto::{op::Message, rr::Record};
 
 use super::fixtures::{name, page_id, query, with_page};
 
@@ -54,10 +54,25 @@ fn over_tcp_answers_are_whole_up_to_65535_octets() {
         let Reply::Now(bytes) = reply else { panic!("{reply:?}") };
         assert_eq!(Message::from_vec(&bytes).unwrap().metadata.truncation, !whole, "{count}");
         assert_eq!(bytes.len() == 25 + 16 * count, whole);
+        assert_eq!(ask(&page(count), None, Transport::Stream).0, bytes.len());
     };
     check(75, true);
     check(4094, true);
     check(4095, false);
+}
+
+#[test]
+fn a_large_set_behind_an_alias_is_whole() {
+    let owner = "o".repeat(63);
+    let line = |i| format!("{owner} 300 A 10.0.{}.{}\n", i / 256, i % 256);
+    let lines = format!("many 300 CNAME {owner}.ct.\n") + &(0..4000).map(line).collect::<String>();
+    let view = with_page(&page(1), "ct.", &lines);
+    for (transport, count) in [(Transport::Stream, 4000), (Transport::Udp, 69)] {
+        let (_, message) = ask(&view, Some(1232), transport);
+        let is_target = |record: &&Record| record.name.to_string() == format!("{owner}.ct.");
+        assert_eq!(message.answers.iter().filter(is_target).count(), count);
+        assert_eq!(message.metadata.truncation, count < 4000);
+    }
 }
 
 #[test]

@@ -1,0 +1,77 @@
+//! Writes responses with many records, in which repeated owners are pointers (RFC 1035 section 4.1.4).
+//!
+//! hickory compresses only the first 120 names of a message, because each takes a search. A large record set would then
+//! fit into no message. An owner that equals the one before needs no search.
+
+use std::cell::Cell;
+
+use hickory_proto::{
+    ProtoError,
+    op::EmitAndCount,
+    rr::Record,
+    serialize::binary::{BinEncodable, BinEncoder},
+};
+
+/// Most records that hickory surely compresses: each has up to two names, and the question has one.
+pub(super) const SHORT_RECORDS_MAX: usize = 59;
+
+/// The bits that mark a pointer.
+const POINTER: u16 = 0xc000;
+
+/// A question section as it was received.
+pub(super) struct Question<'q>(pub(super) &'q [u8]);
+
+/// The records of a section.
+pub(super) struct Section<'r>(pub(super) &'r [Record]);
+
+/// A record in its section.
+struct Row<'r> {
+    record: &'r Record,
+    repeats_owner: bool,
+    /// The pointer to the last owner, if one reaches it.
+    pointer: &'r Cell<Option<u16>>,
+}
+
+impl EmitAndCount for Question<'_> {
+    fn emit(&mut self, encoder: &mut BinEncoder<'_>) -> Result<usize, ProtoError> {
+        encoder.emit_vec(self.0)?;
+        Ok(usize::from(!self.0.is_empty()))
+    }
+}
+
+impl EmitAndCount for Section<'_> {
+    fn emit(&mut self, encoder: &mut BinEncoder<'_>) -> Result<usize, ProtoError> {
+        let pointer = &Cell::new(None);
+        let owners = self.0.chunk_by(|one, other| one.name == other.name);
+        let rows: Vec<Row> = owners
+            .flat_map(|records| records.iter().enumerate())
+            .map(|(n, record)| Row { record, repeats_owner: n > 0, pointer })
+            .collect();
+        encoder.emit_all(rows.iter())
+    }
+}
+
+impl BinEncodable for Row<'_> {
+    fn emit(&self, encoder: &mut BinEncoder<'_>) -> Result<(), ProtoError> {
+        let record = self.record;
+        let Some(pointer) = self.pointer.get().filter(|_| self.repeats_owner) else {
+            let start = encoder.offset();
+            record.emit(encoder)?;
+            self.pointer.set(match *encoder.slice_of(start, start + 2) {
+                // The root's name is shorter than a pointer.
+                [0, _] => None,
+                [high @ 0xc0..=0xff, low] => Some(u16::from_be_bytes([high, low])),
+                _ => (start <= usize::from(!POINTER)).then_some(POINTER | start as u16),
+            });
+            return Ok(());
+        };
+        encoder.emit_u16(pointer)?;
+        record.record_type().emit(encoder)?;
+        record.dns_class.emit(encoder)?;
+        encoder.emit_u32(record.ttl)?;
+        let place = encoder.place::<u16>()?;
+        record.data.emit(encoder)?;
+        let len = encoder.len_since_place(&place) as u16;
+        place.replace(encoder, len)
+    }
+}
