@@ -3,6 +3,8 @@
 //! A chunk is so large that the allocator gives it pages of its own. Freeing it therefore frees memory for other sizes,
 //! which many small allocations of different owners would not.
 
+use crate::octets;
+
 /// Octets of a chunk (choice: more than mimalloc puts on one page with others, 128 KiB).
 const CHUNK_BYTES: usize = 256 * 1024;
 /// Room that a chunk must have for another record (choice). A longer one makes the chunk grow.
@@ -33,7 +35,11 @@ impl Chunks {
         chunk.extend_from_slice(&[0; 4]);
         write(chunk);
         let length = (chunk.len() - start - 4) as u32;
-        chunk[start..start + 4].copy_from_slice(&length.to_le_bytes());
+        octets::copy(&mut chunk[start..start + 4], &length.to_le_bytes());
+        // Callers fill hundreds of chunks in turn, more than a processor reads ahead by itself.
+        for ahead in [64, 128] {
+            octets::prefetch(chunk.as_ptr_range().end.wrapping_add(ahead));
+        }
     }
 
     /// All records.

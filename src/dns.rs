@@ -41,7 +41,6 @@ mod shutdown;
 
 mod cpu_affinity;
 mod names;
-mod octets;
 pub mod options;
 pub mod packed_name;
 pub mod query;

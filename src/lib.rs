@@ -15,7 +15,7 @@
 //! layer 2  network, discovery                 drivers: execute what the pure machines decide
 //! layer 1  store                              disk
 //! layer 0  limits, time, id, key, text_file,  pure: no clock, no randomness, no runtime, no files,
-//!          chunks, forwarding, page,          no sockets
+//!          chunks, octets, forwarding, page,  no sockets
 //!          governance, beacon, sync, content,
 //!          agent
 //! ```
@@ -114,6 +114,7 @@ pub mod key;
 pub mod limits;
 pub mod network;
 pub mod node;
+mod octets;
 pub mod page;
 pub(crate) mod peers;
 pub mod simulation;

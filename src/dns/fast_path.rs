@@ -17,7 +17,6 @@ use super::{
     batch::Room,
     forward::loops,
     names::Names,
-    octets,
     packed_name::{PackedName, Prebuilt, RECORD_HEAD},
     query_name::QueryName,
     suffix,
@@ -29,6 +28,7 @@ use crate::{
         ADDITIONAL_SETS_MAX, NAME_BYTES_MAX, NEGATIVE_TTL, UDP_ANSWER_BYTES_MAX,
         UDP_ANSWER_BYTES_PLAIN,
     },
+    octets,
     page::{apex, record::RecordType},
 };
 

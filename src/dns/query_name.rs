@@ -34,7 +34,7 @@ impl QueryName {
 
     /// Does the same as [`QueryName::read`], and overwrites this name. After `false` its content is
     /// undefined.
-    #[inline]
+    #[inline(always)]
     pub fn read_into(&mut self, bytes: &[u8]) -> bool {
         let (mut at, mut labels) = (0, 0);
         loop {

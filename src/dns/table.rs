@@ -7,7 +7,7 @@
 
 use std::{
     hash::{BuildHasher, Hasher},
-    hint::black_box,
+    hint::select_unpredictable,
     mem,
 };
 
@@ -16,19 +16,21 @@ use foldhash::{
     SharedSeed,
     quality::{FoldHasher, RandomState},
 };
-use imbl::Vector;
 
-use super::{octets, packed_name::PackedName};
+use super::packed_name::PackedName;
+use crate::octets;
 
 mod builder;
+mod radix_vec;
 
 pub use builder::Builder;
+use radix_vec::RadixVec;
 
 /// A map from owner names to packed names.
 #[derive(Clone)]
 pub struct Table {
     /// Never empty.
-    buckets: Vector<Bucket>,
+    buckets: RadixVec<Bucket>,
     len: usize,
     hashing: Hashing,
 }
@@ -75,7 +77,7 @@ impl Table {
     /// An empty table.
     pub fn new() -> Table {
         let empty = Bucket::of(&[]);
-        Table { buckets: Vector::unit(empty), len: 0, hashing: Hashing::new() }
+        Table { buckets: RadixVec::from_iter([empty]), len: 0, hashing: Hashing::new() }
     }
 
     /// Builds a table from packed names. A later one replaces an earlier one with the same owner.
@@ -92,7 +94,7 @@ impl Table {
     /// be in its bucket, and only once.
     pub fn restore(seeds: Seeds, buckets: impl Iterator<Item = Bytes>) -> Option<Table> {
         let hashing = Hashing::of(seeds);
-        let buckets: Vector<Bucket> = buckets.map(Bucket).collect();
+        let buckets: RadixVec<Bucket> = buckets.map(Bucket).collect();
         let (mut len, count) = (0, buckets.len());
         for (place, bucket) in buckets.iter().enumerate() {
             let is_here = |tag_here, owner: &[u8]| {
@@ -153,7 +155,7 @@ impl Table {
             None => kept.push((tag(hash), node)),
         }
         let bucket = Bucket::of(&kept);
-        self.buckets.set(place, bucket);
+        self.buckets[place] = bucket;
         if known.is_none() {
             self.len += 1;
             if self.len > FULL * self.buckets.len() {
@@ -171,7 +173,7 @@ impl Table {
         let mut kept: Vec<(u8, &[u8])> = bucket.nodes().collect();
         kept.swap_remove(n);
         let bucket = Bucket::of(&kept);
-        self.buckets.set(place, bucket);
+        self.buckets[place] = bucket;
         self.len -= 1;
         if self.buckets.len() > 1 && self.len < SPARSE * self.buckets.len() {
             self.merge();
@@ -182,7 +184,7 @@ impl Table {
     pub fn set_children(&mut self, owner: &[u8], children: u32) -> bool {
         let hash = self.hashing.hash(owner);
         let place = index(hash, self.buckets.len());
-        let Some(bucket) = self.buckets.get_mut(place) else { return false };
+        let bucket = &mut self.buckets[place];
         let Some((n, node)) = bucket.find(tag(hash), owner) else { return false };
         if node.children() == children {
             return true;
@@ -201,18 +203,18 @@ impl Table {
         let hash = |node: &[u8]| self.hashing.hash(PackedName(node).owner());
         let (stay, go): (Vec<_>, Vec<_>) =
             parted.nodes().partition(|(_, node)| index(hash(node), new + 1) == source);
-        self.buckets.set(source, Bucket::of(&stay));
-        self.buckets.push_back(Bucket::of(&go));
+        self.buckets[source] = Bucket::of(&stay);
+        self.buckets.push(Bucket::of(&go));
     }
 
     /// Removes the last bucket, and moves its names back to the one that it was split from.
     fn merge(&mut self) {
-        let Some(last) = self.buckets.pop_back() else { return };
+        let Some(last) = self.buckets.pop() else { return };
         let left = self.buckets.len();
         let source = index(left as u64, left);
         let both = self.buckets[source].clone();
         let all: Vec<_> = both.nodes().chain(last.nodes()).collect();
-        self.buckets.set(source, Bucket::of(&all));
+        self.buckets[source] = Bucket::of(&all);
     }
 }
 
@@ -226,7 +228,7 @@ impl<'t> Probe<'t> {
     /// Brings the tags and offsets of a usual bucket into the processor's cache.
     #[inline]
     pub(super) fn load_bucket(&self) {
-        load_ends(&self.bucket.0[..self.bucket.0.len().min(HEAD + (1 + END) * BUILT)]);
+        octets::load_ends(&self.bucket.0[..self.bucket.0.len().min(HEAD + (1 + END) * BUILT)]);
     }
 
     /// Chooses the candidate by its tag.
@@ -244,7 +246,7 @@ impl<'t> Probe<'t> {
     /// Brings the candidate into the processor's cache.
     #[inline]
     pub(super) fn load_name(&self) {
-        load_ends(self.candidate.map_or(&[], |candidate| candidate.0));
+        octets::load_ends(self.candidate.map_or(&[], |candidate| candidate.0));
     }
 
     /// Ends the lookup, after [`Probe::choose`].
@@ -254,14 +256,6 @@ impl<'t> Probe<'t> {
             true => self.candidate,
             false => self.bucket.find(self.tag, owner).map(|(_, node)| node),
         }
-    }
-}
-
-/// Reads the first and the last octet. No later instruction waits for them.
-#[inline]
-fn load_ends(octets: &[u8]) {
-    if let [first, .., last] = octets {
-        black_box(first ^ last);
     }
 }
 
@@ -303,7 +297,7 @@ impl Hashing {
 fn index(hash: u64, count: usize) -> usize {
     let mask = count.next_power_of_two() - 1;
     let index = hash as usize & mask;
-    if index < count { index } else { index & (mask >> 1) }
+    select_unpredictable(index < count, index, index & (mask >> 1))
 }
 
 /// One octet of a hash, which rules out most other names of a bucket without reading them.

@@ -15,6 +15,7 @@ use crate::id::Id;
 mod builder;
 mod excerpt;
 mod fetch;
+mod hash;
 mod node;
 mod piece;
 mod proof;
@@ -26,6 +27,7 @@ pub use fetch::{Fetch, Fetched, WHOLE, Want};
 pub use piece::{Nodes, Path, Piece, Read, Visited};
 pub use proof::{Proof, ProofRefusal};
 
+use hash::{empty_hash, leaf_hash, node_hash};
 use node::{Node, Row, build, graft, insert, remove};
 use subtree::{Rows, Subtree};
 
@@ -200,27 +202,6 @@ fn after<'n>(root: &'n Arc<Node>, key: Option<&Id>) -> Vec<Subtree<'n>> {
 fn nibble(key: &Id, depth: usize) -> usize {
     let byte = key.as_bytes()[depth / 2];
     usize::from(if depth.is_multiple_of(2) { byte >> 4 } else { byte & 15 })
-}
-
-fn leaf_hash(key: &Id, value_hash: &Id) -> Id {
-    Id::hash(&[&[0], key.as_bytes(), value_hash.as_bytes()])
-}
-
-fn empty_hash() -> Id {
-    Id::hash(&[&[2]])
-}
-
-/// H(0x01, 16 children), where `children` are those of the set bits in `mask`.
-fn node_hash(mask: u16, children: impl IntoIterator<Item = Id>) -> Id {
-    use std::sync::LazyLock;
-    static EMPTY: LazyLock<Id> = LazyLock::new(empty_hash);
-    let mut bytes = [1; 1 + 16 * 32];
-    let mut children = children.into_iter();
-    for (n, place) in bytes[1..].chunks_exact_mut(32).enumerate() {
-        let present = if mask & 1 << n != 0 { children.next() } else { None };
-        place.copy_from_slice(present.unwrap_or(*EMPTY).as_bytes());
-    }
-    Id::hash(&[&bytes])
 }
 
 fn diff<'a>(

@@ -3,9 +3,7 @@
 //! Names wait in heaps, each for a few hundred buckets that fit into a processor's cache together. A heap is freed once
 //! its buckets are built, so that a large page is never in memory twice.
 
-use imbl::Vector;
-
-use super::{BUILT, Bucket, Hashing, Table, index, tag};
+use super::{BUILT, Bucket, Hashing, RadixVec, Table, index, tag};
 use crate::{chunks::Chunks, dns::packed_name::PackedName};
 
 /// Buckets for each heap (choice: 4096 names, some 200 kB).
@@ -43,17 +41,20 @@ impl Builder {
 
     /// The table of all names.
     pub fn finish(self) -> Table {
-        let (mut buckets, mut len) = (Vector::new(), 0);
+        let (mut buckets, mut len) = (RadixVec::new(), 0);
         for heap in self.heaps {
             for names in by_bucket(&heap).take(self.count - buckets.len()) {
                 let mut kept: Vec<(u8, &[u8])> = Vec::with_capacity(names.len());
+                let mut has_tag = [false; 256];
                 for (tag, name) in names {
-                    let owner = PackedName(name).owner();
-                    kept.retain(|(other, at)| *other != tag || PackedName(at).owner() != owner);
+                    if std::mem::replace(&mut has_tag[usize::from(tag)], true) {
+                        let owner = PackedName(name).owner();
+                        kept.retain(|(other, at)| *other != tag || PackedName(at).owner() != owner);
+                    }
                     kept.push((tag, name));
                 }
                 len += kept.len();
-                buckets.push_back(Bucket::of(&kept));
+                buckets.push(Bucket::of(&kept));
             }
         }
         Table { buckets, len, hashing: self.hashing }

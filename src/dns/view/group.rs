@@ -6,7 +6,8 @@
 
 use super::{Found, PageView, Place, View};
 use crate::{
-    dns::{octets, query_name::QueryName, suffix, table::Probe},
+    dns::{query_name::QueryName, suffix, table::Probe},
+    octets,
     page::record::RecordType,
 };
 
@@ -51,21 +52,18 @@ impl<'v> Group<'v> {
         let cut = path.labels().saturating_sub(labels);
         if cut > 0 && octets::equal(path.suffix(cut), name) {
             let probe = page.nodes.probe(path.owner(cut - 1, cut));
+            probe.load_bucket();
             self.begun[n] = Some(Begun { page, ttl_max, cut, probe });
         }
     }
 
-    /// Loads the memory of all lookups that have begun.
+    /// Loads the names of all lookups that have begun.
     #[inline]
     pub(in crate::dns) fn load(&mut self) {
-        for begun in &self.begun {
-            begun.iter().for_each(|begun| begun.probe.load_bucket());
-        }
         for begun in &mut self.begun {
-            begun.iter_mut().for_each(|begun| begun.probe.choose());
-        }
-        for begun in &self.begun {
-            begun.iter().for_each(|begun| begun.probe.load_name());
+            let Some(Begun { probe, .. }) = begun else { continue };
+            probe.choose();
+            probe.load_name();
         }
     }
 

@@ -95,9 +95,8 @@ fn of_heap(heap: Chunks, depth: usize) -> Option<Arc<Node>> {
         drop((keys, heap));
         return joined(heaps.into_iter().map(|heap| of_heap(heap, depth + 1)), depth);
     }
-    let mut rows: Vec<Row> = keys.iter().zip(heap.iter().map(|record| &record[32..])).collect();
-    // Stable, so that the later of two equal keys stays behind the earlier.
-    rows.sort_by_key(|(key, _)| *key);
+    let rows: Vec<Row> = keys.iter().zip(heap.iter().map(|record| &record[32..])).collect();
+    let mut rows = sorted(&rows);
     rows.dedup_by(|later, earlier| {
         let is_same = later.0 == earlier.0;
         if is_same {
@@ -106,6 +105,21 @@ fn of_heap(heap: Chunks, depth: usize) -> Option<Arc<Node>> {
         is_same
     });
     (!rows.is_empty()).then(|| build(&rows, depth))
+}
+
+/// Leaves in the order of their keys. The later of two equal keys stays behind the earlier.
+fn sorted<'r>(rows: &[Row<'r>]) -> Vec<Row<'r>> {
+    // Numbers sort several times as fast: the first octets of a key, then its place.
+    let places = rows.len().next_power_of_two() as u64 - 1;
+    let head = |key: &Id| key.as_bytes().first_chunk().map_or(0, |head| u64::from_be_bytes(*head));
+    let number = |(n, (key, _)): (usize, &Row)| head(key) & !places | n as u64;
+    let mut numbers: Vec<u64> = rows.iter().enumerate().map(number).collect();
+    numbers.sort_unstable();
+    let mut rows: Vec<Row> =
+        numbers.iter().map(|number| rows[(number & places) as usize]).collect();
+    // This is one pass, unless different keys begin alike.
+    rows.sort_by_key(|(key, _)| *key);
+    rows
 }
 
 #[cfg(test)]

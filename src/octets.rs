@@ -1,0 +1,88 @@
+//! Compares, copies and prefetches short strings of octets.
+//!
+//! Names and records have some dozen octets. A call of `memcmp` or `memcpy` costs more than moving whole words.
+
+/// Whether two strings are equal.
+#[inline(always)]
+pub(crate) fn equal(one: &[u8], other: &[u8]) -> bool {
+    match one.len() {
+        len if len != other.len() => false,
+        4..8 => ends_equal::<4>(one, other),
+        8..=16 => ends_equal::<8>(one, other),
+        _ => one == other,
+    }
+}
+
+/// Copies a string to a place of the same length.
+#[inline(always)]
+pub(crate) fn copy(to: &mut [u8], from: &[u8]) {
+    match from.len() {
+        2..4 => copy_ends::<2>(to, from),
+        4..8 => copy_ends::<4>(to, from),
+        8..16 => copy_ends::<8>(to, from),
+        16..=32 => copy_ends::<16>(to, from),
+        33..=64 => copy_ends::<32>(to, from),
+        _ => to.copy_from_slice(from),
+    }
+}
+
+#[inline(always)]
+fn copy_ends<const N: usize>(to: &mut [u8], from: &[u8]) {
+    if let (Some(to), Some(from)) = (to.first_chunk_mut::<N>(), from.first_chunk()) {
+        *to = *from;
+    }
+    if let (Some(to), Some(from)) = (to.last_chunk_mut::<N>(), from.last_chunk()) {
+        *to = *from;
+    }
+}
+
+#[inline(always)]
+fn ends_equal<const N: usize>(one: &[u8], other: &[u8]) -> bool {
+    one.first_chunk::<N>() == other.first_chunk() && one.last_chunk::<N>() == other.last_chunk()
+}
+
+/// Asks the processor to bring this address into its cache, if it has an instruction for that.
+#[inline(always)]
+pub(crate) fn prefetch(address: *const u8) {
+    #[cfg(target_arch = "x86_64")]
+    #[expect(unsafe_code, reason = "stable Rust has no safe prefetch")]
+    // SAFETY: every x86-64 processor has SSE, and the instruction accepts any address.
+    unsafe {
+        std::arch::x86_64::_mm_prefetch::<{ std::arch::x86_64::_MM_HINT_T0 }>(address.cast());
+    }
+    #[cfg(not(target_arch = "x86_64"))]
+    let _ = address;
+}
+
+/// Brings the first and the last octet into the processor's cache. No later instruction waits for them.
+#[inline(always)]
+pub(crate) fn load_ends(octets: &[u8]) {
+    let [first, .., last] = octets else { return };
+    if cfg!(target_arch = "x86_64") {
+        prefetch(first);
+        prefetch(last);
+    } else {
+        std::hint::black_box(first ^ last);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_octet_is_copied_and_compared() {
+        for len in 0..70 {
+            let from: Vec<u8> = (1..=len).collect();
+            let mut to = vec![0; from.len()];
+            copy(&mut to, &from);
+            assert!(to == from && equal(&to, &from));
+            assert!(!equal(&to, &[&from[..], &from, &[len]].concat()));
+            for at in 0..to.len() {
+                to[at] ^= 1;
+                assert!(!equal(&to, &from), "{at} of {len}");
+                to[at] ^= 1;
+            }
+        }
+    }
+}
