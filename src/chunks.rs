@@ -1,12 +1,14 @@
 //! Chunks: many small records in few allocations, which are read once and freed together.
 //!
-//! A chunk is so large that the allocator gives it pages of its own. Freeing it therefore frees memory for other sizes,
-//! which many small allocations of different owners would not.
+//! Later chunks are so large that the allocator gives each pages of its own. Freeing one therefore frees memory for other
+//! sizes, which many small allocations of different owners would not.
 
 use crate::octets;
 
-/// Octets of a chunk (choice: more than mimalloc puts on one page with others, 128 KiB).
-const CHUNK_BYTES: usize = 256 * 1024;
+/// Octets of the first two chunks (choice: little stays unused in a page of a million names).
+const FIRST_BYTES: usize = 256 * 1024;
+/// Octets of later chunks (choice: more than mimalloc puts on one page with others, 512 KiB).
+const LATER_BYTES: usize = 636 * 1024;
 /// Room that a chunk must have for another record (choice). A longer one makes the chunk grow.
 const RECORD_BYTES: usize = 1024;
 
@@ -17,17 +19,19 @@ pub struct Chunks(Vec<Vec<u8>>);
 impl Chunks {
     /// Chunks that will have many records.
     pub fn large() -> Chunks {
-        Chunks(vec![Vec::with_capacity(CHUNK_BYTES)])
+        Chunks(vec![Vec::with_capacity(FIRST_BYTES)])
     }
 
     /// Adds the record that `write` appends.
     #[inline]
     pub fn push(&mut self, write: impl FnOnce(&mut Vec<u8>)) {
-        let has_room = |chunk: &&mut Vec<u8>| chunk.len() + RECORD_BYTES <= CHUNK_BYTES;
+        let count = self.0.len();
+        let size = |nth: usize| if nth <= 2 { FIRST_BYTES } else { LATER_BYTES };
+        let has_room = |chunk: &&mut Vec<u8>| chunk.len() + RECORD_BYTES <= size(count);
         let chunk = match self.0.last_mut().filter(has_room) {
             Some(chunk) => chunk,
             None => {
-                let capacity = if self.0.is_empty() { 0 } else { CHUNK_BYTES };
+                let capacity = if count == 0 { 0 } else { size(count + 1) };
                 self.0.push_mut(Vec::with_capacity(capacity))
             }
         };
