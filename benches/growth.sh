@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Measures how time and memory grow with a page: it founds, starts, exports and syncs pages of two sizes.
 #
-#     benches/growth.sh                       1,000,000 and 10,000,000 names, some five minutes
-#     NAMES="100000 1000000" benches/growth.sh
+#     benches/growth.sh                       1,000,000 and 10,000,000 names, five rounds in alternation; medians and ratios
+#     ROUNDS=1 NAMES="100000 1000000" benches/growth.sh
 #
 # start    `serve` with a new page until the first answer; reads the log
 # export   `page export` to a bundle, without a daemon
@@ -14,6 +14,7 @@
 . "$(dirname "$0")/common.sh"
 
 read -ra sizes <<< "${NAMES:-1000000 10000000}"
+rounds=${ROUNDS:-5}
 port=${PORT:-25380}
 wait_seconds=${WAIT_SECONDS:-600}
 
@@ -43,7 +44,7 @@ peak_kib() { awk '/^VmHWM/ { print $2 }' "/proc/$1/status"; }
 
 # Prints a line: what, the time since $started, and the peak memory in KiB.
 line() { awk -v what="$1" -v us="$(($(now_us) - started))" -v kib="$2" \
-    'BEGIN { printf "%-9s %8.1f s %8.0f MiB\n", what, us / 1e6, kib / 1024 }'; }
+    'BEGIN { printf "%-9s %8.2f s %8.0f MiB\n", what, us / 1e6, kib / 1024 }' | tee -a "$scratch/$1-$names"; }
 
 # Runs djdns with the home $2, and prints a line with the name $1.
 measured() {
@@ -61,7 +62,9 @@ measured() {
     line "$what" "$peak"
 }
 
-for names in "${sizes[@]}"; do
+# Measures a page with $1 names.
+measure() {
+    names=$1
     echo "$names names"
     giver=$scratch/giver taker=$scratch/taker
     rm -rf "$giver" "$taker"
@@ -89,4 +92,15 @@ for names in "${sizes[@]}"; do
     line sync "$(peak_kib "$server")"
     kill "$giving" "$server"
     wait
+}
+
+for ((round = 1; round <= rounds; round++)); do
+    for size in "${sizes[@]}"; do measure "$size"; done
+done
+echo "medians of $rounds with ${sizes[0]} and ${sizes[-1]} names, and their ratios:"
+for what in found export start sync; do
+    for size in "${sizes[0]}" "${sizes[-1]}"; do
+        for column in 2 4; do awk -v column="$column" '{ print $column }' "$scratch/$what-$size" | median; done
+    done | xargs | awk -v what="$what" \
+        '{ printf "%-9s %6.2f s %5d MiB %8.2f s %5d MiB %6.1f %5.1f\n", what, $1, $2, $3, $4, $3 / $1, $4 / $2 }'
 done
