@@ -28,12 +28,15 @@ struct Line {
     held: Vec<u8>,
     /// Whether writes are held back.
     is_corked: bool,
+    /// Whether bytes were read and nothing was sent since.
+    owes_ack: bool,
 }
 
 impl Corked {
     /// A stream that is not corked yet.
     pub(super) fn new(stream: TcpStream) -> Corked {
-        Corked(Arc::new(Cork(Mutex::new(Line { stream, held: Vec::new(), is_corked: false }))))
+        let line = Line { stream, held: Vec::new(), is_corked: false, owes_ack: false };
+        Corked(Arc::new(Cork(Mutex::new(line))))
     }
 
     /// Its cork, which holds bytes back from now on.
@@ -61,8 +64,10 @@ impl Cork {
                     break;
                 }
             }
+            let mut line = self.line();
             // A broken connection ends the work when it reads.
-            let _ = self.line().poll_send(context);
+            let _ = line.poll_send(context);
+            line.acknowledge();
             Poll::Pending
         })
         .await
@@ -70,6 +75,16 @@ impl Cork {
 }
 
 impl Line {
+    /// Acknowledges received bytes at once, unless an answer has done so.
+    ///
+    /// Clients with Nagle's algorithm send the body of a POST only once its headers are acknowledged. Linux would wait
+    /// 40 ms for an answer to carry that ACK (RFC 1122 section 4.2.3.2).
+    fn acknowledge(&mut self) {
+        if mem::take(&mut self.owes_ack) {
+            let _ = self.stream.set_quickack(true);
+        }
+    }
+
     /// Sends all held bytes.
     fn poll_send(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         let mut sent = 0;
@@ -85,6 +100,7 @@ impl Line {
             }
         };
         self.held.drain(..sent);
+        self.owes_ack &= sent == 0;
         if matches!(result, Poll::Ready(Err(_))) {
             self.held = Vec::new();
         }
@@ -109,7 +125,10 @@ impl AsyncRead for Corked {
         context: &mut Context<'_>,
         into: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0.line().stream).poll_read(context, into)
+        let mut line = self.0.line();
+        let read = ready!(Pin::new(&mut line.stream).poll_read(context, into));
+        line.owes_ack = true;
+        Poll::Ready(read)
     }
 }
 
@@ -159,5 +178,33 @@ impl AsyncWrite for Corked {
         let mut line = self.0.line();
         ready!(line.poll_send(context))?;
         Pin::new(&mut line.stream).poll_shutdown(context)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt;
+    use tokio::{
+        io::{AsyncReadExt, AsyncWriteExt},
+        net::TcpListener,
+    };
+
+    use super::*;
+
+    #[tokio::test]
+    async fn half_a_request_is_acknowledged_at_once() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let mut client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let (stream, _) = listener.accept().await.unwrap();
+        // Linux delays ACKs like this once a connection has carried an answer.
+        stream.set_quickack(false).unwrap();
+        client.write_all(b"head").await.unwrap();
+        stream.readable().await.unwrap();
+        let mut corked = Corked::new(stream);
+        let cork = corked.cork();
+        let mut request = [0; 8];
+        assert!(cork.send_after(corked.read_exact(&mut request)).now_or_never().is_none());
+        assert!(request.starts_with(b"head"));
+        assert!(cork.line().stream.quickack().unwrap());
     }
 }
