@@ -311,9 +311,14 @@ impl Verify {
             Some(_) => "is stored correctly, but forked",
             None => "is correct",
         };
+        // A page that was taken over at a later seal has no founding entries here.
+        let founding = match (verified.held_from, verified.entries) {
+            (1.., 0) => String::new(),
+            (_, entries) => format!("{entries} entries at its founding, "),
+        };
         output::print(&format!(
-            "{} {found}: {} entries at its founding, {} statements, {signatures}{seals}{} bytes of log\n",
-            verified.name, verified.entries, verified.statements, verified.log_bytes
+            "{} {found}: {founding}{} statements, {signatures}{seals}{} bytes of log\n",
+            verified.name, verified.statements, verified.log_bytes
         ))?;
         if verified.held_from > 0 {
             output::print(&format!(
