@@ -89,7 +89,9 @@ pub struct OpenHeight {
 pub struct OpenRounds {
     /// When timers are due, in ticks; the largest number: never.
     pub wake_at: u64,
-    /// Changes with every message that is new here.
+    /// The newest seal of the page.
+    pub previous: Id,
+    /// Changes with every message that is new here. Each height counts from 0.
     pub version: u64,
 }
 
@@ -217,7 +219,8 @@ impl OpenHeight {
         let is_silent = self.electorate.power.contains_key(&self.rounds.me())
             && (self.is_doubled() || !self.may_vote());
         let wake_at = self.rounds.wake_at().filter(|_| !is_silent).unwrap_or(u64::MAX);
-        self.is_open().then_some(OpenRounds { wake_at, version: self.version })
+        let previous = self.place.previous;
+        self.is_open().then_some(OpenRounds { wake_at, previous, version: self.version })
     }
 
     /// Notes that the page has changed: seats may vote through other nodes, and proposals may be judged otherwise.

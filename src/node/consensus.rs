@@ -42,6 +42,7 @@ impl Node {
         if state.of(id).has_recalled {
             height.note_recalled();
         }
+        let was_open = height.is_open();
         let electorate = height.electorate();
         let power = electorate.power.get(&self.key().raw()).copied().unwrap_or_default();
         let is_alone = power >= electorate.quorum;
@@ -99,8 +100,10 @@ impl Node {
                 return false;
             }
         }
+        // The sync engine runs the timers, also that which waits for the first proposal.
+        let has_opened = !was_open && height.is_open();
         state.of(id).height = Some(height);
-        if has_spoken {
+        if has_spoken || has_opened {
             self.tell_change(id);
         }
         false

@@ -40,14 +40,17 @@ pub fn announce(
     let is_inbound = |peer: &PublicKey| manager.peers.get(peer).is_none_or(|peer| !peer.outbound);
     followers.sort_by_key(is_inbound);
     let waits_until = manager.after(NEWS_PAUSE);
+    let has_sealed = seal != standing.seal && held.governance.is_named(&manager.me);
     let mut new: Option<Vec<Id>> = None;
     for (n, peer) in followers.iter().enumerate() {
         let Some(state) = page.peers.get_mut(peer) else { continue };
-        if state.standing == standing {
+        // Votes go only to peers that are known to be at the same seal (S3).
+        let needs_seal = has_sealed && held.governance.is_named(peer);
+        if state.standing == standing && !needs_seal {
             state.news = None;
             continue;
         }
-        if n >= NEWS_AT_ONCE && giver != Some(peer) {
+        if n >= NEWS_AT_ONCE && giver != Some(peer) && !needs_seal {
             let waiting = Waiting { at: waits_until, seal, open: open.clone() };
             let at = state.news.get_or_insert(waiting).at;
             page.wake(at);

@@ -65,8 +65,8 @@ pub struct RoundsExchange {
     pub is_asked: bool,
     /// When the last request was sent.
     pub asked_at: u64,
-    /// The version of the messages here at that time.
-    pub version: Option<u64>,
+    /// The newest seal at that time, and the version of the messages about the next one.
+    pub version: Option<(Id, u64)>,
     /// Requests since that changed.
     pub idle: u32,
 }

@@ -30,6 +30,7 @@ pub fn run(
     for peer in beside.iter().filter(|_| !lacking.is_empty()) {
         want_list.on_sealed(peer, lacking.iter(), page, replica);
     }
+    let version = Some((open.previous, open.version));
     for peer in beside {
         if !manager.has_rounds(&peer) {
             continue;
@@ -40,7 +41,7 @@ pub fn run(
             continue;
         }
         // What the peer did not keep when it was told is of no use to it, or not yet.
-        let is_new = exchange.version != Some(open.version);
+        let is_new = exchange.version != version;
         let news = if is_new { replica.round_news(&page.id, &peer) } else { News::None };
         let pause = match news {
             News::Own => ROUNDS_PAUSE,
@@ -55,7 +56,7 @@ pub fn run(
             continue;
         }
         exchange.idle = if is_new { 0 } else { exchange.idle.saturating_add(1) };
-        exchange.version = Some(open.version);
+        exchange.version = version;
         let Some(messages) = replica.round_request(&page.id, &peer) else { continue };
         if page.ask(&peer, Request::Rounds(messages), manager)
             && let Some(state) = page.peers.get_mut(&peer)

@@ -352,4 +352,5 @@ mod evicted;
 mod forks;
 mod network;
 mod room;
+mod rounds;
 mod steps;
