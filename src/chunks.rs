@@ -46,6 +46,12 @@ impl Chunks {
         }
     }
 
+    /// Removes all records, and keeps the memory of the first chunk.
+    pub fn clear(&mut self) {
+        self.0.truncate(1);
+        self.0.iter_mut().for_each(Vec::clear);
+    }
+
     /// All records.
     pub fn iter(&self) -> impl Iterator<Item = &[u8]> {
         self.0.iter().flat_map(|chunk| {

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use super::{
-    DEPTH_MAX, Trie, build, nibble,
+    Trie, build, nibble,
     node::{Node, Row, join},
 };
 use crate::{chunks::Chunks, id::Id};
@@ -64,12 +64,17 @@ impl Builder {
     /// The trie of all leaves.
     pub fn finish(self) -> Trie {
         if self.heaps.len() <= 1 {
-            return Trie { root: self.heaps.into_iter().next().and_then(|heap| of_heap(heap, 0)) };
+            return Trie { root: self.heaps.into_iter().next().and_then(|heap| of_heap(&heap, 0)) };
         }
         let mut heaps = self.heaps.into_iter();
-        let parts =
-            (0..16).map(|_| joined(heaps.by_ref().take(16).map(|heap| of_heap(heap, 2)), 1));
-        Trie { root: joined(parts, 0) }
+        // All heaps are split into the same parts: new memory for each took a fifth of all page faults.
+        let mut parts: [Chunks; 16] = Default::default();
+        let mut subtree = |heap: Chunks| match heap.iter().nth(HEAP_LEAVES) {
+            Some(_) => of_split_heap(&heap, 2, &mut parts),
+            None => of_heap(&heap, 2),
+        };
+        let children = (0..16).map(|_| joined(heaps.by_ref().take(16).map(&mut subtree), 1));
+        Trie { root: joined(children, 0) }
     }
 }
 
@@ -83,18 +88,23 @@ fn joined(parts: impl Iterator<Item = Option<Arc<Node>>>, depth: usize) -> Optio
     (mask != 0).then(|| join(mask, children, depth))
 }
 
-/// The subtree at `depth` of the leaves in a heap, which agree before it.
-fn of_heap(heap: Chunks, depth: usize) -> Option<Arc<Node>> {
-    let leaf = |record: &[u8]| record.first_chunk().map_or(Id::ZERO, |key| Id::from_bytes(*key));
-    let keys: Vec<Id> = heap.iter().map(leaf).collect();
-    if keys.len() > HEAP_LEAVES && depth < DEPTH_MAX {
-        let mut heaps: Vec<Chunks> = (0..16).map(|_| Chunks::large()).collect();
-        for (key, record) in keys.iter().zip(heap.iter()) {
-            heaps[nibble(key, depth)].push(|to| to.extend_from_slice(record));
-        }
-        drop((keys, heap));
-        return joined(heaps.into_iter().map(|heap| of_heap(heap, depth + 1)), depth);
+/// The key of a record.
+fn key_of(record: &[u8]) -> Id {
+    record.first_chunk().map_or(Id::ZERO, |key| Id::from_bytes(*key))
+}
+
+/// As [`of_heap`], for a heap that is larger than a processor's cache. It is copied into a part for each nibble.
+fn of_split_heap(heap: &Chunks, depth: usize, parts: &mut [Chunks; 16]) -> Option<Arc<Node>> {
+    parts.iter_mut().for_each(Chunks::clear);
+    for record in heap.iter() {
+        parts[nibble(&key_of(record), depth)].push(|to| to.extend_from_slice(record));
     }
+    joined(parts.iter().map(|part| of_heap(part, depth + 1)), depth)
+}
+
+/// The subtree at `depth` of the leaves in a heap, which agree before it.
+fn of_heap(heap: &Chunks, depth: usize) -> Option<Arc<Node>> {
+    let keys: Vec<Id> = heap.iter().map(key_of).collect();
     let rows: Vec<Row> = keys.iter().zip(heap.iter().map(|record| &record[32..])).collect();
     let mut rows = sorted(&rows);
     rows.dedup_by(|later, earlier| {
@@ -126,22 +136,22 @@ fn sorted<'r>(rows: &[Row<'r>]) -> Vec<Row<'r>> {
 mod tests {
     use super::*;
 
-    /// P9 accepts: leaves in any order, also many of one heap, and many of one key.
+    /// P9 accepts: leaves in any order, also many in two heaps, and many of one key.
     #[test]
     fn full_heaps_are_split() {
         let key = |n: u32| {
             let mut key = *Id::hash(&[&n.to_be_bytes()]).as_bytes();
-            key[0] = 7;
+            key[0] = 7 + (n % 2) as u8;
             Id::from_bytes(key)
         };
         let mut builder = Builder::default();
         let mut expect = Trie::default();
-        for n in 0..HEAP_LEAVES as u32 + 9 {
+        for n in 0..2 * HEAP_LEAVES as u32 + 9 {
             builder.push(key(n), &[&n.to_be_bytes()]);
             builder.push(key(1), &[b"later", &n.to_be_bytes()]);
             expect.insert(key(n), n.to_be_bytes());
         }
-        let last = HEAP_LEAVES as u32 + 8;
+        let last = 2 * HEAP_LEAVES as u32 + 8;
         expect.insert(key(1), [&b"later"[..], &last.to_be_bytes()].concat());
         assert_eq!(builder.finish().root(), expect.root());
     }
