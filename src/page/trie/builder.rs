@@ -67,7 +67,7 @@ impl Builder {
             return Trie { root: self.heaps.into_iter().next().and_then(|heap| of_heap(&heap, 0)) };
         }
         let mut heaps = self.heaps.into_iter();
-        // All heaps are split into the same parts: new memory for each took a fifth of all page faults.
+        // All heaps are split into the same parts: new ones would cost page faults for every heap.
         let mut parts: [Chunks; 16] = Default::default();
         let mut subtree = |heap: Chunks| match heap.iter().nth(HEAP_LEAVES) {
             Some(_) => of_split_heap(&heap, 2, &mut parts),
