@@ -16,7 +16,7 @@ use std::{
     time::Duration,
 };
 
-use quinn::{Endpoint, EndpointConfig, IdleTimeout, TokioRuntime, TransportConfig, VarInt};
+use quinn::{Endpoint, IdleTimeout, TokioRuntime, TransportConfig, VarInt};
 use tokio::{sync::Semaphore, time::timeout};
 
 pub use self::{
@@ -42,6 +42,7 @@ mod connection;
 mod connection_limits;
 mod fault;
 mod handshake;
+mod reset;
 mod slow_readers;
 mod sockets;
 mod table;
@@ -180,7 +181,7 @@ impl Network {
         }
         let (client, server) = quic(&key, &bounds)?;
         let sockets: Result<Vec<Listening>, std::io::Error> =
-            sockets.into_iter().map(|socket| Listening::on(socket, server.clone())).collect();
+            sockets.into_iter().map(|socket| Listening::on(socket, &key, server.clone())).collect();
         let (table, news) = Table::new(key.public());
         let shared = Arc::new(Shared {
             me: key.public(),
@@ -291,10 +292,14 @@ impl Shared {
 }
 
 impl Listening {
-    fn on(socket: UdpSocket, server: quinn::ServerConfig) -> Result<Listening, std::io::Error> {
+    fn on(
+        socket: UdpSocket,
+        key: &SecretKey,
+        server: quinn::ServerConfig,
+    ) -> Result<Listening, std::io::Error> {
         let address = socket.local_addr()?;
         let both = address.is_ipv6() && !socket2::SockRef::from(&socket).only_v6()?;
-        let (config, runtime) = (EndpointConfig::default(), Arc::new(TokioRuntime));
+        let (config, runtime) = (reset::endpoint_config(key, address), Arc::new(TokioRuntime));
         let endpoint = Endpoint::new(config, Some(server), socket, runtime)?;
         Ok(Listening { address, both, endpoint })
     }

@@ -63,8 +63,8 @@ pub const NETWORK_IDLE: Duration = Duration::from_secs(15);
 pub const NETWORK_HEARD_EVERY: Duration = Duration::from_secs(2);
 /// Silence after which a peer is shown as silent (choice: one keep-alive and one check missed).
 pub const NETWORK_SILENT: Duration = Duration::from_secs(8);
-/// The least age of a connection at which a second one, opened by the peer, means that the peer
-/// lost the first. Below it, both sides called at once (choice: as long as a handshake takes).
+/// The least age of a connection at which its replacement by the peer means that another node has
+/// this node's key. Below it, both sides may have called at once (choice: as long as a handshake takes).
 pub const NETWORK_CROSSING: Duration = NETWORK_HANDSHAKE_TIME;
 /// Unfinished requests of one peer at a time (N6; RFC 9000 section 4.6).
 pub const NETWORK_STREAMS_MAX: u32 = 64;

@@ -42,6 +42,13 @@ pub enum Misbehaviour {
     Transport(String),
 }
 
+impl Misbehaviour {
+    /// Whether it is a timeout, which lost packets cause as well. That is no fault of the peer (N6).
+    pub(crate) fn is_timeout(&self) -> bool {
+        matches!(self, Misbehaviour::Silence | Misbehaviour::NoOpening | Misbehaviour::Unread)
+    }
+}
+
 /// Why a connection with a peer ended.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CloseReason {

@@ -46,6 +46,7 @@ pub(super) async fn receive(shared: Arc<Shared>, endpoint: Endpoint) {
 
 /// Handles one inbound connection.
 async fn welcome(shared: Arc<Shared>, incoming: Incoming, place: Place) {
+    let begun = (shared.ticks)();
     let half_open = shared.places.begin_handshake();
     let Ok(connecting) = incoming.accept() else { return };
     let time = shared.bounds.handshake_time;
@@ -70,7 +71,7 @@ async fn welcome(shared: Arc<Shared>, incoming: Incoming, place: Place) {
     drop(half_open);
     let peer = Peer { key, address: from, outbound: false };
     let (live, queue) = Live::new(peer, connection, place, &shared);
-    match shared.table.adopt(&live) {
+    match shared.table.adopt(&live, begun) {
         Ok(()) => {}
         Err(Some(_)) => return live.close(Code::Duplicate, "another connection stays"),
         Err(None) => return live.close(Code::Farewell, "the node shuts down"),
@@ -137,6 +138,7 @@ async fn agree(
             return Ok(live.peer.clone());
         }
     };
+    let begun = (shared.ticks)();
     let opening = async {
         let send = open(&connection).await?;
         Ok((send, opened(&connection).await?))
@@ -161,7 +163,7 @@ async fn agree(
         }
     };
     let (live, queue) = Live::new(peer, connection, place, shared);
-    match shared.table.adopt(&live) {
+    match shared.table.adopt(&live, begun) {
         Ok(()) => live.run(shared, Notices { send, receive }, queue),
         Err(Some(other)) => {
             live.close(Code::Duplicate, "another connection stays");

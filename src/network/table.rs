@@ -16,7 +16,7 @@ use super::{
     connection_limits::Place,
     fault::{CloseReason, Code, Misbehaviour, REPLACED},
 };
-use crate::{key::PublicKey, limits::NETWORK_CROSSING};
+use crate::key::PublicKey;
 
 /// An event for the [`ConnectionHandler`].
 ///
@@ -99,18 +99,20 @@ impl Table {
         }
     }
 
-    /// Adds a connection, unless the existing one stays.
+    /// Adds a connection, unless the existing one stays. `begun`: when its handshake began here, in ticks.
     ///
     /// # Errors
     /// The connection that stays; none: the network is closed.
-    pub(super) fn adopt(&self, new: &Arc<Live>) -> Result<(), Option<Arc<Live>>> {
+    pub(super) fn adopt(&self, new: &Arc<Live>, begun: u64) -> Result<(), Option<Arc<Live>>> {
         let mut rows = self.rows();
         if rows.closed {
             return Err(None);
         }
         let key = new.peer.key;
         if let Some(old) = rows.live.get(&key) {
-            let aged = new.since.saturating_sub(old.since) > NETWORK_CROSSING.as_millis() as u64;
+            // A peer accepts an outbound connection before this node does, and completes no connection of its own while it
+            // has one. So if its handshake began after that, it has lost the old connection, however young that is.
+            let aged = begun > old.since;
             if stays(self.me, key, old.peer.outbound, new.peer.outbound, aged) == Stays::Old {
                 return Err(Some(old.clone()));
             }
@@ -160,8 +162,8 @@ impl Drop for Claim<'_> {
     }
 }
 
-/// Decides which of two connections between `me` and `peer` stays. `aged`: the old one is so old that the peer knew it
-/// when it opened the new one.
+/// Decides which of two connections between `me` and `peer` stays. `aged`: the peer had accepted the old connection
+/// before the new one began.
 fn stays(me: PublicKey, peer: PublicKey, old_mine: bool, new_mine: bool, aged: bool) -> Stays {
     match (old_mine, new_mine) {
         // This node never opens a second connection on purpose.

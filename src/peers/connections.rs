@@ -84,8 +84,15 @@ impl ConnectionHandler for PeerConnections {
     }
 
     fn misbehaved(&self, key: &PublicKey, what: Misbehaviour) {
-        let what = what.to_string();
-        if let Some(count) = self.0.log_limiter.count(&what) {
+        let (is_timeout, what) = (what.is_timeout(), what.to_string());
+        let count = self.0.log_limiter.count(&what);
+        if is_timeout {
+            if let Some(count) = count {
+                tracing::info!(peer = %key, count, "peer disconnected after a timeout: {what}");
+            }
+            return;
+        }
+        if let Some(count) = count {
             tracing::warn!(peer = %key, count, "peer disconnected because it violated the \
                                                 protocol: {what}");
         }

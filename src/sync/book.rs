@@ -74,6 +74,10 @@ struct Tries {
     failures: u32,
     /// The earliest time for the next attempt, in ticks.
     next: u64,
+    /// When the first of these attempts failed, in ticks.
+    since: u64,
+    /// Whether seals may wait for the node, so that the pauses grow more slowly.
+    is_needed: bool,
 }
 
 /// An address of a node with an unknown key.
@@ -237,7 +241,7 @@ impl Book {
         let seed = self.seed;
         let has_lasted = lasted >= BOOK_LASTED.as_millis() as u64;
         let settle = |tries: &mut Tries, salt: &[u8]| match has_lasted {
-            true => *tries = Tries::default(),
+            true => tries.reset(),
             false => tries.fail(seed, salt, now),
         };
         if let Some(known) = self.met.get_mut(key) {
@@ -246,6 +250,22 @@ impl Book {
         for place in self.places.values_mut().filter(|place| place.key == Some(*key)) {
             settle(&mut place.tries, key.as_bytes());
         }
+    }
+
+    /// Records the end of an inbound connection. A needed node was just there, whatever failed before.
+    pub(crate) fn parted_inbound(&mut self, key: &PublicKey) {
+        let known = self.met.get_mut(key).filter(|known| known.tries.is_needed);
+        known.into_iter().for_each(|known| known.tries.reset());
+    }
+
+    /// Whether [`Book::need`] would change anything. Only an address that once worked is retried that often.
+    pub(crate) fn may_need(&self, key: &PublicKey) -> bool {
+        self.met.get(key).is_some_and(|known| !known.tries.is_needed)
+    }
+
+    /// Notes that seals may wait for a node.
+    pub(crate) fn need(&mut self, key: &PublicKey) {
+        self.met.get_mut(key).into_iter().for_each(|known| known.tries.is_needed = true);
     }
 
     /// Records a failed attempt to connect.
@@ -503,7 +523,7 @@ impl Known {
                 let moved = held.as_ref().is_none_or(|held| held.addresses() != beacon.addresses());
                 self.beacon = Some(beacon.clone());
                 if moved {
-                    self.tries = Tries::default();
+                    self.tries.reset();
                 }
                 if moved { Heard::Newer } else { Heard::Known }
             }
@@ -512,12 +532,24 @@ impl Known {
 }
 
 impl Tries {
-    /// Doubles the pause after each failure, with a random jitter.
+    fn reset(&mut self) {
+        *self = Tries { is_needed: self.is_needed, ..Tries::default() };
+    }
+
+    /// Doubles the pause after each failure, with a random jitter. For a needed node the pause stays a small share of the
+    /// outage.
     fn fail(&mut self, seed: u64, salt: &[u8], now: Moment) {
+        if self.failures == 0 {
+            self.since = now.ticks;
+        }
         let doublings = self.failures.min(20);
         self.failures = self.failures.saturating_add(1);
         let first = BOOK_RETRY_FIRST.as_millis() as u64;
-        let pause = (first << doublings).min(BOOK_RETRY_MAX.as_millis() as u64);
+        let mut pause = (first << doublings).min(BOOK_RETRY_MAX.as_millis() as u64);
+        if self.is_needed {
+            let share = now.ticks.saturating_sub(self.since) / NEEDED_RETRY_SHARE;
+            pause = pause.min(share.max(NEEDED_RETRY_MIN.as_millis() as u64));
+        }
         let jitter = chance(seed ^ u64::from(self.failures), salt) % (pause / 2);
         self.next = now.ticks + pause - pause / 4 + jitter;
     }

@@ -142,7 +142,10 @@ impl SyncEngine {
     fn take(&mut self, input: Input, replica: &dyn Replica) {
         match input {
             Input::Joined { peer, address, outbound } => self.joined(peer, address, outbound),
-            Input::Left { peer } => self.parted(&peer),
+            Input::Left { peer } => {
+                self.note_need(&peer, replica);
+                self.parted(&peer);
+            }
             Input::Told { peer, notice } => self.told(&peer, &notice, replica),
             Input::Untold { peer } => self.manager.tell_soon(&peer),
             Input::Unheard { peer } => self.unheard(&peer),
@@ -166,6 +169,7 @@ impl SyncEngine {
             Input::FoundAt { address, how } => self.found_at(address, how),
             Input::ConnectFailed { key, addresses, .. } => {
                 self.connecting.retain(|address, _| !addresses.contains(address));
+                key.iter().for_each(|key| self.note_need(key, replica));
                 let now = self.manager.now;
                 self.manager.book.failed(key.as_ref(), &addresses, now);
                 self.connect_at = self.connect_at.min(now.ticks + 1);
@@ -195,12 +199,28 @@ impl SyncEngine {
         }
     }
 
+    /// Tells the address book if this node may need another node to seal a page: that node has a seat there, or carries
+    /// votes as a peer.
+    fn note_need(&mut self, key: &PublicKey, replica: &dyn Replica) {
+        let is_needed = |(id, page): (&Id, &Page)| {
+            let Some(held) = replica.held(id) else { return false };
+            held.governance.is_named(&self.manager.me)
+                && (held.governance.is_named(key) || page.context.peers.contains_key(key))
+        };
+        if self.manager.book.may_need(key) && self.pages.iter().any(is_needed) {
+            self.manager.book.need(key);
+        }
+    }
+
     /// Handles the end of a connection.
     pub(super) fn parted(&mut self, key: &PublicKey) {
         let now = self.manager.now;
-        if let Some(peer) = self.manager.peers.get(key).filter(|peer| peer.outbound) {
+        if let Some(peer) = self.manager.peers.get(key) {
             let lasted = now.ticks.saturating_sub(peer.since.ticks);
-            self.manager.book.parted(key, lasted, now);
+            match peer.outbound {
+                true => self.manager.book.parted(key, lasted, now),
+                false => self.manager.book.parted_inbound(key),
+            }
         }
         self.manager.left(key);
     }
