@@ -492,6 +492,9 @@ pub const MIRROR_REFUSED_TOLD: Duration = Duration::from_secs(3600);
 /// Bytes of one frame of a page's log: the largest genesis and room for the heads of records.
 /// Larger changes are refused before they are written.
 pub const LOG_FRAME_BYTES_MAX: usize = 64 * MIB + 64 * KIB;
+/// Damaged logs of one page that are kept after their repair (choice: a failing disk must not fill
+/// itself).
+pub(crate) const DAMAGED_LOGS_KEPT: usize = 3;
 /// Records of large frames whose place is remembered, 40 bytes each (choice: more than a seal can list).
 pub const LOG_EXTENTS_MAX: usize = 1 << 19;
 /// Bytes of payload in a frame of a new page (choice: few enough for memory, enough for sequential

@@ -43,6 +43,7 @@ pub(crate) mod add_page;
 pub mod agents;
 pub(crate) mod anchors;
 mod announced;
+mod append_seal;
 mod consensus;
 pub mod content;
 pub(crate) mod damage;
@@ -59,9 +60,11 @@ pub mod log;
 pub(crate) mod open;
 pub mod petitions;
 pub mod publish;
+mod recall;
 pub(crate) mod remote;
 pub(crate) mod remove_page;
 mod renewed;
+mod repair;
 pub(crate) mod resolve_fork;
 pub(crate) mod retention;
 pub(crate) mod seal;
@@ -295,6 +298,7 @@ impl Node {
             verified: Mutex::default(),
             opened_at,
         });
+        node.open_recall()?;
         node.load(progress)?;
         if node.env.demonstration && anchors_bytes.is_empty() && node.holds_nothing_of_its_own()? {
             node.install_demonstration()?;
@@ -316,7 +320,8 @@ impl Node {
                 .fold(settings, |view, (name, page)| view.with_anchor(name, *page));
             let view =
                 state.held().fold(anchored, |view, (_, page)| with_page(&view, built(page), page));
-            let damaged = state.pages.iter().filter(|(_, page)| page.damage.is_some());
+            let is_damaged = |page: &PageState| page.damage.is_some() || page.repair.is_some();
+            let damaged = state.pages.iter().filter(|(_, page)| is_damaged(page));
             let view = damaged.fold(view, |view, (id, _)| view.with_trouble(id, Trouble::Damaged));
             let images = state.pages.values_mut().filter_map(|page| page.image.take());
             let view = images.fold(view, |view, image| view.with_built(image));
@@ -325,7 +330,7 @@ impl Node {
             let now = self.now();
             for id in state.held().map(|(id, _)| *id).collect::<Vec<Id>>() {
                 self.refresh(&mut state, &id, now);
-                self.show_fork(&state, &id);
+                self.show_trouble(&state, &id);
             }
         }
         &self.view

@@ -272,8 +272,11 @@ impl Shared {
         runtime.spawn(async move { self.deliver_petitions().await });
     }
 
-    /// Requests every trusted page that is not stored here.
+    /// Requests every trusted page that is not stored here, and every page that damage has destroyed.
     fn fetch_anchors(&self) {
+        for lacking in self.node.pages_to_refetch() {
+            self.queue.want(lacking, Want::Anchor);
+        }
         for (name, page) in self.node.anchors() {
             if self.node.page(&page).is_none() && !self.node.is_damaged(&page) {
                 self.queue.want(Lacking { page, name }, Want::Anchor);

@@ -3,6 +3,7 @@
 //! ```text
 //! lock                  locks the data directory and names the process that has it open
 //! pages/<page id>/log   write-ahead log of the page: checksummed, synced before a change is acknowledged
+//! pages/<page id>/log.damaged-N  a damaged log that was replaced
 //! pages/<page id>/inbox petitions to the page, one small file each; not part of the page
 //! pages/<page id>/image snapshot of the state that the log leads to; can be rebuilt
 //! anchors               a few bytes of the caller, replaced atomically
@@ -30,6 +31,7 @@ pub mod mail;
 mod opening;
 mod petition_box;
 mod report;
+pub(crate) mod salvage;
 mod scan;
 mod state_files;
 
@@ -305,7 +307,7 @@ impl Store {
         nonce: [u8; 8],
         records: impl IntoIterator<Item = Record>,
     ) -> Result<(), StoreError> {
-        let replaced = self.try_replace(page, nonce, records);
+        let replaced = self.try_replace(page, nonce, records, false);
         self.note_room(replaced)
     }
 
@@ -314,12 +316,16 @@ impl Store {
         page: &Id,
         nonce: [u8; 8],
         records: impl IntoIterator<Item = Record>,
+        may_be_damaged: bool,
     ) -> Result<(), StoreError> {
         let owner = self.owner()?;
         let _one_at_a_time = lock(&owner.structure);
         let _no_image = lock(&owner.images);
         let found = owner.page(page)?;
-        let mut old = found.log()?;
+        let mut old = match found.log() {
+            Err(StoreError::Damaged(_)) if may_be_damaged => None,
+            log => Some(log?),
+        };
         let (dir, path) = (self.page_dir(page), self.log_path(page));
         let new = log::new_path(&dir);
         let written = Log::found(&*self.disk, &new, FileHead { page: *page, nonce }, records);
@@ -334,7 +340,7 @@ impl Store {
         }
         let (log, named) = replaced?;
         if let Err(error) = self.disk.sync_dir(&dir) {
-            old.poison();
+            old.iter_mut().for_each(|old| old.poison());
             return Err(failed("sync", &dir)(error));
         }
         let log = log.moved_to(path);

@@ -471,6 +471,12 @@ pub trait Replica {
         Vec::new()
     }
 
+    /// Statements that stored seals of a page list and that its log lacks (T3). [`Replica::admit`] takes them.
+    #[doc(hidden)]
+    fn missing_statements(&self, _page: &Id) -> Vec<Id> {
+        Vec::new()
+    }
+
     /// Takes what a peer says about the next seal of a page. For a request, returns what the peer lacks.
     ///
     /// # Errors

@@ -450,7 +450,11 @@ impl<'v> Search<'v> {
                 format!("{name} is forked: two seals of height {height} contradict each other")
                     .into()
             }
-            _ => STALE.into(),
+            Some(Trouble::Damaged) => {
+                format!("the copy of page {} on this server is being repaired", page.meta().name)
+                    .into()
+            }
+            None => STALE.into(),
         }
     }
 }

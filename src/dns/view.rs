@@ -93,7 +93,7 @@ pub struct View {
 /// A problem with a page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Trouble {
-    /// The page is held here, but its log is damaged and cannot be served.
+    /// The page is held here, but its log is damaged: it is served as of an older seal, or not at all.
     Damaged,
     /// There are two contradicting seals of this height (T4).
     Forked(u64),

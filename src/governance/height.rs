@@ -173,6 +173,11 @@ impl OpenHeight {
         Ok(Some(open))
     }
 
+    /// The height that a journal is about.
+    pub(crate) fn height_in(journal: &[u8]) -> Option<u64> {
+        codec::decode::<Journal>(journal, usize::MAX).ok().map(|stored| stored.place.height)
+    }
+
     /// What to store before anything is sent.
     pub fn journal(&self) -> Vec<u8> {
         let Memory { round, locked, valid } = self.rounds.memory();
@@ -220,7 +225,9 @@ impl OpenHeight {
             && (self.is_doubled() || !self.may_vote());
         let wake_at = self.rounds.wake_at().filter(|_| !is_silent).unwrap_or(u64::MAX);
         let previous = self.place.previous;
-        self.is_open().then_some(OpenRounds { wake_at, previous, version: self.version })
+        // It has to ask its peers before it can join a height that other nodes have opened.
+        let is_open = self.is_open() || is_silent && !self.votes.is_empty();
+        is_open.then_some(OpenRounds { wake_at, previous, version: self.version })
     }
 
     /// Notes that the page has changed: seats may vote through other nodes, and proposals may be judged otherwise.
@@ -265,7 +272,7 @@ impl OpenHeight {
         others.filter_map(|node| PublicKey::admit(*node).ok())
     }
 
-    /// Notes that the node has run for a while: the votes of its key have reached the peers that it has.
+    /// Notes that the answer of one peer is enough, since the journal is not expected to be outdated (S5).
     pub fn note_waited(&mut self) {
         self.has_waited = true;
     }
@@ -275,9 +282,24 @@ impl OpenHeight {
         self.has_recalled = true;
     }
 
-    /// Whether nodes that hold a quorum together with this one have shown which votes of its key they have, since it
-    /// started. Before, a node that was restored from a backup might contradict itself (S5). After a while one is
-    /// enough: a node is not connected to all others.
+    /// Notes that these nodes answered about this height before a restart.
+    pub(crate) fn note_answered(&mut self, nodes: impl Iterator<Item = RawKey>) {
+        self.answered.extend(nodes);
+    }
+
+    /// Whether any peer has shown all votes that it has.
+    pub(crate) fn has_answers(&self) -> bool {
+        !self.answered.is_empty()
+    }
+
+    /// The nodes with a seat that have shown all votes that they have.
+    pub(crate) fn answered_voters(&self) -> impl Iterator<Item = RawKey> {
+        self.answered.iter().copied().filter(|node| self.electorate.power.contains_key(node))
+    }
+
+    /// Whether enough peers have shown which votes of this node's key they have: one peer after
+    /// [`OpenHeight::note_waited`], else nodes that hold a quorum together with this node. Before, a node that was
+    /// restored from a backup might contradict itself (S5).
     pub fn may_vote(&self) -> bool {
         if self.has_recalled || self.has_waited && !self.answered.is_empty() {
             return true;
@@ -591,7 +613,8 @@ impl OpenHeight {
             true => News::Own,
             false => News::OfOthers,
         });
-        let is_first = decides && !self.may_vote() && !self.answered.contains(&peer.raw());
+        let is_of_use = decides || self.has_waited && self.electorate.power.contains_key(&me);
+        let is_first = is_of_use && !self.may_vote() && !self.answered.contains(&peer.raw());
         let is_lacking = !self.wanted().is_empty();
         let asks = is_first.then_some(News::Own).or(is_lacking.then_some(News::OfOthers));
         news.chain(asks).max().unwrap_or(News::None)

@@ -85,13 +85,14 @@ impl Node {
             return Err(Failure::refused(format!("the page {id} is here already")));
         }
         // An unfinished download of the page is obsolete.
-        if self.state().drop_download(&id).is_some() {
+        let was_downloading = self.state().drop_download(&id).is_some();
+        if was_downloading && !self.state().is_in_repair(&id) {
             self.store.forget(&id).map_err(sentence)?;
         }
         let total = page_log.raw.entries.len() as u64;
         progress("writing", 0, total);
         let note = Note::new(self.now(), cause);
-        self.store.found(&id, self.nonce(), page_log.records(note)).map_err(sentence)?;
+        self.found_log(&id, page_log.records(note)).map_err(sentence)?;
         self.state().update(&id, |page| (page.is_fetched, page.is_used) = (false, false));
         progress("showing", 0, total);
         self.show_reopened(reopened);

@@ -3,11 +3,10 @@
 //! [`OpenHeight`] decides what to say. Here it gets the page, the clocks and a journal, and what it says is stored before
 //! a peer can see it.
 
-use std::{cell::OnceCell, collections::HashMap};
-
 use super::{
     Node, State,
-    log::replay::{self, Cause, Note},
+    append_seal::SealOrigin,
+    log::replay::{Cause, Note},
     sentence,
 };
 use crate::{
@@ -17,11 +16,10 @@ use crate::{
         rounds::messages::RoundMessages,
         seal::SealRecord,
         sealing::{SealProposal, Unready},
-        statement::Statement,
     },
-    id::{Id, Kind},
+    id::Id,
     key::PublicKey,
-    limits::{ANSWER_BYTES_MAX, REQUEST_BYTES_MAX, SEAL_HEARING, SEAL_LOOK_INTERVAL},
+    limits::{ANSWER_BYTES_MAX, REQUEST_BYTES_MAX, SEAL_LOOK_INTERVAL},
     page::name::Name,
     store::Vote,
 };
@@ -36,12 +34,7 @@ impl Node {
     pub(super) fn step_height(&self, state: &mut State, id: &Id, is_due: bool, now: u64) -> bool {
         let Some(page) = state.page(id).cloned() else { return false };
         let Some(mut height) = self.take_height(state, &page) else { return false };
-        if !self.has_just_started() {
-            height.note_waited();
-        }
-        if state.of(id).has_recalled {
-            height.note_recalled();
-        }
+        self.recall_votes(state, &page, &mut height);
         let was_open = height.is_open();
         let electorate = height.electorate();
         let power = electorate.power.get(&self.key().raw()).copied().unwrap_or_default();
@@ -57,14 +50,16 @@ impl Node {
         };
         if must_wait {
             tracing::debug!(page = %id, "waits: {height}");
+            let restored = state.restored_message(&page).filter(|_| !is_alone);
             let held = state.of(id);
-            held.held_back = height.is_doubled().then(|| {
+            let doubled = height.is_doubled().then(|| {
                 format!(
                     "this node does not vote on {}: another node has the same key, and votes with it. Stop one of \
                      them, or give it a data directory of its own",
                     page.page().name()
                 )
             });
+            held.held_back = doubled.or(restored);
             held.next_seal = Some(now.saturating_add(1)).filter(|_| is_due).or(held.next_seal);
             held.height = Some(height);
             // The others are to be asked what they know.
@@ -74,7 +69,7 @@ impl Node {
             return false;
         }
         state.of(id).has_recalled |= power > 0 && !is_alone;
-        let said = self.statements(&page);
+        let said = self.logged_statements(&page);
         let mut held_back = None;
         let clocks = Clocks { unix: now, ticks: self.ticks() };
         let mut may_propose = |proposal: &SealProposal| match self.may_sign(&page, proposal, now) {
@@ -90,7 +85,11 @@ impl Node {
         tracing::debug!(page = %id, has_spoken, is_decided = decided.is_some(), "{height}");
         state.of(id).held_back = held_back;
         if let Some((record, proposal)) = decided {
-            return self.write_seal(state, &page, &record, &proposal, &said, now);
+            // The statements that only the open height has are written with the seal.
+            state.of(id).height = Some(height);
+            let is_written = self.write_seal(state, &record, &proposal, now);
+            state.of(id).height = None;
+            return is_written;
         }
         if has_spoken && !is_alone {
             let journal = height.journal();
@@ -109,26 +108,15 @@ impl Node {
         false
     }
 
-    /// Whether this node may still have to hear from its peers before it votes (S5).
-    pub(crate) fn has_just_started(&self) -> bool {
-        self.ticks() < self.opened_at.saturating_add(SEAL_HEARING.as_millis() as u64)
-    }
-
-    /// The open statements of a page by their ids, or what its log has.
-    fn statements(&self, page: &Governance) -> impl Fn(&Id) -> Option<Statement> + use<'_> {
-        let (id, page) = (page.page().id(), page.clone());
-        // Most steps need none of them, and a page may have a hundred thousand.
-        let said: OnceCell<HashMap<Id, Statement>> = OnceCell::new();
-        move |wanted| {
-            let stored = || Statement::reopen(&self.store.find_in(&id, wanted).ok()??.bytes).ok();
-            said.get_or_init(|| page.said()).get(wanted).cloned().or_else(stored)
-        }
-    }
-
-    /// The height above the newest seal: as it was left, as stored before a restart, or a new one. None if the journal
-    /// forbids to vote there.
+    /// The height above the newest seal: as it was left, as stored before a restart, or a new one. None if this node
+    /// must not vote there.
     fn take_height(&self, state: &mut State, page: &Governance) -> Option<OpenHeight> {
         let id = page.page().id();
+        let is_decided = state.forks_of(&id).decided(page.page().height() + 1).is_some();
+        if is_decided || state.is_forked(&id) || state.is_in_repair(&id) {
+            state.of(&id).height = None;
+            return None;
+        }
         let held = state.of(&id);
         let is_changed = std::mem::take(&mut held.is_changed);
         let known = held.height.take().filter(|height| height.is_above(page));
@@ -138,21 +126,37 @@ impl Node {
             }
             return Some(known);
         }
-        let restored = match self.store.open_height(&id, &self.key().raw()) {
-            Ok(None) => Ok(None),
-            Ok(Some(journal)) => OpenHeight::restore(page, &self.key(), &journal),
-            Err(error) => {
-                held.held_back = Some(sentence(error).message);
-                return None;
-            }
-        };
-        match restored {
-            Ok(restored) => Some(restored.unwrap_or_else(|| OpenHeight::new(page, &self.key()))),
-            Err(refusal) => {
-                held.held_back =
-                    Some(format!("the journal of this node's votes is damaged: {refusal}"));
-                None
-            }
+        self.restore_height(page).map_err(|why| held.held_back = Some(why)).ok()
+    }
+
+    /// The height above the newest seal as the journal has it, or a new one.
+    ///
+    /// # Errors
+    /// The journal is damaged, or it is ahead of the page: this node has voted there before (S5).
+    fn restore_height(&self, page: &Governance) -> Result<OpenHeight, String> {
+        let (id, key, next) = (page.page().id(), self.key(), page.page().height() + 1);
+        let damaged = |refusal| format!("the journal of this node's votes is damaged: {refusal}");
+        let journal = self.store.open_height(&id, &key.raw());
+        let journal = journal.map_err(|error| sentence(error).message)?;
+        let restored = journal.as_ref().map(|journal| OpenHeight::restore(page, &key, journal));
+        let restored = restored.transpose().map_err(damaged)?.flatten();
+        let height = restored.unwrap_or_else(|| OpenHeight::new(page, &key));
+        let electorate = height.electorate();
+        // A node that seals alone checks each of its seals against the journal.
+        if electorate.power.get(&key.raw()).is_none_or(|power| *power >= electorate.quorum) {
+            return Ok(height);
+        }
+        let sealed = self.store.vote(&id, &key.raw()).map_err(|error| sentence(error).message)?;
+        let open = journal.as_deref().and_then(OpenHeight::height_in).filter(|open| *open > next);
+        match open.max(sealed.map(|vote| vote.height)).filter(|voted| *voted >= next) {
+            None => Ok(height),
+            Some(voted) => Err(format!(
+                "this node does not vote on {}: it has voted at height {voted} already, but the page \
+                 is at height {} here. It votes again when a peer has supplied the seals up to there. \
+                 If no node has them, participants name another node with `djdns host`",
+                page.page().name(),
+                next - 1
+            )),
         }
     }
 
@@ -160,17 +164,14 @@ impl Node {
     fn write_seal(
         &self,
         state: &mut State,
-        page: &Governance,
         record: &SealRecord,
         proposal: &SealProposal,
-        said: &dyn Fn(&Id) -> Option<Statement>,
         now: u64,
     ) -> bool {
-        let id = &page.page().id();
-        let (sealed, owners) = page.sealed(proposal, said);
-        let note = Note::new(now, Cause::Sealed);
-        let records = [note.record(), replay::record(Kind::Seal, record.encode())];
-        if let Err(error) = self.store.append(id, &records) {
+        let (id, note) = (&record.seal.page, Note::new(now, Cause::Sealed));
+        if let Err(error) =
+            self.append_seal(state, id, record, SealOrigin::Decided(proposal), &note)
+        {
             tracing::error!(page = %id, "a seal could not be written: {error}");
             state.of(id).next_seal = Some(now.saturating_add(SEAL_LOOK_INTERVAL.as_secs()));
             return false;
@@ -181,8 +182,6 @@ impl Node {
         if let Err(error) = self.store.note_vote(id, &self.key().raw(), Vote { height, seal }) {
             tracing::error!(page = %id, "a vote could not be recorded: {error}");
         }
-        Node::extend_certificates(state, record, &sealed);
-        self.show_seal(state, sealed, (&record.seal, &record.certificate), &owners);
         true
     }
 
@@ -242,7 +241,11 @@ impl Node {
         }
         state.of(id).height = Some(height);
         if received? {
-            self.step_height(&mut state, id, false, self.now());
+            let is_sealed = self.step_height(&mut state, id, false, self.now());
+            // Nodes that are not connected to this peer get its votes through this node.
+            if !is_sealed && !is_answer {
+                self.tell_change(id);
+            }
         }
         let Some(height) = state.of(id).height.as_mut().filter(|_| !is_answer) else {
             return Ok(None);
@@ -282,7 +285,7 @@ impl Node {
         let (Some(governance), Some(height)) = (&page.governance, &page.height) else {
             return Vec::new();
         };
-        height.lacking(&self.statements(governance))
+        height.lacking(&self.logged_statements(governance))
     }
 
     /// Notes that a request about a page's next seal failed: the peer may lack what was in it.

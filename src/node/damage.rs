@@ -1,20 +1,21 @@
-//! Pages whose logs are damaged: listed and reported, but not answered.
+//! Pages whose logs give no state at all: listed and reported, but not answered until they are
+//! fetched again. Pages with a whole first part are in `repair`.
 //!
 //! A genesis proves itself, since its hash is the page id (P6). While it is readable, a damaged
 //! page keeps its name; otherwise it has the name that it is trusted for.
 
 use std::sync::Arc;
 
-use super::{Node, NodeNotice, Reopening};
+use super::{Node, NodeNotice, Reopening, log::replay::WholeRefusal};
 use crate::{
     control::{
         report::{PageSummary, UNKNOWN_NAME},
         request::PageSelector,
     },
-    dns::Trouble,
+    dns::{Lacking, Trouble},
     id::Id,
     page::{genesis::Genesis, name::Name},
-    store::StoreError,
+    store::{FaultKind, FileHeadFault, StoreError},
 };
 
 /// A damaged page, and what is wrong with it.
@@ -23,6 +24,7 @@ pub struct Damage {
     pub page: Id,
     pub name: Option<Name>,
     demonstration: bool,
+    is_repairable: bool,
     /// The fault and its place, in a few words.
     what: String,
     /// The fault, its place, and what to do.
@@ -51,6 +53,11 @@ impl Damage {
         }
     }
 
+    /// The fault, if the log may be replaced by a copy of the page from a peer or a bundle.
+    pub(super) fn repairable_fault(&self) -> Option<String> {
+        self.is_repairable.then(|| self.what.clone())
+    }
+
     /// The page's name, if it is known.
     pub fn title(&self) -> String {
         self.name.as_ref().map_or_else(|| UNKNOWN_NAME.to_owned(), ToString::to_string)
@@ -69,18 +76,40 @@ pub fn is_prefix(selector: &PageSelector) -> bool {
     selector.len() >= 6 && selector.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
+/// The fault of a log and its place, in a few words that may follow "damaged".
+pub(super) fn fault_of(error: &Reopening) -> String {
+    match error {
+        Reopening::Store(StoreError::Damaged(fault)) => {
+            format!("at byte {} (change {}): {}", fault.offset, fault.sequence, fault.what)
+        }
+        Reopening::Whole(WholeRefusal::Seal(height, refusal)) => {
+            format!("at the seal of height {height}: {refusal}")
+        }
+        error => error.to_string(),
+    }
+}
+
+/// Whether a log with this fault may be replaced. It stays as it is if it may be sound, because it
+/// cannot be read or a newer version wrote it, and if it is a demonstration, which no peer sends.
+pub(super) fn is_repairable(error: &Reopening, genesis: Option<&Genesis>) -> bool {
+    let is_damage = match error {
+        Reopening::Store(StoreError::Damaged(fault)) => !matches!(
+            fault.what,
+            FaultKind::Unreadable(_)
+                | FaultKind::OtherPage(_)
+                | FaultKind::FileHead(FileHeadFault::Format(_))
+        ),
+        Reopening::Whole(refusal) => !matches!(refusal, WholeRefusal::UnknownKind(_)),
+        Reopening::Store(_) | Reopening::OtherPage(_) => false,
+    };
+    is_damage && genesis.is_none_or(|genesis| !genesis.raw().demonstration)
+}
+
 impl Node {
     /// Marks a stored page as damaged.
     pub(crate) fn keep_damage(&self, id: &Id, error: &Reopening) {
-        let genesis = self.store.first_unchecked(id);
-        let genesis = genesis.and_then(|record| Genesis::decode(&record.bytes).ok());
-        let genesis = genesis.filter(|genesis| genesis.id() == *id);
-        let what = match error {
-            Reopening::Store(StoreError::Damaged(fault)) => {
-                format!("at byte {} (change {}): {}", fault.offset, fault.sequence, fault.what)
-            }
-            error => error.to_string(),
-        };
+        let genesis = self.stored_genesis(id);
+        let (what, is_repairable) = (fault_of(error), is_repairable(error, genesis.as_ref()));
         let sentence = match error {
             Reopening::Store(StoreError::Damaged(fault)) => fault.to_string(),
             error => format!("page {id} is not served: {error}"),
@@ -95,7 +124,7 @@ impl Node {
             _ => format!("{of}{sentence}"),
         };
         let demonstration = genesis.is_some_and(|genesis| genesis.raw().demonstration);
-        let damage = Damage { page: *id, name, demonstration, what, sentence };
+        let damage = Damage { page: *id, name, demonstration, is_repairable, what, sentence };
         // A notice, not a log line: commands for other pages leave it out.
         let mut state = self.state();
         state.notices.push(NodeNotice { page: Some(*id), text: notice });
@@ -113,6 +142,34 @@ impl Node {
         let state = self.state();
         let mut trusted = state.anchors.iter().filter(|(_, page)| *page == id);
         trusted.next().map(|(name, _)| name.clone())
+    }
+
+    /// The name under which a held page links to this page. This reads every entry of every page.
+    fn linked_as(&self, id: &Id) -> Option<Name> {
+        self.pages().iter().find_map(|above| {
+            let mut entries = above.page().entries();
+            let link = entries.find(|it| it.sets.page_link().is_some_and(|link| link.page == *id));
+            link?.owner.at(above.page().name()).ok()
+        })
+    }
+
+    /// The pages that have to be fetched again because no state is left of their damaged logs.
+    pub(crate) fn pages_to_refetch(&self) -> Vec<Lacking> {
+        let ids: Vec<Id> = self.state().pages.keys().copied().collect();
+        let lost = ids.into_iter().filter(|id| self.has_salvage(id) && self.page(id).is_none());
+        let lacking = |page: Id| {
+            let proved = self.stored_genesis(&page).map(|genesis| genesis.raw().name.clone());
+            let name = proved.or_else(|| self.trusted_as(&page)).or_else(|| self.linked_as(&page));
+            Some(Lacking { page, name: name? })
+        };
+        lost.filter_map(lacking).collect()
+    }
+
+    /// Whether the log of a page is damaged or being repaired, and has records that a repair needs.
+    pub(super) fn has_salvage(&self, id: &Id) -> bool {
+        let state = self.state();
+        let damage = state.pages.get(id).and_then(|page| page.damage.as_ref());
+        state.is_in_repair(id) || damage.is_some_and(|damage| damage.is_repairable)
     }
 
     /// The damaged pages, in the order of their ids.

@@ -40,7 +40,7 @@ pub fn keep_evidence(
     let page = state.of(id);
     page.forks = Some(forks);
     page.open_set = None;
-    node.show_fork(state, id);
+    node.show_trouble(state, id);
     node.tell_change(id);
     Ok(true)
 }
@@ -106,13 +106,13 @@ impl Node {
         self.state().forks_of(id).decisions().collect()
     }
 
-    /// Serves a forked page as stale, so that resolvers cache it only briefly (T6).
-    pub(crate) fn show_fork(&self, state: &State, id: &Id) {
-        if state.is_shown
-            && let Some(lowest) = state.forks_of(id).lowest()
-        {
-            let view = self.view.load().with_fresh(id, false);
-            let view = view.with_trouble(id, Trouble::Forked(lowest.seal.height));
+    /// Serves a page as stale if it is forked or being repaired, so that resolvers cache it only
+    /// briefly (T6).
+    pub(crate) fn show_trouble(&self, state: &State, id: &Id) {
+        let forked = state.forks_of(id).lowest().map(|lowest| Trouble::Forked(lowest.seal.height));
+        let trouble = forked.or(state.is_in_repair(id).then_some(Trouble::Damaged));
+        if let Some(trouble) = trouble.filter(|_| state.is_shown) {
+            let view = self.view.load().with_fresh(id, false).with_trouble(id, trouble);
             self.view.store(Arc::new(view));
         }
     }

@@ -53,14 +53,15 @@ impl Node {
     }
 
     /// Attests the newest seal held here, if a seat names this node and an attestation is due.
-    /// Forked pages (T4), pages that wait for the chosen seal, and demonstrations (P6) are not
-    /// attested.
+    /// Forked pages (T4), pages that wait for the chosen seal, pages that are being repaired (T3),
+    /// and demonstrations (P6) are not attested.
     fn attest(&self, state: &mut State, id: &Id, now: u64) -> bool {
         let (Some(page), Some(node)) = (state.page(id), self.nameable_key()) else {
             return false;
         };
         if page.page().is_demonstration()
             || state.is_forked(id)
+            || state.is_in_repair(id)
             || state.chosen_seal(page).is_some()
         {
             return false;
@@ -88,10 +89,10 @@ impl Node {
     }
 
     /// Serves a page as fresh or stale. A forked page is always stale, and so is one that waits for
-    /// the chosen seal.
+    /// the chosen seal or is being repaired.
     pub(crate) fn refresh(&self, state: &mut State, id: &Id, now: u64) {
         let chosen_seal = state.page(id).and_then(|page| state.chosen_seal(page));
-        let is_stale = state.is_forked(id) || chosen_seal.is_some();
+        let is_stale = state.is_forked(id) || chosen_seal.is_some() || state.is_in_repair(id);
         let view = self.view.load();
         let (Some(held), Some(shown)) = (state.pages.get_mut(id), view.page(id)) else { return };
         let Some(page) = &held.governance else { return };

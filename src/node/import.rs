@@ -24,6 +24,7 @@ use crate::{
     governance::{
         Governance,
         chain::certificate_chain::CertificateChain,
+        covered::is_covered,
         forks::Forks,
         seal::{Seal, SealRecord},
         snapshot::{Snapshot, Window},
@@ -80,10 +81,13 @@ pub(crate) fn import_bundle(
     if node.page(&id).is_none() {
         let (statements, seals) = (page_log.said.len() - page_log.seals(), page_log.seals());
         let page = node.admit_page(page_log, progress)?;
+        node.continue_repair(&id);
         let bundle_height = page.page().height();
         return Ok(Imported { page, outcome: CarryOutcome::New, statements, seals, bundle_height });
     }
     let bundle = check(page_log, progress)?;
+    let said = bundle.page_log.said.iter().map(|(_, bytes)| bytes.as_slice());
+    node.take_missing(&id, said.filter(|bytes| !is_covered(bytes)));
     let is_installed = install_snapshots(node, &id, &bundle)?;
     // Read before the lock, since a log may be long. The rest is read under the lock.
     let (mut held, mut end) = (HeldLog::default(), Cursor::START);
@@ -107,6 +111,7 @@ pub(crate) fn import_bundle(
     }
     node.note_imported(&mut state, &id)?;
     drop(state);
+    node.continue_repair(&id);
     let page = node.page(&id).unwrap_or(bundle.page.clone());
     let (outcome, statements, seals) = match (outcome, is_installed) {
         // Counts the seal of the snapshot too.
@@ -346,7 +351,11 @@ fn collect_new(
 
 /// Whether a ballot is on nothing that is open here or `to_come`, and is no evidence either. Synced
 /// peers need not have such a ballot, as one on an operation that lost its slot (N3).
-fn has_no_effect(page: &Governance, statement: &Statement, to_come: &HashSet<Id>) -> bool {
+pub(super) fn has_no_effect(
+    page: &Governance,
+    statement: &Statement,
+    to_come: &HashSet<Id>,
+) -> bool {
     let Some(ballot) = statement.as_ballot() else { return false };
     let is_open = |id: &Id| page.proposal(id).is_some() || page.batch(id).is_some();
     let is_proof = |(one, other): &(Statement, Statement)| one == statement || other == statement;

@@ -332,7 +332,7 @@ impl Node {
         }
         let note = Note::new(self.now(), Cause::Fetched);
         let founding = [Record::unnamed(Kind::Genesis as u8, genesis.to_vec()), note.record()];
-        self.store.found(id, self.nonce(), founding).map_err(sentence)?;
+        self.found_log(id, founding).map_err(sentence)?;
         let kept = PartialState { genesis: Some(genesis.to_vec()), ..PartialState::default() };
         self.state().of(id).download = Some(kept);
         Ok(())
@@ -340,6 +340,23 @@ impl Node {
 
     /// Appends records in frames of moderate size, each durable by itself.
     fn append_parts(
+        &self,
+        id: &Id,
+        records: impl IntoIterator<Item = Record>,
+    ) -> Result<(), Failure> {
+        let before = self.store.bytes(id);
+        let appended = self.append_frames(id, records);
+        if appended.is_err() && self.store.bytes(id) != before {
+            // The leaves that were written become a part of the next snapshot, so memory needs them.
+            let log = self.read_whole(id).map_err(Failure::refused)?;
+            let mut state = self.state();
+            let kept = state.of(id).download.get_or_insert_default();
+            (kept.leaves, kept.fetched) = (log.download.into_trie(), Fetched::default());
+        }
+        appended
+    }
+
+    fn append_frames(
         &self,
         id: &Id,
         records: impl IntoIterator<Item = Record>,
@@ -360,7 +377,7 @@ impl Node {
     /// held pages get the room. Returns the reason as a message.
     pub(crate) fn abandon_download(&self, id: Option<&Id>, failure: Failure) -> String {
         let is_full = self.store.is_full();
-        if let Some(id) = id.filter(|id| self.page(id).is_none()) {
+        if let Some(id) = id.filter(|id| self.page(id).is_none() && !self.has_salvage(id)) {
             let mut state = self.state();
             state.update(id, |page| page.lacks_room = false);
             state.drop_download(id);

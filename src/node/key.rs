@@ -24,7 +24,7 @@ use crate::{
 #[error("{0}")]
 pub struct UnfitKey(String);
 
-const FILE: &str = "node.key";
+pub(super) const FILE: &str = "node.key";
 
 /// Bytes of the file that are read at most (choice). The seed takes 64 digits and a line end.
 const FILE_BYTES_MAX: usize = 1024;

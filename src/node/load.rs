@@ -105,7 +105,7 @@ impl Node {
                 self.state().notices.extend(notices.iter().map(NodeNotice::from));
                 self.load_page(page, progress);
             }
-            Err(error) => self.keep_damage(page, &error.into()),
+            Err(error) => self.load_damaged(page, &error.into(), progress),
         }
         let notices = self.notices();
         notices.iter().skip(before).for_each(|notice| tracing::warn!("{notice}"));

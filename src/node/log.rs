@@ -2,7 +2,9 @@
 
 pub(crate) mod append;
 mod past;
+pub(crate) mod repair;
 pub mod replay;
+pub(crate) mod rewrite;
 pub(crate) mod snapshot;
 pub mod verify_parallel;
 pub(crate) mod versions;

@@ -5,14 +5,18 @@ use std::sync::Arc;
 use super::{
     Node, Progress,
     install_snapshot::PartialState,
-    log::replay::{self, Origin, PageLog, Reopened, WholeRefusal},
+    log::{
+        repair::Repair,
+        replay::{self, Origin, PageLog, Reopened, WholeRefusal},
+    },
+    repair::gaps::GapFinder,
 };
 use crate::{
     demo,
     governance::{Governance, attestations::Attestations, forks::Forks},
     id::Id,
-    page::{Founding, bundle, genesis::Genesis, name::Name, trie::Trie},
-    store::{Cursor, StoreError},
+    page::{Founding, bundle, genesis::Genesis, name::Name},
+    store::{Cursor, Record, StoreError},
 };
 
 /// Why a page cannot be read from its log.
@@ -37,6 +41,22 @@ enum Found {
     },
     /// A page that is still being fetched.
     Download(PartialState),
+}
+
+/// What a log lacks.
+#[derive(Default)]
+struct Defects {
+    repair: Option<Repair>,
+    gaps: GapFinder,
+}
+
+impl Defects {
+    fn take(&mut self, record: &Record) {
+        match record.kind {
+            replay::REPAIR => Repair::read(&mut self.repair, &record.bytes),
+            _ => self.gaps.take(record),
+        }
+    }
 }
 
 impl Node {
@@ -81,8 +101,30 @@ impl Node {
 
     /// Reads a page from its log, and shows it.
     pub(crate) fn load_page(&self, id: &Id, progress: Progress) {
-        match self.reopen(id, progress) {
-            Ok(Found::Page { forks, reopened, partial, attestations, origin }) => {
+        if let Err(error) = self.load_sound(id, progress) {
+            self.load_damaged(id, &error, progress);
+        }
+    }
+
+    /// Shows what is whole of a damaged page, or else marks the page as damaged.
+    pub(super) fn load_damaged(&self, id: &Id, error: &Reopening, progress: Progress) {
+        if !self.begin_repair(id, error) {
+            self.keep_damage(id, error);
+        } else if let Err(error) = self.load_sound(id, progress) {
+            self.keep_damage(id, &error);
+        }
+    }
+
+    fn load_sound(&self, id: &Id, progress: Progress) -> Result<(), Reopening> {
+        let mut defects = Defects::default();
+        let found = self.reopen(id, &mut defects, progress)?;
+        {
+            let mut state = self.state();
+            let page = state.of(id);
+            (page.repair, page.gaps) = (defects.repair, defects.gaps.into_gaps());
+        }
+        match found {
+            Found::Page { forks, reopened, partial, attestations, origin } => {
                 let mut state = self.state();
                 let page = state.of(id);
                 page.forks = (*forks != Forks::default()).then_some(forks);
@@ -92,21 +134,26 @@ impl Node {
                 page.is_used = page.is_fetched && (origin.is_used || self.has_petitioned(id));
                 drop(state);
                 self.show_reopened(*reopened);
-                self.show_fork(&self.state(), id);
+                self.show_trouble(&self.state(), id);
+                self.fill_gaps_from_log(id);
             }
-            Ok(Found::Download(partial)) => {
-                self.state().of(id).download = Some(partial);
-            }
-            Err(error) => self.keep_damage(id, &error),
+            Found::Download(partial) => self.state().of(id).download = Some(partial),
         }
+        self.resume_repair(id);
+        Ok(())
     }
 
-    fn reopen(&self, id: &Id, progress: Progress) -> Result<Found, Reopening> {
+    fn reopen(
+        &self,
+        id: &Id,
+        defects: &mut Defects,
+        progress: Progress,
+    ) -> Result<Found, Reopening> {
         let taking = PageLog { founding: Some(Founding::default()), ..PageLog::default() };
-        let (mut page_log, _) = self.read_into(taking, id, Cursor::START)?;
+        let (mut page_log, _) =
+            self.read_into(taking, id, Cursor::START, &mut |record| defects.take(record))?;
         let forks = Arc::new(std::mem::take(&mut page_log.forks));
-        let leaves = std::mem::take(&mut page_log.download.leaves);
-        let leaves = Trie::from_pairs(leaves.into_iter().map(|(key, value)| (key, value.0)));
+        let leaves = std::mem::take(&mut page_log.download).into_trie();
         let reopened = match replay::reopen_taking(&mut page_log, progress) {
             Err(WholeRefusal::Unfinished) => {
                 return Ok(Found::Download(PartialState {
@@ -152,7 +199,7 @@ impl Node {
     /// # Errors
     /// [`Reopening`] when the log cannot be read, or has an invalid record.
     pub fn read_from(&self, id: &Id, from: Cursor) -> Result<(PageLog, Cursor), Reopening> {
-        self.read_into(PageLog::default(), id, from)
+        self.read_into(PageLog::default(), id, from, &mut |_| {})
     }
 
     fn read_into(
@@ -160,9 +207,11 @@ impl Node {
         mut page_log: PageLog,
         id: &Id,
         from: Cursor,
+        watch: &mut dyn FnMut(&Record),
     ) -> Result<(PageLog, Cursor), Reopening> {
         let mut fault = None;
         let end = self.store.read(id, from, &mut |record| {
+            watch(&record);
             if let Err(found) = page_log.take(record.kind, record.bytes) {
                 fault.get_or_insert(found);
             }

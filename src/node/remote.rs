@@ -3,14 +3,11 @@
 //! Statements of peers pass the same checks as statements of this machine. Only invalid bytes and
 //! wrong signatures are a peer's fault: a refusal by the page may be a matter of order.
 
-use std::{
-    collections::{HashMap, HashSet},
-    net::SocketAddr,
-    sync::Arc,
-};
+use std::{collections::HashSet, net::SocketAddr, sync::Arc};
 
 use super::{
     Node, State,
+    append_seal::{AppendError, SealOrigin},
     forks::keep_evidence,
     import::not_due,
     install_snapshot::AdoptRefusal,
@@ -29,7 +26,6 @@ use crate::{
         Governance, Refusal,
         attest::{Attestation, AttestationRefusal},
         attestations::Attestations,
-        chain::certificate_chain::CertificateChain,
         height::{News, OpenRounds},
         rounds::messages::RoundMessages,
         seal::SealRecord,
@@ -73,7 +69,7 @@ impl Replica for Node {
     }
 
     fn stored(&self, page: &Id, id: &Id) -> Option<Vec<u8>> {
-        {
+        let unlogged = {
             let state = self.state();
             synced(&state, page)?;
             let attestations = state.pages.get(page).map(|held| &held.attestations);
@@ -85,9 +81,12 @@ impl Replica for Node {
             if let Some(fork) = forks.record(id) {
                 return Some(fork.encode());
             }
-        }
+            state.unlogged(page, id)
+        };
         // Every other open statement is in the log, since it was written before it counted.
-        let record = self.store.find_in(page, id).ok()??;
+        let Some(record) = self.store.find_in(page, id).ok()? else {
+            return unlogged.map(|statement| statement.bytes().to_vec());
+        };
         Kind::from_tag(record.kind).is_some_and(replay::is_said).then_some(record.bytes)
     }
 
@@ -101,10 +100,13 @@ impl Replica for Node {
         let Some(present) = self.page(page).filter(|page| !page.page().is_demonstration()) else {
             return vec![not_held(page); statements.len()];
         };
+        let repaired = self.take_missing(page, statements.iter().map(Vec::as_slice));
         let read = self.read_statements(&present, &statements);
         let mut state = self.state();
         let now = self.now();
         let verdicts = self.take_statements(&mut state, page, from, read, now);
+        let both = repaired.into_iter().zip(verdicts);
+        let verdicts: Vec<Verdict> = both.map(|(first, then)| first.unwrap_or(then)).collect();
         tracing::debug!(page = %page.short(), %from, ?verdicts, "statements of a peer");
         self.seal_in(&mut state, page, now);
         verdicts
@@ -119,19 +121,22 @@ impl Replica for Node {
                 Err(_) => break,
             }
         }
+        self.continue_repair(page);
         self.seal_in(&mut self.state(), page, self.now());
         Ok(taken)
     }
 
     fn adopt(&self, snapshot: Snapshot) -> Result<(), Refused> {
+        let page = Genesis::decode(&snapshot.genesis).map(|genesis| genesis.id()).ok();
         Node::adopt(self, &snapshot).map_err(|refusal| match refusal {
             _ if refusal.is_fault() => Refused::Fault(refusal.to_string()),
             AdoptRefusal::Here(failure) => {
-                let page = Genesis::decode(&snapshot.genesis).map(|genesis| genesis.id());
-                Refused::Here(self.abandon_download(page.ok().as_ref(), failure))
+                Refused::Here(self.abandon_download(page.as_ref(), failure))
             }
             _ => Refused::NotNow(refusal.to_string()),
-        })
+        })?;
+        page.iter().for_each(|page| self.continue_repair(page));
+        Ok(())
     }
 
     fn stash(
@@ -194,11 +199,19 @@ impl Replica for Node {
     fn round_lacking(&self, page: &Id) -> Vec<Id> {
         Node::round_lacking(self, page)
     }
+
+    fn missing_statements(&self, page: &Id) -> Vec<Id> {
+        Node::missing_statements(self, page)
+    }
 }
 
 /// A page that is synced with peers: held, and no demonstration.
 fn synced<'s>(state: &'s State, page: &Id) -> Option<&'s Governance> {
     state.page(page).filter(|page| !page.page().is_demonstration())
+}
+
+fn synced_note(from: &PublicKey, now: u64) -> Note {
+    Note { time: now, what: format!("synced from {}", from.stub()) }
 }
 
 fn not_held(page: &Id) -> Verdict {
@@ -342,7 +355,7 @@ impl Node {
         self.tell_change(&id);
     }
 
-    /// Appends statements and seals of a peer to the log, durably.
+    /// Appends statements of a peer to the log, durably.
     fn write_synced(
         &self,
         page: &Id,
@@ -353,7 +366,7 @@ impl Node {
         if pending.records.is_empty() {
             return Ok(());
         }
-        let note = Note { time: now, what: format!("synced from {}", from.stub()) };
+        let note = synced_note(from, now);
         let records: Vec<Record> =
             [note.record()].into_iter().chain(pending.records.iter().cloned()).collect();
         self.store.append(page, &records).map_err(|error| sentence(error).message)
@@ -369,24 +382,15 @@ impl Node {
         }
         let received = self.admit_listed(id, &sealed.statements)?;
         let mut state = self.state();
-        let Some(page) = synced(&state, id).cloned() else {
-            return Err(Refused::NotNow(format!("the page {id} is not here")));
-        };
-        if state.is_forked(id) {
-            return Err(Refused::NotNow("the page is forked (T4)".to_owned()));
+        if synced(&state, id).is_none() {
+            return Err(Refused::NotNow(AppendError::NoPage(*id).to_string()));
         }
-        let (height, seal) = (record.seal.height, record.seal.id());
-        if !state.forks_of(id).allow(height, &seal) {
-            let why = format!("you decided for another seal at height {height} (T4)");
-            return Err(Refused::NotNow(why));
-        }
-        let certificates = state.certificates(&page);
-        let pending = self.apply_with_listed(page, certificates, &record, received)?;
-        self.write_synced(id, from, &pending, now).map_err(Refused::Here)?;
-        state.of(id).certificates = Some(pending.certificates);
-        let certified = (&record.seal, &record.certificate);
-        self.show_seal(&mut state, pending.page, certified, &pending.changed);
-        Ok(())
+        let (origin, note) = (SealOrigin::Received(received), synced_note(from, now));
+        self.append_seal(&mut state, id, &record, origin, &note).map_err(|error| match error {
+            AppendError::Refused(refusal) => seal_refusal(&refusal),
+            AppendError::Disk(why) => Refused::Here(why),
+            error => Refused::NotNow(error.to_string()),
+        })
     }
 
     /// Admits the statements that came with a seal.
@@ -403,41 +407,8 @@ impl Node {
         }
     }
 
-    /// The page under the next seal. Listed statements that the log lacks are written before the
-    /// seal.
-    fn apply_with_listed(
-        &self,
-        page: Governance,
-        certificates: CertificateChain,
-        record: &SealRecord,
-        received: Vec<Statement>,
-    ) -> Result<PendingAppend, Refused> {
-        let id = page.page().id();
-        let listed: HashSet<Id> = record.contents.ids().copied().collect();
-        let mut said: HashMap<Id, Statement> = HashMap::new();
-        for known in &listed {
-            if let Ok(Some(found)) = self.store.find_in(&id, known)
-                && let Ok(statement) = Statement::reopen(&found.bytes)
-            {
-                said.insert(*known, statement);
-            }
-        }
-        let mut pending = PendingAppend::new(page, certificates);
-        for statement in received {
-            if listed.contains(&statement.id()) && !said.contains_key(&statement.id()) {
-                // Written even if it does not count here, since the seal lists it.
-                let _ = pending.statement(&statement, true);
-                said.insert(statement.id(), statement);
-            }
-        }
-        pending
-            .seal(record, &|id| said.get(id).cloned())
-            .map_err(|refusal| seal_refusal(&refusal))?;
-        Ok(pending)
-    }
-
     /// Checks a seal of another history against the held one, and keeps it as evidence (T4).
-    fn take_evidence(&self, id: &Id, record: &SealRecord) -> Verdict {
+    pub(super) fn take_evidence(&self, id: &Id, record: &SealRecord) -> Verdict {
         let Some(page) = self.page(id).filter(|page| !page.page().is_demonstration()) else {
             return not_held(id);
         };
@@ -464,7 +435,7 @@ impl Node {
     }
 
     /// Whether a seal is in the log, in the evidence, or in the snapshot that the log begins with.
-    fn knows_seal(&self, id: &Id, seal: &Id) -> bool {
+    pub(super) fn knows_seal(&self, id: &Id, seal: &Id) -> bool {
         let state = self.state();
         let is_kept = state.forks_of(id).record(seal).is_some();
         let window = state.pages.get(id).and_then(|page| page.window.as_deref());

@@ -14,7 +14,8 @@ use super::{
     Node, State,
     log::{
         append::PendingAppend,
-        replay::{self, Cause, Note, PageLog, Reopened, WholeRefusal},
+        replay::{self, Cause, Note, Reopened, WholeRefusal},
+        rewrite::{drop_download, height_of, reopened, seal_of},
     },
     publish::{built, with_page},
     sentence,
@@ -80,6 +81,7 @@ pub(crate) fn resolve_fork(
         node.put_back(&mut state, &id, rewritten)?;
     }
     drop(state);
+    node.continue_repair(&id);
     let page = node
         .page(&id)
         .ok_or_else(|| Failure::not_found(format!("the page {id} was forgotten meanwhile")))?;
@@ -210,12 +212,13 @@ impl RewrittenLog {
         note: Note,
         decision: Decision,
     ) -> Result<RewrittenLog, WholeRefusal> {
-        let gone = log.iter().position(|record| reaches(record, decision.height));
+        let gone = log.iter().position(|record| height_of(record) >= Some(decision.height));
         let gone = gone.unwrap_or(log.len());
         let base = log[..gone].iter().rposition(is_base).map_or(0, |last| last + 1);
         let (base, since) = log.split_at(base);
         let mut records: Vec<Record> =
             base.iter().filter(|record| stays(record, &decision)).cloned().collect();
+        drop_download(&mut records);
         let chosen = forks.record(&decision.seal);
         let Reopened { page, ladder, .. } = reopened(&records)?.0;
         let below = PendingAppend::new(page, ladder);
@@ -228,16 +231,6 @@ impl RewrittenLog {
         records.extend(held.map(|seal| Record::unnamed(replay::FORK, seal.bytes.clone())));
         let (reopened, forks, attestations) = reopened(&records)?;
         Ok(RewrittenLog { records, forks, reopened, attestations })
-    }
-}
-
-/// Whether a record brings the page to this height or above it.
-fn reaches(record: &Record, height: u64) -> bool {
-    match record.kind {
-        bundle::JUMP => {
-            bundle::read_landing(&record.bytes).is_ok_and(|landing| landing.height >= height)
-        }
-        _ => seal_of(record).is_some_and(|record| record.seal.height >= height),
     }
 }
 
@@ -264,6 +257,8 @@ fn stays(record: &Record, decision: &Decision) -> bool {
         replay::DECISION => {
             Decision::decode(&record.bytes).is_ok_and(|earlier| earlier.height < decision.height)
         }
+        // The decision replaces the history that a repair was to regain.
+        replay::REPAIR => false,
         _ => true,
     }
 }
@@ -322,20 +317,6 @@ fn replay_since(
     Some(records)
 }
 
-/// Replays a log: returns the page, its forks, and the attestations of its newest seal.
-fn reopened(records: &[Record]) -> Result<(Reopened, Forks, Attestations), WholeRefusal> {
-    let mut page_log = PageLog::default();
-    records.iter().try_for_each(|record| page_log.take(record.kind, record.bytes.clone()))?;
-    let reopened = replay::reopen_taking(&mut page_log, &mut |_, _, _| {})?;
-    let attestations = reopened.certified(&page_log);
-    Ok((reopened, page_log.forks, attestations))
-}
-
-fn seal_of(record: &Record) -> Option<SealRecord> {
-    let seal = Kind::from_tag(record.kind).filter(|kind| *kind == Kind::Seal);
-    seal.and_then(|_| SealRecord::decode(&record.bytes).ok())
-}
-
 impl Node {
     /// Puts a page back to below the rejected seal, on disk and in memory.
     fn put_back(&self, state: &mut State, id: &Id, rewritten: RewrittenLog) -> Result<(), Failure> {
@@ -350,6 +331,7 @@ impl Node {
             attestations,
             is_fetched: before.is_fetched,
             is_used: before.is_used,
+            gaps: before.gaps,
             ..PageState::default()
         };
         if state.is_shown {
@@ -366,7 +348,7 @@ impl Node {
             self.view.store(Arc::new(self.view.load().without_trouble(&id)));
         }
         self.replace(state, page.clone(), &[]);
-        self.show_fork(state, &id);
+        self.show_trouble(state, &id);
         self.keep_fresh(state, &id, self.now());
     }
 }

@@ -10,7 +10,7 @@ use crate::{
     governance::{
         Governance,
         height::OpenHeight,
-        seal::{Certificate, Seal, SealRecord},
+        seal::{Certificate, Seal},
         sealing::{SealProposal, Unready},
     },
     id::Id,
@@ -181,15 +181,6 @@ impl Node {
     /// Why a page that this node could seal is not sealed.
     pub fn held_back(&self, id: &Id) -> Option<String> {
         self.state().pages.get(id)?.held_back.clone()
-    }
-
-    /// Adds a new seal to the certificates of a page, before the page is shown under it.
-    pub(crate) fn extend_certificates(state: &mut State, record: &SealRecord, sealed: &Governance) {
-        let id = sealed.page().id();
-        let Some(below) = state.page(&id) else { return };
-        let record = below.with_seats(record);
-        let certificates = state.certificates(below).climbed(&record, below.page(), sealed.page());
-        state.of(&id).certificates = Some(certificates);
     }
 
     /// Shows a page under a new seal.

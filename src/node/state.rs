@@ -1,8 +1,14 @@
 //! State of a node in memory: one [`PageState`] per page, and common parts.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
-use super::{NodeNotice, anchors::Anchors, damage::Damage, install_snapshot::PartialState};
+use super::{
+    NodeNotice, anchors::Anchors, damage::Damage, install_snapshot::PartialState,
+    log::repair::Repair, recall::Recall,
+};
 use crate::{
     dns::PageView,
     governance::{
@@ -28,6 +34,8 @@ pub(crate) struct State {
     pub freshness_checked: u64,
     /// Whether the view is built, and follows every change.
     pub is_shown: bool,
+    /// The pages on which the vote journal may be outdated (S5).
+    pub recall: Recall,
 }
 
 /// State of one page. A page is removed from memory by dropping it.
@@ -41,6 +49,10 @@ pub(crate) struct PageState {
     pub held_since: Option<u64>,
     /// Why its log cannot be read.
     pub damage: Option<Damage>,
+    /// What it has yet to regain after its log was damaged (T3).
+    pub repair: Option<Repair>,
+    /// Ballots and batches that stored seals list and that its log lacks.
+    pub gaps: BTreeSet<Id>,
     /// Seals that contradict those held, and the operator's decisions between them (T4).
     pub forks: Option<Arc<Forks>>,
     /// What nodes attest as the newest seal (T6).
@@ -83,6 +95,11 @@ impl PageState {
         self.next_seal = time;
         self.held_back = None;
     }
+
+    /// Whether the log lacks this statement before a seal that lists it.
+    pub fn has_gap(&self, statement: &Statement) -> bool {
+        self.gaps.contains(&statement.id())
+    }
 }
 
 impl State {
@@ -110,8 +127,13 @@ impl State {
 
     /// Keeps a statement that does not count, if the next seal may apply it all the same (S4).
     pub fn is_listed(&mut self, id: &Id, statement: &Statement) -> bool {
-        let height = self.pages.get_mut(id).and_then(|page| page.height.as_mut());
-        height.is_some_and(|height| height.take_listed(statement))
+        let Some(page) = self.pages.get_mut(id) else { return false };
+        let is_listed = page.height.as_mut().is_some_and(|height| height.take_listed(statement));
+        if is_listed {
+            // The proposed seal can be judged now.
+            page.next_seal = page.next_seal.and(Some(0));
+        }
+        is_listed
     }
 
     /// Forgets what is computed from the open statements of a page.
@@ -138,7 +160,11 @@ impl State {
     pub fn drop_download(&mut self, id: &Id) -> Option<PartialState> {
         let page = self.pages.get_mut(id)?;
         let download = page.download.take();
-        if page.governance.is_none() && page.damage.is_none() && page.image.is_none() {
+        if page.governance.is_none()
+            && page.damage.is_none()
+            && page.repair.is_none()
+            && page.image.is_none()
+        {
             self.pages.remove(id);
         }
         download

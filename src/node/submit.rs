@@ -3,8 +3,11 @@
 use super::{
     Node, State,
     forks::fork_message,
-    log::replay::{Cause, Note},
-    record, sentence,
+    log::{
+        append::PendingAppend,
+        replay::{Cause, Note},
+    },
+    sentence,
 };
 use crate::{
     control::request::{Failure, FailureKind},
@@ -29,6 +32,10 @@ impl Node {
         let Some(first) = statements.first() else { return Ok(()) };
         let mut state = self.state();
         check_not_forked(&state, &first.page())?;
+        // A statement that is lost here may have the slot or the sequence of a new one (G11).
+        if let Some(message) = state.repair_message(&first.page()) {
+            return Err(Failure::refused(message));
+        }
         if self.seal_in(&mut state, &first.page(), self.now()) {
             return Err(overtaken("a seal came in between: try again"));
         }
@@ -36,15 +43,14 @@ impl Node {
             return Err(Failure::not_found(format!("there is no page {} here", first.page())));
         };
         check_not_overtaken(present, statements)?;
-        let mut page = present.clone();
-        let mut changed = Vec::new();
+        let mut pending = PendingAppend::new(present.clone(), state.certificates(present));
         for statement in statements {
-            changed.extend(page.admit(statement).map_err(Failure::refused)?);
+            pending.statement(statement, false).map_err(Failure::refused)?;
         }
+        let PendingAppend { page, changed, records, .. } = pending;
         statements.iter().try_for_each(|statement| check_can_count(&page, statement))?;
         let note = Note::new(self.now(), Cause::Submitted);
-        let records: Vec<Record> =
-            std::iter::once(note.record()).chain(statements.iter().map(record)).collect();
+        let records: Vec<Record> = std::iter::once(note.record()).chain(records).collect();
         self.store.append(&first.page(), &records).map_err(sentence)?;
         state.of(&first.page()).is_used = true;
         self.replace(&mut state, page, &changed);

@@ -41,6 +41,9 @@ pub fn verify(
     progress: Progress,
 ) -> Result<Verified, Failure> {
     let id = page.page().id();
+    if let Some(message) = node.repair_message(&id) {
+        return Err(Failure::refused(message));
+    }
     let log_bytes = || node.store.verify(&id).map(|log| log.bytes).map_err(sentence);
     retry_on_change(log_bytes, |bytes| verify_once(node, page, full, bytes, progress))
 }

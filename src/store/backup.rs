@@ -20,8 +20,9 @@ use std::{
 use rustix::fs::syncfs;
 
 use super::{
-    INDEX, LOCK, LOG, PAGES, Progress, Store,
+    INDEX, LOCK, LOG, PAGES, Progress, Store, atomic_file,
     disk::{RealDisk, sync_dir},
+    journal::{MAGIC_RECALL, RECALL},
     lock::{Lock, LockError},
     page_of,
     report::{StoreError, failed},
@@ -240,6 +241,10 @@ impl Restoring {
         let (part, whole) = (self.part(), self.dir.join(WHOLE));
         // The next opening reports damaged pages. That there was no index is no news.
         drop(Store::open(Arc::new(RealDisk), &part, "djdns restore", progress)?);
+        if part.join(NODE_KEY).exists() {
+            // This key may have voted since the backup (S5).
+            atomic_file::write(&RealDisk, &part, RECALL, &MAGIC_RECALL, &[])?;
+        }
         let synced = File::open(&part).and_then(|part| Ok(syncfs(&part)?));
         synced.map_err(failed("sync", &part))?;
         fs::rename(&part, &whole).map_err(failed("rename", &part))?;
@@ -290,7 +295,7 @@ impl Restored {
 /// What a data directory with data may have at its top. A restore moves `pages` last: they make it count as used.
 fn top_names() -> impl Iterator<Item = &'static str> {
     let files = SETTINGS.into_iter().chain(SECRETS).chain([NODE_KEY]);
-    files.chain([VOTES, CONTENT, INDEX, PAGES])
+    files.chain([VOTES, RECALL, CONTENT, INDEX, PAGES])
 }
 
 /// Whether a data directory has pages, and nothing else but what each new one has.
@@ -392,7 +397,7 @@ mod tests {
         for file in found {
             assert_eq!(fs::read(data.join(&file.path)).unwrap(), file.name.as_bytes());
         }
-        assert_eq!(fs::read_dir(&data).unwrap().count(), 6, "with lock and index");
+        assert_eq!(fs::read_dir(&data).unwrap().count(), 7, "with lock, index and recall");
         assert!(matches!(Restoring::begin(&data), Err(RestoreError::Taken { .. })));
     }
 

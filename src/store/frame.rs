@@ -99,6 +99,11 @@ impl FileHead {
         Ok(FileHead { page, nonce: array(&bytes[44..52]) })
     }
 
+    /// The nonce in the header at the start of `bytes`, without any check.
+    pub(crate) fn nonce_unchecked(bytes: &[u8]) -> Option<[u8; 8]> {
+        bytes.get(44..52).map(array)
+    }
+
     /// The position of the first frame.
     pub fn start(&self) -> Place {
         let digest = *Id::hash(&[&self.encode()]).as_bytes();

@@ -63,8 +63,8 @@ pub enum StoreError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "the log {} is damaged at byte {offset} (change {sequence}): {what}. \
-     Stop djdns and restore the log from a backup. If another node has the page, remove it here instead, and \
-     it is fetched again",
+     djdns repairs a page by itself when a peer has it. Otherwise stop djdns, and restore the log from a \
+     backup",
     path.display()
 )]
 pub struct LogFault {

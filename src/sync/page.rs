@@ -92,6 +92,7 @@ impl Page {
                 let page = &mut self.context;
                 self.reconciliation.run(may_begin, page, &self.want_list, manager);
                 self.retry_deferred(manager);
+                self.want_missing(replica);
             }
         }
         self.want_list.fetch(&mut self.context, manager);
@@ -346,6 +347,22 @@ impl Page {
         self.reconciliation.on_left(peer);
         self.catch_up.on_left(peer);
         self.want_list.on_left(peer);
+    }
+
+    /// Asks each peer once for the statements that the log lacks (T3). No peer may have them any more.
+    fn want_missing(&mut self, replica: &dyn Replica) {
+        let missing = replica.missing_statements(&self.context.id);
+        // One peer after the other, since the want list remembers only a few for each statement.
+        if missing.first().is_none_or(|first| self.want_list.has(first)) {
+            return;
+        }
+        let hash = Id::hash(&missing.iter().map(|id| &id.as_bytes()[..]).collect::<Vec<_>>());
+        let mut peers = self.context.peers.iter_mut();
+        let unasked = peers.find(|(_, state)| state.asked_for_missing != Some(hash));
+        let Some((peer, state)) = unasked else { return };
+        state.asked_for_missing = Some(hash);
+        let peer = *peer;
+        self.want_list.on_sealed(&peer, missing.iter(), &self.context, replica);
     }
 
     /// Requests deferred statements again, when their time has come: they may have waited for another statement.

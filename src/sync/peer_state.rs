@@ -38,6 +38,8 @@ pub struct PeerState {
     pub future_seal: Option<FutureSeal>,
     /// The exchange of votes on the next seal.
     pub rounds: RoundsExchange,
+    /// The hash of the missing statements for which it was last asked (T3).
+    pub asked_for_missing: Option<Id>,
     /// News that it gets after a moment, unless it has them by then.
     pub news: Option<Waiting>,
     /// Announced statements that it did not deliver, at most [`DENIED_MAX`].
@@ -128,6 +130,7 @@ impl PeerState {
             since: now,
             future_seal: None,
             rounds: RoundsExchange::default(),
+            asked_for_missing: None,
             news: None,
             denied: BTreeSet::new(),
         }

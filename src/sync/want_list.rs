@@ -45,6 +45,11 @@ impl WantList {
         self.rows.len()
     }
 
+    /// Whether this statement is wanted.
+    pub fn has(&self, id: &Id) -> bool {
+        self.rows.contains_key(id)
+    }
+
     /// Counts a row for another peer than before; none: there is no row.
     fn count(&mut self, before: Option<PublicKey>, after: Option<PublicKey>) {
         if before == after {

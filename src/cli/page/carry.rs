@@ -160,6 +160,9 @@ fn lost(context: &mut Context, page: &str) -> Outcome<Option<(String, String)>> 
         }
         Err(fault) => return Err(fault),
     };
+    if report.damaged.is_some() {
+        return Ok(lost_of_damaged(&report, &report.page_id));
+    }
     let rows = audit::rows(context, page)?;
     let lost = lost_of(&report, rows.iter().filter_map(|row| Cause::parse(&row.cause)));
     let page = typed(page);

@@ -45,7 +45,9 @@ pub fn stale(node: &Node, page: &Governance, picture: &Picture) -> Option<String
     let forked = node.forked_at(&page.page().id());
     let forked = forked.map(|height| format!("two seals of height {height} contradict each other"));
     let awaited = || Some(format!("it {}, which you decided for", node.awaited_words(page)?));
-    forked.or_else(awaited).or_else(|| match picture.freshness {
+    let damaged =
+        || Some(format!("its log was damaged {}", node.repair_summary(&page.page().id())?));
+    forked.or_else(damaged).or_else(awaited).or_else(|| match picture.freshness {
         Freshness::Stale(_) if is_ahead(node, page) => Some(ahead_words(page)),
         Freshness::Stale(why @ Stale::Behind(_)) => {
             Some(format!("{why}{}", last_heard(node, picture).unwrap_or_default()))

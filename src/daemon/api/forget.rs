@@ -28,7 +28,7 @@ pub fn forget(node: &Node, selector: &PageSelector, untrust: bool) -> Result<For
     let page = node.page(&id);
     let peers = node.running().and_then(DaemonHandle::peers);
     let unfinished = page.is_none() && !node.is_damaged(&id);
-    if let Some(peers) = peers.filter(|_| unfinished) {
+    if let Some(peers) = peers.filter(|_| page.is_none()) {
         peers.cancel_fetch(&id);
     }
     let linked = page.as_ref().is_some_and(|page| node.is_linked(page.page()));

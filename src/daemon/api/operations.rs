@@ -194,8 +194,8 @@ fn add_seal_delay(
             // Nodes of older programs are there, but do not vote. Which those are is not known here.
             let why = match is_late && seats.own < seats.quorum {
                 true => "not enough nodes of the participants have signed it yet, which an older djdns cannot do",
-                false if seats.own > 0 && node.has_just_started() => {
-                    "final within a minute: this node has just started, and first asks the others how it voted"
+                false if seats.own > 0 && node.is_recalling(&page.page().id()) => {
+                    "this node has just started, and asks its peers how it voted before it signs"
                 }
                 false => "final within seconds",
             };

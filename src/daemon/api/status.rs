@@ -51,7 +51,10 @@ pub fn status(node: &Node) -> Status {
     let anchors = node.anchors();
     let root = anchors.get(&Name::root());
     let unused = unused_addresses(node).into_iter().collect();
-    let notices = [node.notices(), node.hidden(), beacon::reminders(node), unused].concat();
+    let repairs = node.repair_messages();
+    let is_repairing = !repairs.is_empty();
+    let notices =
+        [node.notices(), repairs, node.hidden(), beacon::reminders(node), unused].concat();
     let demonstration = root
         .and_then(|id| pages.iter().find(|page| page.page().id() == *id))
         .is_some_and(|page| page.page().is_demonstration());
@@ -112,6 +115,9 @@ pub fn status(node: &Node) -> Status {
         _ if !node.damaged().is_empty() => {
             Health::Trouble("a page is damaged: names below it do not resolve. See the notices")
         }
+        _ if is_repairing => Health::Trouble(
+            "a damaged page is being repaired, and its answers may be out of date. See the notices",
+        ),
         _ if !forked.is_empty() => Health::Trouble(
             "a page has two histories, and is not updated until you choose one. See the notices",
         ),
@@ -288,7 +294,7 @@ fn outline(node: &Node, governance: &Governance, kept: Option<Kept>) -> PageSumm
         soft_entries: governance.soft_owners().count(),
         linked: node.is_linked(page),
         forked: node.forked_at(&page.id()),
-        damaged: None,
+        damaged: node.repair_summary(&page.id()),
         demonstration: page.is_demonstration(),
         stale: attestations::stale(node, governance, &node.picture(governance)).is_some(),
         awaited: node.awaited_words(governance),
@@ -297,12 +303,12 @@ fn outline(node: &Node, governance: &Governance, kept: Option<Kept>) -> PageSumm
     }
 }
 
-/// Why a page is stale. Forked pages have a notice of their own.
+/// Why a page is stale. Forked and damaged pages have a notice of their own.
 fn stale_page(node: &Node, page: &Governance) -> Option<String> {
     let id = page.page().id();
     let picture = node.picture(page);
-    let why =
-        attestations::stale(node, page, &picture).filter(|_| node.forked_at(&id).is_none())?;
+    let has_notice = node.forked_at(&id).is_some() || node.repair_summary(&id).is_some();
+    let why = attestations::stale(node, page, &picture).filter(|_| !has_notice)?;
     let is = match attestations::is_ahead(node, page) {
         true => "is answered as stale",
         false => "may be out of date",

@@ -9,7 +9,7 @@ use crate::{
         Governance, Refusal,
         chain::certificate_chain::CertificateChain,
         seal::SealRecord,
-        sealing::{Lookup, SealRefusal},
+        sealing::{Lookup, SealProposal, SealRefusal},
         statement::Statement,
     },
     id::Kind,
@@ -59,14 +59,25 @@ impl PendingAppend {
     /// # Errors
     /// [`SealRefusal`], with nothing changed.
     pub fn seal(&mut self, seal: &SealRecord, find: Lookup) -> Result<(), SealRefusal> {
-        let (page, owners) = self.page.admit_seal(seal, find)?;
+        let sealed = self.page.admit_seal(seal, find)?;
+        self.push_seal(seal, sealed);
+        Ok(())
+    }
+
+    /// [`PendingAppend::seal`] for a seal that this node has judged and decided itself.
+    pub fn decided_seal(&mut self, seal: &SealRecord, proposal: &SealProposal, find: Lookup) {
+        self.push_seal(seal, self.page.sealed(proposal, find));
+    }
+
+    fn push_seal(&mut self, seal: &SealRecord, (page, owners): (Governance, Vec<Owner>)) {
         let whole = self.page.with_seats(seal);
         self.certificates = self.certificates.climbed(&whole, self.page.page(), page.page());
         self.page = page;
+        // It would be written with the next statement, which does not contradict it (G11).
+        self.page.take_joined();
         self.changed.extend(owners);
         self.records.push(replay::record(Kind::Seal, seal.encode()));
         self.newest = Some(seal.clone());
         self.seals += 1;
-        Ok(())
     }
 }

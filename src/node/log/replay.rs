@@ -43,9 +43,12 @@ pub const FORK: u8 = 0x41;
 /// The kind of a record with the operator's decision between two seals (T4). Bundles leave it out.
 pub const DECISION: u8 = 0x42;
 
+/// The kind of the records of a repair after damage (T3). Bundles leave them out.
+pub(crate) const REPAIR: u8 = 0x43;
+
 /// Whether records of this kind stay on this machine, and in no bundle.
 pub fn is_local(kind: u8) -> bool {
-    [NOTE, FORK, DECISION].contains(&kind)
+    [NOTE, FORK, DECISION, REPAIR].contains(&kind)
 }
 
 states! {
@@ -68,6 +71,8 @@ states! {
         Contradicted = "contradicted",
         /// The operator decided between two seals (T4).
         Decided = "decided",
+        /// It was taken over from a damaged log (T3).
+        Repaired = "repaired",
     }
 }
 
@@ -205,6 +210,7 @@ impl PageLog {
                 read.map_err(broken)?;
             }
             (NOTE, _) => self.origin.take(&bytes),
+            (REPAIR, _) => {}
             (bundle::LEAVES, _) => self.download.take_leaves(&bytes)?,
             (bundle::PART, _) => self.download.take_part(&bytes)?,
             (bundle::PASSAGE, _) => self.download.take_passage(&bytes)?,

@@ -55,6 +55,11 @@ impl Download {
         self.leaves.is_empty() && self.passage.is_empty()
     }
 
+    /// The leaves so far. Of several with one key the last counts.
+    pub(crate) fn into_trie(self) -> Trie {
+        Trie::from_pairs(self.leaves.into_iter().map(|(key, value)| (key, value.0)))
+    }
+
     /// Adds a record of the kind [`bundle::LEAVES`].
     ///
     /// # Errors

@@ -1,0 +1,129 @@
+//! Appends a seal to the log of its page, after every statement that it lists (S1).
+//!
+//! Seals that this node decides, seals of peers and seals from a damaged log all take this way. A
+//! log that lacks a listed statement cannot be replayed.
+
+use std::{cell::OnceCell, collections::HashMap};
+
+use super::{
+    Node, State,
+    log::{append::PendingAppend, replay::Note},
+    sentence,
+};
+use crate::{
+    governance::{
+        Governance,
+        seal::SealRecord,
+        sealing::{SealProposal, SealRefusal},
+        statement::Statement,
+    },
+    id::Id,
+    store::Record,
+};
+
+/// What is known about a seal before it is appended.
+pub(super) enum SealOrigin<'a> {
+    /// This node has judged it, and counted its precommits.
+    Decided(&'a SealProposal),
+    /// It has to be checked. These statements came with it, with valid signatures.
+    Received(Vec<Statement>),
+}
+
+/// Why a seal was not appended. Nothing has changed.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum AppendError {
+    #[error("the page {0} is not here")]
+    NoPage(Id),
+    #[error("the page is forked (T4)")]
+    Forked,
+    #[error("you decided for another seal at height {0} (T4)")]
+    DecidedAgainst(u64),
+    #[error(transparent)]
+    Refused(#[from] SealRefusal),
+    #[error("{0}")]
+    Disk(String),
+}
+
+impl Node {
+    /// Stores the next seal of a page as one change, and shows the page under it.
+    pub(super) fn append_seal(
+        &self,
+        state: &mut State,
+        id: &Id,
+        record: &SealRecord,
+        origin: SealOrigin,
+        note: &Note,
+    ) -> Result<(), AppendError> {
+        let page = state.page(id).cloned().ok_or(AppendError::NoPage(*id))?;
+        if state.is_forked(id) {
+            return Err(AppendError::Forked);
+        }
+        if !state.forks_of(id).allow(record.seal.height, &record.seal.id()) {
+            return Err(AppendError::DecidedAgainst(record.seal.height));
+        }
+        let (decided, received) = match origin {
+            SealOrigin::Decided(proposal) => (Some(proposal), Vec::new()),
+            SealOrigin::Received(received) => (None, received),
+        };
+        let mut received: HashMap<Id, Statement> =
+            received.into_iter().map(|statement| (statement.id(), statement)).collect();
+        let logged = self.logged_statements(&page);
+        let mut pending = PendingAppend::new(page.clone(), state.certificates(&page));
+        let mut listed: HashMap<Id, Statement> = HashMap::new();
+        for wanted in record.contents.ids() {
+            if listed.contains_key(wanted) {
+                continue;
+            }
+            if let Some(statement) = logged(wanted) {
+                listed.insert(*wanted, statement);
+            } else if let Some(statement) =
+                received.remove(wanted).or_else(|| state.unlogged(id, wanted))
+            {
+                // It is written even if it does not count here, since the seal lists it.
+                let _ = pending.statement(&statement, true);
+                listed.insert(*wanted, statement);
+            } else if decided.is_some() {
+                // The check of a received seal reports this after the faults of its certificate.
+                return Err(SealRefusal::Missing(*wanted).into());
+            }
+        }
+        let find = |id: &Id| listed.get(id).cloned();
+        match decided {
+            Some(proposal) => pending.decided_seal(record, proposal, &find),
+            None => pending.seal(record, &find)?,
+        }
+        let records: Vec<Record> = [note.record()].into_iter().chain(pending.records).collect();
+        let appended = self.store.append(id, &records);
+        appended.map_err(|error| AppendError::Disk(sentence(error).message))?;
+        state.of(id).certificates = Some(pending.certificates);
+        self.show_seal(state, pending.page, (&record.seal, &record.certificate), &pending.changed);
+        Ok(())
+    }
+
+    /// Finds statements in the log of a page. Open statements are there, and are taken from memory.
+    pub(super) fn logged_statements(
+        &self,
+        page: &Governance,
+    ) -> impl Fn(&Id) -> Option<Statement> + use<'_> {
+        let (id, page) = (page.page().id(), page.clone());
+        // Most callers need no statement, and a page may have a hundred thousand.
+        let open: OnceCell<HashMap<Id, Statement>> = OnceCell::new();
+        move |wanted| {
+            let stored = || Statement::reopen(&self.store.find_in(&id, wanted).ok()??.bytes).ok();
+            open.get_or_init(|| page.said()).get(wanted).cloned().or_else(stored)
+        }
+    }
+}
+
+impl State {
+    /// A statement that may be only in memory: one that a proposed seal lists (S4), one from a
+    /// damaged log, or one that became evidence while a seal was applied (G11).
+    pub(super) fn unlogged(&self, page: &Id, id: &Id) -> Option<Statement> {
+        let held = self.pages.get(page)?;
+        let proposed = held.height.as_ref().and_then(|height| height.listed(id));
+        let pairs = held.governance.iter().flat_map(Governance::evidence);
+        let mut evidence = pairs.flat_map(|(_, (one, other))| [one, other]);
+        let salvaged = || held.repair.as_ref()?.statement(id);
+        proposed.or_else(salvaged).or_else(|| evidence.find(|found| found.id() == *id)).cloned()
+    }
+}

@@ -1,0 +1,114 @@
+//! The state of a repair, and its records in the log that replaces a damaged log (T3).
+//!
+//! The new log ends at the last whole seal. Everything readable after that seal follows as records
+//! of the kind [`REPAIR`], so that a repair continues after a restart and from a backup.
+
+use std::collections::{BTreeMap, HashMap};
+
+use super::replay::{self, FORK, REPAIR};
+use crate::{
+    governance::{seal::SealRecord, statement::Statement},
+    id::{Id, Kind},
+    store::Record,
+};
+
+/// The first byte of a [`REPAIR`] record. The height follows in 8 bytes, then the fault as text.
+const BEGIN: u8 = 0;
+/// The kind of a record of the damaged log follows, then its bytes.
+const SALVAGED: u8 = 1;
+/// The repair is complete.
+const END: u8 = 2;
+
+/// What a page has to regain after its log was damaged.
+#[derive(Clone, Default)]
+pub(crate) struct Repair {
+    /// The highest height in the damaged log.
+    pub height: u64,
+    /// The fault and its place, in a few words.
+    pub fault: String,
+    /// The seals of the damaged log that were not applied yet, by height and id.
+    pub seals: BTreeMap<(u64, Id), SealRecord>,
+    /// Its evidence of forks (T4).
+    pub evidence: Vec<SealRecord>,
+    /// Statements that its next seal lists and that peers are asked for.
+    pub missing: Vec<Id>,
+    /// Its statements in their order, and the position of each.
+    statements: Vec<Statement>,
+    positions: HashMap<Id, usize>,
+}
+
+impl Repair {
+    /// Applies a [`REPAIR`] record to the repair that a log describes so far.
+    pub fn read(repair: &mut Option<Repair>, record: &[u8]) {
+        match record {
+            [BEGIN, rest @ ..] => {
+                let Some((height, fault)) = rest.split_first_chunk() else { return };
+                let repair = repair.get_or_insert_default();
+                repair.height = u64::from_be_bytes(*height);
+                repair.fault = String::from_utf8_lossy(fault).into_owned();
+            }
+            [SALVAGED, kind, bytes @ ..] => repair.get_or_insert_default().keep(*kind, bytes),
+            [END] => *repair = None,
+            _ => {}
+        }
+    }
+
+    /// Keeps a record of the damaged log, if it is a statement, a seal or evidence of a fork.
+    pub fn keep(&mut self, kind: u8, bytes: &[u8]) {
+        match Kind::from_tag(kind) {
+            Some(Kind::Seal) => {
+                let record = SealRecord::decode(bytes).ok();
+                let row = |record: SealRecord| ((record.seal.height, record.seal.id()), record);
+                self.seals.extend(record.map(row));
+            }
+            Some(kind) if replay::is_said(kind) => {
+                Statement::reopen(bytes).into_iter().for_each(|found| self.keep_statement(found));
+            }
+            None if kind == FORK => self.evidence.extend(SealRecord::decode(bytes).ok()),
+            _ => {}
+        }
+    }
+
+    /// Keeps a statement until a seal lists it or the repair ends.
+    pub fn keep_statement(&mut self, statement: Statement) {
+        self.positions.entry(statement.id()).or_insert_with(|| {
+            self.statements.push(statement);
+            self.statements.len() - 1
+        });
+    }
+
+    /// Adds an earlier repair of the same page that was not complete.
+    pub fn merge(&mut self, earlier: Repair) {
+        self.height = self.height.max(earlier.height);
+        self.seals.extend(earlier.seals);
+        self.evidence.extend(earlier.evidence);
+        earlier.statements.into_iter().for_each(|statement| self.keep_statement(statement));
+    }
+
+    /// A kept statement.
+    pub fn statement(&self, id: &Id) -> Option<&Statement> {
+        self.statements.get(*self.positions.get(id)?)
+    }
+
+    /// All kept statements, in the order of the damaged log.
+    pub fn statements(&self) -> &[Statement] {
+        &self.statements
+    }
+
+    /// The records from which [`Repair::read`] restores this repair.
+    pub fn records(&self) -> impl Iterator<Item = Record> {
+        let record = |parts: &[&[u8]]| Record::unnamed(REPAIR, parts.concat());
+        let salvaged = move |kind: u8, bytes: &[u8]| record(&[&[SALVAGED, kind], bytes]);
+        let begin = record(&[&[BEGIN], &self.height.to_be_bytes(), self.fault.as_bytes()]);
+        let statements =
+            self.statements.iter().map(move |it| salvaged(it.kind() as u8, it.bytes()));
+        let seals = self.seals.values().map(move |it| salvaged(Kind::Seal as u8, &it.encode()));
+        let evidence = self.evidence.iter().map(move |it| salvaged(FORK, &it.encode()));
+        [begin].into_iter().chain(statements).chain(seals).chain(evidence)
+    }
+
+    /// The record that ends a repair.
+    pub fn end_record() -> Record {
+        Record::unnamed(REPAIR, vec![END])
+    }
+}

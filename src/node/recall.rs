@@ -1,0 +1,206 @@
+//! Decides how much a node has to hear from peers before its first vote on a page (S5).
+//!
+//! The vote journal of a restored or copied data directory may lack the last votes of its key.
+//! Peers that have these votes show them when they are asked.
+
+use std::{collections::BTreeMap, os::unix::fs::MetadataExt, path::Path, time::Duration};
+
+use serde::{Deserialize, Serialize};
+
+use super::{Node, State, key};
+use crate::{
+    governance::{Governance, height::OpenHeight},
+    id::Id,
+    key::RawKey,
+    limits::{SEAL_AHEAD, SEAL_HEARING},
+    page::{Head, codec},
+    store::{Store, StoreError},
+};
+
+/// When the file of the node key last changed, in seconds and nanoseconds. No copy keeps that time.
+type KeyStamp = (u64, u64);
+
+/// The pages on which the vote journal may be outdated.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Recall {
+    stamp: KeyStamp,
+    pages: BTreeMap<Id, Doubt>,
+}
+
+/// Why the journal of a page may be outdated, and what peers have shown since.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Doubt {
+    /// True after `djdns restore`. Otherwise the directory only looks copied: it may have moved to
+    /// another disk, or changed its owner.
+    is_restored: bool,
+    /// When that was noticed, in seconds since 1970 (UTC).
+    since: u64,
+    /// The open height about which peers last answered, or 0, and these peers.
+    height: u64,
+    answered: Vec<RawKey>,
+}
+
+impl Doubt {
+    /// Whether the height above this seal began after the restore, so that no vote on it is lost.
+    fn is_over(&self, head: &Head) -> bool {
+        let has_passed_height = self.height > 0 && head.height >= self.height;
+        // A seal may be dated ahead (S4).
+        let margin = if has_passed_height { 0 } else { SEAL_AHEAD.as_secs() };
+        head.time > self.since.saturating_add(margin)
+    }
+
+    /// Whether the answer of one peer is enough, after the node has run for this long.
+    fn trusts_one_peer(&self, uptime: Duration) -> bool {
+        !self.is_restored && uptime >= SEAL_HEARING
+    }
+}
+
+impl Recall {
+    /// The state at a start. `stored` is none in a directory that never had this file, and empty
+    /// after `djdns restore`.
+    fn at_start(stored: Option<&[u8]>, stamp: KeyStamp, pages: &[Id], now: u64) -> Recall {
+        let Some(stored) = stored else { return Recall { stamp, ..Recall::default() } };
+        let known = codec::decode::<(KeyStamp, Vec<(Id, Doubt)>)>(stored, usize::MAX).ok();
+        let is_unchanged = known.as_ref().is_some_and(|(known, _)| *known == stamp);
+        let mut doubts: BTreeMap<Id, Doubt> = known.into_iter().flat_map(|(_, it)| it).collect();
+        for page in pages.iter().filter(|_| !is_unchanged) {
+            let is_restored =
+                stored.is_empty() || doubts.get(page).is_some_and(|it| it.is_restored);
+            doubts
+                .insert(*page, Doubt { is_restored, since: now, height: 0, answered: Vec::new() });
+        }
+        Recall { stamp, pages: doubts }
+    }
+
+    fn encode(&self) -> Vec<u8> {
+        let pages: Vec<(&Id, &Doubt)> = self.pages.iter().collect();
+        codec::encode(&(self.stamp, pages))
+    }
+
+    /// Reads the state of a data directory. `key_file` is none on a disk in memory.
+    fn open(store: &Store, key_file: Option<&Path>, now: u64) -> Result<Recall, StoreError> {
+        let metadata = key_file.and_then(|path| path.metadata().ok());
+        let stamp = metadata.map(|file| (file.ctime() as u64, file.ctime_nsec() as u64));
+        let stored = store.recall()?;
+        let recall =
+            Recall::at_start(stored.as_deref(), stamp.unwrap_or_default(), &store.pages()?, now);
+        if stamp.is_some() && stored != Some(recall.encode()) {
+            recall.save(store);
+        }
+        Ok(recall)
+    }
+
+    fn save(&self, store: &Store) {
+        // The node only waits longer for peers if this is lost.
+        if let Err(error) = store.set_recall(&self.encode()) {
+            tracing::info!("the state of the vote journal cannot be stored: {error}");
+        }
+    }
+}
+
+impl Node {
+    /// Finds out whether the data directory was restored or copied since it was last open.
+    pub(super) fn open_recall(&self) -> Result<(), StoreError> {
+        let key_file = self.env.disk.on_host(&self.data_dir.join(key::FILE));
+        self.state().recall = Recall::open(&self.store, key_file.as_deref(), self.now())?;
+        Ok(())
+    }
+
+    /// Tells the open height of a page whose answers this node needs before it votes, and stores
+    /// the answers that it has after a restore.
+    pub(super) fn recall_votes(&self, state: &mut State, page: &Governance, open: &mut OpenHeight) {
+        let (id, head) = (page.page().id(), page.page().head());
+        if state.of(&id).has_recalled {
+            open.note_recalled();
+        }
+        let recall = &mut state.recall;
+        let Some(doubt) = recall.pages.get_mut(&id) else { return open.note_waited() };
+        let uptime = Duration::from_millis(self.ticks().saturating_sub(self.opened_at));
+        if doubt.is_over(&head) || doubt.trusts_one_peer(uptime) {
+            open.note_waited();
+        }
+        if doubt.height == head.height + 1 {
+            open.note_answered(doubt.answered.iter().copied());
+        }
+        let answered: Vec<RawKey> = open.answered_voters().collect();
+        let is_same = (doubt.height, &doubt.answered) == (head.height + 1, &answered);
+        if !open.has_answers() || is_same && !open.may_vote() {
+            return;
+        }
+        // The votes that these peers showed have to survive a restart with their names.
+        if self.store.note_open_height(&id, &self.key().raw(), &open.journal()).is_err() {
+            return;
+        }
+        (doubt.height, doubt.answered) = (head.height + 1, answered);
+        if open.may_vote() {
+            recall.pages.remove(&id);
+        }
+        recall.save(&self.store);
+    }
+
+    /// Whether this node has a seat on a page, and waits for peers before it votes.
+    pub(crate) fn is_recalling(&self, id: &Id) -> bool {
+        let state = self.state();
+        let page = state.pages.get(id).filter(|page| !page.has_recalled);
+        page.and_then(|page| page.height.as_ref()).is_some_and(|height| !height.may_vote())
+    }
+}
+
+impl State {
+    /// The message about a page on which a restored node may not vote yet.
+    pub(super) fn restored_message(&self, page: &Governance) -> Option<String> {
+        self.recall.pages.get(&page.page().id()).filter(|doubt| doubt.is_restored)?;
+        Some(format!(
+            "this node does not vote on {} yet: it was restored from a backup, and may have voted \
+             since. It votes after the next seal, or once it has been connected to enough nodes of \
+             the participants to make a seal with them",
+            page.page().name()
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const PAGE: Id = Id::from_bytes([7; 32]);
+
+    fn start(stored: Option<&[u8]>, stamp: u64) -> Recall {
+        Recall::at_start(stored, (stamp, 0), &[PAGE], 1000)
+    }
+
+    fn is_restored(recall: &Recall) -> Option<bool> {
+        recall.pages.get(&PAGE).map(|doubt| doubt.is_restored)
+    }
+
+    #[test]
+    fn restores_and_copies_are_told_from_restarts() {
+        let first = start(None, 1);
+        assert_eq!(is_restored(&first), None);
+        assert_eq!(is_restored(&start(Some(&first.encode()), 1)), None);
+        let copied = start(Some(&first.encode()), 2);
+        assert_eq!(is_restored(&copied), Some(false));
+        assert_eq!(start(Some(&copied.encode()), 2), copied);
+        assert_eq!(is_restored(&start(Some(b"damaged"), 1)), Some(false));
+        let restored = start(Some(&[]), 1);
+        assert_eq!(is_restored(&restored), Some(true));
+        assert_eq!(is_restored(&start(Some(&restored.encode()), 2)), Some(true));
+    }
+
+    /// S5 refuses: one peer's answer after a restore, and a seal from before it as the next one.
+    #[test]
+    fn a_doubt_ends_with_a_seal_after_the_restore() {
+        let doubt =
+            |is_restored, height| Doubt { is_restored, since: 1000, height, answered: vec![] };
+        let head = |height, time| Head { height, time, seal: Id::ZERO };
+        let ahead = 1000 + SEAL_AHEAD.as_secs();
+        assert!(!doubt(true, 0).is_over(&head(9, ahead)));
+        assert!(doubt(true, 0).is_over(&head(9, ahead + 1)));
+        assert!(!doubt(true, 9).is_over(&head(8, 1001)));
+        assert!(!doubt(true, 9).is_over(&head(9, 1000)));
+        assert!(doubt(true, 9).is_over(&head(9, 1001)));
+        assert!(!doubt(true, 0).trusts_one_peer(SEAL_HEARING));
+        assert!(!doubt(false, 0).trusts_one_peer(SEAL_HEARING / 2));
+        assert!(doubt(false, 0).trusts_one_peer(SEAL_HEARING));
+    }
+}

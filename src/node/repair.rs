@@ -1,0 +1,308 @@
+//! Repairs a page whose log is damaged, from the rest of that log and from peers (T3).
+//!
+//! The log is copied aside and cut at its last whole seal. The page is then served from there as
+//! stale, and the node neither votes nor attests. Later seals come from the damaged log, with the
+//! statements that peers supply, or from peers like the seals of any page that is behind. At the
+//! highest height of the damaged log its open statements are admitted again, and the repair ends.
+
+use std::{collections::HashSet, mem::take, sync::Arc};
+
+use super::{
+    Node, Reopening, State,
+    append_seal::{AppendError, SealOrigin},
+    damage::{fault_of, is_repairable},
+    import::has_no_effect,
+    log::{
+        append::PendingAppend,
+        repair::Repair,
+        replay::{Cause, Note},
+    },
+};
+use crate::{
+    governance::{Governance, seal::SealRecord, statement::Statement},
+    id::{Id, Kind},
+    limits::DUE_PER_PEER_MAX,
+    page::genesis::Genesis,
+    store::{Record, StoreError},
+    sync::Verdict,
+};
+
+pub(super) mod gaps;
+mod split;
+
+use split::{SplitLog, split};
+
+/// Open statements that are stored again as one change (choice: 16 MiB at most, if all are operations).
+const READMITTED_AT_ONCE: usize = 256;
+
+impl Node {
+    /// Replaces a damaged log by its whole part. Returns whether it did.
+    pub(super) fn begin_repair(&self, id: &Id, error: &Reopening) -> bool {
+        if !is_repairable(error, self.stored_genesis(id).as_ref()) {
+            return false;
+        }
+        let begun = self.store.salvage(id).and_then(|salvaged| {
+            let SplitLog { whole, local, repair } = split(id, salvaged, &fault_of(error));
+            if whole.is_empty() {
+                return Ok(false);
+            }
+            let records = whole.into_iter().chain(local).chain(repair.records());
+            self.store.replace_damaged(id, self.nonce(), records).map(|()| true)
+        });
+        begun.unwrap_or_else(|error| {
+            let error = anyhow::Error::from(error);
+            tracing::warn!(page = %id, "the damaged log cannot be repaired: {error:#}");
+            false
+        })
+    }
+
+    /// Stores the first records of a page that is not held. They replace a damaged log of which no
+    /// state is left, and the repair continues from them.
+    ///
+    /// # Errors
+    /// As [`Store::found`](crate::store::Store::found).
+    pub(super) fn found_log(
+        &self,
+        id: &Id,
+        records: impl IntoIterator<Item = Record>,
+    ) -> Result<(), StoreError> {
+        let (fault, begun) = {
+            let state = self.state();
+            let page = state.pages.get(id);
+            let fault = page.and_then(|page| page.damage.as_ref()?.repairable_fault());
+            (fault, page.and_then(|page| page.repair.clone()))
+        };
+        let records = records.into_iter();
+        match (fault, begun) {
+            (Some(fault), _) => {
+                let SplitLog { local, repair, .. } = split(id, self.store.salvage(id)?, &fault);
+                let records = records.chain(local).chain(repair.records());
+                self.store.replace_damaged(id, self.nonce(), records)?;
+                let mut state = self.state();
+                state.notices.retain(|notice| notice.page != Some(*id));
+                let page = state.of(id);
+                (page.damage, page.repair) = (None, Some(repair));
+                Ok(())
+            }
+            (None, Some(repair)) => {
+                self.store.replace(id, self.nonce(), records.chain(repair.records()))
+            }
+            (None, None) => self.store.found(id, self.nonce(), records),
+        }
+    }
+
+    /// Applies the seals of a damaged log as far as their statements are here, and ends the repair
+    /// if the page has regained its height. Does nothing for other pages.
+    pub(crate) fn continue_repair(&self, id: &Id) {
+        while self.apply_salvaged_seal(id) {}
+        let Some((contradicting, is_complete)) = self.state().take_passed_seals(id) else { return };
+        // The lowest seal that differs is the evidence (T4).
+        let unknown = contradicting.iter().find(|record| !self.knows_seal(id, &record.seal.id()));
+        unknown.into_iter().for_each(|record| drop(self.take_evidence(id, record)));
+        if !is_complete {
+            return;
+        }
+        let evidence = self.state().repair_mut(id).map(|repair| take(&mut repair.evidence));
+        evidence.iter().flatten().for_each(|record| drop(self.take_evidence(id, record)));
+        if let Err(error) = self.end_repair(&mut self.state(), id) {
+            let error = anyhow::Error::from(error);
+            tracing::warn!(page = %id, "the repair cannot be completed: {error:#}");
+        }
+    }
+
+    /// Applies the next seal of the damaged log, or drops it if it is invalid. Returns whether it
+    /// did either.
+    fn apply_salvaged_seal(&self, id: &Id) -> bool {
+        let mut state = self.state();
+        let Some(held) = state.pages.get(id) else { return false };
+        let (Some(page), Some(repair)) = (&held.governance, &held.repair) else { return false };
+        let height = page.page().height() + 1;
+        let next = repair.seals.range((height, Id::ZERO)..).next();
+        let next = next.filter(|((found, _), _)| *found == height);
+        let next = next.map(|(key, record)| (*key, record.clone()));
+        let logged = self.logged_statements(page);
+        let listed = next.iter().flat_map(|(_, record)| record.contents.ids());
+        let missing = listed.filter(|id| repair.statement(id).is_none() && logged(id).is_none());
+        let missing: Vec<Id> = missing.take(DUE_PER_PEER_MAX).copied().collect();
+        let next = next.filter(|_| missing.is_empty());
+        let Some(repair) = state.repair_mut(id) else { return false };
+        repair.missing = missing;
+        let Some((key, record)) = next else { return false };
+        let note = Note::new(self.now(), Cause::Repaired);
+        match self.append_seal(&mut state, id, &record, SealOrigin::Received(Vec::new()), &note) {
+            Ok(()) => {}
+            Err(error @ (AppendError::Refused(_) | AppendError::DecidedAgainst(_))) => {
+                tracing::info!(page = %id, height, "a seal of the damaged log is dropped: {error}");
+            }
+            Err(error) => {
+                tracing::warn!(page = %id, height, "the repair cannot continue: {error}");
+                return false;
+            }
+        }
+        state.repair_mut(id).is_some_and(|repair| repair.seals.remove(&key).is_some())
+    }
+
+    /// Admits the open statements of the damaged log, and records the end of the repair.
+    fn end_repair(&self, state: &mut State, id: &Id) -> Result<(), StoreError> {
+        let Some(repair) = state.repair_mut(id) else { return Ok(()) };
+        let is_new = |statement: &&Statement| {
+            self.store.find_in(id, &statement.id()).is_ok_and(|found| found.is_none())
+        };
+        let mut statements: Vec<Statement> =
+            repair.statements().iter().filter(is_new).cloned().collect();
+        // Whether a ballot is of any use shows only after all operations.
+        statements.sort_by_key(|statement| statement.kind() == Kind::Ballot);
+        let note = Note::new(self.now(), Cause::Repaired).record();
+        for part in statements.chunks(READMITTED_AT_ONCE) {
+            let Some(page) = state.page(id) else { return Ok(()) };
+            let mut pending = PendingAppend::new(page.clone(), state.certificates(page));
+            for statement in part {
+                if !has_no_effect(&pending.page, statement, &HashSet::new()) {
+                    // Seals have ended the statements that are refused.
+                    let _ = pending.statement(statement, false);
+                }
+            }
+            if !pending.records.is_empty() {
+                pending.records.insert(0, note.clone());
+                self.store.append(id, &pending.records)?;
+                self.replace(state, pending.page, &pending.changed);
+            }
+        }
+        self.store.append(id, &[Repair::end_record()])?;
+        state.of(id).repair = None;
+        let Some(page) = state.page(id).cloned() else { return Ok(()) };
+        tracing::info!(page = %id, "{} is repaired", page.page().name());
+        if state.is_shown {
+            self.view.store(Arc::new(self.view.load().without_trouble(id)));
+        }
+        self.replace(state, page, &[]);
+        self.show_trouble(state, id);
+        Ok(())
+    }
+
+    /// The statements that stored seals of a page list and that are not here.
+    pub(crate) fn missing_statements(&self, id: &Id) -> Vec<Id> {
+        let state = self.state();
+        let Some(page) = state.pages.get(id) else { return Vec::new() };
+        let for_repair = page.repair.iter().flat_map(|repair| &repair.missing);
+        for_repair.chain(&page.gaps).copied().collect()
+    }
+
+    /// Takes the [missing statements](Node::missing_statements) that a peer or a bundle has. Returns a
+    /// verdict for each missing statement, and none for the other statements.
+    ///
+    /// A seal vouches for them, so their authors need not take part any longer.
+    pub(super) fn take_missing<'b>(
+        &self,
+        id: &Id,
+        statements: impl Iterator<Item = &'b [u8]>,
+    ) -> Vec<Option<Verdict>> {
+        let missing: HashSet<Id> = self.missing_statements(id).into_iter().collect();
+        if missing.is_empty() {
+            return vec![None; statements.count()];
+        }
+        let mut found = Vec::new();
+        let take = |bytes: &[u8]| {
+            let is_missing = |it: &Statement| it.page() == *id && missing.contains(&it.id());
+            Statement::reopen(bytes).ok().filter(is_missing)?;
+            Some(match Statement::admit(bytes) {
+                Ok(statement) => {
+                    found.push(statement);
+                    Verdict::New
+                }
+                Err(refusal) => Verdict::Fault(refusal.to_string()),
+            })
+        };
+        let verdicts = statements.map(take).collect();
+        let mut state = self.state();
+        let is_gap = |it: &mut Statement| state.pages.get(id).is_some_and(|p| p.has_gap(it));
+        let for_gaps = found.extract_if(.., is_gap).collect();
+        self.fill_gaps(&mut state, id, for_gaps);
+        if let Some(repair) = state.repair_mut(id) {
+            found.into_iter().for_each(|statement| repair.keep_statement(statement));
+        }
+        drop(state);
+        self.continue_repair(id);
+        verdicts
+    }
+
+    /// The message about a page that is being repaired.
+    pub(crate) fn repair_message(&self, id: &Id) -> Option<String> {
+        self.state().repair_message(id)
+    }
+
+    /// The messages about all pages that are being repaired.
+    pub(crate) fn repair_messages(&self) -> Vec<String> {
+        let state = self.state();
+        state.pages.keys().filter_map(|id| state.repair_message(id)).collect()
+    }
+
+    /// The fault of a page that is being repaired, in a few words.
+    pub(crate) fn repair_summary(&self, id: &Id) -> Option<String> {
+        let state = self.state();
+        let Repair { height, fault, .. } = state.pages.get(id)?.repair.as_ref()?;
+        Some(format!("{fault}; being repaired up to height {height}"))
+    }
+
+    /// Continues the repair of a page that was just read, and tells the operator about it.
+    pub(super) fn resume_repair(&self, id: &Id) {
+        let Some(fault) = self.state().repair_mut(id).map(|repair| repair.fault.clone()) else {
+            return;
+        };
+        self.continue_repair(id);
+        if let Some(message) = self.repair_message(id) {
+            return tracing::warn!("{message}");
+        }
+        let Some(page) = self.page(id) else { return };
+        self.notice(format!(
+            "{} was repaired. Its log was damaged {fault}. A proposal or vote that stood there \
+             comes back only if a peer has it. The damaged log is kept in pages/{id}",
+            page.page().name()
+        ));
+    }
+
+    /// The genesis at the start of a page's log, if it is readable. Its hash proves it (P6).
+    pub(super) fn stored_genesis(&self, id: &Id) -> Option<Genesis> {
+        let genesis = Genesis::decode(&self.store.first_unchecked(id)?.bytes).ok()?;
+        (genesis.id() == *id).then_some(genesis)
+    }
+}
+
+impl State {
+    /// Whether a page has yet to regain the height of its damaged log.
+    pub(crate) fn is_in_repair(&self, id: &Id) -> bool {
+        self.pages.get(id).is_some_and(|page| page.repair.is_some())
+    }
+
+    fn repair_mut(&mut self, id: &Id) -> Option<&mut Repair> {
+        self.pages.get_mut(id)?.repair.as_mut()
+    }
+
+    /// Removes the seals of a damaged log at heights that the page has reached through peers.
+    /// Returns them, and whether the page has regained its height.
+    fn take_passed_seals(&mut self, id: &Id) -> Option<(Vec<SealRecord>, bool)> {
+        let height = self.page(id)?.page().height();
+        let repair = self.repair_mut(id)?;
+        let ahead = repair.seals.split_off(&(height + 1, Id::ZERO));
+        let passed = std::mem::replace(&mut repair.seals, ahead);
+        Some((passed.into_values().collect(), height >= repair.height))
+    }
+
+    /// See [`Node::repair_message`].
+    pub(super) fn repair_message(&self, id: &Id) -> Option<String> {
+        let held = self.pages.get(id)?;
+        let Repair { height, fault, .. } = held.repair.as_ref()?;
+        let Some(page) = held.governance.as_ref().map(Governance::page) else {
+            return Some(format!(
+                "the log of page {id} was damaged {fault}. The page is being fetched again"
+            ));
+        };
+        let (name, whole) = (page.name(), page.height());
+        Some(format!(
+            "{name} is being repaired, and accepts no changes here until that is done. Its log was \
+             damaged {fault}. It is answered as of height {whole} until a peer supplies the rest up \
+             to height {height}. If no peer has the page, import a bundle with `djdns page carry \
+             FILE`, or restore a backup"
+        ))
+    }
+}

@@ -1,0 +1,100 @@
+//! Fills gaps: ballots and batches that a stored seal lists and that its log lacks (S1).
+//!
+//! A log with gaps replays, so its page keeps its newest state. But the page fails `djdns page
+//! verify --full`, and its bundles are refused, until a peer has sent the statements.
+
+use std::{
+    collections::{BTreeMap, BTreeSet, HashSet},
+    sync::Arc,
+};
+
+use crate::{
+    governance::statement::Statement,
+    id::{Id, Kind},
+    limits::DUE_PER_PEER_MAX,
+    node::{
+        Node, State,
+        log::rewrite::{reopened, seal_of},
+        publish::{built, with_page},
+        record,
+    },
+    store::{Cursor, Record},
+};
+
+/// Finds the gaps of a log while it is read.
+#[derive(Default)]
+pub(crate) struct GapFinder {
+    seen: HashSet<Id>,
+    gaps: BTreeSet<Id>,
+}
+
+impl GapFinder {
+    /// Takes the next record of the log.
+    pub fn take(&mut self, record: &Record) {
+        if matches!(Kind::from_tag(record.kind), Some(Kind::Ballot | Kind::Batch)) {
+            self.seen.insert(record.id);
+        } else if let Some(seal) = seal_of(record) {
+            let listed = seal.contents.batches.iter().chain(&seal.contents.ballots);
+            let missing = listed.filter(|id| !self.seen.contains(*id));
+            self.gaps.extend(missing.take(DUE_PER_PEER_MAX - self.gaps.len()));
+        }
+    }
+
+    /// The first gaps. Later gaps are found at the next start.
+    pub fn into_gaps(self) -> BTreeSet<Id> {
+        self.gaps
+    }
+}
+
+impl Node {
+    /// Moves the statements into their gaps that arrived after their seals.
+    pub(crate) fn fill_gaps_from_log(&self, id: &Id) {
+        let mut state = self.state();
+        let Some(held) = state.pages.get(id) else { return };
+        let stored = |gap: &Id| Statement::reopen(&self.store.find_in(id, gap).ok()??.bytes).ok();
+        let statements = held.gaps.iter().filter_map(stored).collect();
+        self.fill_gaps(&mut state, id, statements);
+    }
+
+    /// Rewrites a page's log with these statements before the seals that list them.
+    pub(super) fn fill_gaps(&self, state: &mut State, id: &Id, statements: Vec<Statement>) {
+        if statements.is_empty() {
+            return;
+        }
+        let count = statements.len();
+        match self.rewrite_with(state, id, statements) {
+            Ok(()) => tracing::info!(page = %id, count, "missing statements were added to the log"),
+            Err(error) => {
+                tracing::warn!(page = %id, "missing statements cannot be stored: {error:#}");
+            }
+        }
+    }
+
+    fn rewrite_with(
+        &self,
+        state: &mut State,
+        id: &Id,
+        statements: Vec<Statement>,
+    ) -> anyhow::Result<()> {
+        let filled: BTreeSet<Id> = statements.iter().map(Statement::id).collect();
+        let mut waiting: BTreeMap<Id, Statement> =
+            statements.into_iter().map(|statement| (statement.id(), statement)).collect();
+        let mut records = Vec::new();
+        self.store.read(id, Cursor::START, &mut |next| {
+            let listed = seal_of(&next).map(|seal| seal.contents).unwrap_or_default();
+            records.extend(listed.ids().filter_map(|id| waiting.remove(id)).map(|it| record(&it)));
+            if !filled.contains(&next.id) {
+                records.push(next);
+            }
+        })?;
+        // A ballot may also count on an operation that is still open, so the page is replayed.
+        let page = reopened(&records)?.0.page;
+        self.store.replace(id, self.nonce(), records)?;
+        state.of(id).gaps.retain(|gap| !filled.contains(gap));
+        if state.is_shown {
+            self.view.store(Arc::new(with_page(&self.view.load(), built(&page), &page)));
+        }
+        self.replace(state, page, &[]);
+        Ok(())
+    }
+}

@@ -1,0 +1,175 @@
+//! Reads what is left of a damaged log, and replaces the log while keeping a copy of it.
+//!
+//! Each frame ends with the digest on which the next frame builds, so the frames after a fault can
+//! still be checked one by one.
+
+use std::path::Path;
+
+use super::{
+    Record, Store,
+    disk::Access,
+    frame::{self, DIGEST_BYTES, FileHead, Head, Place, Records},
+    report::{StoreError, failed},
+    scan::CHUNK_STREAM,
+};
+use crate::{id::Id, limits::DAMAGED_LOGS_KEPT};
+
+/// The start of the name of a damaged log in its page's directory. A number follows.
+const DAMAGED_PREFIX: &str = "log.damaged-";
+
+/// The records of a log, as far as they can be read.
+#[derive(Debug, Default)]
+pub(crate) struct Salvaged {
+    /// The records before the first fault.
+    pub whole: Vec<Record>,
+    /// The records from there on, each with whether its frame matches its checksum.
+    pub later: Vec<(Record, bool)>,
+}
+
+impl Store {
+    /// Reads all of a page's log that is readable, whether it is damaged or not.
+    ///
+    /// # Errors
+    /// A disk error.
+    pub(crate) fn salvage(&self, page: &Id) -> Result<Salvaged, StoreError> {
+        let path = self.log_path(page);
+        let io = failed("read", &path);
+        let file = self.disk.open(&path, Access::Read).map_err(&io)?;
+        let mut bytes = vec![0; file.length().map_err(&io)? as usize];
+        let count = file.read_at(0, &mut bytes).map_err(&io)?;
+        Ok(salvage(page, &bytes[..count]))
+    }
+
+    /// Copies a page's log aside, and then replaces it like [`Store::replace`], even if it is
+    /// damaged.
+    ///
+    /// # Errors
+    /// As [`Store::replace`].
+    pub(crate) fn replace_damaged(
+        &self,
+        page: &Id,
+        nonce: [u8; 8],
+        records: impl IntoIterator<Item = Record>,
+    ) -> Result<(), StoreError> {
+        let dir = self.page_dir(page);
+        let names = self.disk.list(&dir).map_err(failed("list", &dir))?;
+        let number = |name: &String| name.strip_prefix(DAMAGED_PREFIX)?.parse().ok();
+        let mut earlier: Vec<u64> = names.iter().filter_map(number).collect();
+        earlier.sort_unstable();
+        let path = |number: u64| dir.join(format!("{DAMAGED_PREFIX}{number}"));
+        let copy = path(earlier.last().map_or(1, |last| last.saturating_add(1)));
+        let copied = self.copy_file(&self.log_path(page), &copy);
+        let copied = copied.and_then(|()| self.disk.sync_dir(&dir).map_err(failed("sync", &dir)));
+        if copied.is_err() {
+            // Frees the space on a full disk.
+            let _ = self.disk.remove(&copy);
+        }
+        self.note_room(copied.and_then(|()| self.try_replace(page, nonce, records, true)))?;
+        for number in earlier.into_iter().rev().skip(DAMAGED_LOGS_KEPT - 1) {
+            // The next repair tries again.
+            let _ = self.disk.remove(&path(number));
+        }
+        Ok(())
+    }
+
+    fn copy_file(&self, from: &Path, to: &Path) -> Result<(), StoreError> {
+        let source = self.disk.open(from, Access::Read).map_err(failed("read", from))?;
+        let copy = self.disk.open(to, Access::Create).map_err(failed("create", to))?;
+        let (mut buffer, mut offset) = (vec![0; CHUNK_STREAM], 0);
+        loop {
+            let count = source.read_at(offset, &mut buffer).map_err(failed("read", from))?;
+            if count == 0 {
+                return copy.sync().map_err(failed("sync", to));
+            }
+            copy.write_at(offset, &buffer[..count]).map_err(failed("write to", to))?;
+            offset += count as u64;
+        }
+    }
+}
+
+fn salvage(page: &Id, log: &[u8]) -> Salvaged {
+    let mut salvaged = Salvaged::default();
+    let Some(nonce) = FileHead::nonce_unchecked(log) else { return salvaged };
+    let mut place = FileHead { page: *page, nonce }.start();
+    let mut is_whole = true;
+    while let Some(rest) = log.get(place.offset as usize..).filter(|rest| !rest.is_empty()) {
+        let frame = Head::decode(&nonce, rest).and_then(|head| rest.get(..head.frame_bytes()));
+        let next = frame.and_then(|frame| frame::follow(&place, frame));
+        let records = frame.and_then(|frame| Records::of(frame).collect::<Result<_, _>>().ok());
+        if let (Some(next), Some::<Vec<Record>>(records)) = (next, records) {
+            match is_whole {
+                true => salvaged.whole.extend(records),
+                false => salvaged.later.extend(records.into_iter().map(|record| (record, true))),
+            }
+            place = next;
+            continue;
+        }
+        is_whole = false;
+        let length = Head::find_later(&nonce, place.sequence, &rest[1..]).map(|at| at + 1);
+        let damaged = Records::of(&rest[..length.unwrap_or(rest.len())]);
+        salvaged.later.extend(damaged.map_while(Result::ok).map(|record| (record, false)));
+        let Some(length) = length else { break };
+        let offset = place.offset as usize + length;
+        let digest = log[..offset].last_chunk::<DIGEST_BYTES>().copied().unwrap_or_default();
+        let sequence = Head::decode(&nonce, &log[offset..]).map_or(0, |head| head.sequence);
+        place = Place { offset: offset as u64, sequence, digest };
+    }
+    salvaged
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+    use crate::store::fake::FakeDisk;
+
+    const PAGE: Id = Id::from_bytes([7; 32]);
+
+    fn record(n: u8) -> Record {
+        Record::unnamed(n, vec![n; 20])
+    }
+
+    /// A store with one page of five changes, each with one record.
+    fn store() -> (FakeDisk, Store) {
+        let disk = FakeDisk::new();
+        let opened = Store::open(Arc::new(disk.clone()), Path::new("/d"), "a test", &mut |_| {});
+        let (store, _) = opened.unwrap();
+        store.found(&PAGE, [1; 8], [record(0)]).unwrap();
+        (1..5).for_each(|n| store.append(&PAGE, &[record(n)]).unwrap());
+        (disk, store)
+    }
+
+    #[test]
+    fn one_flipped_bit_costs_one_record_at_most() {
+        let (disk, store) = store();
+        let log = disk.bytes(&store.log_path(&PAGE));
+        let all: Vec<Record> = (0..5).map(record).collect();
+        assert_eq!(salvage(&PAGE, &log).whole, all);
+        // Without its nonce no frame can be recognised.
+        for at in (0..log.len()).filter(|at| !(44..52).contains(at)) {
+            let mut damaged = log.clone();
+            damaged[at] ^= 1;
+            let Salvaged { whole, later } = salvage(&PAGE, &damaged);
+            assert!(all.starts_with(&whole), "{at}");
+            assert!(later.iter().all(|(record, is_checked)| !is_checked || all.contains(record)));
+            let found = whole.iter().chain(later.iter().map(|(record, _)| record));
+            assert!(found.filter(|record| all.contains(record)).count() >= 4, "{at}");
+        }
+        (0..log.len()).for_each(|end| assert!(all.starts_with(&salvage(&PAGE, &log[..end]).whole)));
+    }
+
+    #[test]
+    fn the_newest_damaged_logs_are_kept() {
+        let (disk, store) = store();
+        let copy = |n: usize| store.page_dir(&PAGE).join(format!("{DAMAGED_PREFIX}{n}"));
+        for n in 1..=DAMAGED_LOGS_KEPT + 2 {
+            let before = disk.bytes(&store.log_path(&PAGE));
+            store.replace_damaged(&PAGE, [n as u8; 8], [record(9)]).unwrap();
+            assert_eq!(disk.bytes(&copy(n)), before);
+        }
+        let is_kept = |n: &usize| store.disk.exists(&copy(*n)).unwrap();
+        let kept: Vec<usize> = (1..=DAMAGED_LOGS_KEPT + 2).filter(is_kept).collect();
+        assert_eq!(kept, (3..=DAMAGED_LOGS_KEPT + 2).collect::<Vec<_>>());
+    }
+}
