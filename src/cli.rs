@@ -15,6 +15,7 @@ mod attestations;
 mod audit;
 mod backup;
 mod beacon;
+mod clock;
 mod config;
 mod confirm;
 mod connect;
@@ -131,6 +132,7 @@ enum Command {
     Agent(agent::Agent),
     Beacon(beacon::Beacon),
     Config(config::Config),
+    Clock(clock::Clock),
     Backup(backup::Backup),
     Restore(restore::Restore),
     Simulate(simulate::Simulate),
@@ -223,6 +225,7 @@ impl Command {
             Command::Confine(command) => command.run(),
             Command::Beacon(command) => command.run(context),
             Command::Config(command) => command.run(context),
+            Command::Clock(command) => command.run(context),
             Command::Backup(command) => command.run(context),
             Command::Restore(command) => command.run(context),
             Command::Simulate(command) => command.run(context),
@@ -263,6 +266,7 @@ impl Command {
             Command::Confine(_) => "djdns confine",
             Command::Beacon(_) => "djdns beacon",
             Command::Config(_) => "djdns config",
+            Command::Clock(_) => "djdns clock",
             Command::Backup(_) => "djdns backup",
             Command::Restore(_) => "djdns restore",
             Command::Simulate(_) => "djdns simulate",

@@ -56,7 +56,7 @@
 //! | S3 | [`governance::seal`], [`governance::rounds`] | built |
 //! | S4 | [`governance::sealing`], [`governance::height`], [`governance::rounds::objections`] | built |
 //! | S5 | `store::journal`, `node::consensus`, `node::seal`, `node::seal_delay` | built |
-//! | S6 | [`governance::sealing`], `node::seal` | built |
+//! | S6 | [`governance::sealing`], `node::seal`, `node::seal_clock` | built |
 //! | S7 | [`governance::solo`], `node::seal` | built |
 //! | S8 | [`governance::solo`], `daemon::api::status` | built |
 //! | T1 | [`governance::chain`], [`governance::chain::certificate_chain`], `node::verify` | built |

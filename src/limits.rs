@@ -110,6 +110,12 @@ pub const SEAL_LEAP_WAIT: Duration = Duration::from_secs(600);
 /// The least sudden change of a clock that counts as a leap (choice: a clock set over the network
 /// never moves so far).
 pub const SEAL_CLOCK_LEAP: Duration = Duration::from_secs(3600);
+/// The longest gap in a node's clock that is believed without confirmation (S6, choice: a machine
+/// that is off overnight, and the longest `seal_interval`).
+pub(crate) const SEAL_CLOCK_GAP_MAX: Duration = Duration::from_secs(24 * 3600);
+/// Interval at which the seal clock is stored (choice: little of [`SEAL_CLOCK_GAP_MAX`], and few
+/// writes to a memory card).
+pub(crate) const SEAL_CLOCK_SAVED_EVERY: Duration = Duration::from_secs(3600);
 /// How long a node does not seal while its clock is ahead of those of most peers (choice): a seal
 /// dated ahead stops its page on other nodes until then (T7). The peers may be wrong, or lie, so
 /// after this time it seals anyway.

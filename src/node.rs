@@ -23,6 +23,7 @@ use petitions::{inbox::Inboxes, outbox::Outboxes};
 use publish::{built, with_entries, with_page};
 use retention::last_queried::LastQueried;
 use seal::ClockRun;
+use seal_clock::SealClock;
 use seal_delay::StartupDelay;
 use state::{PageState, State};
 
@@ -68,7 +69,9 @@ mod repair;
 pub(crate) mod resolve_fork;
 pub(crate) mod retention;
 pub(crate) mod seal;
+mod seal_clock;
 pub(crate) mod seal_delay;
+mod seal_time;
 pub(crate) mod select;
 pub(crate) mod state;
 pub(crate) mod submit;
@@ -101,6 +104,8 @@ pub struct Node {
     /// When this clock was first found ahead of most peers' clocks, in seconds since 1970 by
     /// itself; 0 if it is not ahead.
     pub(crate) clock_ahead: AtomicU64,
+    /// The time for seals (S6). Lock it after `state`, never before.
+    seal_clock: Mutex<SealClock>,
     /// Keeps pages from being sealed right after a start (S5).
     pub(crate) startup_delay: Mutex<StartupDelay>,
     /// Whether `key` is the node's own, and no random replacement for an unusable one.
@@ -258,6 +263,8 @@ impl Node {
         let opened_at = (env.ticks)();
         let (last_queried, damaged) = LastQueried::open(&store, opened_at)?;
         notices.extend(damaged.map(NodeNotice::from));
+        let (seal_clock, damaged) = seal_time::open(&store, &env)?;
+        notices.extend(damaged.map(NodeNotice::from));
         // Only sealing needs the key. No participant names a replacement, so it signs nothing.
         let (key, has_key) = match key::load_or_create(&env, data_dir) {
             Ok(key) => (key, true),
@@ -278,6 +285,7 @@ impl Node {
             started: env.now(),
             clock_run: Mutex::new(ClockRun::since((env.milliseconds)(), (env.ticks)())),
             clock_ahead: AtomicU64::new(0),
+            seal_clock: Mutex::new(seal_clock),
             startup_delay: Mutex::default(),
             store,
             env,

@@ -448,6 +448,9 @@ pub trait Replica {
     /// The state of a petition.
     fn fate(&self, page: &Id, petition: &Id) -> PetitionAnswer;
 
+    /// Notes the time by the clocks of the peers, in seconds since 1970 (UTC). It may confirm this machine's clock (S6).
+    fn note_peer_time(&self, _time: u64) {}
+
     /// Runs the timers of a page's next seal (S3). None: no seal is being decided.
     fn run_rounds(&self, _page: &Id) -> Option<OpenRounds> {
         None

@@ -44,6 +44,7 @@ mod daemon {
     /// Daemons on a local network that the test makes from network namespaces.
     mod lan {
         mod agents;
+        mod clock;
         mod content;
         mod dht;
         mod discovery;

@@ -132,6 +132,8 @@ pub enum Request {
     Agent(AgentRequest),
     /// [`Request::Bundle`] without the history below the newest seal. All parts are read on one connection.
     Snapshot { page: PageSelector, from: u64 },
+    /// Confirms this machine's clock (S6). The answer is the status.
+    ConfirmClock,
 }
 
 /// The answer to a request.

@@ -7,6 +7,7 @@ pub(crate) mod attestations;
 pub(crate) mod audit_log;
 pub(crate) mod batch;
 pub mod beacon;
+mod clock;
 pub(crate) mod content;
 pub(crate) mod effect;
 pub(crate) mod excerpt;

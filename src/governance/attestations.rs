@@ -258,8 +258,12 @@ impl Attestations {
     }
 
     /// Removes expired attestations, evidence included. Returns whether any were removed.
+    ///
+    /// After the clock was set back, attestations that are too far ahead are removed too (T7). They
+    /// would displace all newer ones of their nodes.
     pub fn expire(&mut self, now: u64) -> bool {
-        let is_over = |said: &Attestation| has_expired(said.time(), now);
+        let latest = now.saturating_add(ATTESTATION_AHEAD_MAX.as_secs());
+        let is_over = |said: &Attestation| has_expired(said.time(), now) || said.time() > latest;
         let silent = self.heard.iter().filter(|(_, heard)| {
             let mut all = heard.newest.iter().chain(&heard.ahead);
             all.all(is_over)

@@ -41,7 +41,9 @@ impl Node {
         let is_alone = power >= electorate.quorum;
         match is_due && power > 0 && !(is_alone && self.must_wait_to_seal(id)) {
             true => height.start(self.ticks()),
-            false if page.check_ready(now) == Err(Unready::Nothing) => height.rest(),
+            false if page.check_ready(self.seal_time(&page, now)) == Err(Unready::Nothing) => {
+                height.rest()
+            }
             false => {}
         }
         let must_wait = match is_alone {
@@ -71,7 +73,7 @@ impl Node {
         state.of(id).has_recalled |= power > 0 && !is_alone;
         let said = self.logged_statements(&page);
         let mut held_back = None;
-        let clocks = Clocks { unix: now, ticks: self.ticks() };
+        let clocks = Clocks { unix: self.seal_time(&page, now), ticks: self.ticks() };
         let mut may_propose = |proposal: &SealProposal| match self.may_sign(&page, proposal, now) {
             Ok(()) => true,
             Err(why) => {

@@ -48,6 +48,10 @@ impl Replica for Node {
         self.key()
     }
 
+    fn note_peer_time(&self, time: u64) {
+        self.seal_clock().note_peer_time(time);
+    }
+
     fn pages(&self) -> Vec<Id> {
         let state = self.state();
         let synced = state.held().filter(|(_, page)| !page.page().is_demonstration());

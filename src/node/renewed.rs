@@ -12,7 +12,7 @@ impl Node {
         let state = self.state();
         let next = state.page(pages_towards(&state, old.name()).last()?)?.page();
         let is_other = next.id() != old.id() && next.name() == old.name();
-        is_other.then(|| is_renewed(old, next).then(|| next.id())).flatten()
+        is_other.then(|| is_renewed(old, next, self.now()).then(|| next.id())).flatten()
     }
 
     /// The name of a page for commands.
@@ -29,10 +29,11 @@ impl Node {
     }
 }
 
-/// Whether only participants of the old page founded the next one, and later.
-fn is_renewed(old: &Page, next: &Page) -> bool {
+/// Whether only participants of the old page founded the next one, and later. A date after `now` tells no order.
+fn is_renewed(old: &Page, next: &Page, now: u64) -> bool {
     let mut founders = next.genesis().roster().iter();
-    let is_later = next.genesis().raw().created > old.genesis().raw().created;
+    let created = old.genesis().raw().created;
+    let is_later = next.genesis().raw().created > created || created > now;
     is_later && founders.all(|(key, power)| old.roster().power(key) == Some(power))
 }
 
@@ -64,11 +65,12 @@ mod tests {
         };
         let old = page(&[1, 2, 3, 4, 5], 7);
         let check = |who: &[u8], created: u64, expect: bool| {
-            assert_eq!(is_renewed(&old, &page(who, created)), expect, "{who:?} {created}");
+            assert_eq!(is_renewed(&old, &page(who, created), 9), expect, "{who:?} {created}");
         };
         check(&[1, 2, 3], 8, true);
         check(&[1, 2, 3], 6, false);
         check(&[1, 2, 6], 8, false);
         check(&[6], 8, false);
+        assert!(is_renewed(&old, &page(&[1, 2, 3], 5), 6), "founded by a wrong clock");
     }
 }

@@ -165,7 +165,9 @@ impl Node {
     /// its clock is not ahead.
     fn is_idle_time_known(&self) -> bool {
         let runs = self.ticks().saturating_sub(self.opened_at);
-        runs >= ASKED_IDLE_REST.as_millis() as u64 && !self.is_clock_ahead()
+        runs >= ASKED_IDLE_REST.as_millis() as u64
+            && !self.is_clock_ahead()
+            && !self.seal_clock().is_unconfirmed()
     }
 
     fn remove_unless_used(&self, id: &Id, why: Reason) -> bool {

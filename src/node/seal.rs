@@ -75,12 +75,18 @@ impl Node {
     pub fn seal_due(&self) {
         let now = self.now();
         let mut state = self.state();
+        // Seals were scheduled by the clock as it was before.
+        if self.seal_clock().take_moved() {
+            let scheduled = state.pages.values_mut().filter_map(|page| page.next_seal.as_mut());
+            scheduled.for_each(|at| *at = 0);
+        }
         let due = state.pages.iter().filter(|(_, page)| page.next_seal.is_some_and(|at| at <= now));
         let due: Vec<Id> = due.map(|(id, _)| *id).collect();
         for page in due {
             self.seal_in(&mut state, &page, now);
         }
         self.keep_all_fresh(&mut state, now);
+        self.save_seal_clock(&state);
     }
 
     /// Seals a page if that is due and this node can, and sets when to try again. Returns whether
@@ -102,10 +108,11 @@ impl Node {
             state.of(id).seal_at(None);
             return false;
         }
-        let ready = page.check_ready(now);
+        let time = self.seal_time(page, now);
+        let ready = page.check_ready(time);
         let again = now.saturating_add(SEAL_LOOK_INTERVAL.as_secs());
         state.of(id).next_seal = Some(match &ready {
-            Err(Unready::TooEarly(at)) => *at,
+            Err(Unready::TooEarly(at)) => at.saturating_add(now - time),
             _ => again,
         });
         if let Err(why) = &ready {
@@ -135,10 +142,11 @@ impl Node {
         now: u64,
     ) -> Result<(), String> {
         let name = page.page().name();
-        let leap = now.saturating_sub(page.page().head().time);
+        let time = self.seal_clock().confirmed_time().unwrap_or(now).max(proposal.seal.time);
+        let leap = time.saturating_sub(page.page().head().time);
         if leap >= SEAL_LEAP.as_secs()
             && self.steady_for() < SEAL_LEAP_WAIT
-            && page.would_end(proposal, now)
+            && page.would_end(proposal, time)
         {
             return Err(format!(
                 "{name} is not sealed yet: its newest seal is {} days old by this machine's \
@@ -149,7 +157,8 @@ impl Node {
             ));
         }
         let since = self.clock_ahead.load(Ordering::Relaxed);
-        if since > 0 && now.saturating_sub(since) < SEAL_CLOCK_WAIT.as_secs() {
+        let is_by_own_clock = self.seal_clock_lag(page) == 0;
+        if is_by_own_clock && since > 0 && now.saturating_sub(since) < SEAL_CLOCK_WAIT.as_secs() {
             return Err(format!(
                 "{name} is not sealed: this machine's clock is ahead of those of most peers, \
                  which would hold back a seal dated ahead. Set the clock"

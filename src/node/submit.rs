@@ -55,6 +55,7 @@ impl Node {
         state.of(&first.page()).is_used = true;
         self.replace(&mut state, page, &changed);
         self.seal_in(&mut state, &first.page(), self.now());
+        self.save_seal_clock(&state);
         drop(state);
         self.learn_keys(statements);
         Ok(())

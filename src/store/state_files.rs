@@ -1,4 +1,5 @@
-//! Small files with state that may be lost: known peers, follow policies and last queries (N7, N8, N2).
+//! Small files with state that may be lost: known peers, follow policies, last queries and the seal clock
+//! (N7, N8, N2, S6).
 //!
 //! They are replaced atomically. A damaged file is reported and starts empty. The content is opaque.
 
@@ -12,6 +13,10 @@ use super::{
     report::{StoreError, failed},
 };
 use crate::limits::NOTE_BYTES_MAX;
+
+/// The file of the seal clock. [`StateFile`] is released, and gets no new variant.
+const CLOCK: &str = "clock";
+const CLOCK_MAGIC: Magic = *b"djdnscl1";
 
 /// One of these files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,15 +87,28 @@ impl Store {
     /// [`StoreError::NoteDamaged`], after which [`Store::set_note`] starts with an empty file, or a disk
     /// error.
     pub fn note(&self, note: StateFile) -> Result<Vec<u8>, StoreError> {
-        let path = self.dir.join(note.name());
+        self.read_state_file(note.name(), &note.magic(), note.held())
+    }
+
+    /// [`Store::note`] for the seal clock.
+    pub(crate) fn seal_clock(&self) -> Result<Vec<u8>, StoreError> {
+        self.read_state_file(CLOCK, &CLOCK_MAGIC, "the times that were believed last")
+    }
+
+    fn read_state_file(
+        &self,
+        name: &str,
+        magic: &Magic,
+        held: &'static str,
+    ) -> Result<Vec<u8>, StoreError> {
+        let path = self.dir.join(name);
         if !self.disk.exists(&path).map_err(failed("read", &path))? {
             return Ok(Vec::new());
         }
         let length = self.disk.open(&path, Access::Read).and_then(|file| file.length());
         let fits = length.map_err(failed("read", &path))? <= NOTE_BYTES_MAX as u64;
-        let content =
-            if fits { atomic_file::read(&*self.disk, &path, &note.magic())? } else { None };
-        content.ok_or_else(|| StoreError::NoteDamaged { path, held: note.held() })
+        let content = if fits { atomic_file::read(&*self.disk, &path, magic)? } else { None };
+        content.ok_or_else(|| StoreError::NoteDamaged { path, held })
     }
 
     /// Replaces the content durably.
@@ -98,11 +116,25 @@ impl Store {
     /// # Errors
     /// [`StoreError`]. The old content remains, unless only the last sync failed.
     pub fn set_note(&self, note: StateFile, content: &[u8]) -> Result<(), StoreError> {
+        self.write_state_file(note.name(), &note.magic(), content)
+    }
+
+    /// [`Store::set_note`] for the seal clock.
+    pub(crate) fn set_seal_clock(&self, content: &[u8]) -> Result<(), StoreError> {
+        self.write_state_file(CLOCK, &CLOCK_MAGIC, content)
+    }
+
+    fn write_state_file(
+        &self,
+        name: &str,
+        magic: &Magic,
+        content: &[u8],
+    ) -> Result<(), StoreError> {
         let _one_at_a_time = lock(&self.owner()?.structure);
         if content.len() + 40 > NOTE_BYTES_MAX {
             return Err(StoreError::NoteTooLarge(content.len()));
         }
-        atomic_file::write(&*self.disk, &self.dir, note.name(), &note.magic(), content)
+        atomic_file::write(&*self.disk, &self.dir, name, magic, content)
     }
 }
 
@@ -111,8 +143,8 @@ impl Store {
 /// # Errors
 /// A disk error.
 pub fn tidy(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
-    for note in StateFile::ALL {
-        let new = dir.join(format!("{}{NEW_SUFFIX}", note.name()));
+    for name in StateFile::ALL.map(StateFile::name).into_iter().chain([CLOCK]) {
+        let new = dir.join(format!("{name}{NEW_SUFFIX}"));
         if disk.exists(&new).map_err(failed("look for", &new))? {
             disk.remove(&new).map_err(failed("remove", &new))?;
         }

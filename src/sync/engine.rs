@@ -454,7 +454,7 @@ impl SyncEngine {
             self.tell_standings(&key);
         }
         self.greet_again();
-        self.check_clock();
+        self.check_clock(replica);
         self.meet(replica);
         if self.connect_at <= now {
             self.connect();

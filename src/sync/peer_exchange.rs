@@ -41,12 +41,13 @@ impl SyncEngine {
         let followed: Vec<Id> = self.pages_of(key).collect();
         self.dirty.extend(followed);
         self.compare_clocks();
+        self.report_peer_time(replica);
     }
 
     /// Detects that this machine's clock was set, and compares it with those of the peers, whose times are kept
     /// relative to ticks. After a suspend, in which ticks may stop, this clock seems to be ahead until the old
     /// connections have timed out.
-    pub(super) fn check_clock(&mut self) {
+    pub(super) fn check_clock(&mut self, replica: &dyn Replica) {
         let now = self.manager.now.ticks;
         if self.clock_at <= now {
             self.clock_at = now + CLOCK_LOOK.as_millis() as u64;
@@ -57,6 +58,25 @@ impl SyncEngine {
             // Seals that were held back may be due by the new time (T7).
             self.dirty.extend(self.pages.keys());
             self.compare_clocks();
+            self.report_peer_time(replica);
+        }
+    }
+
+    /// Passes on the median time of the peers (S6). Keys cost nothing, so inbound peers that no seat names count only
+    /// while there is no other peer.
+    fn report_peer_time(&self, replica: &dyn Replica) {
+        let clocks = |only_known: bool| -> Vec<i64> {
+            let peers = self.manager.peers.values();
+            let counted =
+                peers.filter(|peer| !only_known || peer.outbound || peer.is_named == Some(true));
+            counted.filter_map(|peer| peer.clock).collect()
+        };
+        let known = Some(clocks(true)).filter(|known| !known.is_empty());
+        let mut clocks = known.unwrap_or_else(|| clocks(false));
+        clocks.sort_unstable();
+        if let Some(median) = clocks.get(clocks.len() / 2) {
+            let time = median.saturating_add((self.manager.now.ticks / 1000) as i64);
+            replica.note_peer_time(time.try_into().unwrap_or(0));
         }
     }
 

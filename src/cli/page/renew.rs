@@ -1,4 +1,4 @@
-//! `djdns page renew`: founds a page anew, without participants whose keys are lost.
+//! `djdns page renew`: founds a page anew, after keys were lost or a seal was dated far ahead.
 
 use clap::Args;
 use serde::Serialize;
@@ -16,7 +16,7 @@ use crate::{
         request::{Answer, PageSelector, Request},
         shell_word::typed,
     },
-    governance::seal::quorum,
+    governance::{seal::quorum, sealing::is_far_ahead},
     id::Id,
     key::PublicKey,
     page::{
@@ -24,22 +24,28 @@ use crate::{
         genesis::Parameters,
         name::Name,
     },
+    system,
 };
 
-/// Found a page anew, without participants whose keys are lost.
+/// Found a page anew, after keys were lost or a seal was dated far ahead.
 ///
 /// The participants of a page are changed by 70 % of their power. If more than the rest is lost for good, that can never happen
 /// again. This founds a new page with the same names and parameters, and the participants who are left. This machine then
 /// answers the names from it, and the link in the page above is proposed if you take part there. Everybody else who uses the
 /// old page runs `djdns join` with the printed line.
+///
+/// A page whose newest seal is dated more than a day ahead is renewed with all its participants, without --without. Peers
+/// accept no seal of such a page before that date. Check first that this machine's clock is right.
 #[derive(Args)]
-#[command(after_help = "EXAMPLE\n  djdns page renew ff.ct --without cleo --without dan")]
+#[command(
+    after_help = "EXAMPLE\n  djdns page renew ff.ct --without cleo --without dan\n  djdns page renew ff.ct"
+)]
 pub struct Renew {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
     /// A participant who is lost; may be repeated
-    #[arg(long, value_name = "KEY", required = true)]
+    #[arg(long, value_name = "KEY")]
     without: Vec<String>,
     #[command(flatten)]
     author: Author,
@@ -63,7 +69,7 @@ impl Renew {
         let old = ask!(context, request, Answer::Page(report) => report);
         let lost = self.without.iter().map(|one| signing::key_named(context, one));
         let lost = lost.collect::<Outcome<Vec<PublicKey>>>()?;
-        let (left, parameters) = (left(&old, &lost)?, parameters(&old)?);
+        let (left, parameters) = (left(&old, &lost, system::now())?, parameters(&old)?);
         let name = Name::parse(&old.summary.name).map_err(Fault::refused)?;
         let contents = export::contents(context, &self.page)?;
         let genesis = create::genesis(name.clone(), left, parameters)?;
@@ -116,11 +122,20 @@ impl Renew {
 }
 
 /// The participants without the lost ones, with their power.
-fn left(old: &PageReport, lost: &[PublicKey]) -> Outcome<Vec<(PublicKey, u32)>> {
+fn left(old: &PageReport, lost: &[PublicKey], now: u64) -> Outcome<Vec<(PublicKey, u32)>> {
     let (page, name) = (&old.summary, typed(&old.summary.name));
     if page.demonstration {
         return Err(Fault::refused(format!(
             "{} is a demonstration page, whose keys are public",
+            page.name
+        )));
+    }
+    let held_back = page.alongside.as_ref().and_then(|peers| peers.postponed);
+    let is_dated_ahead = is_far_ahead(held_back.map_or(old.sealed, |seal| seal.time), now);
+    if lost.is_empty() && !is_dated_ahead {
+        return Err(Fault::usage(format!(
+            "{} needs no renewal: its newest seal is not dated more than a day ahead.\n\
+             If keys are lost, name each lost participant with `--without KEY`",
             page.name
         )));
     }
@@ -137,7 +152,7 @@ fn left(old: &PageReport, lost: &[PublicKey]) -> Outcome<Vec<(PublicKey, u32)>> 
     left.retain(|(key, _)| !lost.contains(key));
     let power: u64 = left.iter().map(|(_, power)| u64::from(*power)).sum();
     let track2_bp = parameters(old)?.track2_bp;
-    match (&left[..], power >= quorum(track2_bp, old.total_power)) {
+    match (&left[..], !is_dated_ahead && power >= quorum(track2_bp, old.total_power)) {
         ([], _) => Err(Fault::refused(format!(
             "then no participant is left. `djdns page create {name}` founds a page with new ones"
         ))),

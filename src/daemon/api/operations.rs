@@ -184,6 +184,10 @@ fn add_seal_delay(
     seats: &Seats,
     operations: &mut [OperationReport],
 ) {
+    // Clients compare the time with the machine's clock.
+    for due in operations.iter_mut().filter_map(|operation| operation.seal_due.as_mut()) {
+        *due = due.saturating_add(node.seal_clock_lag(page));
+    }
     let mut waiting = operations.iter_mut().filter(|operation| is_waiting(operation)).peekable();
     let Some(first) = waiting.peek() else { return };
     let is_due = first.seal_due.is_some_and(|due| due <= node.now());

@@ -71,6 +71,10 @@ impl Session for NodeSession {
         node.wait_until_loaded();
         Ok(match request {
             Request::Status => Answer::Status(status::status(&node)),
+            Request::ConfirmClock => {
+                node.confirm_clock()?;
+                Answer::Status(status::status(&node))
+            }
             Request::Stats => Answer::Stats(Box::new(stats::stats(&node, running(&node)?))),
             Request::Peers => Answer::Peers(Box::new(peers(&node)?.peers()?)),
             Request::Connect { to } => {
@@ -387,7 +391,8 @@ fn draft(
     let wanted = [slots.min(OPEN_OPERATIONS_MAX as usize), slots.div_ceil(BATCH_ROWS_MAX)];
     let [free, batch_slots] = page.free_slots_at(&node.key(), &author, &base, wanted);
     // Sequences are times, so that the later statement counts if one key is used on two machines
-    // (G5, G6).
+    // (G5, G6). A time far ahead would beat all later statements from the other machine (S6).
+    let time = node.milliseconds().saturating_sub(node.seal_clock_lag(page).saturating_mul(1000));
     let sealed_node = page.sealed_presence(&author).and_then(Statement::as_presence);
     Ok(Draft {
         page: page.page().id(),
@@ -397,9 +402,9 @@ fn draft(
         occupied: if free.len() < slots { occupied(page, &author) } else { Vec::new() },
         slots: free,
         batch_slots,
-        sequence: page.next_sequence(&author).max(node.milliseconds()),
+        sequence: page.next_sequence(&author).max(time),
         presence,
-        presence_sequence: page.next_presence(&author).max(node.milliseconds()),
+        presence_sequence: page.next_presence(&author).max(time),
         delegates_gone,
         sealed_node: sealed_node.and_then(Presence::node).map(|node| node.raw()),
         unsealed_node: quorum::unsealed_node(node, page, &author).map(|node| node.raw()),

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use super::{
-    attestations, beacon, history, lost_nodes,
+    attestations, beacon, clock, history, lost_nodes,
     open_already::is_taken_back,
     operations,
     quorum::{Attendance, Seats},
@@ -84,8 +84,10 @@ pub fn status(node: &Node) -> Status {
         .chain(held)
         .chain(awaited)
         .collect();
+    let dated = current.iter().filter_map(|page| dated_ahead(node, page, &attendance));
+    let renewable = current.iter().filter_map(|page| clock::renewal_advice(node, page));
     let dated: Vec<String> =
-        current.iter().filter_map(|page| dated_ahead(node, page, &attendance)).collect();
+        clock::unconfirmed(node, &current).into_iter().chain(dated).chain(renewable).collect();
     let lost: Vec<String> =
         current.iter().filter_map(|page| lost_nodes::warning(page, &attendance)).collect();
     let stale: Vec<String> = current.iter().filter_map(|page| stale_page(node, page)).collect();

@@ -347,6 +347,7 @@ fn a_listener_is_told_of_every_change() {
     assert_eq!(heard.load(Ordering::Relaxed), 1, "nothing was new");
 }
 
+mod clocks;
 mod covered;
 mod evicted;
 mod forks;

@@ -1,0 +1,54 @@
+//! `djdns clock confirm`: confirms this machine's clock after a far leap.
+
+use clap::{Args, Subcommand};
+use serde::Serialize;
+
+use super::{
+    context::{Context, ask},
+    fault::Outcome,
+    output,
+};
+use crate::{
+    control::request::{Answer, Request},
+    system,
+    time::date,
+};
+
+/// Confirm this machine's clock after a gap of more than a day.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns clock confirm")]
+pub struct Clock {
+    #[command(subcommand)]
+    action: Action,
+}
+
+#[derive(Subcommand)]
+enum Action {
+    /// Confirm that this machine's clock is right, so that seals are dated by it.
+    ///
+    /// A clock that has leapt ahead by more than a day is not believed until a peer or this command confirms it. That
+    /// includes a machine that was off or asleep for so long. Until then changes become final with an earlier date.
+    ///
+    /// Check the date first: `djdns status` shows it. Peers accept a seal that is dated ahead only from that date on.
+    #[command(after_help = "EXAMPLE\n  djdns clock confirm")]
+    Confirm,
+}
+
+/// The JSON output.
+#[derive(Serialize)]
+struct Confirmed {
+    /// The confirmed time.
+    time: u64,
+}
+
+impl Clock {
+    pub fn run(self, context: &mut Context) -> Outcome {
+        let Action::Confirm = self.action;
+        ask!(context, Request::ConfirmClock, Answer::Status(_) => ());
+        let time = system::now();
+        if context.json {
+            return output::print_json(&Confirmed { time });
+        }
+        output::print(&format!("the clock is confirmed: it is {}\n", date(time)))
+    }
+}

@@ -1,0 +1,42 @@
+//! Notices about an unconfirmed clock, and about seals that are dated far ahead (S6).
+
+use crate::{
+    control::shell_word::typed,
+    daemon::handle::DaemonHandle,
+    governance::{Governance, sealing::is_far_ahead},
+    node::Node,
+    time::{date, lasted},
+};
+
+/// A notice if this node dates the seals of one of these pages earlier than its clock says.
+pub(super) fn unconfirmed(node: &Node, pages: &[&Governance]) -> Option<String> {
+    let hosted = pages.iter().filter(|page| page.is_named(&node.key()));
+    let lag = hosted.map(|page| node.seal_clock_lag(page)).max().filter(|lag| *lag > 0)?;
+    let now = node.now();
+    Some(format!(
+        "this machine's clock says {}, a gap of {} that is not confirmed. Changes still become \
+         final, dated from {} on. If the clock is wrong, set it. If it is right, connect to a peer \
+         or run `djdns clock confirm`",
+        date(now),
+        lasted(lag),
+        date(now.saturating_sub(lag))
+    ))
+}
+
+/// Advises to found a page anew if its newest seal, here or on a peer, is dated far ahead.
+pub(super) fn renewal_advice(node: &Node, page: &Governance) -> Option<String> {
+    let page = page.page();
+    let peers = node.running().and_then(DaemonHandle::peers);
+    let held_back = peers.and_then(|peers| peers.postponed(&page.id()));
+    let (time, now) = (held_back.map_or(page.head().time, |seal| seal.time), node.now());
+    (is_far_ahead(time, now) && !page.is_demonstration()).then(|| {
+        format!(
+            "{} has a seal dated {} ahead, and peers accept no later seal until then. If this \
+             machine's clock is right, a participant can found the page anew with the same names \
+             and participants: `djdns page renew {}`",
+            page.name(),
+            lasted(time - now),
+            typed(&node.selector(page))
+        )
+    })
+}
