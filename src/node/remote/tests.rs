@@ -99,7 +99,8 @@ impl Home {
         let operation = Statement::sign(id, Body::Operation(operation), &key(1)).unwrap();
         let mut said = vec![operation.clone()];
         for voter in voters {
-            said.push(ballot(id, &key(*voter), self.node.milliseconds(), operation.id()));
+            let sequence = self.node.milliseconds().max(page.next_sequence(&key(*voter).public()));
+            said.push(ballot(id, &key(*voter), sequence, operation.id()));
         }
         self.node.submit(&said).unwrap();
         said

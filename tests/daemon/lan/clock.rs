@@ -22,6 +22,11 @@ fn host_and_peer(lan: &Lan) -> (Node, Node) {
 #[track_caller]
 fn change(host: &Node, owner: &str, nodes: &[&Node]) {
     host.types(&["propose", "club", "set", owner, "A", "192.0.2.1", "--as", "demo:alice"]);
+    wait_until_final(owner, nodes);
+}
+
+#[track_caller]
+fn wait_until_final(owner: &str, nodes: &[&Node]) {
     for node in nodes {
         node.types_until(&["explain", &format!("{owner}.club"), "--json"], "\"status\":\"sealed\"");
     }
@@ -64,5 +69,30 @@ fn a_page_with_a_seal_dated_ahead_is_renewed() {
     peer.resolves("ahead.club", "192.0.2.1");
     for node in [&host, &peer] {
         assert!(!node.types(&["status"]).contains("page renew"));
+    }
+}
+
+/// S4 accepts: the proposals of a host whose clock leapt, on a page that needs both hosts.
+#[test]
+fn two_hosts_seal_although_one_clock_leapt() {
+    let lan = Lan::new(2);
+    let (mut host, other) =
+        (Node::start_ahead(&lan.machines[0], "", 0), Node::start(&lan.machines[1], ""));
+    let create = "page create club --param seal_interval=1s --participant demo:alice --participant demo:bob -q";
+    let page = host.types(&create.split(' ').collect::<Vec<_>>());
+    for (node, person) in [(&host, "demo:alice"), (&other, "demo:bob")] {
+        let _ = node.try_types(&["page", "join", "club", page.trim()]);
+        node.types_until(&["page", "list"], "club.");
+        node.types(&["host", "club", "--as", person]);
+    }
+    host.types_until_without(&["page", "show", "club", "--json"], "\"height\":0");
+    host.kill();
+    host.set_clock(LEAP);
+    host.run(&lan.machines[0]);
+    for owner in ["one", "two", "three"] {
+        let proposed =
+            host.types(&["propose", "club", "set", owner, "A", "192.0.2.1", "--as", "demo:alice"]);
+        host.types(&["vote", "club", &proposed[..8], "--approve", "--as", "demo:bob"]);
+        wait_until_final(owner, &[&host, &other]);
     }
 }
