@@ -140,7 +140,11 @@ impl Peers {
         );
         let beside = self.alongside();
         let postponed = beside.iter().filter_map(|(page, one)| Some((page, one.postponed?)));
-        let now = self.shared.node.now();
+        let node = &self.shared.node;
+        let is_renewed =
+            |id: &Id| node.page(id).and_then(|old| node.successor(old.page())).is_some();
+        let postponed = postponed.filter(|(page, _)| !is_renewed(page));
+        let now = node.now();
         troubles.extend(
             postponed.map(|(page, seal)| postponed_words(&self.page_name(page), &seal, now)),
         );

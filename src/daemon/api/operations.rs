@@ -31,6 +31,7 @@ use crate::{
         rdata::{self, Style},
         record::RecordType,
     },
+    time::lasted,
 };
 
 /// The answer to `djdns proposals`: open operations (G10), first those that can still take effect,
@@ -184,17 +185,19 @@ fn add_seal_delay(
     seats: &Seats,
     operations: &mut [OperationReport],
 ) {
-    // Clients compare the time with the machine's clock.
-    for due in operations.iter_mut().filter_map(|operation| operation.seal_due.as_mut()) {
-        *due = due.saturating_add(node.seal_clock_lag(page));
-    }
     let mut waiting = operations.iter_mut().filter(|operation| is_waiting(operation)).peekable();
     let Some(first) = waiting.peek() else { return };
-    let is_due = first.seal_due.is_some_and(|due| due <= node.now());
+    let lag = node.seal_clock_lag(page);
+    let now = node.now().saturating_sub(lag);
+    let is_due = first.seal_due.is_some_and(|due| due <= now);
     let why = match seats.are_enough() {
         false => Some(seats.missing(page)),
         true => unsealed(node, page).or_else(|| {
-            let is_late = first.seal_due.is_some_and(|due| due + SEAL_LATE_SECONDS <= node.now());
+            // A client would compare the due time with the machine's clock (S6).
+            if let Some(due) = first.seal_due.filter(|_| lag > 0 && !is_due) {
+                return node.running().map(|_| format!("final in {}", lasted(due - now)));
+            }
+            let is_late = first.seal_due.is_some_and(|due| due + SEAL_LATE_SECONDS <= now);
             // Nodes of older programs are there, but do not vote. Which those are is not known here.
             let why = match is_late && seats.own < seats.quorum {
                 true => "not enough nodes of the participants have signed it yet, which an older djdns cannot do",

@@ -68,7 +68,8 @@ fn a_page_with_a_seal_dated_ahead_is_renewed() {
     change(&host, "after", &[&host, &peer]);
     peer.resolves("ahead.club", "192.0.2.1");
     for node in [&host, &peer] {
-        assert!(!node.types(&["status"]).contains("page renew"));
+        let status = node.types(&["status"]);
+        assert!(!status.contains("page renew") && !status.contains("dated"), "{status}");
     }
 }
 
