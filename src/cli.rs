@@ -20,10 +20,13 @@ mod config;
 mod confirm;
 mod connect;
 mod context;
+mod csv;
 mod explain;
 mod fault;
 mod inbox;
+mod input;
 mod join;
+mod json;
 mod key;
 mod key_prefix;
 mod logs;
@@ -144,6 +147,7 @@ enum Command {
 
 /// Runs the program with the process's own arguments.
 pub fn main() -> ExitCode {
+    crate::system::descriptors::keep_sockets_from_children();
     let cli = match Cli::try_parse_from(args::mark_data(std::env::args_os())) {
         Ok(cli) => cli,
         Err(error) => {

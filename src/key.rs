@@ -81,6 +81,8 @@ const DID_PREFIX: [u8; 2] = [0xed, 0x01];
 /// Characters shown of a shortened key (choice: the first four are the same for all keys, the other
 /// eight are 46 bits of its own).
 pub const STUB_CHARS: usize = 12;
+/// The longest did:key that is decoded (choice: an RSA key of 8192 bits is still named as another kind of key).
+const DID_CHARS_MAX: usize = 2048;
 
 impl PublicKey {
     /// Checks a key (P3).
@@ -136,6 +138,8 @@ impl PublicKey {
     pub fn parse(text: &str) -> Result<PublicKey, KeyRefusal> {
         let wrong = || KeyRefusal::NotADidKey(text.to_owned());
         let base58 = text.strip_prefix("did:key:").unwrap_or(text).strip_prefix('z');
+        // Decoding takes quadratic time.
+        let base58 = base58.filter(|digits| digits.len() <= DID_CHARS_MAX);
         let bytes = bs58::decode(base58.ok_or_else(wrong)?).into_vec().map_err(|_| wrong())?;
         match bytes.split_first_chunk::<2>() {
             Some((&DID_PREFIX, key)) => {

@@ -507,6 +507,20 @@ pub const LOG_EXTENTS_MAX: usize = 1 << 19;
 /// writes).
 pub const LOG_FOUNDING_FRAME_BYTES: usize = 2 * MIB;
 
+/// Bytes of a zone file or a bundle that a command reads (choice: a page with ten million names needs less than half).
+pub(crate) const PAGE_FILE_BYTES_MAX: u64 = 2048 * MIB as u64;
+/// Bytes of the operation ids that `vote` reads from standard input: all open operations, with as much white space.
+pub(crate) const VOTE_INPUT_BYTES_MAX: u64 = OPEN_OPERATIONS_MAX as u64 * 128;
+/// Bytes of a scenario, the list of people, or a file of the system's resolver (choice: a thousand times the usual).
+pub(crate) const TEXT_FILE_BYTES_MAX: u64 = 16 * MIB as u64;
+/// Bytes by which an audit file may exceed the export of the whole log and is still compared row by row (choice).
+pub(crate) const AUDIT_EXCESS_BYTES_MAX: u64 = 16 * MIB as u64;
+/// Bytes of a line that is typed at a prompt (choice: sixteen times the line buffer of a terminal).
+pub(crate) const PROMPT_BYTES_MAX: u64 = 64 * KIB as u64;
+/// Bytes of a file of the data directory that is replaced as a whole. A longer file is damaged (choice: far more than
+/// the largest, a journal with seals).
+pub(crate) const ATOMIC_FILE_BYTES_MAX: u64 = 1024 * MIB as u64;
+
 /// Bytes of one record of a bundle file: the largest genesis.
 pub const BUNDLE_RECORD_BYTES_MAX: usize = GENESIS_BYTES_MAX;
 

@@ -17,6 +17,8 @@ use rustix::{
 };
 use tokio::signal::unix::{SignalKind, signal};
 
+pub(crate) mod descriptors;
+
 /// Seconds since 1970 (UTC), or 0 if the clock is before that.
 pub fn now() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs())

@@ -28,6 +28,7 @@ mod daemon {
     pub mod encrypted;
     pub mod examples;
     pub mod images;
+    mod inputs;
     pub mod kills;
     pub mod load;
     pub mod operations;

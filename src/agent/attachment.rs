@@ -17,6 +17,9 @@ use crate::{
 
 /// Bytes that the encryption adds to each chunk.
 const TAG_BYTES: usize = 16;
+/// The longest file that is within [`ATTACHMENT_BYTES_MAX`] when it is encrypted.
+pub(crate) const PLAIN_BYTES_MAX: u64 = ATTACHMENT_BYTES_MAX
+    - ATTACHMENT_BYTES_MAX.div_ceil((ATTACHMENT_CHUNK_BYTES + TAG_BYTES) as u64) * TAG_BYTES as u64;
 
 tagged! {
     /// An input or a result.

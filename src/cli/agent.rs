@@ -15,6 +15,7 @@ use super::{
     args, beacon, confirm,
     context::{Context, ask},
     fault::{Fault, Outcome},
+    input::{self, Limit},
     output::{self, Paint, clean},
     participant,
     propose::{self, Casting, entry},
@@ -35,7 +36,7 @@ use crate::{
     daemon::api::operations::shortened,
     id::Id,
     key::{PublicKey, SecretKey},
-    limits::{JOB_MEMORY, JOB_OUTPUT, JOB_TIME, TASK_TIME},
+    limits::{JOB_MEMORY, JOB_OUTPUT, JOB_TIME, MESSAGE_TEXT_BYTES_MAX, TASK_TIME},
     page::{entry::Rdata, rdata::AgentEntry, record::RecordType},
     system,
     time::date,
@@ -257,7 +258,7 @@ impl Agent {
                 if input.is_none() && is_pipe {
                     context.note("standard input is not used. `--input -` makes it the input");
                 }
-                let input = files::attach(context, input.as_deref())?;
+                let input = files::attach(context, input.as_deref(), &capability, to.as_deref())?;
                 let within = within.unwrap_or(TASK_TIME).as_secs();
                 let task = NewTask { from: from.name, to, capability, input, within };
                 let request = AgentRequest::Ask(task);
@@ -463,8 +464,11 @@ fn find(context: &mut Context, capability: Option<String>) -> Outcome {
 
 fn send(context: &mut Context, to: String, text: String, from: Option<String>) -> Outcome {
     let text = match text.as_str() {
-        "-" => std::io::read_to_string(std::io::stdin())
-            .map_err(|error| Fault::refused(format!("standard input cannot be read: {error}")))?,
+        "-" => input::stdin_text(Limit {
+            bytes: MESSAGE_TEXT_BYTES_MAX as u64,
+            of: "a message",
+            remedy: "Send several messages",
+        })?,
         _ => text,
     };
     if text.trim().is_empty() {

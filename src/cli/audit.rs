@@ -1,13 +1,16 @@
 //! `djdns audit`: a page's history as a hash chain that reveals removed or altered rows.
 
-use std::{fs, path::PathBuf};
+use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 
 use super::{
     args,
     context::{Context, ask},
+    csv,
     fault::{Fault, Outcome},
+    input::{self, Limit},
+    json,
     output::{self, Style},
     resolve::short,
     signing::Acquaintances,
@@ -18,6 +21,7 @@ use crate::{
         history::AuditRow,
         request::{Answer, PageSelector, Request},
     },
+    limits::AUDIT_EXCESS_BYTES_MAX,
     system, text_file, time,
 };
 
@@ -31,7 +35,8 @@ use crate::{
 /// log and names the first row that was removed or altered. The file may be a part of the log.
 ///
 /// A time is seconds since 1970 (UTC) in JSON, and a date in UTC in CSV. The signers of a seal are a list
-/// in JSON; CSV separates them by blanks.
+/// in JSON; CSV separates them by blanks. CSV has an apostrophe in front of text that a spreadsheet would
+/// run as a formula, also after a `;` within a field.
 #[derive(Args)]
 #[command(
     after_help = "EXAMPLE\n  djdns audit ff.ct --format csv --from 2026-11-01 > november.csv\n  \
@@ -69,7 +74,7 @@ impl Audit {
     pub fn run(self, context: &mut Context) -> Outcome {
         let rows = rows(context, &self.page)?;
         if let Some(file) = &self.check {
-            let text = fs::read(file).map_err(|e| Fault::file("read", file, &e))?;
+            let text = input::read(file, limit(&rows))?;
             let text = text_file::read(&text)
                 .map_err(|fault| Fault::refused(format!("{}: {fault}", file.display())))?;
             let checked = check(&rows, &text).map_err(|fault| {
@@ -94,7 +99,7 @@ impl Audit {
             let text = table(&rows, &Acquaintances::of(context), context.style);
             return context.print_paged(&text);
         }
-        output::print(&write(&rows, self.format)?)
+        output::print(&write(&rows, self.format))
     }
 }
 
@@ -115,21 +120,40 @@ pub fn rows(context: &mut Context, page: &str) -> Outcome<Vec<AuditRow>> {
     }
 }
 
-fn write(rows: &[&AuditRow], format: Format) -> Outcome<String> {
-    let mut text = String::new();
-    if let Format::Csv = format {
-        text += &csv(&HEAD.map(str::to_owned));
-    }
-    for row in rows {
-        match format {
-            Format::Csv => text += &csv(&fields(row)),
-            Format::Json | Format::Table => {
-                let line = serde_json::to_string(row).map_err(Fault::refused)?;
-                text += &(line + "\n");
-            }
+/// The limit for a file that is compared with these rows. Twice the length allows for a file saved as UTF-16.
+fn limit(rows: &[AuditRow]) -> Limit<'static> {
+    let longest = |row| line(row, Format::Json).len().max(line(row, Format::Csv).len()) as u64;
+    let bytes = 2 * rows.iter().map(longest).sum::<u64>() + AUDIT_EXCESS_BYTES_MAX;
+    let remedy = "Check that it is an export of this page, and that this node is up to date";
+    Limit { bytes: bytes.next_multiple_of(1 << 20), of: "an export of this log", remedy }
+}
+
+fn write(rows: &[&AuditRow], format: Format) -> String {
+    let head = matches!(format, Format::Csv).then(csv_head);
+    head.into_iter().chain(rows.iter().map(|row| line(row, format))).collect()
+}
+
+fn csv_head() -> String {
+    csv::line(&HEAD.map(str::to_owned))
+}
+
+fn line(row: &AuditRow, format: Format) -> String {
+    match format {
+        Format::Csv => csv::line(&fields(row)),
+        Format::Json | Format::Table => {
+            json::to_string(row).expect("a row has only numbers and strings") + "\n"
         }
     }
-    Ok(text)
+}
+
+/// A row as earlier versions wrote it, with less escaping.
+fn legacy_line(row: &AuditRow, format: Format) -> String {
+    match format {
+        Format::Csv => csv::legacy_line(&fields(row)),
+        Format::Json | Format::Table => {
+            serde_json::to_string(row).expect("a row has only numbers and strings") + "\n"
+        }
+    }
 }
 
 fn table(rows: &[&AuditRow], known: &Acquaintances, style: Style) -> String {
@@ -154,20 +178,6 @@ fn fields(row: &AuditRow) -> [String; 8] {
     [row.number.to_string(), time, cause, kind, id, by.join(" "), what, chain]
 }
 
-/// One line of comma-separated values (RFC 4180).
-///
-/// A value that a spreadsheet would run as a formula gets an apostrophe in front.
-fn csv(fields: &[String]) -> String {
-    let field = |text: &String| {
-        let guard = if text.starts_with(['=', '+', '-', '@']) { "'" } else { "" };
-        match text.contains(['"', ',', '\n', '\r']) {
-            true => format!("\"{guard}{}\"", text.replace('"', "\"\"")),
-            false => format!("{guard}{text}"),
-        }
-    };
-    fields.iter().map(field).collect::<Vec<_>>().join(",") + "\r\n"
-}
-
 /// A sentence that says which rows of the log a file has.
 fn covered((first, last): (u64, u64), all: usize) -> String {
     if (first, last) == (1, all as u64) {
@@ -181,17 +191,16 @@ fn covered((first, last): (u64, u64), all: usize) -> String {
 
 /// Compares an exported file with the log. Returns the numbers of its first and last row.
 fn check(rows: &[AuditRow], text: &str) -> Result<(u64, u64), String> {
-    let expect = |format, row: &AuditRow| write(&[row], format).unwrap_or_default();
-    let head = csv(&HEAD.map(str::to_owned));
-    let (format, body, head_len) = match text.strip_prefix(head.as_str()) {
-        Some(body) => (Format::Csv, body, head.len()),
-        None => (Format::Json, text, 0),
+    let (format, body) = match text.strip_prefix(&csv_head()) {
+        Some(body) => (Format::Csv, body),
+        None => (Format::Json, text),
     };
-    let line = |row: &AuditRow| match format {
-        Format::Csv => expect(format, row)[head_len..].to_owned(),
-        Format::Json | Format::Table => expect(format, row),
+    // What follows a row, if the text begins with that row.
+    let after = |text, row: &AuditRow| {
+        str::strip_prefix(text, &line(row, format))
+            .or_else(|| str::strip_prefix(text, &legacy_line(row, format)))
     };
-    let first = rows.iter().position(|row| body.starts_with(&line(row)));
+    let first = rows.iter().position(|row| after(body, row).is_some());
     let (Some(first), false) = (first, body.is_empty()) else {
         return Err("the log does not have its first row".to_owned());
     };
@@ -201,9 +210,11 @@ fn check(rows: &[AuditRow], text: &str) -> Result<(u64, u64), String> {
         if rest.is_empty() {
             break;
         }
-        match rest.strip_prefix(line(row).as_str()) {
+        match after(rest, row) {
             Some(after) => rest = after,
-            None => return Err(difference(&rows[at..], rest, &line)),
+            None => {
+                return Err(difference(&rows[at..], rest, &|text, row| after(text, row).is_some()));
+            }
         }
         last = row.number;
     }
@@ -214,21 +225,25 @@ fn check(rows: &[AuditRow], text: &str) -> Result<(u64, u64), String> {
 }
 
 /// Describes how a file that continues with `rest` differs from these rows of the log.
-fn difference(rows: &[AuditRow], rest: &str, line: &dyn Fn(&AuditRow) -> String) -> String {
+fn difference<'t>(
+    rows: &[AuditRow],
+    rest: &'t str,
+    begins_with: &dyn Fn(&'t str, &AuditRow) -> bool,
+) -> String {
     let row = rows[0].number;
     // The text at this place is a later row, an added row before this one, or an altered row.
-    if let Some(next) = rows[1..].iter().find(|next| rest.starts_with(&line(next))) {
+    if let Some(next) = rows[1..].iter().find(|next| begins_with(rest, next)) {
         return match next.number - row {
             1 => format!("row {row} is missing"),
             _ => format!("the rows {row}–{} are missing", next.number - 1),
         };
     }
     let after = rest.split_once('\n').map_or("", |(_, after)| after);
-    if after.starts_with(&line(&rows[0])) {
+    if begins_with(after, &rows[0]) {
         return format!("a row was added before row {row}");
     }
     match rows.get(1) {
-        Some(next) if after.starts_with(&line(next)) => format!("row {row} is altered"),
+        Some(next) if begins_with(after, next) => format!("row {row} is altered"),
         None if after.is_empty() => format!("row {row} is altered"),
         _ => format!("from row {row} on it differs from the log"),
     }
@@ -262,7 +277,7 @@ mod tests {
         let rows = rows();
         let all: Vec<&AuditRow> = rows.iter().collect();
         for format in [Format::Json, Format::Csv] {
-            let text = write(&all, format).unwrap();
+            let text = write(&all, format);
             assert_eq!(check(&rows, &text), Ok((1, 3)));
             let lines: Vec<&str> = text.split_inclusive('\n').collect();
             let head = lines.len() - 3;
@@ -307,7 +322,16 @@ mod tests {
     }
 
     #[test]
-    fn values_are_quoted_and_no_formula_is_written() {
-        assert_eq!(csv(&["a".into(), "b,\"c\"".into(), "=x".into()]), "a,\"b,\"\"c\"\"\",'=x\r\n");
+    fn exports_of_earlier_versions_still_match() {
+        let rows = [AuditRow { what: "a;=1 \u{9b}\u{202e}".into(), ..rows().remove(0) }];
+        for (format, now, earlier) in [
+            (Format::Csv, "\"a;'=1 \u{9b}\u{202e}\"", "a;=1 \u{9b}\u{202e}"),
+            (Format::Json, "\\u009b\\u202e", "\u{9b}\u{202e}"),
+        ] {
+            let text = write(&[&rows[0]], format);
+            assert!(text.contains(now), "{text}");
+            assert_eq!(check(&rows, &text), Ok((1, 1)));
+            assert_eq!(check(&rows, &text.replace(now, earlier)), Ok((1, 1)));
+        }
     }
 }

@@ -1,12 +1,13 @@
 //! Asks the user at the terminal before something is lost.
 
-use std::io::{self, IsTerminal};
+use std::io::{self, BufRead, IsTerminal, Read};
 
 use super::{
     context::Context,
     fault::{Fault, Outcome},
     output,
 };
+use crate::limits::PROMPT_BYTES_MAX;
 
 /// Whether a user at a terminal can read a question and answer it.
 pub fn can_ask() -> bool {
@@ -23,7 +24,7 @@ pub fn ask(context: &mut Context, question: &str) -> Outcome<bool> {
     context.let_go();
     output::note(&format!("{question} [y/N]"));
     let mut answer = String::new();
-    let read = io::stdin().read_line(&mut answer);
+    let read = io::stdin().lock().take(PROMPT_BYTES_MAX).read_line(&mut answer);
     read.map_err(|error| Fault::refused(format!("cannot read the answer: {error}")))?;
     Ok(matches!(answer.trim(), "y" | "yes"))
 }

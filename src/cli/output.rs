@@ -15,10 +15,14 @@ use tracing_subscriber::{filter::Targets, prelude::*};
 
 use super::{
     fault::{Fault, Outcome},
+    json,
     wrap::wrap,
 };
 pub use crate::control::plain_text::{clean, is_bidi_control};
-use crate::{control::request::Failure, daemon::log_buffer::LogBuffer};
+use crate::{
+    control::request::Failure,
+    daemon::{api::operations::shortened, log_buffer::LogBuffer},
+};
 
 /// Colour and line width of an output stream.
 #[derive(Clone, Copy)]
@@ -111,7 +115,7 @@ pub fn print_bytes(bytes: &[u8]) -> Outcome {
 
 /// Prints one JSON value on a line.
 pub fn print_json<T: Serialize>(value: &T) -> Outcome {
-    let text = serde_json::to_string(value)
+    let text = json::to_string(value)
         .map_err(|error| Fault::refused(format!("cannot write the answer as JSON: {error}")))?;
     print(&(text + "\n"))
 }
@@ -165,9 +169,18 @@ pub fn report(fault: &Fault) -> ExitCode {
 
 /// Writes an error message with the program's name.
 fn complain(message: &str) {
+    // A message may repeat a huge argument. Paths and invitations are shorter than WORD_BYTES_MAX.
+    let cut = |word: &str| match word.len() > WORD_BYTES_MAX {
+        true => shortened(word.trim_end().to_owned(), 40) + &word[word.trim_end().len()..],
+        false => word.to_owned(),
+    };
+    let message: String = message.split_inclusive([' ', '\n']).map(cut).collect();
     // A closed standard error cannot be reported anywhere.
     let _ = writeln!(io::stderr(), "{}", said(&format!("djdns: {message}")));
 }
+
+/// The longest word that an error message shows in full (choice: PATH_MAX).
+const WORD_BYTES_MAX: usize = 4096;
 
 /// Writes a remark to standard error.
 pub fn note(message: &str) {

@@ -6,10 +6,12 @@ use serde::Serialize;
 use super::{
     context::Context,
     fault::{Fault, Outcome},
+    input::{self, Limit},
     output,
     table::{Table, text},
 };
 use crate::{
+    limits::TEXT_FILE_BYTES_MAX,
     simulation::{
         self, Crowd,
         scale::{NODES_MAX, NODES_MIN},
@@ -102,9 +104,10 @@ fn read(name: &str) -> Outcome<Scenario> {
     if !name.ends_with(".toml") {
         return Scenario::embedded(name).map_err(Fault::refused);
     }
-    let text = std::fs::read(name)
-        .and_then(|bytes| text_file::read(&bytes).map_err(std::io::Error::other))
-        .map_err(|error| Fault::refused(format!("{name}: {error}")))?;
+    let remedy = "Check that it is the right file";
+    let limit = Limit { bytes: TEXT_FILE_BYTES_MAX, of: "a scenario", remedy };
+    let text = text_file::read(&input::read(name.as_ref(), limit)?)
+        .map_err(|fault| Fault::refused(format!("{name}: {fault}")))?;
     Scenario::read(name, &text).map_err(Fault::refused)
 }
 

@@ -1,7 +1,5 @@
 //! `djdns vote`: casts a ballot and shows the new tally.
 
-use std::io::Read;
-
 use clap::{ArgGroup, Args};
 use serde::Serialize;
 
@@ -9,6 +7,7 @@ use super::{
     args::{self, Author},
     context::Context,
     fault::{Fault, Outcome},
+    input::{self, Limit},
     output, participant,
     proposals::{self, Proposals},
     resolve::short,
@@ -21,8 +20,10 @@ use crate::{
         shell_word::typed,
         states::{OperationState, PetitionState, state_text},
     },
+    daemon::api::operations::shortened,
     governance::ballot::Choice,
     id::Id,
+    limits::VOTE_INPUT_BYTES_MAX,
 };
 
 /// Vote on proposed changes of a page.
@@ -137,27 +138,26 @@ impl After {
 
 /// The ids or prefixes from the arguments or standard input, without repetitions.
 fn prefixes(typed: Vec<String>) -> Outcome<Vec<String>> {
-    let mut words = Vec::new();
+    let limit = Limit {
+        bytes: VOTE_INPUT_BYTES_MAX,
+        of: "a list of operation ids",
+        remedy: "Give only the ids, separated by spaces or line breaks",
+    };
+    let mut prefixes = Vec::new();
+    let mut add = |word: &str| {
+        // An id is shorter, so this only cuts the word in the error message.
+        let word = shortened(word.to_owned(), 80);
+        args::prefix(&word).map(|prefix| prefixes.push(prefix)).map_err(Fault::usage)
+    };
     for word in typed {
         match word.as_str() {
-            "-" => {
-                let mut text = String::new();
-                let read = std::io::stdin().lock().read_to_string(&mut text);
-                read.map_err(|error| {
-                    Fault::refused(format!("cannot read standard input: {error}"))
-                })?;
-                words.extend(text.split_whitespace().map(str::to_owned));
-            }
-            _ => words.push(word),
+            "-" => input::stdin_text(limit)?.split_whitespace().try_for_each(&mut add)?,
+            word => add(word)?,
         }
     }
-    if words.is_empty() {
+    if prefixes.is_empty() {
         return Err(Fault::usage("standard input has no ids of operations"));
     }
-    let mut prefixes = words
-        .iter()
-        .map(|word| args::prefix(word).map_err(Fault::usage))
-        .collect::<Outcome<Vec<_>>>()?;
     prefixes.sort_unstable();
     prefixes.dedup();
     Ok(prefixes)

@@ -1,14 +1,18 @@
 //! Reads and parses zone files for commands, with progress and warnings.
 
-use std::{fs, io::Read, path::Path};
+use std::path::Path;
 
 use super::{
     context::Context,
     fault::{Fault, Outcome},
+    input::{self, Input, Limit},
 };
-use crate::page::{
-    name::Name,
-    zonefile::{self, ZoneContents, ZoneError},
+use crate::{
+    limits::PAGE_FILE_BYTES_MAX,
+    page::{
+        name::Name,
+        zonefile::{self, ZoneContents, ZoneError},
+    },
 };
 
 /// Reads a zone file's text as the contents of a page.
@@ -16,6 +20,9 @@ use crate::page::{
 /// # Errors
 /// The first errors, with line and column.
 pub fn parse(context: &Context, file: &Path, text: &[u8], name: &Name) -> Outcome<ZoneContents> {
+    if !zonefile::fits_in_memory(text.len()) {
+        return Err(input::out_of_memory(&file.display().to_string()));
+    }
     let mut progress = context.progress();
     let total = text.len() as u64;
     zonefile::read(text, name, &mut |done| progress.tell("reading", done as u64, total)).map_err(
@@ -32,9 +39,12 @@ pub fn parse(context: &Context, file: &Path, text: &[u8], name: &Name) -> Outcom
 /// The errors after the first that do not follow from it, so that a file is mended in one go.
 fn further(text: &[u8], name: &Name, first: ZoneError) -> Vec<ZoneError> {
     let mut errors = Vec::new();
+    if text.len() > SEARCHED_BYTES_MAX {
+        return errors;
+    }
     let mut lines: Vec<&[u8]> = text.split(|octet| *octet == b'\n').collect();
     let mut at = first.line;
-    while text.len() <= SEARCHED_BYTES_MAX && errors.len() < ERRORS_MAX {
+    while errors.len() < ERRORS_MAX {
         let next_is_own =
             lines.get(at).is_none_or(|next| !next.starts_with(b" ") && !next.starts_with(b"\t"));
         let Some(line) = lines.get_mut(at - 1).filter(|line| next_is_own && is_record(line)) else {
@@ -82,45 +92,29 @@ pub fn report(context: &Context, contents: &ZoneContents) {
     }
 }
 
-/// Reads a file; `-` is standard input.
+/// Reads a zone file or a bundle; `-` is standard input.
 ///
 /// # Errors
-/// When it cannot be read.
+/// When it cannot be read, or is too large.
 pub fn read(file: &Path) -> Outcome<Vec<u8>> {
-    read_if(file, |_| true).map(Option::unwrap_or_default)
+    input::read(file, LIMIT)
 }
 
 /// Reads a file if its first bytes are right; otherwise stops there and returns `None`.
 ///
 /// # Errors
-/// When it cannot be read, or has more than [`FILE_BYTES_MAX`].
+/// When it cannot be read, or is too large.
 pub fn read_if(file: &Path, is_right: impl Fn(&[u8]) -> bool) -> Outcome<Option<Vec<u8>>> {
-    let read = || {
-        let mut from: Box<dyn Read> = match file.as_os_str() == "-" {
-            true => Box::new(std::io::stdin()),
-            false => Box::new(fs::File::open(file)?),
-        };
-        // The whole file moves into place once, if it says how long it is.
-        let len = fs::metadata(file).map_or(0, |meta| meta.len().min(FILE_BYTES_MAX));
-        let mut bytes = Vec::with_capacity(len as usize + 1);
-        from.by_ref().take(HEAD_BYTES).read_to_end(&mut bytes)?;
-        if !is_right(&bytes) {
-            return Ok(None);
-        }
-        from.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes)?;
-        Ok(Some(bytes))
-    };
-    let bytes = read().map_err(|error: std::io::Error| Fault::file("read", file, &error))?;
-    if bytes.as_ref().is_some_and(|bytes| bytes.len() as u64 > FILE_BYTES_MAX) {
-        let file = file.display();
-        return Err(Fault::refused(format!(
-            "{file} is too large: {FILE_BYTES_MAX} bytes are the most"
-        )));
-    }
-    Ok(bytes)
+    let (mut input, mut head) = (Input::open(file)?, Vec::new());
+    input.append(&mut head, HEAD_BYTES)?;
+    is_right(&head).then(|| input.finish(head, LIMIT)).transpose()
 }
 
 /// The first bytes of a file, which show its format.
 const HEAD_BYTES: u64 = 64;
-/// The largest file that is read, in bytes (choice: the log of a page with some million names).
-const FILE_BYTES_MAX: u64 = 2 << 30;
+
+const LIMIT: Limit<'static> = Limit {
+    bytes: PAGE_FILE_BYTES_MAX,
+    of: "a zone file or a bundle",
+    remedy: "Split a zone into subpages. For a bundle, export without the history: `--format snapshot`",
+};

@@ -25,13 +25,18 @@ pub fn read(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
     let flags = OFlags::NONBLOCK | OFlags::NOCTTY;
     let file = OpenOptions::new().read(true).custom_flags(flags.bits() as i32).open(path)?;
     // The path may have been replaced in the meantime.
-    if !file.metadata()?.is_file() {
+    let metadata = file.metadata()?;
+    if !metadata.is_file() {
         return Err(no_file());
+    }
+    let too_long = || io::Error::other(format!("it is longer than {} KiB", bytes_max / 1024));
+    if metadata.len() > bytes_max {
+        return Err(too_long());
     }
     let mut bytes = Vec::new();
     file.take(bytes_max + 1).read_to_end(&mut bytes)?;
     match bytes.len() as u64 > bytes_max {
-        true => Err(io::Error::other(format!("it is longer than {} KiB", bytes_max / 1024))),
+        true => Err(too_long()),
         false => Ok(bytes),
     }
 }

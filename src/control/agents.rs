@@ -49,6 +49,11 @@ pub enum AgentRequest {
     Cancel {
         prefix: String,
     },
+    /// The longest input that an agent for this task may take, so that a longer input is not copied first.
+    InputLimit {
+        to: Option<String>,
+        capability: String,
+    },
 }
 
 /// A new agent.
@@ -100,6 +105,8 @@ pub enum AgentAnswer {
     Task(Box<TaskReport>),
     Tasks(Vec<TaskReport>),
     Done,
+    /// In bytes.
+    InputLimit(u64),
 }
 
 /// An agent of this node.

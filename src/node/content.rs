@@ -2,7 +2,7 @@
 
 use std::{
     collections::BTreeMap,
-    fs::{self, OpenOptions},
+    fs::OpenOptions,
     io::{self, Write},
     os::unix::fs::OpenOptionsExt,
     sync::{
@@ -173,7 +173,7 @@ impl Node {
     pub fn player_password(&self) -> Result<String, Failure> {
         let path = self.data_dir.join("player-password");
         let failed = |error: io::Error| Failure::refused(format!("{}: {error}", path.display()));
-        match fs::read_to_string(&path) {
+        match crate::config::file::read_text(&path) {
             Ok(text) if !text.trim().is_empty() => return Ok(text.trim().to_owned()),
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(failed(error)),
             _ => {}

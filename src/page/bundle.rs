@@ -123,31 +123,47 @@ pub fn is_bundle(bytes: &[u8]) -> bool {
 /// # Errors
 /// Any [`BundleRefusal`].
 pub fn read(bytes: &[u8]) -> Result<Vec<Record<'_>>, BundleRefusal> {
+    Ok(records(bytes)?.collect())
+}
+
+/// Checks a whole bundle without allocating, then iterates over its records.
+///
+/// # Errors
+/// Any [`BundleRefusal`].
+pub(crate) fn records(bytes: &[u8]) -> Result<impl Iterator<Item = Record<'_>>, BundleRefusal> {
     if !is_bundle(bytes) {
         return Err(BundleRefusal::NotABundle);
     }
-    let mut records = Vec::new();
-    let mut at = MAGIC.len();
     let truncated = || BundleRefusal::Truncated(bytes.len());
-    while *bytes.get(at).ok_or_else(truncated)? != END {
-        let (head, rest) = bytes[at..].split_first_chunk::<5>().ok_or_else(truncated)?;
-        let [kind, len @ ..] = *head;
-        let len = u32::from_be_bytes(len) as usize;
-        if len > BUNDLE_RECORD_BYTES_MAX {
-            return Err(BundleRefusal::RecordTooLarge { at, len });
-        }
-        records.push((kind, rest.get(..len).ok_or_else(truncated)?));
-        at += head.len() + len;
-    }
+    let mut at = MAGIC.len();
+    while next_record(bytes, &mut at)?.is_some() {}
     let (body, trailer) = bytes.split_at(at + 1);
     let (hash, rest) = trailer.split_at_checked(HASH_BYTES).ok_or_else(truncated)?;
     if Sha256::digest(body)[..] != *hash {
         return Err(BundleRefusal::Damaged);
     }
-    match rest.len() {
-        0 => Ok(records),
-        rest => Err(BundleRefusal::TrailingBytes(rest)),
+    if !rest.is_empty() {
+        return Err(BundleRefusal::TrailingBytes(rest.len()));
     }
+    let mut at = MAGIC.len();
+    Ok(std::iter::from_fn(move || next_record(bytes, &mut at).ok().flatten()))
+}
+
+/// Reads the record at `at`, and moves `at` behind it. Returns `None` at the end mark.
+fn next_record<'b>(bytes: &'b [u8], at: &mut usize) -> Result<Option<Record<'b>>, BundleRefusal> {
+    let truncated = || BundleRefusal::Truncated(bytes.len());
+    if *bytes.get(*at).ok_or_else(truncated)? == END {
+        return Ok(None);
+    }
+    let (head, rest) = bytes[*at..].split_first_chunk::<5>().ok_or_else(truncated)?;
+    let [kind, len @ ..] = *head;
+    let len = u32::from_be_bytes(len) as usize;
+    if len > BUNDLE_RECORD_BYTES_MAX {
+        return Err(BundleRefusal::RecordTooLarge { at: *at, len });
+    }
+    let record = rest.get(..len).ok_or_else(truncated)?;
+    *at += head.len() + len;
+    Ok(Some((kind, record)))
 }
 
 /// Reads a record of the kind [`ENTRIES`].

@@ -134,6 +134,11 @@ pub fn read(
     })
 }
 
+/// Whether the buffers that [`read`] reserves for a text of this length can be allocated.
+pub(crate) fn fits_in_memory(text_len: usize) -> bool {
+    records::Records::for_text(text_len).is_some()
+}
+
 /// A fault, with the offset of its first byte.
 type Located = (usize, ZoneFault);
 
@@ -192,7 +197,12 @@ fn position(text: &[u8], at: usize) -> (usize, usize) {
     let before = &text[..at.min(text.len())];
     let start = before.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
     let line = 1 + before.iter().filter(|byte| **byte == b'\n').count();
-    (line, 1 + String::from_utf8_lossy(&before[start..]).chars().count())
+    (line, 1 + before[start..].utf8_chunks().map(characters).sum::<usize>())
+}
+
+/// Counts an invalid sequence as one character.
+fn characters(chunk: std::str::Utf8Chunk<'_>) -> usize {
+    chunk.valid().chars().count() + usize::from(!chunk.invalid().is_empty())
 }
 
 #[cfg(test)]

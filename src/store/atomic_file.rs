@@ -22,7 +22,11 @@ pub const NEW_SUFFIX: &str = ".new";
 pub fn read(disk: &dyn Disk, path: &Path, magic: &Magic) -> Result<Option<Vec<u8>>, StoreError> {
     let io = failed("read", path);
     let file = disk.open(path, Access::Read).map_err(&io)?;
-    let mut bytes = vec![0; file.length().map_err(&io)? as usize];
+    let length = file.length().map_err(&io)?;
+    if length > crate::limits::ATOMIC_FILE_BYTES_MAX {
+        return Ok(None);
+    }
+    let mut bytes = vec![0; length as usize];
     let count = file.read_at(0, &mut bytes).map_err(&io)?;
     bytes.truncate(count);
     Ok(decode(&bytes, magic))

@@ -422,7 +422,7 @@ impl ContentStore {
         make_dir(path.parent().unwrap_or(&self.dir))?;
         self.make_room(tree.size())?;
         let (part, have) = (path.with_extension("part"), path.with_extension("have"));
-        let noted = fs::read(&have).ok().and_then(|bytes| read_have(&bytes, &tree));
+        let noted = read_tree_file(&have).ok().and_then(|bytes| read_have(&bytes, &tree));
         let mut options = OpenOptions::new();
         let file =
             options.read(true).write(true).create(true).truncate(false).mode(0o600).open(&part);
@@ -456,7 +456,7 @@ impl ContentStore {
 
     /// The tree of a content whose fetch was interrupted.
     pub fn unfinished(&self, content: &Id) -> Option<Tree> {
-        let bytes = fs::read(self.path(content).with_extension("have")).ok()?;
+        let bytes = read_tree_file(&self.path(content).with_extension("have")).ok()?;
         decode_tree(&bytes).map(|(tree, _, _)| tree)
     }
 
@@ -701,13 +701,21 @@ fn decode_tree(bytes: &[u8]) -> Option<(Tree, Pin, &[u8])> {
     Some((Tree::new(size, hashes)?, pin, rest))
 }
 
+/// Reads a file with a tree, unless it is longer than the largest tree with its bitmap of pieces.
+fn read_tree_file(path: &Path) -> io::Result<Vec<u8>> {
+    if fs::metadata(path)?.len() > 33 * u64::from(count(CONTENT_BYTES_MAX)) {
+        return Err(io::ErrorKind::InvalidData.into());
+    }
+    fs::read(path)
+}
+
 fn read_have(bytes: &[u8], tree: &Tree) -> Option<Pieces> {
     let (found, _, bits) = decode_tree(bytes)?;
     Pieces::read(bits, count(tree.size())).filter(|_| found == *tree)
 }
 
 fn read_tree(path: &Path) -> io::Result<(Tree, Pin, u64)> {
-    let bytes = fs::read(path)?;
+    let bytes = read_tree_file(path)?;
     let used = fs::metadata(path)?.modified()?;
     let used = used.duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
     let read = decode_tree(&bytes).filter(|(.., rest)| rest.is_empty());

@@ -1,6 +1,13 @@
 //! Agents of one node: what their programs may do, and what is shown of what others say (A4).
 
-use std::{fs, os::unix::fs::PermissionsExt, path::Path, process::Stdio, thread};
+use std::{
+    fs,
+    net::UdpSocket,
+    os::{fd::OwnedFd, unix::fs::PermissionsExt},
+    path::Path,
+    process::Stdio,
+    thread,
+};
 
 use crate::support::daemon::{Daemon, Home};
 
@@ -58,6 +65,27 @@ fn a_program_has_its_input_and_a_folder() {
     assert_eq!(&lines[5..], ["input", "output"]);
     let left = fs::read_dir(node.home.data_dir().join("tasks")).expect("there was a task");
     assert_eq!(left.count(), 0, "its folder is removed");
+}
+
+/// The daemon inherits a socket from systemd, a socket that is not announced, and a file.
+#[test]
+fn a_program_inherits_no_descriptor_of_the_daemon() {
+    let home = Home::new();
+    let socket = UdpSocket::bind("127.0.0.1:0").expect("a port is free");
+    let socket = OwnedFd::from(socket);
+    let inode = format!("socket:[{}]", rustix::fs::fstat(&socket).expect("it is open").st_ino);
+    let script = "exec 3<&0 7<&0 8</etc/passwd </dev/null; export LISTEN_FDS=1 LISTEN_PID=$$; \
+                  exec \"$0\" \"$@\"";
+    let (serve, mut command) = (home.serve(), home.program(Path::new("/bin/sh")));
+    command.args(["-c", script]).arg(serve.get_program()).args(serve.get_args());
+    let daemon = home.start_as(command.stdin(socket));
+    let node = Node { home, _daemon: daemon };
+    // The program's parent is the daemon's child.
+    let script = "ls -l /proc/$$/fd; echo parent; ls -l /proc/$PPID/fd";
+    let said = node.asks("list", script, &[]).expect("it answers");
+    let (own, parent) = said.split_once("parent").expect("two lists");
+    assert!(own.contains("/input") && !own.contains("socket:") && !own.contains("passwd"), "{own}");
+    assert!(parent.contains("pipe:") && !parent.contains(&inode), "{parent}");
 }
 
 /// A4 refuses: programs that take too long, write too much or use too much memory. None leaves a process behind.

@@ -11,6 +11,7 @@ use clap::Args;
 use crate::{
     cli::fault::{Fault, Outcome},
     daemon::agents::confine::{End, Limits, run},
+    system::descriptors,
 };
 
 /// Run the program of an agent within limits.
@@ -43,6 +44,7 @@ impl Confine {
         let Confine { time, memory, files, capability, program } = self;
         let limits = Limits { time: Duration::from_secs(time), memory, files };
         let environment = [("DJDNS_CAPABILITY".to_owned(), capability)];
+        descriptors::keep_all_from_children();
         let said = match run(&program, limits, &environment) {
             Ok(End::Exited(status)) => match status.code() {
                 Some(code) => code.to_string(),

@@ -1,8 +1,7 @@
 //! Inputs and results of tasks, as files.
 
 use std::{
-    fs::File,
-    io::{self, IsTerminal, Read},
+    io::{self, IsTerminal},
     path::Path,
 };
 
@@ -11,19 +10,21 @@ use zeroize::Zeroizing;
 use crate::{
     agent::{
         Attachment,
-        attachment::{Chunks, SealedContent},
+        attachment::{Chunks, PLAIN_BYTES_MAX, SealedContent},
     },
     cli::{
         context::{Context, ask},
         fault::{Fault, Outcome},
+        input::{Input, Limit},
         out::Out,
         output,
     },
     control::{
+        agents::{AgentAnswer, AgentRequest},
         content::{ContentAnswer, ContentRequest},
-        request::{Answer, Request},
+        request::{Answer, FailureKind, Request},
     },
-    limits::{ATTACHMENT_BYTES_MAX, ATTACHMENT_INLINE_BYTES_MAX, CONTENT_PIECE_BYTES},
+    limits::{ATTACHMENT_INLINE_BYTES_MAX, CONTENT_PIECE_BYTES, JOB_OUTPUT},
     page::entry::Rdata,
     system,
 };
@@ -31,38 +32,42 @@ use crate::{
 /// Reads the input of a task. A long one is encrypted and stored by the node, from which the other agent fetches it.
 ///
 /// # Errors
-/// When the file cannot be read or stored.
-pub fn attach(context: &mut Context, path: Option<&Path>) -> Outcome<Attachment> {
+/// When the file cannot be read or stored, or is longer than the agent takes.
+pub fn attach(
+    context: &mut Context,
+    path: Option<&Path>,
+    capability: &str,
+    to: Option<&str>,
+) -> Outcome<Attachment> {
     let Some(path) = path else { return Ok(Attachment::Inline(Rdata(Box::default()))) };
-    let failed = |error: &io::Error| Fault::file("read", path, error);
-    let mut from: Box<dyn Read> = match path.as_os_str() == "-" {
-        true => Box::new(io::stdin()),
-        false => Box::new(File::open(path).map_err(|error| failed(&error))?),
-    };
-    let mut part = Vec::new();
-    let read = |from: &mut dyn Read, part: &mut Vec<u8>, most: usize| {
-        part.clear();
-        from.take(most as u64).read_to_end(part).map_err(|error| failed(&error))
-    };
-    if read(&mut *from, &mut part, ATTACHMENT_INLINE_BYTES_MAX + 1)? <= ATTACHMENT_INLINE_BYTES_MAX
-    {
+    let (mut input, mut part) = (Input::open(path)?, Vec::new());
+    let mut total = input.append(&mut part, ATTACHMENT_INLINE_BYTES_MAX as u64 + 1)?;
+    if part.len() <= ATTACHMENT_INLINE_BYTES_MAX {
         return Ok(Attachment::Inline(Rdata(part.into())));
     }
+    let bytes = input_limit(context, capability, to)?;
+    let remedy = match bytes {
+        PLAIN_BYTES_MAX => "Split the input into several tasks",
+        _ => "Split the input, or use an agent that was made with a larger --max-size",
+    };
+    let limit = Limit { bytes, of: "the input of this task", remedy };
+    input.check(total, limit)?;
+    // A pipe that is too long for an agent with the default limit is refused before anything is stored. It may be slow, so
+    // no connection is open meanwhile.
+    context.let_go();
+    total += input.append(&mut part, bytes.min(JOB_OUTPUT))?;
+    input.check(total, limit)?;
     let key: Zeroizing<[u8; 32]> = Zeroizing::new(system::random());
     let mut chunks = Chunks::seal(&key);
-    content(context, ContentRequest::Add)?;
-    let mut total = 0;
+    context.ask_daemon(&Request::Content(ContentRequest::Add))?;
     while !part.is_empty() {
-        total += part.len() as u64;
-        if total > ATTACHMENT_BYTES_MAX {
-            return Err(Fault::refused(format!(
-                "the input is longer than {} GiB, which is the limit",
-                ATTACHMENT_BYTES_MAX >> 30
-            )));
+        for piece in part.chunks(CONTENT_PIECE_BYTES) {
+            let sealed = chunks.push(piece).map_err(Fault::refused)?;
+            content(context, ContentRequest::Part(Rdata(sealed.into())))?;
         }
-        let sealed = chunks.push(&part).map_err(Fault::refused)?;
-        content(context, ContentRequest::Part(Rdata(sealed.into())))?;
-        read(&mut *from, &mut part, CONTENT_PIECE_BYTES)?;
+        part.clear();
+        total += input.append(&mut part, CONTENT_PIECE_BYTES as u64)?;
+        input.check(total, limit)?;
     }
     let last = chunks.finish().map_err(Fault::refused)?;
     content(context, ContentRequest::Part(Rdata(last.into())))?;
@@ -72,6 +77,21 @@ pub fn attach(context: &mut Context, path: Option<&Path>) -> Outcome<Attachment>
     let key = Rdata((*key).into());
     let (content, size, root) = (stored.content, stored.size, stored.root);
     Ok(Attachment::Content(SealedContent { content, size, root, key }))
+}
+
+/// Asks the daemon for the longest input that an agent for this task may take.
+fn input_limit(context: &mut Context, capability: &str, to: Option<&str>) -> Outcome<u64> {
+    let (to, capability) = (to.map(str::to_owned), capability.to_owned());
+    match context.ask(Request::Agent(AgentRequest::InputLimit { to, capability })) {
+        Ok(Answer::Agent(AgentAnswer::InputLimit(bytes))) => Ok(bytes),
+        Ok(_) => Err(Fault::other_answer()),
+        // An older daemon closes the connection on an unknown request.
+        Err(Fault::Failure(failure)) if failure.kind == FailureKind::Unreachable => {
+            context.let_go();
+            context.ask_daemon(&Request::Status).map(|_| PLAIN_BYTES_MAX)
+        }
+        Err(fault) => Err(fault),
+    }
 }
 
 /// Writes the result of a task to a file, or to standard output.

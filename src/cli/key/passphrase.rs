@@ -2,15 +2,18 @@
 
 use std::{
     fs::{File, OpenOptions},
-    io::{self, BufRead, BufReader, Write},
+    io::{self, BufRead, BufReader, Read, Write},
 };
 
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
 use zeroize::Zeroizing;
 
-use crate::cli::{
-    context::environment,
-    fault::{Fault, Outcome},
+use crate::{
+    cli::{
+        context::environment,
+        fault::{Fault, Outcome},
+    },
+    limits::PROMPT_BYTES_MAX,
 };
 
 /// A new passphrase, asked for twice.
@@ -67,7 +70,7 @@ fn read_hidden(mut tty: &File, prompt: &str) -> io::Result<Zeroizing<String>> {
     let _shown_again = Hidden::new(tty)?;
     tty.write_all(prompt.as_bytes())?;
     let mut line = Zeroizing::new(String::new());
-    let read = BufReader::new(tty).read_line(&mut line);
+    let read = BufReader::new(tty.take(PROMPT_BYTES_MAX)).read_line(&mut line);
     tty.write_all(b"\n")?;
     read?;
     let typed = line.trim_end_matches(['\r', '\n']).len();

@@ -14,10 +14,11 @@ use crate::{
     cli::{
         context::environment,
         fault::{Fault, Outcome},
+        input::{self, Limit},
     },
     config,
     key::PublicKey,
-    limits::PEOPLE_MAX,
+    limits::{PEOPLE_MAX, TEXT_FILE_BYTES_MAX},
 };
 
 /// The names, in the order of their keys.
@@ -33,10 +34,13 @@ impl People {
     /// When the file cannot be read, or a line of it is damaged.
     pub fn open() -> Outcome<People> {
         let path = config::key_dir(&environment).map_err(Fault::refused)?.join("people");
-        let text = match fs::read_to_string(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),
-            read => read.map_err(|error| Fault::file("read", &path, &error))?,
-        };
+        if !path.try_exists().map_err(|error| Fault::file("read", &path, &error))? {
+            return Ok(People { path, rows: Vec::new() });
+        }
+        let remedy = "Restore it from a backup, or delete it";
+        let limit = Limit { bytes: TEXT_FILE_BYTES_MAX, of: "the list of people", remedy };
+        let text = String::from_utf8(input::read(&path, limit)?)
+            .map_err(|error| Fault::file("read", &path, &io::Error::other(error)))?;
         Ok(People { path, rows: read(&text) })
     }
 

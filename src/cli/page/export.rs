@@ -255,7 +255,8 @@ fn json(context: &mut Context, source: &Source, out: &mut Out) -> Outcome {
 }
 
 fn encode(value: &impl Serialize) -> Outcome<Vec<u8>> {
-    serde_json::to_vec(value)
+    crate::cli::json::to_string(value)
+        .map(String::into_bytes)
         .map_err(|error| Fault::refused(format!("cannot write the page as JSON: {error}")))
 }
 

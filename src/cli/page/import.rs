@@ -10,6 +10,7 @@ use crate::{
         args,
         context::Context,
         fault::{Fault, Outcome},
+        input,
         propose::{Casting, apply},
         zone,
     },
@@ -19,6 +20,7 @@ use crate::{
         shell_word::typed,
     },
     id::{Id, Kind},
+    limits::FOUNDING_ENTRIES_MAX,
     node::log::replay,
     page::{bundle, entry::Rdata, genesis::Genesis, name::Name},
 };
@@ -68,7 +70,7 @@ pub fn carry(
     bytes: &[u8],
     check: impl FnOnce(&[u8]) -> Outcome,
 ) -> Outcome<Carried> {
-    let parts = Parts::of(bundle::read(bytes).map_err(Fault::refused)?)?;
+    let parts = Parts::of(bundle::records(bytes).map_err(Fault::refused)?)?;
     check(parts.genesis)?;
     let own = |bytes: &[u8]| Rdata(bytes.into());
     let said = parts.said.into_iter().map(|(kind, bytes)| (kind, own(bytes)));
@@ -99,15 +101,25 @@ struct Parts<'b> {
 }
 
 impl<'b> Parts<'b> {
-    fn of(records: Vec<bundle::Record<'b>>) -> Outcome<Parts<'b>> {
+    fn of(records: impl IntoIterator<Item = bundle::Record<'b>>) -> Outcome<Parts<'b>> {
         let (mut genesis, mut entries, mut said) = (None, Vec::new(), Vec::new());
+        let bad_entries = |refusal| Fault::refused(format!("the bundle's entries: {refusal}"));
+        let out_of_memory = |_| input::out_of_memory("the bundle");
+        let mut count = 0;
         for (kind, bytes) in records {
             if kind == bundle::ENTRIES {
-                entries.extend(bundle::read_entries(bytes).map_err(|refusal| {
-                    Fault::refused(format!("the bundle's entries: {refusal}"))
-                })?);
+                let before = count;
+                bundle::visit_entries(bytes, &mut |_| count += 1).map_err(bad_entries)?;
+                if count > FOUNDING_ENTRIES_MAX {
+                    return Err(Fault::refused(format!(
+                        "the bundle founds a page with more than {FOUNDING_ENTRIES_MAX} names, which is the limit"
+                    )));
+                }
+                entries.try_reserve(count - before).map_err(out_of_memory)?;
+                entries.extend(bundle::read_entries(bytes).map_err(bad_entries)?);
                 continue;
             }
+            said.try_reserve(1).map_err(out_of_memory)?;
             match Kind::from_tag(kind) {
                 Some(Kind::Genesis) if genesis.is_none() => genesis = Some(bytes),
                 Some(Kind::Genesis) => {

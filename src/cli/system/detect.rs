@@ -8,7 +8,11 @@ use super::{
 };
 use crate::{
     cli::fault::Outcome,
-    config::resolved_conf::{self, OURS, ResolvedConf, is_ours},
+    config::{
+        file,
+        resolved_conf::{self, OURS, ResolvedConf, is_ours},
+    },
+    limits::TEXT_FILE_BYTES_MAX,
 };
 
 pub const RESOLV_CONF: &str = "/etc/resolv.conf";
@@ -182,7 +186,8 @@ fn asks_resolved(text: &str) -> bool {
 
 impl Sight<'_> {
     fn root_text(&self, path: &str) -> String {
-        std::fs::read_to_string(self.root.at(path)).unwrap_or_default()
+        let bytes = file::read(&self.root.at(path), TEXT_FILE_BYTES_MAX);
+        String::from_utf8(bytes.unwrap_or_default()).unwrap_or_default()
     }
 }
 

@@ -20,6 +20,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     cli::fault::{Fault, Outcome},
+    config::file,
+    limits::TEXT_FILE_BYTES_MAX,
     store::disk::sync_dir,
 };
 
@@ -291,7 +293,7 @@ fn read(at: &Path) -> io::Result<Thing> {
         return Err(io::Error::other("it is neither a file nor a symbolic link"));
     }
     let (mode, owner) = (meta.permissions().mode() & 0o7777, Some((meta.uid(), meta.gid())));
-    Ok(Thing::File { content: Content::of(fs::read(at)?), mode, owner })
+    Ok(Thing::File { content: Content::of(file::read(at, TEXT_FILE_BYTES_MAX)?), mode, owner })
 }
 
 fn remove(at: &Path) -> io::Result<()> {

@@ -27,7 +27,7 @@ use crate::{
     },
     demo,
     id::Id,
-    limits::{CONTENT_PIECE_BYTES, ENTRY_BYTES_MAX},
+    limits::{CONTENT_BYTES_MAX, CONTENT_PIECE_BYTES, ENTRY_BYTES_MAX},
     page::{
         entry::Rdata,
         rdata::{self, Album, Style, Track},
@@ -221,6 +221,12 @@ fn store_file(context: &mut Context, path: &Path, dry_run: bool) -> Outcome<Stor
     let failed = |error: std::io::Error| Fault::file("read", path, &error);
     let file = File::open(path).map_err(failed)?;
     let size = file.metadata().map_err(failed)?.len();
+    if size > CONTENT_BYTES_MAX {
+        let (path, most) = (path.display(), CONTENT_BYTES_MAX >> 30);
+        return Err(Fault::refused(format!(
+            "{path} is too large\nThe limit for a track is {most} GiB"
+        )));
+    }
     let mut progress = context.progress();
     let label = if dry_run { "hashing" } else { "storing" };
     store(context, file, &mut |done| progress.tell(label, done, size), size, dry_run)

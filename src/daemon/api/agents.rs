@@ -12,7 +12,7 @@ use rustix::{
 use crate::{
     agent::{
         Agents, Asked, Attempt, Body, Capability, Job, Outgoing, OwnAgent, Received, Recipient,
-        TaskState, asked::Task, own::Program,
+        TaskState, asked::Task, attachment::PLAIN_BYTES_MAX, own::Program,
     },
     control::{
         agents::{
@@ -25,7 +25,7 @@ use crate::{
     governance::Governance,
     id::Id,
     key::{PublicKey, RawKey},
-    limits::JOB_BYTES_MIN,
+    limits::{JOB_BYTES_MIN, JOB_OUTPUT},
     node::{Node, agents::ListedAgent},
     page::name::{Name, Owner, to_ascii},
     store::content::Pin,
@@ -97,6 +97,9 @@ pub fn handle(node: &Node, user: u32, request: AgentRequest) -> Result<AgentAnsw
         AgentRequest::ClearTasks => AgentAnswer::Cleared(clear_tasks(node, user)?),
         AgentRequest::Cancel { prefix } => {
             AgentAnswer::Task(Box::new(cancel(node, user, &prefix)?))
+        }
+        AgentRequest::InputLimit { to, capability } => {
+            AgentAnswer::InputLimit(input_limit(node, to.as_deref(), &capability)?)
         }
     })
 }
@@ -421,9 +424,7 @@ fn ask(node: &Node, user: User, new: NewTask) -> Result<TaskReport, Failure> {
     }
     let only = to.map(|to| recipient(node, &to)).transpose()?;
     if only.is_none() && find(node, Some(&capability))?.is_empty() {
-        return Err(Failure::not_found(format!(
-            "no agent in a page here offers `{capability}`. `djdns agent find` shows what is offered"
-        )));
+        return Err(not_offered(&capability));
     }
     let from = sender(node, user, from.as_deref())?;
     if let Some(content) = input.content() {
@@ -436,6 +437,34 @@ fn ask(node: &Node, user: User, new: NewTask) -> Result<TaskReport, Failure> {
     change(node, |agents| agents.ask(&from, task, id, now).map_err(Failure::refused))?;
     node.advance_tasks()?;
     Ok(task_of(node, user, &id.to_string())?.1)
+}
+
+fn not_offered(capability: &str) -> Failure {
+    Failure::not_found(format!(
+        "no agent in a page here offers `{capability}`. `djdns agent find` shows what is offered"
+    ))
+}
+
+/// The longest input that any agent for a task may take. A card does not state the agent's limit, so an agent of another
+/// node may take all that the protocol allows.
+fn input_limit(node: &Node, to: Option<&str>, capability: &str) -> Result<u64, Failure> {
+    let candidates: Vec<PublicKey> = match to {
+        Some(to) => vec![PublicKey::admitted_before(recipient(node, to)?.agent)],
+        None => {
+            let listed = node.agents_in_pages().into_iter().map(|agent| agent.entry);
+            let offering =
+                listed.filter(|it| it.capabilities.iter().any(|name| name == capability));
+            offering.map(|entry| entry.agent).collect()
+        }
+    };
+    let longest = node.with_agents(|agents| {
+        let limit = |key| match agents.own_agent(key) {
+            Some(own) => own.program.as_ref().map_or(JOB_OUTPUT, |program| program.output),
+            None => PLAIN_BYTES_MAX,
+        };
+        candidates.iter().map(limit).max()
+    })?;
+    Ok(longest.ok_or_else(|| not_offered(capability))?.min(PLAIN_BYTES_MAX))
 }
 
 fn given(node: &Node, agents: &Agents, asked: &Asked) -> TaskReport {

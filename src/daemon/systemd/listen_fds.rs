@@ -17,9 +17,12 @@ use std::{
     time::Duration,
 };
 
-use rustix::net::{
-    AddressFamily, SocketType, getpeername, getsockname,
-    sockopt::{socket_acceptconn, socket_type},
+use rustix::{
+    io::{FdFlags, fcntl_setfd},
+    net::{
+        AddressFamily, SocketType, getpeername, getsockname,
+        sockopt::{socket_acceptconn, socket_type},
+    },
 };
 
 /// The first passed file descriptor.
@@ -39,6 +42,7 @@ pub fn sockets() -> io::Result<(Vec<UdpSocket>, Vec<TcpListener>)> {
     let (mut udp, mut tcp) = (Vec::new(), Vec::new());
     for fd in (FIRST..).take(count as usize) {
         let socket = take(fd);
+        fcntl_setfd(&socket, FdFlags::CLOEXEC)?;
         let is_of_ip = getsockname(&socket).is_ok_and(|address| {
             [AddressFamily::INET, AddressFamily::INET6].contains(&address.address_family())
         });

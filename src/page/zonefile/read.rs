@@ -90,7 +90,7 @@ impl<'a> Reader<'a> {
             owner_text: Vec::new(),
             scratch: Vec::new(),
             made_seen: [false; 2],
-            records: Records::for_text(text_len),
+            records: Records::for_text(text_len).unwrap_or_default(),
             contents: ZoneContents::default(),
         }
     }

@@ -47,15 +47,16 @@ struct Record {
 
 impl Records {
     /// Reserves memory for a text of this size, so that buffers do not move while it is read.
-    pub fn for_text(bytes: usize) -> Records {
+    /// Returns `None` if there is not enough memory.
+    pub fn for_text(bytes: usize) -> Option<Records> {
+        let mut all = Records::default();
         // Estimates: a line has 40 bytes, of which owner and data take a third each.
-        Records {
-            owners: Vec::with_capacity(bytes / 3),
-            keys: Vec::with_capacity(bytes / 3),
-            rdata: Vec::with_capacity(bytes / 3),
-            runs: Vec::with_capacity(bytes / 40),
-            records: Vec::with_capacity(bytes / 40),
-        }
+        all.owners.try_reserve_exact(bytes / 3).ok()?;
+        all.keys.try_reserve_exact(bytes / 3).ok()?;
+        all.rdata.try_reserve_exact(bytes / 3).ok()?;
+        all.runs.try_reserve_exact(bytes / 40).ok()?;
+        all.records.try_reserve_exact(bytes / 40).ok()?;
+        Some(all)
     }
 
     /// Starts a run of records at this owner, given as labels in lower-case wire form.

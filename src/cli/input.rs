@@ -1,0 +1,201 @@
+//! Reads the files and pipes that a command is given, up to a limit.
+//!
+//! A regular file is refused by its length, before memory is reserved. A pipe has no length, so it is read until it
+//! exceeds the limit. Running out of memory is a refusal too, not an abort.
+
+use std::{
+    fs::File,
+    io::{self, Read, Seek},
+    os::fd::AsFd,
+    path::Path,
+};
+
+use super::fault::{Fault, Outcome};
+
+/// The size limit for one kind of input.
+#[derive(Clone, Copy)]
+pub struct Limit<'a> {
+    pub bytes: u64,
+    /// The kind of input, as in "the limit for a message".
+    pub of: &'a str,
+    /// What the user can do, as a sentence.
+    pub remedy: &'a str,
+}
+
+/// An open file, or standard input.
+pub struct Input {
+    file: File,
+    /// Its name in messages.
+    name: String,
+    /// The bytes that a regular file had left when it was opened.
+    length: Option<u64>,
+}
+
+impl Input {
+    /// Opens a file; `-` is standard input.
+    ///
+    /// # Errors
+    /// When it cannot be opened.
+    pub fn open(path: &Path) -> Outcome<Input> {
+        let (file, name) = match path.as_os_str() == "-" {
+            true => {
+                let file = io::stdin().as_fd().try_clone_to_owned().map(File::from);
+                (file, "standard input".to_owned())
+            }
+            false => (File::open(path), path.display().to_string()),
+        };
+        let mut file = file.map_err(|error| unreadable(&name, &error))?;
+        let regular = file.metadata().ok().filter(std::fs::Metadata::is_file);
+        let length =
+            regular.map(|meta| meta.len().saturating_sub(file.stream_position().unwrap_or(0)));
+        Ok(Input { file, name, length })
+    }
+
+    /// Refuses a regular file that is longer than the limit, and any input of which more has been read.
+    ///
+    /// # Errors
+    /// The limit and its remedy.
+    pub fn check(&self, bytes_read: u64, limit: Limit<'_>) -> Outcome {
+        if self.length.unwrap_or(0).max(bytes_read) <= limit.bytes {
+            return Ok(());
+        }
+        let Limit { bytes, of, remedy } = limit;
+        let (name, size) = (&self.name, size(bytes));
+        Err(Fault::refused(format!("{name} is too large\nThe limit for {of} is {size}.\n{remedy}")))
+    }
+
+    /// Appends the next `count` bytes, or fewer at the end. Returns their number.
+    ///
+    /// # Errors
+    /// When they cannot be read, or do not fit in memory.
+    pub fn append(&mut self, bytes: &mut Vec<u8>, count: u64) -> Outcome<u64> {
+        if !reserve(bytes, count) {
+            return Err(out_of_memory(&self.name));
+        }
+        let read = (&mut self.file).take(count).read_to_end(bytes);
+        read.map(|count| count as u64).map_err(|error| unreadable(&self.name, &error))
+    }
+
+    /// Reads everything after `bytes`, which were read from this input before, and returns the whole.
+    ///
+    /// # Errors
+    /// As [`Input::check`] and [`Input::append`].
+    pub fn finish(mut self, mut bytes: Vec<u8>, limit: Limit<'_>) -> Outcome<Vec<u8>> {
+        loop {
+            let read = bytes.len() as u64;
+            self.check(read, limit)?;
+            // A regular file needs one allocation. Reaching one byte beyond the limit shows that it is exceeded.
+            let count = match self.length.filter(|length| *length >= read) {
+                Some(length) => length - read + 1,
+                None => grow(&mut bytes, limit.bytes - read + 1),
+            };
+            if self.append(&mut bytes, count)? < count {
+                if self.length.is_none() {
+                    bytes.shrink_to_fit();
+                }
+                return Ok(bytes);
+            }
+        }
+    }
+}
+
+/// Reserves memory for the next part of an input of unknown length, and returns the part's size, at most `most`.
+///
+/// Each step copies the buffer, and unused capacity costs only address space. So the buffer grows eightfold if it can, and
+/// at least twofold.
+fn grow(bytes: &mut Vec<u8>, most: u64) -> u64 {
+    let read = bytes.len() as u64;
+    let count = |times: u64| ((times * read).max(FIRST_BYTES) - read).min(most);
+    [8, 4].map(count).into_iter().find(|count| reserve(bytes, *count)).unwrap_or(count(2))
+}
+
+fn reserve(bytes: &mut Vec<u8>, count: u64) -> bool {
+    usize::try_from(count).is_ok_and(|count| bytes.try_reserve_exact(count).is_ok())
+}
+
+/// The first buffer for a pipe (choice: twice the default capacity of a pipe).
+const FIRST_BYTES: u64 = 128 * 1024;
+
+/// Reads a whole file; `-` is standard input.
+///
+/// # Errors
+/// When it cannot be read, exceeds the limit, or does not fit in memory.
+pub fn read(path: &Path, limit: Limit<'_>) -> Outcome<Vec<u8>> {
+    Input::open(path)?.finish(Vec::new(), limit)
+}
+
+/// Reads standard input as UTF-8.
+///
+/// # Errors
+/// As [`read`]; or when it is not valid UTF-8.
+pub fn stdin_text(limit: Limit<'_>) -> Outcome<String> {
+    String::from_utf8(read(Path::new("-"), limit)?)
+        .map_err(|_| Fault::refused("standard input cannot be read: it is not valid UTF-8"))
+}
+
+/// The refusal of an input for which this process cannot reserve memory.
+pub fn out_of_memory(name: &str) -> Fault {
+    Fault::refused(format!(
+        "{name} is too large\nIt does not fit in the memory that this process may use.\nCheck that it is the \
+         right input. If it is, free memory or raise the limit (`ulimit -v`)"
+    ))
+}
+
+fn unreadable(name: &str, error: &io::Error) -> Fault {
+    Fault::refused(format!("{name} cannot be read: {error}"))
+}
+
+/// Formats a size in the largest unit that needs no fraction.
+fn size(bytes: u64) -> String {
+    let units = [("GiB", 30), ("MiB", 20), ("KiB", 10)];
+    match units.iter().find(|(_, shift)| bytes > 0 && bytes.trailing_zeros() >= *shift) {
+        Some((unit, shift)) => format!("{} {unit}", bytes >> shift),
+        None => format!("{bytes} bytes"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{fs, io::Write, os::fd::AsRawFd, thread};
+
+    use super::*;
+
+    fn limit(bytes: u64) -> Limit<'static> {
+        Limit { bytes, of: "a test", remedy: "Shorten it" }
+    }
+
+    fn read_pipe(bytes: Vec<u8>, limit: Limit<'_>) -> Outcome<Vec<u8>> {
+        let (reader, mut writer) = io::pipe().unwrap();
+        thread::spawn(move || writer.write_all(&bytes));
+        read(Path::new(&format!("/dev/fd/{}", reader.as_raw_fd())), limit)
+    }
+
+    #[test]
+    fn files_and_pipes_are_read_up_to_the_limit() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("file");
+        for most in [0, 10, FIRST_BYTES, 2 * FIRST_BYTES, 3 * FIRST_BYTES + 7] {
+            for length in [0, most / 2, most, most + 1, 2 * most + 2] {
+                let bytes: Vec<u8> = (0..length).map(|n| (n % 251) as u8).collect();
+                fs::write(&path, &bytes).unwrap();
+                let expect = (length <= most).then(|| bytes.clone());
+                assert!(read(&path, limit(most)).ok() == expect, "{length} of {most}");
+                assert!(read_pipe(bytes, limit(most)).ok() == expect, "{length} of {most}");
+            }
+        }
+    }
+
+    #[test]
+    fn an_endless_input_is_refused_with_its_limit() {
+        let said = read(Path::new("/dev/zero"), limit(16 * 1024)).unwrap_err().to_string();
+        assert_eq!(said, "/dev/zero is too large\nThe limit for a test is 16 KiB.\nShorten it");
+    }
+
+    /// Files of /proc have the length 0.
+    #[test]
+    fn a_file_may_be_longer_than_its_length() {
+        let path = Path::new("/proc/version");
+        assert_eq!(read(path, limit(4096)).unwrap(), fs::read(path).unwrap());
+        assert!(read(path, limit(4)).is_err());
+    }
+}
