@@ -15,6 +15,7 @@ pub mod history;
 pub mod peers;
 pub(crate) mod people;
 pub(crate) mod plain_text;
+pub(crate) mod replacement;
 pub mod report;
 pub mod request;
 pub mod running;

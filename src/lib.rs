@@ -60,7 +60,7 @@
 //! | S7 | [`governance::solo`], `node::seal` | built |
 //! | S8 | [`governance::solo`], `daemon::api::status` | built |
 //! | T1 | [`governance::chain`], [`governance::chain::certificate_chain`], `node::verify` | built |
-//! | T2 | `node::anchors`, `node::add_page`, [`dns::view`] | built |
+//! | T2 | `node::anchors`, `node::add_page`, `node::name_source`, `daemon::api::trust`, `peers::candidates`, [`dns::view`] | built |
 //! | T3 | [`governance::snapshot`], `node::import`, `node::resolve_fork` | built |
 //! | T4 | [`governance::forks`], `node::forks`, `node::resolve_fork`, `node::import`, `node::remote`, `node::seal`, [`node::log::replay`], [`sync`] | built |
 //! | T5 | [`sync`], `sync::peer_manager` | built |

@@ -58,6 +58,7 @@ pub mod install_snapshot;
 pub(crate) mod key;
 pub(crate) mod load;
 pub mod log;
+mod name_source;
 pub(crate) mod open;
 pub mod petitions;
 pub mod publish;

@@ -37,6 +37,7 @@ use crate::{
 
 mod ability;
 mod agents;
+mod candidates;
 mod connections;
 mod contacts;
 pub mod content;
@@ -108,6 +109,7 @@ struct Shared {
     /// This node's own beacon.
     beacon: ArcSwapOption<Beacon>,
     missing: Mutex<MissingPages>,
+    candidates: Mutex<candidates::Candidates>,
     sightings: Mutex<Sightings>,
     partings: Mutex<Partings>,
     contacts: Mutex<Vec<Contact>>,
@@ -173,6 +175,7 @@ impl Peers {
             mapping: Mutex::default(),
             beacon: ArcSwapOption::empty(),
             missing: Mutex::default(),
+            candidates: Mutex::default(),
             sightings: Mutex::default(),
             partings: Mutex::default(),
             contacts: Mutex::default(),

@@ -16,7 +16,7 @@ use super::{
     signing,
 };
 use crate::{
-    beacon::{Beacon, Code, Invitation, InvitationRefusal},
+    beacon::{Code, Invitation, InvitationRefusal},
     control::{
         request::{Answer, Request},
         shell_word::typed,
@@ -37,8 +37,9 @@ use crate::{
 /// and keeps it up to date. The participants are asked to let you take part: they vote on it, and `djdns request status` shows
 /// how that goes. If you have no identity key yet, one is made.
 ///
-/// If the name comes from another page in which you take part, or which you trusted before, --replace is needed, or a yes on a
-/// terminal. A page that `djdns page renew` founded anew replaces the old one without it.
+/// If the name already comes from another page, the new page is fetched first, and the command shows which participants of
+/// the page in use have signed anything on it. It replaces that page only after a yes on a terminal, or with --replace. That
+/// also holds after `djdns page renew`.
 #[derive(Args)]
 #[command(
     after_help = "EXAMPLE\n  djdns join DJDNS:OURCLUB/AAAA… --name ben\n  djdns join DJDNS:OURCLUB/AAAA… --only-follow"
@@ -53,7 +54,7 @@ pub struct Join {
     /// Only trust the page and fetch it; do not ask to take part
     #[arg(long, conflicts_with = "name")]
     only_follow: bool,
-    /// Replace another page of this name, even if you take part in it
+    /// Replace the page that the name comes from now, without asking
     #[arg(long)]
     replace: bool,
     #[command(flatten)]
@@ -96,8 +97,7 @@ impl Join {
             }
         }
         let Invitation { name, page, .. } = &invitation;
-        let inviter = invitation.beacon.as_ref().map(Beacon::key);
-        let anchor = NewAnchor { name, page: *page, replaces: self.replace, inviter };
+        let anchor = NewAnchor { name, page: *page, replaces: self.replace };
         let trusted = anchor.trust(context)?;
         if !context.json {
             anchor.report(context, &trusted)?;

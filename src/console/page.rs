@@ -107,6 +107,7 @@ fn missing(excerpt: &Excerpt, console: &Console<'_>, seats: &[OwnKey]) -> Markup
                     }
                 }
                 (hidden("page", &summary.page_id)) (hidden("name", &summary.name))
+                (super::pages::replace_box())
                 button name="act" value="trust" { "Answer its names here" }
                 (command(&["page", "join", name, &short(&summary.page_id)]))
             }
@@ -142,6 +143,7 @@ fn ask_to_take_part(console: &Console<'_>, page: &PageSummary) -> Markup {
                 p { "You take no part in this page. Its participants decide who does." }
                 (hidden("line", &line)) (signature(keys))
                 label { "Your name" input name="name" maxlength="40" placeholder="as the others should see it"; }
+                @if !page.linked { (super::pages::replace_box()) }
                 button name="act" value="join" { "Ask to take part" }
                 (command(&["join", &line]))
             }

@@ -16,6 +16,16 @@ use crate::{
     key::PublicKey,
 };
 
+/// The consent to replace a page. Without it the command refuses, and shows who has signed the new page.
+pub(super) fn replace_box() -> Markup {
+    html! {
+        label .check {
+            input type="checkbox" name="replace";
+            "Replace the page that this name comes from now (--replace). Leave this off to see a comparison first"
+        }
+    }
+}
+
 /// Pages that peers have and in which the user takes part. Peers are asked once, and not with every update.
 fn offered(console: &mut Console<'_>) -> Markup {
     let keys = console.keys.unwrap_or_default().iter().take(KEYS_ASKED);
@@ -34,10 +44,10 @@ fn offered(console: &mut Console<'_>) -> Markup {
                          say: " code { (page.page_id) }
                     }
                     @if let Some(other) = &page.replaces {
-                        label .check {
-                            input type="checkbox" name="replace" required;
-                            "It takes the place of your page " (short(other)) " of this name"
+                        p .notice {
+                            "The name comes from your page " (short(other)) " now. “Fetch it” compares the two pages first."
                         }
+                        (replace_box())
                     }
                     (hidden("act", "trust")) (hidden("page", &page.page_id)) (hidden("name", &page.page))
                     button { "Fetch it" }
@@ -95,10 +105,7 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
                         input type="hidden" name="act" value="join";
                         label { "Invitation" input name="line" required autocomplete="off" placeholder="DJDNS:…"; }
                         label { "Your name" input name="name" maxlength="40" placeholder="as the others should see it"; }
-                        label .check {
-                            input type="checkbox" name="replace";
-                            "It may take the place of a page of the same name"
-                        }
+                        (replace_box())
                         (signature(console.keys.unwrap_or_default()))
                         button { "Join" }
                     }

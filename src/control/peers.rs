@@ -106,7 +106,7 @@ pub struct OfferedPage {
     pub key: String,
     /// Number of connected peers that have the page.
     pub peers: usize,
-    /// The id of another page, which is trusted for this name and would lose it.
+    /// The id of another page, which this name comes from now and which would lose it.
     pub replaces: Option<String>,
 }
 

@@ -11,6 +11,7 @@ use super::{
     excerpt::{Excerpt, ExcerptOf},
     history::{AuditRow, Event},
     peers::{Connected, Joining, OfferedPage, Peers},
+    replacement::Comparison,
     report::*,
     running::{LogPart, Stats},
 };
@@ -134,6 +135,10 @@ pub enum Request {
     Snapshot { page: PageSelector, from: u64 },
     /// Confirms this machine's clock (S6). The answer is the status.
     ConfirmClock,
+    /// Compares a page with the page that a name comes from now. Fetches it if necessary, but does not trust it (T2).
+    Compare { name: Name, page: Id },
+    /// [`Request::Join`] after a comparison with `current`. Fails if the name comes from a third page by now.
+    Replace { name: Name, page: Id, current: Id },
 }
 
 /// The answer to a request.
@@ -223,6 +228,8 @@ pub enum Answer {
     Field(FieldReport),
     Content(ContentAnswer),
     Agent(AgentAnswer),
+    /// `None` if the page would replace no other page.
+    Compared(Option<Comparison>),
 }
 
 /// The settings to change (see [`Request::Follow`]). `None` keeps a setting.

@@ -28,4 +28,5 @@ pub(crate) mod session;
 pub(crate) mod stats;
 pub mod status;
 pub(crate) mod superseded;
+pub(crate) mod trust;
 pub(crate) mod undone;

@@ -56,6 +56,9 @@ pub const CONTACTS_NAMED_EVERY: Duration = Duration::from_secs(300);
 /// user waits).
 pub const JOIN_PATIENCE: Duration = Duration::from_secs(10);
 pub const JOIN_LOOKED_EVERY: Duration = Duration::from_millis(200);
+/// How long a page is searched and kept for a comparison with the page that it would replace (choice: a search in
+/// the DHT takes some minutes).
+pub(crate) const CANDIDATE_KEPT: Duration = Duration::from_secs(600);
 /// Missing pages that queries asked for, searched and remembered (choice).
 pub const MISS_SOUGHT_MAX: usize = 64;
 pub const MISS_REMEMBERED_MAX: usize = 1024;

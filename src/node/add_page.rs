@@ -127,6 +127,12 @@ impl Node {
     /// # Errors
     /// [`Failure`] when the page is not here or has another name, or the disk fails.
     pub fn join(&self, name: &Name, id: &Id) -> Result<(), Failure> {
+        self.check_bound(name, id)?;
+        self.set_anchor(name, Some(*id)).map(drop)
+    }
+
+    /// Checks that a page is stored, and was founded with this name (P6).
+    pub(crate) fn check_bound(&self, name: &Name, id: &Id) -> Result<(), Failure> {
         let Some(page) = self.page(id) else {
             return Err(Failure::not_found(format!(
                 "the page {id} is not here. `djdns serve` fetches it from peers. To import a \
@@ -142,7 +148,7 @@ impl Node {
                 id.short()
             )));
         }
-        self.set_anchor(name, Some(*id)).map(drop)
+        Ok(())
     }
 
     /// Sets or removes the page that is trusted for a name, durably. The page need not be here.

@@ -170,6 +170,35 @@ impl Node {
             && !self.seal_clock().is_unconfirmed()
     }
 
+    /// Whether no anchor or link leads to a page, and no user of this machine has used it. The page may be missing.
+    pub(crate) fn is_unused(&self, id: &Id) -> bool {
+        self.is_unused_in(&self.state(), id)
+    }
+
+    fn is_unused_in(&self, state: &State, id: &Id) -> bool {
+        let Some(page) = state.page(id) else {
+            let is_damaged = state.pages.get(id).is_some_and(|page| page.damage.is_some());
+            return !is_damaged && !state.anchors.values().any(|anchor| anchor == id);
+        };
+        self.own_reason(state, page).is_none_or(|kept| kept == Kept::Hosted)
+            && !pages_towards(state, page.page().name()).contains(id)
+    }
+
+    /// Removes a page, or its unfinished download, that was fetched for a comparison and is still unused (T2).
+    pub(crate) fn remove_candidate(&self, id: &Id) {
+        let state = self.state();
+        if !self.is_unused_in(&state, id) {
+            return;
+        }
+        match self.remove_page_locked(state, id) {
+            Ok(_) | Err(StoreError::NoSuchPage(_)) => {}
+            Err(error) => {
+                let why = sentence(error).message;
+                tracing::warn!(page = %id, "an untrusted page could not be removed: {why}");
+            }
+        }
+    }
+
     fn remove_unless_used(&self, id: &Id, why: Reason) -> bool {
         let state = self.state();
         let page = state.page(id);

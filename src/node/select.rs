@@ -1,8 +1,11 @@
 //! Finds the page that a command names, and the pages that lead to a name.
 
-use super::{Node, State, damage::is_prefix};
+use super::{Node, State, damage::is_prefix, name_source::responsible_page};
 use crate::{
-    control::request::{Failure, PageSelector},
+    control::{
+        replacement::NameSource,
+        request::{Failure, PageSelector},
+    },
     dns::View,
     governance::Governance,
     id::Id,
@@ -21,9 +24,12 @@ impl Node {
     pub fn select(&self, selector: &PageSelector) -> Result<Governance, Failure> {
         let is_prefix = is_prefix(selector);
         let name = Name::parse(selector).ok();
+        // While the page of a name is missing or damaged, no other page stands in for it.
+        let unavailable = name.as_ref().and_then(|name| self.unavailable_page(name));
         let mut found: Vec<Governance> = self.pages();
+        let has_namesake = found.iter().any(|page| Some(page.page().name()) == name.as_ref());
         found.retain(|page| {
-            Some(page.page().name()) == name.as_ref()
+            unavailable.is_none() && Some(page.page().name()) == name.as_ref()
                 || is_prefix && page.page().id().has_hex_prefix(selector)
         });
         if found.len() > 1
@@ -34,6 +40,13 @@ impl Node {
         match found.as_slice() {
             [] => Err(match self.damaged_meant(selector) {
                 Some(damage) => Failure::refused(damage.sentence),
+                None if let Some(id) = unavailable.filter(|_| has_namesake) => {
+                    Failure::not_found(format!(
+                        "`{selector}` means the page {}, which is not here\nAnother page has the \
+                         same name. To use that page, give its id from `djdns page list`",
+                        id.short()
+                    ))
+                }
                 None => Failure::not_found(format!(
                     "there is no page `{selector}` here. `djdns page list` shows all. To fetch \
                      another from peers: `djdns page join NAME PAGE-ID`"
@@ -49,6 +62,14 @@ impl Node {
                 )))
             }
         }
+    }
+
+    /// The page that is trusted or linked for a name, if it is missing or damaged.
+    fn unavailable_page(&self, name: &Name) -> Option<Id> {
+        let state = self.state();
+        let (id, source) = responsible_page(&state, name)?;
+        let has_name = matches!(source, NameSource::Anchor | NameSource::Link);
+        (has_name && state.page(&id).is_none()).then_some(id)
     }
 
     /// Whether the page's name resolves to this page: from the deepest anchor at or above it down
@@ -68,12 +89,18 @@ pub(crate) fn pages_towards(state: &State, name: &Name) -> Vec<Id> {
     while let Some(held) = next.and_then(|id| state.page(&id)) {
         pages.push(held.page().id());
         next = (held.page().name() != name).then(|| link_towards(held, name)).flatten();
+        // A link to a page of another name leads nowhere (P6). Following it could lead in a circle.
+        next = next.filter(|id| {
+            state.page(id).map(|below| below.page().name()).is_some_and(|below| {
+                name.is_at_or_below(below) && below.parent().as_ref() == Some(held.page().name())
+            })
+        });
     }
     pages
 }
 
 /// The page that the next label between `page` and `name` links to.
-fn link_towards(page: &Governance, name: &Name) -> Option<Id> {
+pub(super) fn link_towards(page: &Governance, name: &Name) -> Option<Id> {
     let owner = name.relative_to(page.page().name()).ok()?;
     let one_label = std::iter::successors(Some(owner), Owner::parent);
     let label = one_label.filter(|owner| !owner.is_apex()).last()?;

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use super::Shared;
+use super::{Shared, lock};
 use crate::{limits::EVICTION_LOOKED_EVERY, node::retention::policy::Bounds};
 
 impl Shared {
@@ -20,7 +20,9 @@ impl Shared {
     }
 
     fn evict(&self, bounds: Bounds) {
-        let searching = self.missing().searching();
+        self.expire_candidates();
+        let mut searching = self.missing().searching();
+        searching.extend(lock(&self.candidates).pages());
         for page in self.node.evict(bounds, &searching) {
             self.update_facts(|facts| {
                 facts.stuck.remove(&page);

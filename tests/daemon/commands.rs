@@ -73,7 +73,7 @@ fn a_damaged_key_is_named_and_the_others_are_listed() {
 }
 
 /// A new pseudo-terminal: the end for a program, and ours.
-fn terminal() -> (OwnedFd, File) {
+pub fn terminal() -> (OwnedFd, File) {
     let ours = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).expect("a terminal");
     grantpt(&ours).expect("it is ours");
     unlockpt(&ours).expect("it is ours");

@@ -188,6 +188,32 @@ fn two_people_decide_in_their_browsers() {
     play(&home, &mut ann, &mut ben);
 }
 
+/// T2 refuses: a button of the console that would replace a page, until the box for it is checked.
+#[test]
+fn the_console_compares_before_it_replaces() {
+    let home = Home::new();
+    let daemon = serving(&home);
+    let mut ann = Person::new(&home, 390);
+    ann.open("inbox");
+    ann.press("new-key", &[("name", "ann")]);
+    ann.open("pages");
+    ann.press("found", &[("name", "ourclub")]);
+    ann.press("trust", &[]);
+    let anchors = || {
+        let Ok(Answer::Status(status)) = daemon.ask(&Request::Status) else { panic!("no status") };
+        status.anchors
+    };
+    let before = anchors();
+    ann.open("pages");
+    ann.press("found", &[("name", "ourclub")]);
+    ann.press_in_vain("trust", &[], "no signature found: ann");
+    ann.check("replace-narrow");
+    assert_eq!(anchors(), before);
+    ann.browser.eval("document.querySelector('.said.bad').parentElement.elements.replace.click()");
+    ann.press("trust", &[]);
+    assert_ne!(anchors(), before);
+}
+
 /// Adds an album to the page, plays its first song, and seeks in it.
 fn play(home: &Home, ann: &mut Person, ben: &mut Person) {
     let album = ann.own.path().join("First <i>steps");

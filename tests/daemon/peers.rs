@@ -18,6 +18,7 @@ use djdns::{
 mod hostile;
 mod joining;
 mod messages;
+mod replacing;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_djdns");
 const ZONE: &str = "$TTL 60\nwww A 192.0.2.80\n";

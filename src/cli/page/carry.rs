@@ -10,6 +10,7 @@ use clap::Args;
 use super::import;
 use crate::{
     cli::{
+        anchor::NewAnchor,
         args, audit, confirm,
         context::{Context, ask},
         fault::{Fault, Outcome},
@@ -22,8 +23,9 @@ use crate::{
         states::CarryOutcome,
         sync_status::count,
     },
+    id::Id,
     node::log::replay::Cause,
-    page::bundle,
+    page::{bundle, name::Name},
 };
 
 /// Import a bundle, a file with a signed copy of a page.
@@ -31,11 +33,17 @@ use crate::{
 /// All signatures are checked. If the page is already on this machine, only news is added; an older
 /// bundle changes nothing. If the bundle has another history than the page here, the page stays as it
 /// is until you decide between the two with `djdns page choose`.
+///
+/// An imported page is not trusted. If its name comes from another page, that page stays in use unless you give
+/// --replace, and the command shows which of its participants have signed anything on the imported page.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page carry ct.bundle")]
 pub struct Carry {
     /// The file; `-` is standard input
     file: PathBuf,
+    /// Also trust the page for its name, in place of the page that the name comes from now
+    #[arg(long)]
+    replace: bool,
 }
 
 /// Delete a page from this machine.
@@ -69,9 +77,36 @@ impl Carry {
                 self.file.display()
             )));
         };
-        let carried = import::carry(context, &bytes, |_| Ok(()))?;
-        report(context, &carried)
+        let mut carried = import::carry(context, &bytes, |_| Ok(()))?;
+        if !self.replace || CarryOutcome::parse(&carried.outcome) == Some(CarryOutcome::Fork) {
+            return report(context, &carried);
+        }
+        let (name, page) = name_and_id(&carried.page)?;
+        let anchor = NewAnchor { name: &name, page, replaces: true };
+        let trusted = anchor.trust(context)?;
+        let request = Request::Page { page: page.to_string() };
+        carried.page = ask!(context, request, Answer::Page(report) => report.summary);
+        report(context, &carried)?;
+        if context.json { Ok(()) } else { anchor.report(context, &trusted) }
     }
+}
+
+fn name_and_id(page: &PageSummary) -> Outcome<(Name, Id)> {
+    let name = Name::parse(&page.name).map_err(Fault::refused)?;
+    Ok((name, Id::from_hex(&page.page_id).ok_or_else(Fault::other_answer)?))
+}
+
+/// The comparison with the page in use, if the imported page would replace one.
+fn rivalry(context: &mut Context, imported: &PageSummary) -> Option<String> {
+    let (name, page) = name_and_id(imported).ok()?;
+    let anchor = NewAnchor { name: &name, page, replaces: false };
+    // The import has succeeded, with or without a comparison.
+    let comparison = anchor.compare(context).ok()?.filter(|one| one.needs_consent)?;
+    Some(format!(
+        "{}\nThe page in use stays in use. To replace it: djdns page join {} {page}",
+        anchor.describe(context, &comparison),
+        typed(&name)
+    ))
 }
 
 /// Prints the result of an import.
@@ -89,6 +124,7 @@ pub fn report(context: &mut Context, carried: &Carried) -> Outcome {
         return Err(Fault::refused(contradiction(carried)));
     }
     if let Some(hint) = import::hint(&carried.page).filter(|_| outcome == Some(CarryOutcome::New)) {
+        let hint = rivalry(context, &carried.page).unwrap_or(hint);
         context.note(hint);
     }
     Ok(())

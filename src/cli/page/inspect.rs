@@ -101,8 +101,8 @@ pub struct Verify {
 /// this machine trusts it by its id, without proof from another page. If the page is not on this
 /// machine, the daemon fetches it from other nodes and keeps it up to date.
 ///
-/// If the name comes from another page in which you take part, or which you trusted before, --replace is needed, or a yes on a
-/// terminal.
+/// If the name already comes from another page, the new page is fetched first, and the command shows which participants of
+/// the page in use have signed anything on it. It replaces that page only after a yes on a terminal, or with --replace.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page join ct 5f0c…64-digits…e1")]
 pub struct Join {
@@ -112,7 +112,7 @@ pub struct Join {
     /// The page id; its first six or more digits are enough if the page is on this machine
     #[arg(value_name = "PAGE-ID", value_parser = args::prefix)]
     page: String,
-    /// Replace another page of this name, even if you take part in it
+    /// Replace the page that the name comes from now, without asking
     #[arg(long)]
     replace: bool,
 }
@@ -345,7 +345,7 @@ impl Join {
             )));
         }
         let page = held::meant(context, &page)?.id;
-        let anchor = NewAnchor { name: &name, page, replaces: replace, inviter: None };
+        let anchor = NewAnchor { name: &name, page, replaces: replace };
         let trusted = anchor.trust(context)?;
         if context.json {
             let (name, page_id) = (name.to_string(), page.to_string());

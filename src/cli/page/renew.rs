@@ -6,6 +6,7 @@ use serde::Serialize;
 use super::{create, export, invite, stage};
 use crate::{
     cli::{
+        anchor::NewAnchor,
         args::{self, Author},
         context::{Context, ask},
         fault::{Fault, Outcome},
@@ -32,7 +33,7 @@ use crate::{
 /// The participants of a page are changed by 70 % of their power. If more than the rest is lost for good, that can never happen
 /// again. This founds a new page with the same names and parameters, and the participants who are left. This machine then
 /// answers the names from it, and the link in the page above is proposed if you take part there. Everybody else who uses the
-/// old page runs `djdns join` with the printed line.
+/// old page runs `djdns join` with the printed line, and confirms the replacement.
 ///
 /// A page whose newest seal is dated more than a day ahead is renewed with all its participants, without --without. Peers
 /// accept no seal of such a page before that date. Check first that this machine's clock is right.
@@ -47,6 +48,9 @@ pub struct Renew {
     /// A participant who is lost; may be repeated
     #[arg(long, value_name = "KEY")]
     without: Vec<String>,
+    /// If the name comes from another page than PAGE, replace that page without asking
+    #[arg(long)]
+    replace: bool,
     #[command(flatten)]
     author: Author,
 }
@@ -71,6 +75,12 @@ impl Renew {
         let lost = lost.collect::<Outcome<Vec<PublicKey>>>()?;
         let (left, parameters) = (left(&old, &lost, system::now())?, parameters(&old)?);
         let name = Name::parse(&old.summary.name).map_err(Fault::refused)?;
+        // The renewed page takes the name, also from a page other than the old one.
+        let page = Id::from_hex(&old.summary.page_id).ok_or_else(Fault::other_answer)?;
+        let anchor = NewAnchor { name: &name, page, replaces: self.replace };
+        if let Some(comparison) = anchor.compare(context)?.filter(|one| one.needs_consent) {
+            anchor.get_consent(context, &comparison)?;
+        }
         let contents = export::contents(context, &self.page)?;
         let genesis = create::genesis(name.clone(), left, parameters)?;
         let entry = |(owner, sets)| {
@@ -99,6 +109,11 @@ impl Renew {
         output::print(&format!("{invitation}\n"))?;
         context.note(format!(
             "everybody who uses {name} runs `djdns join` with this line, and each participant then runs `djdns host {}`",
+            typed(&name)
+        ));
+        context.note(format!(
+            "`djdns join` asks them before it replaces the old page, and shows who has signed the new page. Run `djdns host \
+             {}` first, so that they see your signature",
             typed(&name)
         ));
         Ok(())

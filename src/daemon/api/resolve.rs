@@ -85,7 +85,7 @@ fn is_fresh(answer: &Answer) -> bool {
 }
 
 /// Fetches missing pages on the way to a name, and waits for them as a DNS query does.
-fn fetch(node: &Node, path: &QueryName, rtype: RecordType) {
+pub(super) fn fetch(node: &Node, path: &QueryName, rtype: RecordType) {
     let Some(peers) = node.running().and_then(DaemonHandle::peers) else { return };
     let begun = system::ticks();
     let is_over = || system::ticks() - begun >= MISS_PATIENCE.as_millis() as u64;

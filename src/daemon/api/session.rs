@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use super::{
     agents, attestations, beacon, content, effect, excerpt, explain, forget, history, keys,
-    open_already, operations, petitions, quorum, reading::Reading, resolve, stats, status,
+    open_already, operations, petitions, quorum, reading::Reading, resolve, stats, status, trust,
 };
 use crate::{
     config::peers::Contact,
@@ -13,10 +13,8 @@ use crate::{
         report::{Carried, Chosen},
         request::{Answer, Draft, Failure, PageSelector, Request},
         server::Session,
-        shell_word::typed,
     },
     daemon::handle::DaemonHandle,
-    dns::Lacking,
     governance::{
         Governance, Refusal, operation::Register, presence::Presence, statement::Statement,
     },
@@ -39,10 +37,7 @@ use crate::{
         resolve_fork::{self, Resolved},
         sentence, verify,
     },
-    page::{
-        entry::Rdata,
-        name::{Name, Owner},
-    },
+    page::{entry::Rdata, name::Owner},
     peers::Peers,
     store::{Cursor, content::Incoming},
 };
@@ -177,7 +172,14 @@ impl Session for NodeSession {
                 let page = node.found_page(std::mem::take(&mut self.staged), progress)?;
                 Answer::Committed { page: status::summary(&node, &page) }
             }
-            Request::Join { name, page } => join(&node, name, page, progress)?,
+            Request::Join { name, page } => trust::join(&node, name, page, progress)?,
+            Request::Compare { name, page } => {
+                Answer::Compared(trust::compare(&node, &name, page, progress)?)
+            }
+            Request::Replace { name, page, current } => {
+                trust::replace(&node, &name, page, current)?;
+                Answer::Joined
+            }
             Request::Resolve { name, rtype, offline } => {
                 Answer::Resolved(resolve::resolve(&node, &name, rtype, offline))
             }
@@ -288,32 +290,6 @@ impl NodeSession {
         self.reading = (!reading.is_done()).then_some(reading);
         Ok(part)
     }
-}
-
-/// Trusts a page, and fetches it if it is missing.
-fn join(node: &Node, name: Name, page: Id, progress: Progress) -> Result<Answer, Failure> {
-    let peers = node.running().and_then(DaemonHandle::peers);
-    let absent = node.page(&page).is_none() && !node.damaged().iter().any(|d| d.page == page);
-    let peers = match peers {
-        Some(peers) if absent => peers,
-        None if absent && node.running().is_some() => {
-            return Err(Failure::not_found(format!(
-                "the page {page} is not here, and {ARE_OFF}. To import a bundle of it: `djdns page \
-                 import {} FILE.bundle`",
-                typed(&name)
-            )));
-        }
-        _ => return node.join(&name, &page).map(|()| Answer::Joined),
-    };
-    let before = node.set_anchor(&name, Some(page))?;
-    let joining = peers.join(&Lacking { page, name: name.clone() }, progress);
-    joining.map(Answer::Joining).map_err(|why| match node.set_anchor(&name, before) {
-        Ok(_) => Failure::refused(format!("{page} is not trusted: {why}")),
-        Err(failure) => Failure::refused(format!(
-            "{page} cannot be fetched: {why}. It stays trusted for {name}, because the trust \
-             could not be withdrawn: {failure}"
-        )),
-    })
 }
 
 /// Pages that peers have and this node lacks. None without a daemon or peers.

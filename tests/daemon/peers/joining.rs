@@ -35,33 +35,6 @@ fn an_invitation_replaces_no_page_by_mistake() {
     gus.answers("www.club", "192.0.2.80");
 }
 
-/// T2: a page that the participants founded anew takes the place of the old one, and no other page of theirs does.
-#[test]
-fn a_page_founded_anew_replaces_the_old_one() {
-    let ida = Node::start(&[]);
-    let gus = Node::start(&[&ida.reached_at]);
-    ida.types(&["key", "new", "ida"]);
-    let found = |participant: &str, address: &str| {
-        let zone = ida.home.write("zone", &format!("$TTL 60\nwww A {address}\n"));
-        let zone = zone.display().to_string();
-        let words = ["page", "create", "club", "--zone", &zone, "--participant", participant];
-        ida.types(&words).trim().to_owned()
-    };
-    let invite = |page: &str| ida.types(&["page", "invite", page]);
-    let old = found("ida", "192.0.2.80");
-    ida.types(&["page", "join", "club", &old]);
-    ida.types(&["host", "club"]);
-    gus.types(&["join", &invite(&old), "--only-follow"]);
-    gus.says(&["page", "show", "club", "--json"], "\"node\":\"did:key:");
-    let other = found("demo:bob", "192.0.2.81");
-    let said = gus.try_types(&["join", &invite(&other), "--only-follow"]);
-    assert!(said.as_ref().is_err_and(|said| said.contains("--replace")), "{said:?}");
-    assert!(!gus.types(&["page", "list", "--json"]).contains(&other));
-    gus.answers("www.club", "192.0.2.80");
-    gus.types(&["join", &invite(&found("ida", "192.0.2.82")), "--only-follow"]);
-    gus.answers("www.club", "192.0.2.82");
-}
-
 /// An invitation to a page that no peer has leads to a new invitation, and one to a public domain to a warning.
 #[test]
 fn an_old_invitation_is_to_be_replaced() {

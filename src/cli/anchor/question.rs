@@ -1,0 +1,73 @@
+//! Describes the replacement of one page by another, for the user who has to decide.
+
+use super::NewAnchor;
+use crate::{
+    cli::signing::Acquaintances,
+    control::{
+        replacement::{Comparison, NameSource, Rosters, SomeKeys},
+        sync_status::count,
+    },
+};
+
+/// Both pages, and which participants of the page in use have signed the new page.
+pub fn describe(
+    anchor: &NewAnchor,
+    comparison: &Comparison,
+    takes_part: bool,
+    people: &Acquaintances,
+) -> String {
+    let source = match comparison.source {
+        NameSource::Anchor => "already comes from another page, which you trusted before",
+        NameSource::Link => "already comes from another page, which its parent page links",
+        NameSource::Records => "already has records in a page above it",
+        NameSource::Unknown => "belongs to a page above it, which may use the name",
+    };
+    let role = if takes_part { " (you take part in it)" } else { "" };
+    let mut lines = vec![
+        format!("{} {source}", anchor.name),
+        format!("page in use: {}{role}", comparison.current),
+        format!("new page:    {}", anchor.page),
+    ];
+    let is_missing = comparison.fetch.as_ref().is_some_and(|fetch| fetch.state != "fetched");
+    match &comparison.rosters {
+        Some(rosters) => lines.extend(signatures(rosters, people)),
+        None if is_missing => {
+            lines.push("The new page has not arrived, so the pages cannot be compared".to_owned());
+        }
+        None => lines.push(
+            "The page in use is missing or damaged, so the pages cannot be compared".to_owned(),
+        ),
+    }
+    lines.join("\n")
+}
+
+fn signatures(rosters: &Rosters, people: &Acquaintances) -> Vec<String> {
+    let Rosters { signed, unsigned, listed, shared, is_older } = rosters;
+    let mut lines = vec![format!(
+        "Participants of the page in use who have signed anything on the new page: {} of {}",
+        signed.count,
+        signed.count + unsigned.count
+    )];
+    for (label, keys) in [("signed", signed), ("no signature found", unsigned)] {
+        if keys.count > 0 {
+            lines.push(format!("  {label}: {}", names(keys, people)));
+        }
+    }
+    lines.push(format!(
+        "The new page lists {}, {shared} from the page in use. Anyone can list any key",
+        count(*listed, "participant")
+    ));
+    if *is_older {
+        lines.push("The new page is dated before the page in use, and may be obsolete".to_owned());
+    }
+    lines
+}
+
+fn names(keys: &SomeKeys, people: &Acquaintances) -> String {
+    let mut names: Vec<String> = keys.first.iter().map(|key| people.short(key)).collect();
+    names.sort();
+    match keys.count.saturating_sub(names.len()) {
+        0 => names.join(", "),
+        more => format!("{} and {more} more", names.join(", ")),
+    }
+}

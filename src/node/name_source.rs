@@ -1,0 +1,90 @@
+//! Finds the page that a name comes from, and that a new anchor for the name would replace (T2).
+
+use super::{
+    Node,
+    select::{link_towards, pages_towards},
+    state::State,
+};
+use crate::{
+    control::replacement::NameSource,
+    demo,
+    id::Id,
+    page::{
+        bundle,
+        genesis::Genesis,
+        name::{Name, Owner},
+    },
+};
+
+impl Node {
+    /// The page that a name comes from, and how. The page may be missing or damaged.
+    ///
+    /// `None` if no anchor is above the name, or the responsible page has nothing at or below it.
+    pub(crate) fn name_source(&self, name: &Name) -> Option<(Id, NameSource)> {
+        let (page, source) = responsible_page(&self.state(), name)?;
+        (source != NameSource::Records || self.has_records(&page, name)).then_some((page, source))
+    }
+
+    /// The page that `page` would replace for a name, unless it is only a demonstration.
+    pub(crate) fn replaced_by(&self, name: &Name, page: &Id) -> Option<Id> {
+        let (current, _) = self.name_source(name)?;
+        (current != *page && !self.hides_only_demonstration(&current, name)).then_some(current)
+    }
+
+    /// Whether a new anchor for `name` would hide nothing but demonstration pages.
+    pub(crate) fn hides_only_demonstration(&self, current: &Id, name: &Name) -> bool {
+        let state = self.state();
+        let mut real = state
+            .held()
+            .map(|(_, page)| page.page())
+            .filter(|page| !page.is_demonstration() && page.name().is_at_or_below(name));
+        let is_linked_through_current = real.any(|page| {
+            let path = pages_towards(&state, page.name());
+            path.contains(current) && path.last() == Some(&page.id())
+        });
+        is_demonstration(current) && !is_linked_through_current
+    }
+
+    /// Whether a page has records at or below a name, or covers it by a wildcard, delegation or DNAME.
+    fn has_records(&self, page: &Id, name: &Name) -> bool {
+        let view = self.view().load_full();
+        let Some(page) = view.page(page) else { return false };
+        let Ok(owner) = name.relative_to(&page.meta().name) else { return false };
+        // A name with records below it exists, too.
+        if page.node(owner.wire()).is_some() {
+            return true;
+        }
+        let above: Vec<Owner> = std::iter::successors(owner.parent(), Owner::parent).collect();
+        let mut nodes = above.iter().filter_map(|above| page.node(above.wire()));
+        let encloser = above.iter().find(|one| one.is_apex() || page.node(one.wire()).is_some());
+        nodes.any(|node| node.is_delegation() || node.is_subtree_alias())
+            || encloser.is_some_and(|one| page.node(&[b"\x01*", one.wire()].concat()).is_some())
+    }
+}
+
+/// The last page on the path to a name. [`NameSource::Records`] here means only that it is stored and above the name.
+pub(super) fn responsible_page(state: &State, name: &Name) -> Option<(Id, NameSource)> {
+    if let Some(page) = state.anchors.get(name) {
+        return Some((*page, NameSource::Anchor));
+    }
+    let Some(last) = pages_towards(state, name).last().and_then(|id| state.page(id)) else {
+        let above = state.anchors.iter().filter(|(anchor, _)| name.is_at_or_below(anchor));
+        let (_, page) = above.max_by_key(|(anchor, _)| anchor.wire().len())?;
+        return Some((*page, NameSource::Unknown));
+    };
+    let (id, last_name) = (last.page().id(), last.page().name());
+    Some(match link_towards(last, name) {
+        _ if last_name == name => (id, NameSource::Link),
+        Some(linked) if name.parent().as_ref() == Some(last_name) => (linked, NameSource::Link),
+        Some(linked) => (linked, NameSource::Unknown),
+        None => (id, NameSource::Records),
+    })
+}
+
+/// Whether a page comes with the program. It need not be stored.
+fn is_demonstration(page: &Id) -> bool {
+    demo::bundles().filter_map(|bytes| bundle::read(bytes).ok()).any(|records| {
+        let genesis = records.first().and_then(|(_, bytes)| Genesis::decode(bytes).ok());
+        genesis.is_some_and(|genesis| genesis.id() == *page)
+    })
+}

@@ -1,0 +1,83 @@
+//! Fetches pages that are not trusted yet, to compare them with the page that they would replace (T2).
+//!
+//! A candidate that is not trusted in time is removed, because the command that asked for it may have been
+//! interrupted.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Peers, Shared, lock};
+use crate::{
+    control::peers::Joining, dns::Lacking, id::Id, limits::CANDIDATE_KEPT, node::Progress,
+    sync::Input, system,
+};
+
+/// The candidates, each with the tick at which it expires.
+#[derive(Default)]
+pub(super) struct Candidates(BTreeMap<Id, u64>);
+
+impl Candidates {
+    fn add(&mut self, page: Id, now: u64) {
+        self.0.insert(page, now + CANDIDATE_KEPT.as_millis() as u64);
+    }
+
+    fn take_expired(&mut self, now: u64) -> Vec<Id> {
+        self.0.extract_if(.., |_, until| *until <= now).map(|(page, _)| page).collect()
+    }
+
+    pub(super) fn pages(&self) -> BTreeSet<Id> {
+        self.0.keys().copied().collect()
+    }
+}
+
+impl Peers {
+    /// Fetches a page without trusting it, and reports the progress after some seconds.
+    ///
+    /// # Errors
+    /// Why the page cannot be fetched.
+    pub fn fetch_candidate(&self, page: &Lacking, progress: Progress) -> Result<Joining, String> {
+        lock(&self.shared.candidates).add(page.page, system::ticks());
+        let joining = self.join(page, progress)?;
+        // After a delay, `join` explains how to withdraw a trust that a candidate does not have.
+        let delay = self.fetch_delay(&page.page).filter(|_| joining.state == "wanted");
+        Ok(Joining { words: delay.unwrap_or(joining.words), ..joining })
+    }
+
+    /// Whether a page was fetched for a comparison, and has not expired.
+    pub fn is_candidate(&self, page: &Id) -> bool {
+        lock(&self.shared.candidates).0.contains_key(page)
+    }
+}
+
+impl Shared {
+    /// Stops fetching expired candidates, and removes them unless they are used by now.
+    pub(super) fn expire_candidates(&self) {
+        let expired = lock(&self.candidates).take_expired(system::ticks());
+        for page in expired.into_iter().filter(|page| self.node.is_unused(page)) {
+            self.queue.push(Input::Unwant { page });
+            self.update_facts(|facts| {
+                facts.given_up.remove(&page);
+                facts.stuck.remove(&page);
+            });
+            self.node.remove_candidate(&page);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_candidate_expires_after_its_last_request() {
+        let kept = CANDIDATE_KEPT.as_millis() as u64;
+        let [early, renewed] = [b"a", b"b"].map(|name| Id::hash(&[name]));
+        let mut candidates = Candidates::default();
+        candidates.add(early, 0);
+        candidates.add(renewed, 0);
+        candidates.add(renewed, 5);
+        assert_eq!(candidates.take_expired(kept - 1), []);
+        assert_eq!(candidates.take_expired(kept), [early]);
+        assert_eq!(candidates.pages(), [renewed].into());
+        assert_eq!(candidates.take_expired(kept + 5), [renewed]);
+    }
+}
