@@ -3,7 +3,7 @@
 //! An id covers the content of a thing, byte for byte, but not its signature. Hashing is
 //! domain-separated by the statement's kind, so that no body can be read as two things.
 
-use std::{cmp::Ordering, fmt};
+use std::{cmp::Ordering, fmt, ops::RangeInclusive};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use sha2::{Digest, Sha256, block_api::compress256};
@@ -219,7 +219,19 @@ impl Id {
 
     /// Whether the hexadecimal form of this id starts with `prefix` (any case).
     pub fn has_hex_prefix(&self, prefix: &str) -> bool {
-        self.to_string().starts_with(&prefix.to_ascii_lowercase())
+        Id::with_hex_prefix(prefix).is_some_and(|range| range.contains(self))
+    }
+
+    /// The ids whose hexadecimal form starts with `prefix` (any case). `None` if there are no such ids.
+    pub(crate) fn with_hex_prefix(prefix: &str) -> Option<RangeInclusive<Id>> {
+        let (mut first, mut last) = ([0; 32], [0xff; 32]);
+        for (n, digit) in prefix.chars().enumerate() {
+            let shift = if n % 2 == 0 { 4 } else { 0 };
+            let digit = digit.to_digit(16)? as u8;
+            *first.get_mut(n / 2)? |= digit << shift;
+            last[n / 2] ^= (0xf ^ digit) << shift;
+        }
+        Some(Id(first)..=Id(last))
     }
 }
 
@@ -265,6 +277,19 @@ impl<'de, const N: usize> de::Visitor<'de> for ByteArray<N> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_hex_prefix_matches_as_in_the_text_form() {
+        let id = Id::hash(&[b"x"]);
+        let text = id.to_string();
+        for length in 0..=64 {
+            assert!(id.has_hex_prefix(&text[..length].to_uppercase()), "{length}");
+            for last in "0123456789abcdefg\u{e4}".chars() {
+                let prefix = format!("{}{last}", &text[..length]);
+                assert_eq!(id.has_hex_prefix(&prefix), text.starts_with(&prefix), "{prefix}");
+            }
+        }
+    }
 
     #[test]
     fn the_kind_separates_ids_of_the_same_body() {

@@ -3,6 +3,8 @@
 //! Windows are measured in seal time (G10). This module does not decide which operations are open;
 //! it only reports how each ended, so that none disappears silently.
 
+use std::ops::RangeInclusive;
+
 use imbl::{OrdMap, OrdSet, Vector};
 
 use super::tally::Tally;
@@ -208,6 +210,16 @@ impl Past {
     /// The outcome of an operation or batch, with its last tally.
     pub fn ended(&self, id: &Id) -> Option<Ended> {
         self.closed.get(id).copied()
+    }
+
+    /// The ended operations and batches in a range of ids, newest first.
+    pub(crate) fn closed_in(&self, range: RangeInclusive<Id>) -> Vec<&Id> {
+        let found: Vec<&Id> = self.closed.range(range.clone()).map(|(id, _)| id).take(2).collect();
+        match found.len() {
+            // Only several need the order, which takes a pass over all.
+            2 => self.order.iter().rev().filter(|id| range.contains(id)).collect(),
+            _ => found,
+        }
     }
 
     /// Ended operations and batches, newest first.

@@ -171,9 +171,10 @@ impl Governance {
 
     /// Operations and batches, open or ended, whose id starts with these hexadecimal digits.
     pub fn with_prefix(&self, prefix: &str) -> Vec<Id> {
-        let ended = self.past.closed().map(|(id, _)| id);
-        let known = self.operations.keys().chain(self.batches.keys()).chain(ended);
-        known.filter(|id| id.has_hex_prefix(prefix)).copied().collect()
+        let Some(range) = Id::with_hex_prefix(prefix) else { return Vec::new() };
+        let operations = self.operations.range(range.clone()).map(|(id, _)| id);
+        let batches = self.batches.range(range.clone()).map(|(id, _)| id);
+        operations.chain(batches).chain(self.past.closed_in(range)).copied().collect()
     }
 
     /// The sequence that the next ballot of `voter` must have.
