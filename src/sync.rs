@@ -58,6 +58,7 @@ mod seal_delta;
 mod seals;
 mod serve;
 mod snapshot;
+mod timers;
 mod turnover;
 mod want_list;
 

@@ -18,6 +18,7 @@ use super::{
     peer_manager::{Asked, Charge, PeerManager},
     rounds, seal_delta,
     serve::Handed,
+    timers::Timers,
     turnover::Replacement,
 };
 use crate::{
@@ -35,6 +36,8 @@ pub struct SyncEngine {
     pub(super) pages: BTreeMap<Id, Page>,
     /// Pages to be updated.
     pub(super) dirty: BTreeSet<Id>,
+    /// The next timer of each page. Outdated only for the pages in `dirty`.
+    pub(super) timers: Timers,
     pub(super) handed: Handed,
     /// Connection attempts, by their first address, with their timeouts.
     pub(super) connecting: BTreeMap<SocketAddr, (Option<PublicKey>, u64)>,
@@ -68,6 +71,7 @@ impl SyncEngine {
             beacon,
             pages: BTreeMap::new(),
             dirty: BTreeSet::new(),
+            timers: Timers::default(),
             handed: Handed::default(),
             connecting: BTreeMap::new(),
             connect_at: 0,
@@ -103,7 +107,7 @@ impl SyncEngine {
 
     /// When the driver is to send [`Input::Wake`], in ticks.
     pub fn wake_at(&self) -> Option<u64> {
-        let pages = self.pages.values().map(|page| page.context.look_at.min(page.meet_at));
+        let pages = self.timers.next().into_iter();
         let peers = self.manager.peers.values().map(|peer| peer.tell_again.min(peer.greet_again));
         let clock = (!self.manager.peers.is_empty()).then_some(self.clock_at);
         let next = pages.chain(peers).chain(clock).chain([self.connect_at]);
@@ -159,6 +163,7 @@ impl SyncEngine {
                 if self.pages.get(&page).is_some_and(|page| page.context.local.is_none()) {
                     self.pages.remove(&page);
                     self.dirty.remove(&page);
+                    self.schedule(page);
                 }
             }
             Input::Wish { page, wish } => self.wish(page, wish, replica),
@@ -442,8 +447,9 @@ impl SyncEngine {
         for ask in self.manager.overdue() {
             self.answered(ask, Err(AskFailed::TimedOut), replica);
         }
-        let due = self.pages.iter().filter(|(_, page)| page.context.look_at <= now);
-        self.dirty.extend(due.map(|(id, _)| *id));
+        self.dirty.clone().into_iter().for_each(|id| self.schedule(id));
+        let is_due = |id: &Id| self.pages.get(id).is_some_and(|page| page.context.look_at <= now);
+        self.dirty.extend(self.timers.due(now).into_iter().filter(is_due));
         let again = self.manager.peers.iter().filter(|(_, peer)| peer.tell_again <= now);
         let again: Vec<PublicKey> = again.map(|(key, _)| *key).collect();
         for key in again {
@@ -481,12 +487,19 @@ impl SyncEngine {
             }
             for id in dirty {
                 self.look(&id, replica);
+                self.schedule(id);
             }
         }
         let now = self.manager.now.ticks;
         for id in std::mem::take(&mut self.dirty) {
             self.pages.get_mut(&id).into_iter().for_each(|page| page.context.look_at = now + 1);
+            self.schedule(id);
         }
+    }
+
+    /// Updates the timer of a page that has changed or was removed.
+    fn schedule(&mut self, id: Id) {
+        self.timers.set(id, self.pages.get(&id).map(Page::wake_at));
     }
 
     fn look(&mut self, id: &Id, replica: &dyn Replica) {

@@ -67,6 +67,11 @@ impl Page {
         }
     }
 
+    /// When the next timer of the page is due, in ticks.
+    pub fn wake_at(&self) -> u64 {
+        self.context.look_at.min(self.meet_at)
+    }
+
     /// Whether the operator chose how the page is followed.
     pub fn has_wish(&self) -> bool {
         self.context.wish != PageContext::new(self.context.id).wish

@@ -185,13 +185,15 @@ impl SyncEngine {
     /// that the page itself names are tried (D6).
     pub(super) fn meet(&mut self, replica: &dyn Replica) {
         let now = self.manager.now.ticks;
-        let due = self.pages.iter().filter(|(_, page)| page.meet_at <= now).map(|(id, _)| *id);
-        for id in due.collect::<Vec<Id>>() {
-            let Some(page) = self.pages.get_mut(&id) else { continue };
+        for id in self.timers.due(now) {
+            let Some(page) = self.pages.get_mut(&id).filter(|page| page.meet_at <= now) else {
+                continue;
+            };
             let span =
                 MEET_INTERVAL.saturating_mul(1 << page.meetings.min(16)).min(MEET_INTERVAL_MAX);
             page.meetings += 1;
             page.meet_at = self.manager.after(span);
+            self.timers.set(id, Some(page.wake_at()));
             let peers: Vec<PublicKey> = page.context.peers.keys().copied().collect();
             if peers.is_empty() {
                 self.try_known(&id, replica);
