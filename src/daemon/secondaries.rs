@@ -92,11 +92,15 @@ impl TransferService {
                     self.notifier.begin(page.name(), serial);
                 }
             }
-            let gone = transfers.keep(|id| {
-                let is_looked_at = changed.all || changed.pages.contains(id);
-                !is_looked_at || pages.iter().any(|page| page.page().id() == *id)
-            });
-            self.notifier.forget(&gone);
+            // Most changes remove no page, and then need no pass over all zones.
+            if changed.all || pages.len() < changed.pages.len() {
+                let held: BTreeSet<Id> = pages.iter().map(|page| page.page().id()).collect();
+                let gone = transfers.keep(|id| {
+                    let is_looked_at = changed.all || changed.pages.contains(id);
+                    !is_looked_at || held.contains(id)
+                });
+                self.notifier.forget(&gone);
+            }
         }
     }
 

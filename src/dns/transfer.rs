@@ -5,15 +5,12 @@
 //! module decides from bytes and an injected clock. The listeners send what it returns, and the daemon
 //! reports each new seal.
 
-use std::{
-    collections::{BTreeMap, HashMap},
-    net::IpAddr,
-    sync::Arc,
-};
+use std::{collections::BTreeMap, net::IpAddr, sync::Arc};
 
 use arc_swap::ArcSwap;
 use hickory_proto::rr::RData;
 use hickory_server::server::Request;
+use imbl::OrdMap;
 use tokio::sync::Semaphore;
 
 use super::{
@@ -107,7 +104,7 @@ pub struct Transfers {
 #[derive(Default)]
 struct Shared {
     rules: ArcSwap<Option<Rules>>,
-    zones: ArcSwap<HashMap<Id, Arc<ZoneHistory>>>,
+    zones: ArcSwap<OrdMap<Id, Arc<ZoneHistory>>>,
 }
 
 /// How transfers and TSIG handle a message.
@@ -160,7 +157,7 @@ impl Transfers {
     /// Sets a page's newest sealed state, and returns whether it is new. Secondaries may hold states of
     /// another history of the page up to serial `other`.
     pub fn put(&self, page: Id, name: &Name, now: Sealed, other: Option<u32>) -> bool {
-        let mut zones = HashMap::clone(&self.shared.zones.load());
+        let mut zones = OrdMap::clone(&self.shared.zones.load());
         let (root, serial) = (now.state.root(), now.serial);
         let zone = match zones.get(&page) {
             None => ZoneHistory::new(name.clone(), now).above_other(other),
@@ -177,12 +174,12 @@ impl Transfers {
     /// Drops the pages that are no longer stored, and returns their names.
     pub fn keep(&self, is_here: impl Fn(&Id) -> bool) -> Vec<Name> {
         let zones = self.shared.zones.load();
-        let (kept, gone): (HashMap<_, _>, HashMap<_, _>) =
+        let (kept, gone): (OrdMap<_, _>, OrdMap<_, _>) =
             zones.iter().map(|(page, zone)| (*page, zone.clone())).partition(|(id, _)| is_here(id));
         if !gone.is_empty() {
             self.shared.zones.store(Arc::new(kept));
         }
-        gone.into_values().map(|zone| zone.name().clone()).collect()
+        gone.values().map(|zone| zone.name().clone()).collect()
     }
 
     /// Each page's name and newest serial.
