@@ -524,6 +524,9 @@ pub(crate) const ATOMIC_FILE_BYTES_MAX: u64 = 1024 * MIB as u64;
 /// Bytes of one record of a bundle file: the largest genesis.
 pub const BUNDLE_RECORD_BYTES_MAX: usize = GENESIS_BYTES_MAX;
 
+/// Bytes of a log that take about as long to read and decode as one lookup by the index (choice: it only decides
+/// between two ways to the same result).
+pub(crate) const LOG_LOOKUP_BYTES: u64 = 4096;
 /// Bytes of one record with a part of a page's initial entries (choice).
 pub const LOG_ENTRIES_CHUNK_BYTES: usize = MIB;
 /// Bytes of one request or answer on the control socket.

@@ -6,7 +6,7 @@
 
 use std::{
     any::Any,
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     mem::{self, ManuallyDrop},
     path::{Path, PathBuf},
     sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, atomic::AtomicU64},
@@ -25,7 +25,7 @@ use retention::last_queried::LastQueried;
 use seal::ClockRun;
 use seal_clock::SealClock;
 use seal_delay::StartupDelay;
-use state::{PageState, State};
+use state::State;
 
 use crate::{
     beacon::Verified,
@@ -34,7 +34,6 @@ use crate::{
     governance::{Governance, statement::Statement},
     id::Id,
     key::{KnownKeys, PublicKey, SecretKey},
-    limits::NODES_SOUGHT_FOR,
     page::name::Owner,
     store::{self, Notice, Record, Store, StoreError},
     system,
@@ -48,6 +47,7 @@ mod append_seal;
 mod consensus;
 pub mod content;
 pub(crate) mod damage;
+pub(crate) mod directory;
 pub mod env;
 pub(crate) mod export_snapshot;
 pub mod follow_policy;
@@ -468,18 +468,6 @@ impl Node {
         self.state().page(id).cloned()
     }
 
-    /// Pages that this process has had for less than [`NODES_SOUGHT_FOR`].
-    ///
-    /// The nodes of their participants may not be connected yet.
-    pub(crate) fn new_pages(&self) -> BTreeSet<Id> {
-        let now = self.ticks();
-        let is_new = |page: &PageState| {
-            page.held_since.is_some_and(|since| now - since < NODES_SOUGHT_FOR.as_millis() as u64)
-        };
-        let state = self.state();
-        state.pages.iter().filter(|(_, page)| is_new(page)).map(|(id, _)| *id).collect()
-    }
-
     pub(crate) fn learn_keys(&self, statements: &[Statement]) {
         let mut known = self.known_keys.lock().unwrap_or_else(PoisonError::into_inner);
         let known = Arc::make_mut(&mut known);
@@ -493,8 +481,8 @@ impl Node {
 
     /// Puts a stored page into the state, in place of its older version.
     pub(crate) fn put(&self, state: &mut State, page: Governance) {
+        state.directory.put(page.page().id(), page.page().name(), self.ticks());
         let held = state.of(&page.page().id());
-        held.held_since.get_or_insert_with(|| self.ticks());
         if page.is_named(&self.key.public()) {
             held.next_seal = Some(0);
         }

@@ -17,6 +17,7 @@
 mod anchors;
 mod atomic_file;
 pub mod backup;
+mod backward;
 pub mod content;
 pub mod disk;
 mod extents;

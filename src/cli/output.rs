@@ -123,21 +123,44 @@ pub fn print_json<T: Serialize>(value: &T) -> Outcome {
 /// Prints text, through `$PAGER` when it is longer than the terminal is high.
 pub fn print_paged(text: &str) -> Outcome {
     let stdout = io::stdout();
-    let text = &fitted(text, &stdout);
+    let wrapped = &fitted(text, &stdout);
     let fits = rustix::termios::tcgetwinsize(&stdout)
-        .is_ok_and(|size| text.lines().count() < usize::from(size.ws_row));
+        .is_ok_and(|size| wrapped.lines().count() < usize::from(size.ws_row));
     if !stdout.is_terminal() || fits {
-        return print(text);
+        return print(wrapped);
     }
-    match page_through(text) {
-        Ok(()) => Ok(()),
-        Err(error) if error.kind() == ErrorKind::BrokenPipe => Err(Fault::LeftEarly),
-        // There is no pager.
-        Err(_) => print(text),
-    }
+    print_paged_parts(std::iter::once(Ok(text.to_owned())))
 }
 
-fn page_through(text: &str) -> io::Result<()> {
+/// Prints a long text, on a terminal through `$PAGER`. Takes each part only once the reader has room for it.
+///
+/// # Errors
+/// The first failure among the parts, or as [`print`].
+pub fn print_paged_parts(parts: impl Iterator<Item = Outcome<String>>) -> Outcome {
+    let stdout = io::stdout();
+    let mut parts = parts.map(|part| part.map(|text| fitted(&text, &stdout)));
+    if stdout.is_terminal() {
+        let (mut taken, mut failure) = (String::new(), None);
+        let paged = page_through(&mut |pager| {
+            let parts = parts.by_ref().map_while(|part| part.map_err(|it| failure = Some(it)).ok());
+            parts
+                .inspect(|text| taken.push_str(text))
+                .try_for_each(|text| pager.write_all(text.as_bytes()))
+        });
+        match (paged, failure) {
+            (_, Some(failure)) => return Err(failure),
+            (Ok(()), None) => return Ok(()),
+            (Err(error), None) if error.kind() == ErrorKind::BrokenPipe => {
+                return Err(Fault::LeftEarly);
+            }
+            // There is no pager.
+            (Err(_), None) => print(&taken)?,
+        }
+    }
+    parts.try_for_each(|part| print(&part?))
+}
+
+fn page_through(write: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
     let pager = std::env::var("PAGER").unwrap_or_else(|_| "less".to_owned());
     if pager.trim().is_empty() || pager == "cat" {
         return Err(ErrorKind::NotFound.into());
@@ -150,7 +173,7 @@ fn page_through(text: &str) -> io::Result<()> {
     }
     let mut child = command.spawn()?;
     let mut stdin = child.stdin.take();
-    let written = stdin.as_mut().map_or(Ok(()), |stdin| stdin.write_all(text.as_bytes()));
+    let written = stdin.as_mut().map_or(Ok(()), |stdin| write(stdin));
     drop(stdin);
     // The shell exits with 127 when there is no such pager, and nothing was shown.
     if child.wait()?.code() == Some(127) {

@@ -576,7 +576,7 @@ fn show(context: &mut Context, page: &str, operation: &OperationReport) -> Outco
         return output::print_json(operation);
     }
     output::print(&format!("{}\n", operation.id))?;
-    let known = Acquaintances::of(context);
+    let known = Acquaintances::for_operations(context, page, std::slice::from_ref(operation));
     context.note(known.named(&tally(operation)));
     proposals::warn(context, operation, &known);
     proposals::warn_of_rivals(context, page, operation, &known);

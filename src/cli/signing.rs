@@ -12,6 +12,7 @@ use super::{
 };
 use crate::{
     control::{
+        excerpt::{ExcerptOf, Subject},
         people,
         report::{BatchReport, OperationReport, PageReport},
         request::{Answer, Draft, Failure, FailureKind, Request},
@@ -201,6 +202,29 @@ impl Acquaintances {
     /// The names of the user's keys, of people, and of the demonstration's keys. Participants whom this user has not named are
     /// shown with the name that they give themselves and their key. Unreadable files are skipped.
     pub fn of(context: &mut Context) -> Acquaintances {
+        let names = names(context);
+        Acquaintances::with(context, names)
+    }
+
+    /// [`Acquaintances::of`] for reports about these operations of a page, at a cost that other pages do not raise.
+    pub fn for_operations(
+        context: &mut Context,
+        page: &str,
+        operations: &[OperationReport],
+    ) -> Acquaintances {
+        // A change of participants may name a person who is known only from another page.
+        if operations.iter().all(|operation| operation.track == 1)
+            && let Ok(Answer::Excerpt(excerpt)) =
+                context.ask(Request::Excerpt(ExcerptOf::only(page, Subject::People)))
+            && let Some(names) = excerpt.people
+        {
+            return Acquaintances::with(context, names);
+        }
+        Acquaintances::of(context)
+    }
+
+    /// The names that this user knows, and then the names that people give themselves.
+    fn with(context: &Context, names: Vec<(String, String)>) -> Acquaintances {
         let demo = demo::NAMES
             .iter()
             .filter_map(|name| Some((demo::key(name)?.public(), format!("{DEMO}{name}"))));
@@ -208,7 +232,7 @@ impl Acquaintances {
         let own = own.0.into_iter().map(|stored| (stored.file.public(), stored.name));
         let people = People::open().map(|people| people.rows).unwrap_or_default();
         let mut known: Vec<(PublicKey, String)> = own.chain(people).chain(demo).collect();
-        for (key, name) in names(context) {
+        for (key, name) in names {
             let Ok(key) = PublicKey::parse(&key) else { continue };
             if known.iter().all(|(other, _)| *other != key) {
                 known.push((key, format!("{name} ({})", key.stub())));

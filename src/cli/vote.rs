@@ -126,7 +126,7 @@ impl After {
                 _ => output::print_json(&Several { operations, batches }),
             };
         }
-        let known = Acquaintances::of(context);
+        let known = Acquaintances::for_operations(context, page, &operations);
         operations.iter().for_each(|operation| proposals::warn(context, operation, &known));
         let mut text = proposals::render_batches(page, &batches, &known, context.style);
         if !operations.is_empty() {

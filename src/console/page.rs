@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     control::{
-        excerpt::{Excerpt, ExcerptOf, NameRow},
+        excerpt::{Excerpt, ExcerptOf, NameRow, Subject},
         report::{PageReport, PageSummary, Participant},
         request::{Answer, Failure, Request},
         sync_status,
@@ -28,6 +28,24 @@ const PARTICIPANTS_SHOWN: usize = 50;
 /// Proposals that are shown at once (choice: each is a screen).
 const PROPOSALS_SHOWN: usize = 20;
 
+/// An excerpt with the page's report.
+struct Overview {
+    page: PageReport,
+    names: Vec<NameRow>,
+    more: usize,
+    sealed_by: Vec<String>,
+    sealed_by_count: usize,
+}
+
+impl Overview {
+    fn of(excerpt: Excerpt) -> Result<Overview, Failure> {
+        let Excerpt { page, names, more, sealed_by, sealed_by_count, .. } = excerpt;
+        let page =
+            page.ok_or_else(|| Failure::refused("the daemon sent no overview: restart it"))?;
+        Ok(Overview { page, names, more, sealed_by, sealed_by_count })
+    }
+}
+
 pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> {
     let page = query.get("id").to_owned();
     let after = Owner::parse(query.get("after"), &Name::root())
@@ -39,8 +57,10 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
         after,
         names: NAMES_SHOWN,
         participants: PARTICIPANTS_SHOWN,
+        subject: Subject::Overview,
     };
     let excerpt = answer!(console, Request::Excerpt(of), Answer::Excerpt(excerpt) => excerpt);
+    let excerpt = Overview::of(*excerpt)?;
     let summary = &excerpt.page.summary;
     let seats = console.seats_on(summary);
     let title = clean(bare(&summary.name));
@@ -61,7 +81,7 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
     Ok(View::new(title, main))
 }
 
-fn head(excerpt: &Excerpt, console: &Console<'_>) -> Markup {
+fn head(excerpt: &Overview, console: &Console<'_>) -> Markup {
     let page = &excerpt.page;
     let summary = &page.summary;
     let id = &summary.page_id;
@@ -90,7 +110,7 @@ fn head(excerpt: &Excerpt, console: &Console<'_>) -> Markup {
 }
 
 /// What the page still needs of this user: trust on this machine, and a node that signs for the user's seat.
-fn missing(excerpt: &Excerpt, console: &Console<'_>, seats: &[OwnKey]) -> Markup {
+fn missing(excerpt: &Overview, console: &Console<'_>, seats: &[OwnKey]) -> Markup {
     let summary = &excerpt.page.summary;
     let is_unnamed = |own: &&OwnKey| {
         excerpt.page.roster.iter().any(|one| one.key == own.key && one.node.is_none())
@@ -187,7 +207,7 @@ fn proposals(
     })
 }
 
-fn names(excerpt: &Excerpt, query: &Fields) -> Markup {
+fn names(excerpt: &Overview, query: &Fields) -> Markup {
     let summary = &excerpt.page.summary;
     let (id, find) = (&summary.page_id, query.get("find"));
     html! {
@@ -281,7 +301,7 @@ fn change(console: &Console<'_>, page: &PageSummary, seats: &[OwnKey]) -> Markup
     }
 }
 
-fn participants(excerpt: &Excerpt, console: &Console<'_>, seats: &[OwnKey]) -> Markup {
+fn participants(excerpt: &Overview, console: &Console<'_>, seats: &[OwnKey]) -> Markup {
     let PageReport { summary, roster, .. } = &excerpt.page;
     let name = bare(&summary.name);
     html! {
@@ -335,7 +355,7 @@ fn participant(one: &Participant, console: &Console<'_>) -> Markup {
 }
 
 /// What a participant does with the own seat: lend it, or leave.
-fn own_seat(excerpt: &Excerpt, seats: &[OwnKey]) -> Markup {
+fn own_seat(excerpt: &Overview, seats: &[OwnKey]) -> Markup {
     let summary = &excerpt.page.summary;
     let (id, name) = (&summary.page_id, bare(&summary.name));
     html! {
@@ -365,7 +385,7 @@ fn own_seat(excerpt: &Excerpt, seats: &[OwnKey]) -> Markup {
 }
 
 /// The form that gives a participant a name, which then works in place of the key.
-fn name_a_key(excerpt: &Excerpt, console: &Console<'_>) -> Markup {
+fn name_a_key(excerpt: &Overview, console: &Console<'_>) -> Markup {
     let keys = console.keys.unwrap_or_default();
     let others: Vec<&Participant> = excerpt
         .page

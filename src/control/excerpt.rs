@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{report::PageReport, request::PageSelector};
+use super::{history::Event, report::PageReport, request::PageSelector};
 use crate::page::name::Owner;
 
 /// Which part of a page to show.
@@ -16,13 +16,65 @@ pub struct ExcerptOf {
     /// The largest number of names, and of participants.
     pub names: usize,
     pub participants: usize,
+    /// Older daemons ignore this, and send the overview.
+    #[serde(default)]
+    pub subject: Subject,
+}
+
+impl ExcerptOf {
+    /// Requests a subject without names and participants.
+    pub fn only(page: &str, subject: Subject) -> ExcerptOf {
+        let (page, find) = (page.to_owned(), String::new());
+        ExcerptOf { page, find, after: None, names: 0, participants: 0, subject }
+    }
+}
+
+/// What an excerpt shows.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub enum Subject {
+    /// The page's report, names and signers.
+    #[default]
+    Overview,
+    /// [`Excerpt::history`].
+    History(HistoryOf),
+    /// [`Excerpt::people`].
+    People,
+}
+
+/// Which events of a page to show.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct HistoryOf {
+    /// Where the previous part ended. `None` begins with the newest event.
+    pub from: Option<Position>,
+    /// The largest number of events.
+    pub count: usize,
+    /// Whether operations come with the records that they remove and add.
+    pub diff: bool,
+}
+
+/// A position in the history of a page. New events do not move it.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct Position {
+    /// The log that the position is in.
+    pub log: u64,
+    /// An offset in the log, and the number of events before it that were sent already.
+    pub end: u64,
+    pub sent: usize,
+}
+
+/// Events of a page, newest first.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct HistoryPart {
+    pub events: Vec<Event>,
+    /// Where the next part begins. `None` after the oldest event.
+    pub next: Option<Position>,
 }
 
 /// A part of a page.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Excerpt {
-    /// The page with its most powerful participants.
-    pub page: PageReport,
+    /// The page with its most powerful participants. Only in the overview.
+    pub page: Option<PageReport>,
     /// Names in canonical order, as they are served.
     pub names: Vec<NameRow>,
     /// Number of further names after the last one.
@@ -30,6 +82,11 @@ pub struct Excerpt {
     /// Some of the participants whose seats signed the newest seal, and their number.
     pub sealed_by: Vec<String>,
     pub sealed_by_count: usize,
+    #[serde(default)]
+    pub history: Option<HistoryPart>,
+    /// Keys, and the names that their owners give themselves: participants, and people who ask to take part.
+    #[serde(default)]
+    pub people: Option<Vec<(String, String)>>,
 }
 
 /// The records of a name.

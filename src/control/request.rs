@@ -47,7 +47,7 @@ pub enum Request {
     Pages,
     /// One page and its participants.
     Page { page: PageSelector },
-    /// One page with a part of its participants and names.
+    /// A part of one page: of its participants and names, or of its history.
     Excerpt(ExcerptOf),
     /// The events of a page, newest first.
     History { page: PageSelector },

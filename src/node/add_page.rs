@@ -107,7 +107,7 @@ impl Node {
         let mut state = self.state();
         // The page was removed after it was written.
         if !self.store.has(&page.page().id()) {
-            state.pages.remove(&page.page().id());
+            state.remove(&page.page().id());
             return;
         }
         state.of(&page.page().id()).image = None;

@@ -154,7 +154,7 @@ impl Node {
         let mut listings = lock(&self.library.listings);
         let Listings { pages: known, shelf } = &mut *listings;
         let before = known.len();
-        known.retain(|id, _| pages.iter().any(|page| page.page().id() == *id));
+        known.retain(|id, _| pages.binary_search_by_key(id, |page| page.page().id()).is_ok());
         let mut has_changed = known.len() < before;
         for page in &pages {
             let new = || Listing::new(page.page().name());

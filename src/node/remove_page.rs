@@ -38,7 +38,7 @@ impl Node {
         if !matches!(gone, Ok(()) | Err(StoreError::NoSuchPage(_))) {
             return gone.map(|()| None);
         }
-        let damage = state.pages.remove(id).and_then(|page| page.damage);
+        let damage = state.remove(id).and_then(|page| page.damage);
         self.hide(&state, id);
         self.tell_secondaries(id);
         // A thread that holds one of the locks below may wait for the state.

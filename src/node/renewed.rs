@@ -20,8 +20,7 @@ impl Node {
     /// Where that name leads to another page, it is the first digits of the page's id.
     pub(crate) fn selector(&self, page: &Page) -> String {
         let state = self.state();
-        let mut named = state.held().filter(|(_, held)| held.page().name() == page.name());
-        let is_only = named.all(|(id, _)| *id == page.id());
+        let is_only = state.named(page.name()).all(|held| held.page().id() == page.id());
         match is_only || pages_towards(&state, page.name()).last() == Some(&page.id()) {
             true => page.name().to_string(),
             false => page.id().short(),

@@ -1,5 +1,7 @@
 //! Finds the page that a command names, and the pages that lead to a name.
 
+use std::collections::BTreeSet;
+
 use super::{Node, State, damage::is_prefix, name_source::responsible_page};
 use crate::{
     control::{
@@ -22,15 +24,14 @@ impl Node {
     /// # Errors
     /// [`Failure`] when no page or several match, or the page is damaged.
     pub fn select(&self, selector: &PageSelector) -> Result<Governance, Failure> {
-        let is_prefix = is_prefix(selector);
         let name = Name::parse(selector).ok();
         // While the page of a name is missing or damaged, no other page stands in for it.
         let unavailable = name.as_ref().and_then(|name| self.unavailable_page(name));
-        let mut found: Vec<Governance> = self.pages();
+        let mut found = matching(&self.state(), selector);
         let has_namesake = found.iter().any(|page| Some(page.page().name()) == name.as_ref());
         found.retain(|page| {
-            unavailable.is_none() && Some(page.page().name()) == name.as_ref()
-                || is_prefix && page.page().id().has_hex_prefix(selector)
+            unavailable.is_none()
+                || is_prefix(selector) && page.page().id().has_hex_prefix(selector)
         });
         if found.len() > 1
             && let Some(linked) = found.iter().position(|page| self.is_linked(page.page()))
@@ -79,13 +80,22 @@ impl Node {
     }
 }
 
+/// The held pages that have this name, or whose id starts with these digits, in the order of their ids.
+fn matching(state: &State, selector: &PageSelector) -> Vec<Governance> {
+    let name = Name::parse(selector).ok();
+    let named = name.iter().flat_map(|name| state.directory.named(name));
+    let range = Id::with_hex_prefix(selector).filter(|_| is_prefix(selector));
+    let prefixed = range.into_iter().flat_map(|range| state.pages.range(range)).map(|(id, _)| id);
+    let ids: BTreeSet<&Id> = named.chain(prefixed).collect();
+    ids.into_iter().filter_map(|id| state.page(id)).cloned().collect()
+}
+
 /// The held pages that lead to a name: from the deepest anchor at or above it down through the
 /// links (T2).
 pub(crate) fn pages_towards(state: &State, name: &Name) -> Vec<Id> {
     let mut pages = Vec::new();
-    let above = state.anchors.iter().filter(|(anchor, _)| name.is_at_or_below(anchor));
-    let deepest = above.max_by_key(|(anchor, _)| anchor.wire().len());
-    let mut next = deepest.map(|(_, anchor)| *anchor);
+    let mut above = std::iter::successors(Some(name.clone()), Name::parent);
+    let mut next = above.find_map(|name| state.anchors.get(&name).copied());
     while let Some(held) = next.and_then(|id| state.page(&id)) {
         pages.push(held.page().id());
         next = (held.page().name() != name).then(|| link_towards(held, name)).flatten();

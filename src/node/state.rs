@@ -6,8 +6,8 @@ use std::{
 };
 
 use super::{
-    NodeNotice, anchors::Anchors, damage::Damage, install_snapshot::PartialState,
-    log::repair::Repair, recall::Recall,
+    NodeNotice, anchors::Anchors, damage::Damage, directory::Directory,
+    install_snapshot::PartialState, log::repair::Repair, recall::Recall,
 };
 use crate::{
     dns::PageView,
@@ -22,12 +22,14 @@ use crate::{
     },
     id::Id,
     key::PublicKey,
-    page::{Page, trie::Trie},
+    page::{Page, name::Name, trie::Trie},
 };
 
 #[derive(Default)]
 pub(crate) struct State {
     pub pages: BTreeMap<Id, PageState>,
+    /// Indexes over the held pages.
+    pub directory: Directory,
     pub anchors: Anchors,
     pub notices: Vec<NodeNotice>,
     /// When the freshness of all pages was checked last, in seconds since 1970 (UTC).
@@ -45,8 +47,6 @@ pub(crate) struct PageState {
     pub governance: Option<Governance>,
     /// The page before the last seals that were applied. It shares all but their changes with the present one.
     pub below: Option<Page>,
-    /// When this process first had it, in milliseconds of the monotonic clock.
-    pub held_since: Option<u64>,
     /// Why its log cannot be read.
     pub damage: Option<Damage>,
     /// What it has yet to regain after its log was damaged (T3).
@@ -113,6 +113,17 @@ impl State {
         self.pages.iter().filter_map(|(id, page)| Some((id, page.governance.as_ref()?)))
     }
 
+    /// The held pages with this name, in the order of their ids.
+    pub fn named<'a>(&'a self, name: &'a Name) -> impl Iterator<Item = &'a Governance> {
+        self.directory.named(name).filter_map(|id| self.page(id))
+    }
+
+    /// Removes a page from memory, and returns its state.
+    pub fn remove(&mut self, id: &Id) -> Option<PageState> {
+        self.directory.remove(id);
+        self.pages.remove(id)
+    }
+
     /// State of a page, which begins here if there is none.
     pub fn of(&mut self, id: &Id) -> &mut PageState {
         self.pages.entry(*id).or_default()
@@ -165,7 +176,7 @@ impl State {
             && page.repair.is_none()
             && page.image.is_none()
         {
-            self.pages.remove(id);
+            self.remove(id);
         }
         download
     }

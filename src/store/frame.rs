@@ -147,6 +147,12 @@ impl Head {
         };
         (0..bytes.len()).find(later)
     }
+
+    /// Offset of the last valid frame header.
+    pub fn find_last(nonce: &[u8; 8], bytes: &[u8]) -> Option<usize> {
+        let mut found = memchr::memmem::rfind_iter(bytes, &FRAME_MAGIC);
+        found.find(|at| Head::decode(nonce, &bytes[*at..]).is_some())
+    }
 }
 
 /// Builds a frame in the buffer from which it is written.

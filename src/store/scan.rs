@@ -95,6 +95,23 @@ impl Scan {
         Ok(())
     }
 
+    /// Moves to the last frame that begins at or before `offset`, or to the first frame.
+    ///
+    /// # Errors
+    /// A fault if the log cannot be read.
+    pub fn seek_back(&mut self, mut offset: u64) -> Result<(), LogFault> {
+        let nonce = self.head.nonce;
+        while offset > FILE_HEAD_BYTES as u64 {
+            let from = offset.saturating_sub(CHUNK_POINT as u64);
+            let bytes = self.get(from, (offset - from) as usize + HEAD_BYTES)?;
+            if let Some(at) = Head::find_last(&nonce, bytes) {
+                return self.seek(from + at as u64);
+            }
+            offset = from;
+        }
+        self.seek(0)
+    }
+
     /// Reads and checks one frame, and moves past it.
     ///
     /// # Errors

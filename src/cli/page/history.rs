@@ -14,6 +14,7 @@ use crate::{
         table::{Table, text},
     },
     control::{
+        excerpt::{ExcerptOf, HistoryOf, HistoryPart, Subject},
         history::{Event, SealEvent},
         request::{Answer, PageSelector, Request},
     },
@@ -25,7 +26,7 @@ use crate::{
 /// A seal is the signed record that makes changes final; its height is its number. `djdns propose PAGE revert
 /// ID` undoes the operation or batch with this id.
 #[derive(Args)]
-#[command(after_help = "EXAMPLE\n  djdns page history ff.ct --diff")]
+#[command(after_help = "EXAMPLE\n  djdns page history ff.ct --diff --limit 20")]
 pub struct History {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
@@ -33,23 +34,82 @@ pub struct History {
     /// Show the records that each change removed and added
     #[arg(long)]
     diff: bool,
+    /// Show only the newest N events
+    #[arg(short = 'n', long, value_name = "N")]
+    limit: Option<usize>,
 }
+
+/// Events in the first part (choice: a few screens). Each further part is twice as long.
+const FIRST_PART: usize = 200;
 
 impl History {
     pub fn run(self, context: &mut Context) -> Outcome {
-        let events = match self.diff {
-            true => with_diff(context, &self.page)?,
-            false => {
-                let request = Request::History { page: self.page };
-                ask!(context, request, Answer::History(events) => events)
-            }
-        };
+        // Without a daemon, each connection would open the data directory again.
+        let in_parts = context.finds_daemon()? && !context.json;
+        let mut parts = Parts::new(self);
+        let mut events = parts.next(context)?;
+        while !in_parts && parts.has_more() {
+            events.extend(parts.next(context)?);
+        }
         if context.json {
             return output::print_json(&events);
         }
         let known = Acquaintances::of(context);
-        let text = render(&events, &known, context.style);
-        context.print_paged(&text)
+        let mut listing = Listing { known: &known, style: context.style, widest: None };
+        let first = listing.render(&events);
+        if !parts.has_more() {
+            return context.print_paged(&first);
+        }
+        // The user may read for longer than the daemon keeps an idle connection.
+        context.let_go();
+        let rest = std::iter::from_fn(|| {
+            let events = parts.has_more().then(|| parts.next(context))?;
+            context.let_go();
+            Some(events.map(|events| listing.render(&events)))
+        });
+        output::print_paged_parts(std::iter::once(Ok(first)).chain(rest))
+    }
+}
+
+/// Requests the events of a page in parts, newest first.
+struct Parts {
+    page: PageSelector,
+    next: HistoryOf,
+    /// The largest number of further events.
+    left: usize,
+}
+
+impl Parts {
+    fn new(History { page, diff, limit }: History) -> Parts {
+        let next = HistoryOf { from: None, count: FIRST_PART, diff };
+        Parts { page, next, left: limit.unwrap_or(usize::MAX) }
+    }
+
+    fn has_more(&self) -> bool {
+        self.left > 0
+    }
+
+    fn next(&mut self, context: &mut Context) -> Outcome<Vec<Event>> {
+        let of = HistoryOf { count: self.next.count.min(self.left), ..self.next };
+        let request = Request::Excerpt(ExcerptOf::only(&self.page, Subject::History(of)));
+        let HistoryPart { mut events, next } = match ask!(context, request, Answer::Excerpt(excerpt) => excerpt.history)
+        {
+            Some(part) => part,
+            None => HistoryPart { events: self.whole(context)?, next: None },
+        };
+        events.truncate(self.left);
+        self.left = if next.is_some() { self.left - events.len() } else { 0 };
+        self.next = HistoryOf { from: next, count: of.count.saturating_mul(2), ..of };
+        Ok(events)
+    }
+
+    /// All events, from an older daemon that does not send parts.
+    fn whole(&self, context: &mut Context) -> Outcome<Vec<Event>> {
+        if self.next.diff {
+            return with_diff(context, &self.page);
+        }
+        let request = Request::History { page: self.page.clone() };
+        ask!(context, request, Answer::History(events) => Ok(events))
     }
 }
 
@@ -69,30 +129,59 @@ fn with_diff(context: &mut Context, page: &str) -> Outcome<Vec<Event>> {
     }
 }
 
-fn render(events: &[Event], known: &Acquaintances, style: Style) -> String {
-    let mut table = Table::new(["WHEN", "WHAT", "ID", "BY", "CONTENT"]);
-    for event in events {
-        table.row([
-            text(event.time.map_or(String::new(), date)),
-            text(&event.kind),
-            text(short(&event.id)).painted(Paint::Bold),
-            text(event.author.as_deref().map_or(String::new(), |key| known.short(key))),
-            text(known.named(&event.what)),
-        ]);
-    }
-    let (head, rows) = table.lines(style);
-    let mut out: String = head.into_iter().map(|head| head + "\n").collect();
-    for (row, event) in rows.into_iter().zip(events) {
-        out += &(row + "\n");
-        for line in &event.diff {
-            out += &format!("    {}\n", diff_line(line, style));
+/// Renders the parts of a history as one table.
+struct Listing<'a> {
+    known: &'a Acquaintances,
+    style: Style,
+    /// The widest cells of earlier parts, so that no column gets narrower. `None` before the first part.
+    widest: Option<[String; 5]>,
+}
+
+impl Listing<'_> {
+    fn render(&mut self, events: &[Event]) -> String {
+        let (known, style, is_first) = (self.known, self.style, self.widest.is_none());
+        let widest = self.widest.get_or_insert_default();
+        let mut table = Table::new(["WHEN", "WHAT", "ID", "BY", "CONTENT"]);
+        let mut add = |[when, kind, id, by, content]: [String; 5]| {
+            table.row([
+                text(when),
+                text(kind),
+                text(id).painted(Paint::Bold),
+                text(by),
+                text(content),
+            ]);
+        };
+        add(widest.clone());
+        for event in events {
+            let cells = [
+                event.time.map_or(String::new(), date),
+                event.kind.clone(),
+                short(&event.id),
+                event.author.as_deref().map_or(String::new(), |key| known.short(key)),
+                known.named(&event.what),
+            ];
+            // The last column moves no other column.
+            for (widest, cell) in widest.iter_mut().zip(&cells).take(4) {
+                if cell.chars().count() > widest.chars().count() {
+                    widest.clone_from(cell);
+                }
+            }
+            add(cells);
         }
-        if let Some(seal) = &event.seal {
-            out += &sealed(seal, known);
+        let (head, rows) = table.lines(style);
+        let mut out: String = head.filter(|_| is_first).map_or(String::new(), |head| head + "\n");
+        for (row, event) in rows.into_iter().skip(1).zip(events) {
+            out += &(row + "\n");
+            for line in &event.diff {
+                out += &format!("    {}\n", diff_line(line, style));
+            }
+            if let Some(seal) = &event.seal {
+                out += &sealed(seal, known);
+            }
+            out += &evidence(event, known);
         }
-        out += &evidence(event, known);
+        out
     }
-    out
 }
 
 /// Operations and signers of a seal that are listed one by one (choice: a few lines; `--json` has all).

@@ -19,6 +19,7 @@ use crate::{
     },
     id::{Id, Kind},
     key::{PublicKey, RawKey},
+    limits::LOG_LOOKUP_BYTES,
     node::{
         Node,
         log::{
@@ -85,8 +86,68 @@ pub fn of(node: &Node, page: &Id) -> Result<Vec<Row>, Failure> {
     Ok(reader.rows)
 }
 
+/// The rows of about the last `bytes` of a page's log before `end`, oldest first, and where they begin.
+///
+/// Forks, snapshots and certificates that leave out their seats (S1) depend on all earlier records. If the range has
+/// such a record, the rows begin at the start of the log.
+///
+/// # Errors
+/// [`Failure`] when the log cannot be read.
+pub fn before(
+    node: &Node,
+    page: &Id,
+    end: Cursor,
+    bytes: u64,
+) -> Result<(Vec<Row>, Cursor), Failure> {
+    let mut reader = Reader::default();
+    let read = node.store.read_before(page, end, bytes, &mut |record| {
+        reader.take(record.kind, &record.bytes);
+    });
+    let start = read.map_err(sentence)?;
+    let Reader { mut rows, needs_earlier, .. } = reader;
+    if start == Cursor::START {
+        return Ok((rows, start));
+    }
+    // The statements of a seal may be older than the range.
+    let applied = rows.iter_mut().flat_map(|row| &mut row.seal).flat_map(|seal| &mut seal.applied);
+    let missing: Vec<_> = applied.filter(|(_, what)| what.is_empty()).collect();
+    if needs_earlier || missing.len() as u64 * LOG_LOOKUP_BYTES > start.offset() {
+        return before(node, page, end, u64::MAX);
+    }
+    for (id, what) in missing {
+        let statement = node.stored_statement(page, id);
+        *what = statement.and_then(|statement| summary(&statement)).unwrap_or_default();
+    }
+    // One note dates all records of an import, which fill many frames.
+    if rows.first().is_some_and(|row| row.time.is_none())
+        && let Some(note) = note_before(node, page, start)?
+    {
+        for row in rows.iter_mut().take_while(|row| row.time.is_none()) {
+            row.time = Some(note.time);
+            row.cause.clone_from(&note.what);
+        }
+    }
+    Ok((rows, start))
+}
+
+/// The last note before a position in a log.
+fn note_before(node: &Node, page: &Id, mut end: Cursor) -> Result<Option<Note>, Failure> {
+    let (mut note, mut bytes) = (None, LOG_LOOKUP_BYTES);
+    while note.is_none() && end != Cursor::START {
+        let read = node.store.read_before(page, end, bytes, &mut |record| {
+            if record.kind == replay::NOTE {
+                note = Note::read(&record.bytes);
+            }
+        });
+        (end, bytes) = (read.map_err(sentence)?, bytes.saturating_mul(2));
+    }
+    Ok(note)
+}
+
 #[derive(Default)]
 struct Reader {
+    /// Whether a row is right only if the reader has taken all earlier records.
+    needs_earlier: bool,
     note: Option<Note>,
     /// Summaries of operations and presences, for the seals that apply them.
     summaries: HashMap<Id, String>,
@@ -139,6 +200,7 @@ impl Reader {
     /// Adds a row for a snapshot. The log does not contain the history before it.
     fn jump(&mut self, bytes: &[u8]) {
         let leaves = std::mem::take(&mut self.leaves);
+        self.needs_earlier = true;
         let Ok(landing) = bundle::read_landing(bytes) else { return };
         if landing.height == 0 {
             return;
@@ -167,14 +229,7 @@ impl Reader {
             Body::Presence(presence) => ("presence", describe_presence(presence)),
         };
         let id = statement.id();
-        match statement.body() {
-            Body::Operation(_) => drop(self.summaries.insert(id, what.clone())),
-            // A seal lists presences without their authors, so the summary names them.
-            Body::Presence(_) => {
-                drop(self.summaries.insert(id, format!("{}: {what}", statement.author())));
-            }
-            _ => {}
-        }
+        self.summaries.extend(summary(&statement).map(|summary| (id, summary)));
         self.push(kind, id, Some(statement.author()), what, None);
     }
 
@@ -182,6 +237,7 @@ impl Reader {
     fn seal(&mut self, bytes: &[u8], is_fork: bool) {
         let Ok(record) = SealRecord::decode(bytes) else { return };
         let (seal, contents) = (&record.seal, &record.contents);
+        self.needs_earlier |= is_fork || record.certificate.is_short();
         let ids = contents.presences.iter().chain(&contents.operations);
         let line = |id: &Id| (*id, self.summaries.get(id).cloned().unwrap_or_default());
         let applied: Vec<(Id, String)> = ids.map(line).collect();
@@ -213,6 +269,18 @@ impl Reader {
         let time = self.note.as_ref().map(|note| note.time);
         let cause = self.note.as_ref().map_or(String::new(), |note| note.what.clone());
         self.rows.push(Row { time, cause, kind, id, author, what, seal });
+    }
+}
+
+/// An operation or a presence in one line, for the seal that applies it.
+fn summary(statement: &Statement) -> Option<String> {
+    match statement.body() {
+        Body::Operation(operation) => Some(describe_records(operation)),
+        // A seal lists presences without their authors, so the summary names them.
+        Body::Presence(presence) => {
+            Some(format!("{}: {}", statement.author(), describe_presence(presence)))
+        }
+        _ => None,
     }
 }
 

@@ -11,17 +11,21 @@ use crate::{
     },
     governance::{
         Governance,
+        history::Outcome,
         operation::{Change, Register, RosterChange},
+        statement::Statement,
     },
     id::Id,
     key::{PublicKey, RawKey},
     limits::CONTROL_PART_BYTES,
-    node::{Node, Progress, log::versions::Versions},
+    node::{Node, Progress, log::versions::Versions, sentence},
     page::{Page, entry::RecordSets},
 };
 
 /// Later changes of an entry that are listed (choice: a line for each).
 const LATER_MAX: usize = 3;
+/// Statements that are looked up one by one (choice: a batch within the default number of slots).
+const LOOKED_UP_MAX: usize = 300;
 
 /// The effect of the operation or batch whose id starts with `prefix`, without its first `after` operations.
 ///
@@ -34,7 +38,11 @@ pub fn of(
     after: usize,
     progress: Progress,
 ) -> Result<Effect, Failure> {
-    let versions = Versions::read(node, page.page())?;
+    let versions = versions(node, page, prefix)?;
+    let sealed_at = |id: &Id| match page.outcome(id) {
+        Some(Outcome::Sealed(height)) => Some(height),
+        _ => versions.sealed_at(id),
+    };
     let id = find(page, &versions, prefix)?;
     let batch = versions.statement(&id).and_then(|statement| statement.as_batch());
     let ids = batch.map_or(std::slice::from_ref(&id), |batch| &batch.operations);
@@ -59,7 +67,7 @@ pub fn of(
             continue;
         };
         let register = change.register();
-        let is_applied = versions.sealed_at(id).is_some() || page.chain(&register).contains(id);
+        let is_applied = sealed_at(id).is_some() || page.chain(&register).contains(id);
         if !is_applied && batch.is_none() {
             return Err(Failure::refused(without_effect(page, &versions, id)));
         }
@@ -74,7 +82,7 @@ pub fn of(
                 && before.is_none_or(|before| before == links(&changed.after))
         });
         let Some(changed) = changed else {
-            let before = versions.sealed_at(id).and_then(|height| height.checked_sub(1));
+            let before = sealed_at(id).and_then(|height| height.checked_sub(1));
             let before = before.and_then(|height| node.page_at(page, height, progress).ok());
             let before = before.as_ref().map(Governance::page);
             let entry = versions.changed(id).and_then(|changed| changed.before);
@@ -105,6 +113,30 @@ pub fn of(
         });
     }
     Ok(effect)
+}
+
+/// The statements with this prefix, the operations of their batches, and the newest changes of the same entries.
+///
+/// Reads the whole log for a large batch, and for an operation whose outcome is no longer in memory.
+fn versions(node: &Node, page: &Governance, prefix: &str) -> Result<Versions, Failure> {
+    let stored = |id: &Id| node.stored_statement(&page.page().id(), id);
+    let mut ids = node.store.ids_with_prefix(prefix).map_err(sentence)?;
+    ids.truncate(LOOKED_UP_MAX + 1);
+    let found: Vec<Statement> = ids.iter().filter_map(stored).collect();
+    ids.extend(found.iter().filter_map(Statement::as_batch).flat_map(|batch| &batch.operations));
+    if ids.len() > LOOKED_UP_MAX {
+        return Versions::read(node, page.page());
+    }
+    for statement in ids.clone().iter().filter_map(stored) {
+        let Some(operation) = statement.as_operation() else { continue };
+        if page.proposal(&statement.id()).is_none() && page.outcome(&statement.id()).is_none() {
+            return Versions::read(node, page.page());
+        }
+        let newest = page.version(&operation.change.register());
+        let parent = |id: &Id| Some(stored(id)?.as_operation()?.change.parent());
+        ids.extend(std::iter::successors(Some(newest), parent).take(LATER_MAX));
+    }
+    Versions::of(node, page.page(), &ids)
 }
 
 /// Bytes of an entry in a message (about).

@@ -1,8 +1,11 @@
 //! Reads a bounded part of a page, in a time that hardly grows with it.
 
-use super::{operations::data_text, status};
+use super::{history, keys, operations::data_text, status};
 use crate::{
-    control::excerpt::{Excerpt, ExcerptOf, NameRow, RecordRow},
+    control::{
+        excerpt::{Excerpt, ExcerptOf, NameRow, RecordRow, Subject},
+        request::Failure,
+    },
     governance::{Governance, Ratified},
     key::PublicKey,
     node::Node,
@@ -15,11 +18,21 @@ const SIGNERS_SHOWN: usize = 8;
 const RECORDS_SHOWN: usize = 50;
 
 /// The part of a page that is asked for.
-pub fn excerpt(node: &Node, page: &Governance, of: &ExcerptOf) -> Excerpt {
-    let (names, more) = names(page, of);
-    let (sealed_by, sealed_by_count) = signers(node, page);
-    let page = status::page_with(node, page, of.participants);
-    Excerpt { page, names, more, sealed_by, sealed_by_count }
+///
+/// # Errors
+/// [`Failure`] when the history cannot be read.
+pub fn excerpt(node: &Node, page: &Governance, of: &ExcerptOf) -> Result<Excerpt, Failure> {
+    let mut excerpt = Excerpt::default();
+    match &of.subject {
+        Subject::Overview => {
+            (excerpt.names, excerpt.more) = names(page, of);
+            (excerpt.sealed_by, excerpt.sealed_by_count) = signers(node, page);
+            excerpt.page = Some(status::page_with(node, page, of.participants));
+        }
+        Subject::History(part) => excerpt.history = Some(history::part(node, page, part)?),
+        Subject::People => excerpt.people = Some(keys::names_on(node, page)),
+    }
+    Ok(excerpt)
 }
 
 /// The first names after one, and the number of those that follow them.

@@ -1,11 +1,14 @@
 //! The answers to `djdns page history` and `djdns audit`.
 
+use std::collections::BTreeSet;
+
 use super::{
     audit_log::{self, Row},
     operations,
 };
 use crate::{
     control::{
+        excerpt::{HistoryOf, HistoryPart, Position},
         history::{AuditRow, Contradicted, Decided, Event, SealEvent},
         request::{Answer, Failure},
     },
@@ -16,7 +19,9 @@ use crate::{
     node::{
         Node,
         log::versions::{Changed, Versions},
+        sentence,
     },
+    store::Cursor,
 };
 
 /// The history of a page, newest first.
@@ -43,22 +48,102 @@ pub fn with_diff(node: &Node, page: &Governance, after: usize) -> Result<Answer,
     while bytes < CONTROL_PART_BYTES
         && let Some(row) = rows.next()
     {
-        let changed = versions.changed(&row.id);
-        let mut event = event(row, &contradicting);
-        if let Some(changed) = changed {
-            event.what = describe(&changed);
-            event.diff = diff(&changed);
-        }
-        // The records are with the operations, so a seal only names these.
-        for (id, what) in event.seal.iter_mut().flat_map(|seal| &mut seal.applied) {
-            let changed = Id::from_hex(id).and_then(|id| versions.changed(&id));
-            changed.iter().for_each(|changed| *what = describe(changed));
-            bytes += id.len() + what.len();
-        }
-        bytes += EVENT_BYTES + event.what.len() + event.diff.iter().map(String::len).sum::<usize>();
+        let event = event_with_diff(row, &contradicting, &versions);
+        bytes += size(&event);
         events.push(event);
     }
     Ok(Answer::HistoryDiff { events, more: rows.peek().is_some() })
+}
+
+/// A part of the history, newest first. Reads only that part of the log.
+///
+/// # Errors
+/// [`Failure`] when the log cannot be read, or was replaced since the previous part.
+pub fn part(node: &Node, page: &Governance, of: &HistoryOf) -> Result<HistoryPart, Failure> {
+    let id = page.page().id();
+    let log = node.store.log_id(&id).map_err(sentence)?;
+    let newest = || Position { log, end: node.store.bytes(&id).unwrap_or(0), sent: 0 };
+    let from = of.from.unwrap_or_else(newest);
+    if from.log != log {
+        return Err(Failure::refused(format!(
+            "the history of {} was replaced while it was listed. Run the command again",
+            page.page().name()
+        )));
+    }
+    let rows = rows_from(node, &id, from, of.count.clamp(1, CONTROL_PART_BYTES / EVENT_BYTES))?;
+    let versions = of.diff.then(|| {
+        let ids: BTreeSet<Id> = rows.iter().flat_map(|(row, _)| operations_in(row)).collect();
+        Versions::of(node, page.page(), &Vec::from_iter(ids))
+    });
+    let versions = versions.transpose()?;
+    let contradicting = node.contradicting_at(&id);
+    let (mut part, mut bytes) = (HistoryPart { events: Vec::new(), next: None }, 0);
+    for (row, next) in rows {
+        let event = match &versions {
+            Some(versions) => event_with_diff(row, &contradicting, versions),
+            None => event(row, &contradicting),
+        };
+        bytes += size(&event);
+        part.events.push(event);
+        part.next = next;
+        if bytes >= CONTROL_PART_BYTES {
+            break;
+        }
+    }
+    Ok(part)
+}
+
+/// Up to `count` rows before a position, newest first, each with the position of the next older row.
+fn rows_from(
+    node: &Node,
+    page: &Id,
+    from: Position,
+    count: usize,
+) -> Result<Vec<(Row, Option<Position>)>, Failure> {
+    let (mut rows, mut next, mut bytes) = (Vec::new(), Some(from), count * EVENT_BYTES);
+    while let Some(from) = next.filter(|_| rows.len() < count) {
+        let (found, start) = audit_log::before(node, page, Cursor::at(from.end), bytes as u64)?;
+        let total = found.len();
+        let earlier =
+            Position { end: start.offset(), sent: from.sent.saturating_sub(total), ..from };
+        next = (start != Cursor::START).then_some(earlier);
+        let after = |sent| if sent < total { Some(Position { sent, ..from }) } else { next };
+        let unsent = found.into_iter().rev().zip(1..).skip(from.sent).take(count - rows.len());
+        rows.extend(unsent.map(|(row, sent)| (row, after(sent))));
+        bytes = (2 * bytes).min(CONTROL_PART_BYTES);
+    }
+    Ok(rows)
+}
+
+/// The operation of a row, or the statements that its seal applied.
+fn operations_in(row: &Row) -> impl Iterator<Item = Id> {
+    let applied = row.seal.iter().flat_map(|seal| &seal.applied).map(|(id, _)| *id);
+    applied.chain((row.kind == "operation").then_some(row.id))
+}
+
+/// An event with the records that its operation removes and adds.
+fn event_with_diff(row: Row, contradicting: &[(PublicKey, u64)], versions: &Versions) -> Event {
+    let changed = versions.changed(&row.id);
+    let mut event = event(row, contradicting);
+    if let Some(changed) = changed {
+        event.what = describe(&changed);
+        event.diff = diff(&changed);
+    }
+    // The records are with the operations, so a seal only names these.
+    for (id, what) in event.seal.iter_mut().flat_map(|seal| &mut seal.applied) {
+        let changed = Id::from_hex(id).and_then(|id| versions.changed(&id));
+        changed.iter().for_each(|changed| *what = describe(changed));
+    }
+    event
+}
+
+/// Bytes of an event in a message (about).
+fn size(event: &Event) -> usize {
+    let seal = event.seal.iter().flat_map(|seal| {
+        let applied = seal.applied.iter().flat_map(|(id, what)| [id, what]);
+        applied.chain(&seal.signers).chain(&seal.nodes)
+    });
+    EVENT_BYTES + seal.chain(&event.diff).chain([&event.what]).map(String::len).sum::<usize>()
 }
 
 /// Adds to an answer about operations what the ended ones replaced.

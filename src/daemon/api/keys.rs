@@ -6,10 +6,10 @@ use std::collections::BTreeSet;
 
 use crate::{
     daemon::handle::DaemonHandle,
-    governance::statement::Statement,
+    governance::Governance,
     key::PublicKey,
     limits::PEOPLE_TOLD_MAX,
-    node::{Node, petitions::inbox},
+    node::{Node, directory::chosen_names, petitions::inbox},
 };
 
 /// The largest number of matches (choice: two already show that the prefix is too short).
@@ -38,19 +38,30 @@ pub fn with_prefix(node: &Node, prefix: &str) -> Vec<String> {
 pub fn names(node: &Node) -> Vec<(String, String)> {
     let mut names = BTreeSet::new();
     for page in node.pages() {
-        let presences = page.presences().filter_map(Statement::as_presence);
-        let named = presences.filter_map(|presence| {
-            let key = PublicKey::admit(presence.participant).ok()?;
-            Some((key.to_string(), presence.name()?.to_owned()))
-        });
-        names.extend(named.take(PEOPLE_TOLD_MAX));
-        let waiting = inbox::rows(node, &page.page().id(), false, node.now()).unwrap_or_default();
-        names.extend(waiting.iter().filter_map(|row| {
-            let name = row.petition.joining()?.name;
-            (!name.is_empty()).then(|| (row.petition.author().to_string(), name))
-        }));
+        let named = chosen_names(&page).into_iter();
+        names.extend(
+            named.filter_map(|(key, name)| Some((PublicKey::admit(key).ok()?.to_string(), name))),
+        );
+        names.extend(joining(node, &page));
     }
     names.into_iter().take(PEOPLE_TOLD_MAX).collect()
+}
+
+/// [`names`] for the people of one page.
+pub fn names_on(node: &Node, page: &Governance) -> Vec<(String, String)> {
+    let named = node.named_participants(page).into_iter();
+    let named = named.map(|(key, name)| (key.to_string(), name));
+    let names: BTreeSet<(String, String)> = named.chain(joining(node, page)).collect();
+    names.into_iter().take(PEOPLE_TOLD_MAX).collect()
+}
+
+/// The keys and names of people who ask to take part in a page.
+fn joining(node: &Node, page: &Governance) -> impl Iterator<Item = (String, String)> {
+    let waiting = inbox::rows(node, &page.page().id(), false, node.now()).unwrap_or_default();
+    waiting.into_iter().filter_map(|row| {
+        let name = row.petition.joining()?.name;
+        (!name.is_empty()).then(|| (row.petition.author().to_string(), name))
+    })
 }
 
 fn has_prefix(key: &PublicKey, prefix: &str) -> bool {

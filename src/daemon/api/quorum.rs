@@ -1,6 +1,8 @@
 //! Finds out whether enough nodes are there to make changes of a page final, and what helps if not (S2, S8).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+
+use imbl::OrdSet;
 
 use crate::{
     control::{shares::Shares, shell_word::typed},
@@ -36,7 +38,7 @@ pub struct Attendance {
     /// When each other node was last connected. `None` without a daemon or without peers: then nothing is known.
     met: Option<BTreeMap<PublicKey, u64>>,
     /// Pages whose other nodes are still looked for.
-    new_pages: BTreeSet<Id>,
+    new_pages: OrdSet<Id>,
 }
 
 /// The node that votes for a seat.
@@ -380,7 +382,7 @@ mod tests {
     fn attendance(met: Option<&[(u8, u64)]>) -> Attendance {
         let seen = |(n, ago): &(u8, u64)| (key(100 + n).public(), NOW - ago);
         let met = met.map(|met| met.iter().map(seen).collect());
-        let (own, new_pages) = (key(100).public(), BTreeSet::new());
+        let (own, new_pages) = (key(100).public(), OrdSet::new());
         Attendance { own, now: NOW, within: LATELY_SECONDS, met, new_pages }
     }
 
@@ -435,7 +437,7 @@ mod tests {
     #[test]
     fn a_new_page_has_no_missing_nodes_yet() {
         let page = page(5, &[]);
-        let new_pages = BTreeSet::from([page.page().id()]);
+        let new_pages = OrdSet::unit(page.page().id());
         let found = |met| {
             Seats::of(&page, &Attendance { new_pages: new_pages.clone(), ..attendance(met) }).held
         };

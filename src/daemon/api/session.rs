@@ -89,7 +89,7 @@ impl Session for NodeSession {
             Request::Pages => Answer::Pages(status::pages(&node)),
             Request::Page { page } => Answer::Page(status::page(&node, &node.select(&page)?)),
             Request::Excerpt(of) => {
-                Answer::Excerpt(Box::new(excerpt::excerpt(&node, &node.select(&of.page)?, &of)))
+                Answer::Excerpt(Box::new(excerpt::excerpt(&node, &node.select(&of.page)?, &of)?))
             }
             Request::History { page } => Answer::History(history::of(&node, &node.select(&page)?)?),
             Request::HistoryDiff { page, after } => {

@@ -13,7 +13,12 @@ use crate::{
         statement::Statement,
     },
     id::{Id, Kind},
-    node::{Node, log::snapshot::leaves_of, sentence},
+    limits::LOG_LOOKUP_BYTES,
+    node::{
+        Node,
+        log::{replay::is_said, snapshot::leaves_of},
+        sentence,
+    },
     page::{
         Page, bundle,
         entry::{Entry, RecordSets},
@@ -44,16 +49,15 @@ pub struct Changed {
 }
 
 impl Node {
-    /// [`Versions::changed`] for these operations. The log is read only if one of them replaces a version that is no longer
-    /// in memory: commands show what they have just sealed, and the log of a large page takes long.
+    /// [`Versions::changed`] for these operations. Commands show what they have just sealed, and the replaced versions
+    /// are then still in memory.
     ///
     /// # Errors
     /// [`Failure`] when the log cannot be read.
     pub(crate) fn changes(&self, page: &Page, ids: &[Id]) -> Result<Vec<Option<Changed>>, Failure> {
         let below = self.state().pages.get(&page.id()).and_then(|held| held.below.clone());
         let recent = |id: &Id| {
-            let record = self.store.find_in(&page.id(), id).ok()??;
-            let statement = Statement::reopen(&record.bytes).ok()?;
+            let statement = self.stored_statement(&page.id(), id)?;
             let set = match &statement.as_operation()?.change {
                 Change::SetEntry(set) => set,
                 Change::SetRoster(_) => return Some(None),
@@ -67,8 +71,13 @@ impl Node {
         if let Some(all) = ids.iter().map(recent).collect() {
             return Ok(all);
         }
-        let versions = Versions::read(self, page)?;
+        let versions = Versions::of(self, page, ids)?;
         Ok(ids.iter().map(|id| versions.changed(id)).collect())
+    }
+
+    /// A statement in the log of a page, found by the index.
+    pub(crate) fn stored_statement(&self, page: &Id, id: &Id) -> Option<Statement> {
+        Statement::reopen(&self.store.find_in(page, id).ok()??.bytes).ok()
     }
 }
 
@@ -78,13 +87,7 @@ impl Versions {
     /// # Errors
     /// [`Failure`] when the log cannot be read.
     pub fn read(node: &Node, page: &Page) -> Result<Versions, Failure> {
-        let mut versions = Versions {
-            page: page.id(),
-            name: page.name().clone(),
-            statements: HashMap::new(),
-            sealed: HashMap::new(),
-            entries: HashMap::new(),
-        };
+        let mut versions = Versions::new(page);
         let read = node.store.read(&page.id(), Cursor::START, &mut |record| {
             versions.take_statement(record.kind, &record.bytes);
         });
@@ -97,6 +100,81 @@ impl Versions {
             read.map_err(sentence)?;
         }
         Ok(versions)
+    }
+
+    /// Reads only these operations and batches, and the versions that they replaced. [`Versions::sealed_at`] may know
+    /// nothing then.
+    ///
+    /// # Errors
+    /// [`Failure`] when the log cannot be read.
+    pub(crate) fn of(node: &Node, page: &Page, ids: &[Id]) -> Result<Versions, Failure> {
+        if ids.len() as u64 * LOG_LOOKUP_BYTES >= node.store.bytes(&page.id()).unwrap_or(0) {
+            return Versions::read(node, page);
+        }
+        let mut versions = Versions::new(page);
+        let stored: Vec<(Owner, Id)> =
+            ids.iter().filter_map(|id| versions.load_with_parent(node, id)).collect();
+        for (owner, _) in &stored {
+            versions.entries.entry(owner.wire().into()).or_default();
+        }
+        if stored.is_empty() {
+            return Ok(versions);
+        }
+        let rest = versions.read_first_entries(node)?;
+        // Only a later snapshot can have the other versions.
+        if stored.iter().any(|(owner, version)| versions.stored(owner, *version).is_none()) {
+            let read = node.store.read(&page.id(), rest, &mut |record| {
+                versions.take_entries(record.kind, &record.bytes);
+            });
+            read.map_err(sentence)?;
+        }
+        Ok(versions)
+    }
+
+    fn new(page: &Page) -> Versions {
+        let (statements, sealed, entries) = Default::default();
+        Versions { page: page.id(), name: page.name().clone(), statements, sealed, entries }
+    }
+
+    /// Loads an operation or a batch, and returns the change of an operation.
+    fn load(&mut self, node: &Node, id: &Id) -> Option<&Change> {
+        if !self.statements.contains_key(id) {
+            let statement = node.stored_statement(&self.page, id);
+            let statement =
+                statement.filter(|it| matches!(it.kind(), Kind::Operation | Kind::Batch));
+            self.statements.insert(*id, statement?);
+        }
+        self.operation(id).map(|operation| &operation.change)
+    }
+
+    /// Loads an operation and the operations that [`Versions::entry`] needs for the version that it replaced. If no
+    /// operation of the log wrote that version, returns it with its owner.
+    fn load_with_parent(&mut self, node: &Node, id: &Id) -> Option<(Owner, Id)> {
+        let change = self.load(node, id)?;
+        let Register::Entry(owner) = change.register() else { return None };
+        let mut version = change.parent();
+        loop {
+            match self.load(node, &version) {
+                Some(Change::SetEntry(set)) if set.owner == owner => return None,
+                Some(Change::SetLink(link)) if link.owner == owner => version = link.parent,
+                _ => return Some((owner, version)),
+            }
+        }
+    }
+
+    /// Reads the entries that the log begins with: the founding, or the first snapshot. Returns where they end.
+    fn read_first_entries(&mut self, node: &Node) -> Result<Cursor, Failure> {
+        let mut cursor = Cursor::START;
+        while let Some((records, next)) =
+            node.store.read_change(&self.page, cursor).map_err(sentence)?
+        {
+            records.iter().for_each(|record| self.take_entries(record.kind, &record.bytes));
+            cursor = next;
+            if records.iter().any(|record| Kind::from_tag(record.kind).is_some_and(is_said)) {
+                break;
+            }
+        }
+        Ok(cursor)
     }
 
     fn take_statement(&mut self, kind: u8, bytes: &[u8]) {

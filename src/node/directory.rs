@@ -1,0 +1,158 @@
+//! Indexes over all pages of a node, so that a command about one page does not visit the other pages.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use imbl::OrdSet;
+
+use super::Node;
+use crate::{
+    governance::{Governance, statement::Statement},
+    id::Id,
+    key::{PublicKey, RawKey},
+    limits::{NODES_SOUGHT_FOR, PEOPLE_TOLD_MAX},
+    page::name::Name,
+};
+
+/// The pages by name, the new pages, and the names of participants.
+#[derive(Default)]
+pub(crate) struct Directory {
+    pages: BTreeMap<Id, Listed>,
+    by_name: BTreeSet<(Name, Id)>,
+    /// Pages that were added less than [`NODES_SOUGHT_FOR`] ago.
+    new_pages: OrdSet<Id>,
+    /// The same pages, oldest first, with the time in milliseconds of the monotonic clock.
+    arrivals: VecDeque<(u64, Id)>,
+    /// The names that participants give themselves, and on which page.
+    people: BTreeSet<(RawKey, String, Id)>,
+    /// Pages that have changed since their participants' names were read.
+    changed: BTreeSet<Id>,
+}
+
+/// What the indexes have of one page.
+struct Listed {
+    name: Name,
+    people: Vec<(RawKey, String)>,
+}
+
+impl Directory {
+    /// Notes a new or changed page.
+    pub fn put(&mut self, id: Id, name: &Name, ticks: u64) {
+        self.changed.insert(id);
+        self.expire(ticks);
+        if !self.pages.contains_key(&id) {
+            self.pages.insert(id, Listed { name: name.clone(), people: Vec::new() });
+            self.by_name.insert((name.clone(), id));
+            self.new_pages.insert(id);
+            self.arrivals.push_back((ticks, id));
+        }
+    }
+
+    /// Removes a page from all indexes.
+    pub fn remove(&mut self, id: &Id) {
+        self.set_people(id, Vec::new());
+        let Some(listed) = self.pages.remove(id) else { return };
+        self.by_name.remove(&(listed.name, *id));
+        self.changed.remove(id);
+        if self.new_pages.remove(id).is_some() {
+            self.arrivals.retain(|(_, page)| page != id);
+        }
+    }
+
+    /// The pages with this name, in the order of their ids.
+    pub fn named<'a>(&'a self, name: &'a Name) -> impl Iterator<Item = &'a Id> {
+        let rest = self.by_name.range((name.clone(), Id::ZERO)..);
+        rest.take_while(move |(other, _)| other == name).map(|(_, id)| id)
+    }
+
+    fn expire(&mut self, ticks: u64) {
+        while let Some((since, id)) = self.arrivals.front()
+            && ticks.saturating_sub(*since) >= NODES_SOUGHT_FOR.as_millis() as u64
+        {
+            self.new_pages.remove(id);
+            self.arrivals.pop_front();
+        }
+    }
+
+    fn set_people(&mut self, id: &Id, people: Vec<(RawKey, String)>) {
+        let Some(listed) = self.pages.get_mut(id) else { return };
+        if listed.people == people {
+            return;
+        }
+        for (key, name) in std::mem::replace(&mut listed.people, people) {
+            self.people.remove(&(key, name, *id));
+        }
+        self.people.extend(listed.people.iter().map(|(key, name)| (*key, name.clone(), *id)));
+    }
+
+    /// The first name, in alphabetical order, that a participant gives itself on any page.
+    fn name_of(&self, key: RawKey) -> Option<&str> {
+        let (found, name, _) = self.people.range((key, String::new(), Id::ZERO)..).next()?;
+        (*found == key).then_some(name)
+    }
+}
+
+impl Node {
+    /// Pages that this process has had for less than [`NODES_SOUGHT_FOR`].
+    ///
+    /// The nodes of their participants may not be connected yet.
+    pub(crate) fn new_pages(&self) -> OrdSet<Id> {
+        let directory = &mut self.state().directory;
+        directory.expire(self.ticks());
+        directory.new_pages.clone()
+    }
+
+    /// The participants of a page that give themselves a name, on this page or on another page.
+    pub(crate) fn named_participants(&self, page: &Governance) -> Vec<(PublicKey, String)> {
+        let mut state = self.state();
+        for id in std::mem::take(&mut state.directory.changed) {
+            let people = state.page(&id).map(chosen_names).unwrap_or_default();
+            state.directory.set_people(&id, people);
+        }
+        let named = |key: &PublicKey| Some((*key, state.directory.name_of(key.raw())?.to_owned()));
+        let roster = page.page().roster().iter();
+        roster.filter_map(|(key, _)| named(key)).take(PEOPLE_TOLD_MAX).collect()
+    }
+}
+
+/// The names that the participants of a page give themselves there, at most [`PEOPLE_TOLD_MAX`].
+pub(crate) fn chosen_names(page: &Governance) -> Vec<(RawKey, String)> {
+    let presences = page.presences().filter_map(Statement::as_presence);
+    let named = presences.filter_map(|it| Some((it.participant, it.name()?.to_owned())));
+    named.take(PEOPLE_TOLD_MAX).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_removed_page_leaves_every_index() {
+        let [one, two] = [1, 2].map(|n| Id::from_bytes([n; 32]));
+        let (club, ann) = (Name::parse("club").unwrap(), RawKey([7; 32]));
+        let mut directory = Directory::default();
+        for (id, name) in [(one, "ann"), (two, "anna")] {
+            directory.put(id, &club, 0);
+            directory.set_people(&id, vec![(ann, name.to_owned())]);
+        }
+        assert!(directory.named(&club).eq([&one, &two]));
+        assert_eq!(directory.named(&Name::root()).count(), 0);
+        assert_eq!(directory.name_of(ann), Some("ann"));
+        assert_eq!(directory.name_of(RawKey([6; 32])), None);
+        directory.remove(&one);
+        assert!(directory.named(&club).eq([&two]));
+        assert_eq!(directory.name_of(ann), Some("anna"));
+        directory.remove(&two);
+        assert!(directory.pages.is_empty() && directory.people.is_empty());
+        assert!(directory.arrivals.is_empty() && directory.changed.is_empty());
+    }
+
+    #[test]
+    fn a_change_does_not_make_a_page_new_again() {
+        let (id, limit) = (Id::ZERO, NODES_SOUGHT_FOR.as_millis() as u64);
+        let mut directory = Directory::default();
+        for (ticks, is_new) in [(5, true), (4 + limit, true), (5 + limit, false)] {
+            directory.put(id, &Name::root(), ticks);
+            assert_eq!(directory.new_pages.contains(&id), is_new, "{ticks}");
+        }
+    }
+}

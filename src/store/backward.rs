@@ -1,0 +1,74 @@
+//! Reads a log from its end, one range of changes at a time.
+//!
+//! Frames have no pointer to their predecessor. But no record can contain a valid frame header (see
+//! [`super::frame`]), so a search finds the beginning of a frame from any offset.
+
+use super::{Cursor, Record, Store, StoreError, read_records, scan::CHUNK_POINT};
+use crate::id::Id;
+
+impl Store {
+    /// Identifies the log of a page. A log that replaces it has another id, and other cursors.
+    ///
+    /// # Errors
+    /// As for [`Store::read`].
+    pub(crate) fn log_id(&self, page: &Id) -> Result<u64, StoreError> {
+        let [a, b, c, d, e, f, g, h, ..] = self.scan(page, CHUNK_POINT)?.place().digest;
+        Ok(u64::from_be_bytes([a, b, c, d, e, f, g, h]))
+    }
+
+    /// Reads and checks the changes that overlap the last `bytes` before `end`, oldest first. Returns the
+    /// position before the first of them.
+    ///
+    /// # Errors
+    /// As for [`Store::read`], also if no change ends at `end`.
+    pub(crate) fn read_before(
+        &self,
+        page: &Id,
+        end: Cursor,
+        bytes: u64,
+        visit: &mut dyn FnMut(Record),
+    ) -> Result<Cursor, StoreError> {
+        let mut scan = self.scan(page, CHUNK_POINT)?;
+        let first = scan.place().offset;
+        scan.limit(end.0.max(first))?;
+        scan.seek_back(end.0.saturating_sub(bytes.max(1)))?;
+        let start = scan.place().offset;
+        read_records(&mut scan, |_, record| visit(record))?;
+        Ok(if start == first { Cursor::START } else { Cursor(start) })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{path::Path, sync::Arc};
+
+    use super::*;
+    use crate::store::fake::FakeDisk;
+
+    /// Frame lengths around the size of a read put headers on the borders between reads.
+    #[test]
+    fn ranges_from_the_end_have_each_record_once() {
+        let (disk, page) = (Arc::new(FakeDisk::new()), Id::from_bytes([1; 32]));
+        let (store, _) = Store::open(disk, Path::new("/data"), "a test", &mut |_| {}).unwrap();
+        let record = |len| Record::unnamed(1, b"DjFr".iter().copied().cycle().take(len).collect());
+        let lengths = (CHUNK_POINT - 90..CHUNK_POINT).chain([0, 3 * CHUNK_POINT, 1]);
+        let all: Vec<Record> = lengths.map(record).collect();
+        store.found(&page, [1; 8], all[..1].to_vec()).unwrap();
+        all[1..].chunks(1).for_each(|change| store.append(&page, change).unwrap());
+        for bytes in [0, 1, 40_000, u64::MAX] {
+            let (mut end, mut ranges) = (Cursor(store.bytes(&page).unwrap()), Vec::new());
+            while end != Cursor::START {
+                let mut range = Vec::new();
+                end = store.read_before(&page, end, bytes, &mut |it| range.push(it)).unwrap();
+                assert!(bytes > 1 || range.len() == 1, "{} changes", range.len());
+                ranges.insert(0, range);
+            }
+            assert!(ranges.concat() == all, "{bytes}");
+        }
+        let inside = Cursor(store.bytes(&page).unwrap() - 1);
+        assert!(store.read_before(&page, inside, 1, &mut |_| {}).is_err());
+        let before = store.log_id(&page).unwrap();
+        store.replace(&page, [2; 8], all).unwrap();
+        assert_ne!(store.log_id(&page).unwrap(), before);
+    }
+}
