@@ -5,6 +5,7 @@
 pub mod browser;
 pub mod clock;
 pub mod daemon;
+pub mod grown;
 pub mod homes;
 pub mod lan;
 pub mod message;
