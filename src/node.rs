@@ -25,7 +25,7 @@ use retention::last_queried::LastQueried;
 use seal::ClockRun;
 use seal_clock::SealClock;
 use seal_delay::StartupDelay;
-use state::State;
+use state::{PageState, State};
 
 use crate::{
     beacon::Verified,
