@@ -51,17 +51,17 @@
 //! | G11 | `governance::evidence`, `governance::admission`, `governance::absence` | built |
 //! | G12 | `cli::page::survival` | built |
 //! | G13 | [`governance::petition`], [`governance::petition::inbox`], [`sync::outbox`], `node::petitions::outbox`, `node::petitions::inbox` | built |
-//! | S1 | [`governance::seal`], `governance::apply_seal`, `governance::covered` | built |
+//! | S1 | [`governance::seal`], `governance::apply_seal`, `governance::covered`, `node::append_seal` | built |
 //! | S2 | [`governance::seal`], [`governance::speakers`], [`governance::rounds`] | built |
 //! | S3 | [`governance::seal`], [`governance::rounds`] | built |
 //! | S4 | [`governance::sealing`], [`governance::height`], [`governance::rounds::objections`] | built |
-//! | S5 | `store::journal`, `node::consensus`, `node::seal`, `node::seal_delay` | built |
+//! | S5 | `store::journal`, `node::consensus`, `node::recall`, `node::seal`, `node::seal_delay` | built |
 //! | S6 | [`governance::sealing`], `node::seal`, `node::seal_clock` | built |
 //! | S7 | [`governance::solo`], `node::seal` | built |
 //! | S8 | [`governance::solo`], `daemon::api::status` | built |
 //! | T1 | [`governance::chain`], [`governance::chain::certificate_chain`], `node::verify` | built |
 //! | T2 | `node::anchors`, `node::add_page`, `node::name_source`, `daemon::api::trust`, `peers::candidates`, [`dns::view`] | built |
-//! | T3 | [`governance::snapshot`], `node::import`, `node::resolve_fork` | built |
+//! | T3 | [`governance::snapshot`], `node::import`, `node::repair`, `node::resolve_fork` | built |
 //! | T4 | [`governance::forks`], `node::forks`, `node::resolve_fork`, `node::import`, `node::remote`, `node::seal`, [`node::log::replay`], [`sync`] | built |
 //! | T5 | [`sync`], `sync::peer_manager` | built |
 //! | T6 | [`governance::attest`], [`governance::attestations`], `governance::attestations::picture`, [`node::freshness`] | built |

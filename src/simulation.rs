@@ -2,8 +2,8 @@
 //!
 //! It runs real nodes with their sync engines on in-memory disks, and scripted participants. The seed
 //! determines latency, message loss, crashes and the behaviour of byzantine nodes, so a failed run can be
-//! repeated. Invariants are checked after every event, and convergence of the honest nodes at the end. A
-//! [`scenario::Scenario`] defines nodes and events.
+//! repeated. Invariants are checked after every event, and convergence of the honest nodes at the end. Then
+//! every node verifies its logs in full, and restarts. A [`scenario::Scenario`] defines nodes and events.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -30,13 +30,14 @@ mod invariants;
 mod member;
 mod network;
 mod people;
+mod replacing;
 mod rng;
 pub mod scale;
 pub mod scenario;
 
 use invariants::{
-    Seals, invariant_honest_nodes_converge, invariant_nothing_acknowledged_is_lost,
-    invariant_what_is_served_was_signed, invariants,
+    Seals, invariant_a_restart_changes_nothing, invariant_honest_nodes_converge,
+    invariant_nothing_acknowledged_is_lost, invariant_what_is_served_was_signed, invariants,
 };
 use member::Member;
 use network::Ways;
@@ -330,6 +331,7 @@ impl<'s> World<'s> {
                         self.settle(n);
                     }
                 }
+                self.replace_statements();
                 self.later(TICK, Happening::Tick);
             }
             Happening::Fade => {
@@ -456,7 +458,10 @@ impl<'s> World<'s> {
             if let Some(node) = &member.node {
                 invariant_nothing_acknowledged_is_lost(member, node)?;
             }
+        }
+        for member in &self.members {
             invariant_what_is_served_was_signed(member)?;
+            invariant_a_restart_changes_nothing(member)?;
         }
         self.changes = self.count_changes();
         let groups: BTreeSet<usize> = self.ways.group.iter().copied().collect();

@@ -325,6 +325,21 @@ async fn a_restarted_node_replaces_its_connection() {
     assert_eq!(bob.network.peers().len(), 1);
 }
 
+/// N1 accepts: a node that restarts right after its peer has connected to it, whichever has the smaller key.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_quick_restart_is_no_simultaneous_call() {
+    for (stays, restarts) in [(1, 2), (2, 1)] {
+        let (mut caller, before) = (node(stays), node(restarts));
+        caller.connect(&before).await;
+        caller.joined().await;
+        // The network's clock has milliseconds.
+        tokio::time::sleep(Duration::from_millis(2)).await;
+        let after = node(restarts);
+        after.connect(&caller).await;
+        assert_eq!(caller.joined().await.address, after.address());
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn connections_survive_a_change_of_address() {
     let (alice, bob) = (node(1), node(2));

@@ -1,7 +1,7 @@
 //! Resolves a fork: the operator chooses one of two seals (T4).
 //!
 //! If the chosen seal is held here, only the decision is written. Otherwise the held seals from
-//! that height on are removed, the one exception to T3: the log is rewritten up to there, with the
+//! that height on are removed, an exception to T3: the log is rewritten up to there, with the
 //! later statements that still count, and the page goes on with the history of its peers. The
 //! lowest removed seal stays as evidence, so that another decision can bring it back.
 

@@ -228,7 +228,7 @@ impl World<'_> {
     }
 
     /// Submits statements. Accepted ones must never be lost.
-    fn submit(&mut self, n: usize, node: &Node, said: &[Statement]) -> bool {
+    pub(super) fn submit(&mut self, n: usize, node: &Node, said: &[Statement]) -> bool {
         if node.submit(said).is_err() {
             return false;
         }

@@ -12,6 +12,7 @@ use crate::{
         Node,
         log::replay::Check,
         publish::{built, with_page},
+        verify::verify,
     },
     page::name::Owner,
     sync::Replica,
@@ -145,25 +146,45 @@ pub fn invariant_nothing_acknowledged_is_lost(member: &Member, node: &Node) -> R
     Ok(())
 }
 
-/// Served state follows from signed statements: replaying the log of each page with all signatures checked
-/// leads to it.
+/// Served state follows from signed statements: each page passes `djdns page verify --full`.
+///
+/// # Errors
+/// The node and the fault of its page.
+pub fn invariant_what_is_served_was_signed(member: &Member) -> Result<(), String> {
+    let Some(node) = &member.node else { return Ok(()) };
+    node.pages().iter().try_for_each(|page| {
+        let verified = verify(node, page, true, &mut |_, _, _| {});
+        verified.map(drop).map_err(|failure| format!("{}: {}", member.name, failure.message))
+    })
+}
+
+/// A node has the same pages after a restart, each in the same state.
 ///
 /// # Errors
 /// The node whose state differs.
-pub fn invariant_what_is_served_was_signed(member: &Member) -> Result<(), String> {
-    let Some(node) = &member.node else { return Ok(()) };
-    for page in node.pages() {
-        let replayed = replayed(member, node, &page.page().id())?;
-        if replayed.page().state_root() != page.page().state_root()
-            || replayed.contents() != page.contents()
-        {
-            return Err(format!(
-                "{} serves a state that does not follow from its log",
-                member.name
-            ));
-        }
+pub fn invariant_a_restart_changes_nothing(member: &Member) -> Result<(), String> {
+    let restarted = member.restarted()?;
+    let states = |node: &Node| -> Vec<_> {
+        node.pages().iter().map(|page| (page.page().head(), page.contents())).collect()
+    };
+    match member.node.as_deref().is_none_or(|node| states(node) == states(&restarted)) {
+        true => Ok(()),
+        false => Err(format!("{} has another state after a restart", member.name)),
     }
-    Ok(())
+}
+
+/// No crash and no peer damages a log. A repair would hide that from the other invariants.
+///
+/// # Errors
+/// The damage that a node found at its start.
+pub fn invariant_logs_are_whole(name: &str, node: &Node) -> Result<(), String> {
+    let damaged = node.damaged().into_iter().map(|damage| damage.sentence);
+    let has_gaps = |id: &Id| !node.missing_statements(id).is_empty();
+    let gaps = Replica::pages(node).into_iter().filter(has_gaps);
+    let gaps = gaps.map(|id| format!("the log of page {id} lacks statements that its seals list"));
+    let repaired = node.notices().into_iter().filter(|notice| notice.contains("damaged"));
+    let mut faults = damaged.chain(node.repair_messages()).chain(repaired).chain(gaps);
+    faults.next().map_or(Ok(()), |fault| Err(format!("{name} starts with damage: {fault}")))
 }
 
 /// An answer follows from signed statements: a DNS view of the replayed log gives the same bytes.

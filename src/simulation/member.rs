@@ -13,7 +13,7 @@ use std::{
 
 use super::{
     byzantine::{Tale, Told},
-    invariants::invariant_nothing_acknowledged_is_lost,
+    invariants::{invariant_logs_are_whole, invariant_nothing_acknowledged_is_lost},
     people::BEGIN,
 };
 use crate::{
@@ -21,7 +21,7 @@ use crate::{
     id::Id,
     key::{PublicKey, SecretKey},
     node::{Node, env::Environment},
-    store::fake::{FakeDisk, Survival},
+    store::fake::{Bytes, FakeDisk, Names, Survival},
     sync::{Book, Input, Moment, Output, Replica, SyncEngine, answer},
 };
 
@@ -134,10 +134,19 @@ impl Member {
         let node =
             Node::open_in(environment, Path::new(DATA_DIR), "the simulation", &mut |_, _, _| {});
         let node = node.map_err(|error| format!("{}: {error:#}", self.name))?;
+        invariant_logs_are_whole(&self.name, &node)?;
         match node.key() == self.key {
             true => Ok(node),
             false => Err(format!("{} has another key after its start", self.name)),
         }
+    }
+
+    /// The node as it would start from a copy of its disk.
+    ///
+    /// # Errors
+    /// Why it does not start, or starts with damage.
+    pub fn restarted(&self) -> Result<Arc<Node>, String> {
+        self.opened(&self.disk.reboot(Survival { bytes: Bytes::Kept, names: Names::Kept }))
     }
 
     /// Checks every state that the crashed disk may have: the node has to start from it without losing data.

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, net::Ipv4Addr};
 use serde::Deserialize;
 
 /// The embedded scenarios: names and texts.
-pub const EMBEDDED: [(&str, &str); 21] = [
+pub const EMBEDDED: [(&str, &str); 22] = [
     ("in-step", include_str!("scenario/in-step.toml")),
     ("lossy", include_str!("scenario/lossy.toml")),
     ("partition", include_str!("scenario/partition.toml")),
@@ -27,6 +27,7 @@ pub const EMBEDDED: [(&str, &str); 21] = [
     ("council", include_str!("scenario/council.toml")),
     ("two-faced", include_str!("scenario/two-faced.toml")),
     ("assembly", include_str!("scenario/assembly.toml")),
+    ("replaced", include_str!("scenario/replaced.toml")),
 ];
 
 /// A scenario.

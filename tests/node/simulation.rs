@@ -179,6 +179,12 @@ fn friends_seal_a_page_with_their_own_nodes() {
     check("friends", if is_full() { 500 } else { 10 });
 }
 
+/// S1, S4: a returning node stores the replaced statements that its seal lists.
+#[test]
+fn replaced_statements_leave_logs_whole() {
+    check("replaced", 6);
+}
+
 #[test]
 fn seven_nodes_seal_through_partitions_and_crashes() {
     check("council", 6);

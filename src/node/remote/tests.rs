@@ -353,6 +353,7 @@ mod covered;
 mod evicted;
 mod forks;
 mod network;
+mod repair;
 mod room;
 mod rounds;
 mod steps;

@@ -1,9 +1,9 @@
 //! Splits a damaged log at its last whole seal (T3).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 
 use crate::{
-    governance::statement::Statement,
+    governance::{Governance, statement::Statement},
     id::{Id, Kind},
     key::KnownKeys,
     node::log::{
@@ -11,6 +11,7 @@ use crate::{
         replay::{self, Cause, Check, Note, PageLog, Step},
         rewrite::{drop_download, height_of, seal_of},
     },
+    page::bundle,
     store::{Record, salvage::Salvaged},
 };
 
@@ -31,16 +32,15 @@ pub(super) fn split(page: &Id, salvaged: Salvaged, fault: &str) -> SplitLog {
     for record in whole.extract_if(.., |record| record.kind == replay::REPAIR) {
         Repair::read(&mut earlier, &record.bytes);
     }
-    let height = whole_height(&whole);
+    let last = last_whole_state(&whole);
+    let height = last.as_ref().map(|last| last.page().height());
     let rest = whole.split_off(height.map_or(0, |height| end_of(&whole, height)));
     drop_download(&mut whole);
     let mut repair = Repair::default();
-    (repair.height, repair.fault) = (height.unwrap_or(0), fault.to_owned());
+    repair.height = highest_height(page, last.as_ref(), &rest, &later);
+    fault.clone_into(&mut repair.fault);
     let (mut local, mut causes) = (Vec::new(), BTreeSet::new());
     for (record, is_checked) in rest.into_iter().map(|record| (record, true)).chain(later) {
-        // The height in a damaged frame may be wrong, and the page would then wait for ever.
-        let is_credible = |height: &u64| is_checked || *height == repair.height + 1;
-        repair.height = repair.height.max(height_of(&record).filter(is_credible).unwrap_or(0));
         match record.kind {
             replay::REPAIR if is_checked => Repair::read(&mut earlier, &record.bytes),
             replay::DECISION if is_checked => local.push(record),
@@ -62,19 +62,53 @@ pub(super) fn split(page: &Id, salvaged: Salvaged, fault: &str) -> SplitLog {
     SplitLog { whole, local, repair }
 }
 
-/// The highest height to which these records replay. None if they give no state at all.
-fn whole_height(records: &[Record]) -> Option<u64> {
+/// The highest height that a log had. `rest` follows its last whole state, and `later` its first damaged frame.
+///
+/// A height in a damaged frame is not read, since the page would wait for a wrong height for ever. A seal there counts as
+/// the next seal, and so does a seal that is known only as the base of a statement.
+fn highest_height(
+    page: &Id,
+    last: Option<&Governance>,
+    rest: &[Record],
+    later: &[(Record, bool)],
+) -> u64 {
+    let whole = last.map(|last| last.page().height());
+    let mut height = rest.iter().filter_map(height_of).chain(whole).max().unwrap_or(0);
+    let all = || rest.iter().chain(later.iter().map(|(record, _)| record));
+    let known = last.into_iter().flat_map(Governance::known_seals).map(|head| head.seal);
+    let stored = all().filter_map(seal_of).map(|record| record.seal.id());
+    let bases: HashSet<Id> = known.chain(stored).chain([*page]).collect();
+    // The window of a later snapshot has bases as well.
+    let knows_all_bases = all().all(|record| record.kind != bundle::JUMP);
+    let mut may_hide_seal = true;
+    for (record, is_checked) in later {
+        let base = Statement::reopen(&record.bytes).map(|statement| statement.base());
+        let is_seal = record.kind == Kind::Seal as u8 && record.is_named() && base.is_err();
+        let has_lost_base = base.is_ok_and(|base| base.is_some_and(|base| !bases.contains(&base)));
+        match height_of(record).filter(|_| *is_checked) {
+            Some(found) => (height, may_hide_seal) = (height.max(found), false),
+            None if is_seal || has_lost_base && *is_checked && may_hide_seal && knows_all_bases => {
+                (height, may_hide_seal) = (height + 1, false);
+            }
+            None => {}
+        }
+    }
+    height
+}
+
+/// The page under the last seal to which these records replay. None if they give no state at all.
+fn last_whole_state(records: &[Record]) -> Option<Governance> {
     let mut log = PageLog::default();
     // The records before an invalid record are enough.
     let _ = records.iter().try_for_each(|record| log.take(record.kind, record.bytes.clone()));
     let start = log.start(Check::Trusted, &mut |_, _, _| {}).ok()?;
-    let mut height = start.page.page().height();
+    let mut last = start.page.clone();
     let _ = log.replay_watched(start.page, Check::Trusted, &mut |_, _, _| {}, &mut |step| {
         let (Step::Sealed(.., page) | Step::Jumped(.., page)) = step;
-        height = page.page().height();
+        last = page.clone();
         Ok(())
     });
-    Some(height)
+    Some(last)
 }
 
 /// The number of records that bring the page to this height, and no further.

@@ -211,6 +211,27 @@ fn pauses_grow_after_failed_attempts() {
     assert_ne!(tries[0], tries[1]);
 }
 
+/// N7 accepts: frequent retries of a node that seals wait for, less frequent as its outage lasts.
+#[test]
+fn pauses_for_a_needed_node_grow_slowly() {
+    let mut book = book();
+    met(&mut book, 1, "10.0.0.1:1", How::Lan);
+    book.hear(&beacon(2, "10.0.0.2:1"), by(How::Page), NOW);
+    assert_eq!([1, 2].map(|n| book.may_need(&key(n))), [true, false]);
+    book.need(&key(1));
+    let (mut now, mut attempts) = (NOW, 0);
+    while now.ticks - NOW.ticks < 86_400_000 {
+        book.failed(Some(&key(1)), &[], now);
+        let next = book.next_try(&[], now).unwrap();
+        assert!(now.ticks - NOW.ticks > 300_000 || next - now.ticks <= 2_500, "{now:?}");
+        now.ticks = next + NETWORK_HANDSHAKE_TIME.as_millis() as u64;
+        attempts += 1;
+    }
+    assert!(attempts < 700, "{attempts} in a day");
+    book.parted_inbound(&key(1));
+    assert_eq!(book.get(&key(1)).unwrap().failures(), 0);
+}
+
 #[test]
 fn pauses_grow_after_short_connections() {
     let mut book = book();

@@ -269,8 +269,9 @@ fn hostile_peers_are_named_and_limited() {
     town.withstands(1, attacks::repeater, Named::InLog("do not follow each other"));
     town.withstands(8, attacks::inventor, Named::Beside("lacks what it said it has"));
     town.one.says(&["peers"], "no answer in time");
-    town.logs(0, "it announced a request and did not send it");
-    town.logs(0, "it connected and said nothing");
+    // Lost packets look the same, so these are no violations.
+    town.logs(0, "after a timeout: it announced a request and did not send it");
+    town.logs(0, "after a timeout: it connected and said nothing");
     assert!(hoarders.iter().chain(&slow).all(Siege::goes_on));
     let (_, peak) = town.resident();
     let grown = peak.saturating_sub(before);
