@@ -42,7 +42,7 @@ impl Node {
         match is_due && power > 0 && !(is_alone && self.must_wait_to_seal(id)) {
             true => height.start(self.ticks()),
             false if page.check_ready(self.seal_time(&page, now)) == Err(Unready::Nothing) => {
-                height.rest()
+                height.rest();
             }
             false => {}
         }

@@ -1,6 +1,6 @@
 //! Indexes over all pages of a node, so that a command about one page does not visit the other pages.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque, btree_map::Entry};
 
 use imbl::OrdSet;
 
@@ -39,8 +39,8 @@ impl Directory {
     pub fn put(&mut self, id: Id, name: &Name, ticks: u64) {
         self.changed.insert(id);
         self.expire(ticks);
-        if !self.pages.contains_key(&id) {
-            self.pages.insert(id, Listed { name: name.clone(), people: Vec::new() });
+        if let Entry::Vacant(entry) = self.pages.entry(id) {
+            entry.insert(Listed { name: name.clone(), people: Vec::new() });
             self.by_name.insert((name.clone(), id));
             self.new_pages.insert(id);
             self.arrivals.push_back((ticks, id));

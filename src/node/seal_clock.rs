@@ -128,7 +128,7 @@ impl SealClock {
         match beyond_gap(difference(self.wall, time)) {
             0 => self.confirm(),
             lag if lag > 0 && self.lag.is_none_or(|before| lag < before.saturating_sub(STEP)) => {
-                self.set_lag(lag)
+                self.set_lag(lag);
             }
             _ => {}
         }

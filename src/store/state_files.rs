@@ -108,7 +108,7 @@ impl Store {
         let length = self.disk.open(&path, Access::Read).and_then(|file| file.length());
         let fits = length.map_err(failed("read", &path))? <= NOTE_BYTES_MAX as u64;
         let content = if fits { atomic_file::read(&*self.disk, &path, magic)? } else { None };
-        content.ok_or_else(|| StoreError::NoteDamaged { path, held })
+        content.ok_or(StoreError::NoteDamaged { path, held })
     }
 
     /// Replaces the content durably.

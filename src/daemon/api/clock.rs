@@ -36,7 +36,7 @@ pub(super) fn renewal_advice(node: &Node, page: &Governance) -> Option<String> {
              and participants: `djdns page renew {}`",
             page.name(),
             lasted(time - now),
-            typed(&node.selector(page))
+            typed(node.selector(page))
         )
     })
 }
