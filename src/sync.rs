@@ -481,6 +481,10 @@ pub trait Replica {
         Vec::new()
     }
 
+    /// Notes that no peer has anything more for a page.
+    #[doc(hidden)]
+    fn note_in_step(&self, _page: &Id) {}
+
     /// Takes what a peer says about the next seal of a page. For a request, returns what the peer lacks.
     ///
     /// # Errors

@@ -81,7 +81,7 @@ pub(crate) fn import_bundle(
     if node.page(&id).is_none() {
         let (statements, seals) = (page_log.said.len() - page_log.seals(), page_log.seals());
         let page = node.admit_page(page_log, progress)?;
-        node.continue_repair(&id);
+        node.note_compared(&id);
         let bundle_height = page.page().height();
         return Ok(Imported { page, outcome: CarryOutcome::New, statements, seals, bundle_height });
     }
@@ -111,7 +111,7 @@ pub(crate) fn import_bundle(
     }
     node.note_imported(&mut state, &id)?;
     drop(state);
-    node.continue_repair(&id);
+    node.note_compared(&id);
     let page = node.page(&id).unwrap_or(bundle.page.clone());
     let (outcome, statements, seals) = match (outcome, is_installed) {
         // Counts the seal of the snapshot too.

@@ -3,7 +3,9 @@
 //! The vote journal of a restored or copied data directory may lack the last votes of its key.
 //! Peers that have these votes show them when they are asked.
 
-use std::{collections::BTreeMap, os::unix::fs::MetadataExt, path::Path, time::Duration};
+use std::{
+    collections::BTreeMap, fs::Metadata, os::unix::fs::MetadataExt, path::Path, time::Duration,
+};
 
 use serde::{Deserialize, Serialize};
 
@@ -16,6 +18,9 @@ use crate::{
     page::{Head, codec},
     store::{Store, StoreError},
 };
+
+/// The longest time between writing a journal and renaming it (choice: one sync of a slow disk).
+const WRITE_SECONDS_MAX: i64 = 1;
 
 /// When the file of the node key last changed, in seconds and nanoseconds. No copy keeps that time.
 type KeyStamp = (u64, u64);
@@ -72,22 +77,15 @@ impl Recall {
         Recall { stamp, pages: doubts }
     }
 
+    /// Doubts the journal of a page whose files were put back from a copy.
+    fn note_copied(&mut self, page: Id, now: u64) {
+        let doubt = Doubt { is_restored: false, since: now, height: 0, answered: Vec::new() };
+        self.pages.entry(page).or_insert(doubt);
+    }
+
     fn encode(&self) -> Vec<u8> {
         let pages: Vec<(&Id, &Doubt)> = self.pages.iter().collect();
         codec::encode(&(self.stamp, pages))
-    }
-
-    /// Reads the state of a data directory. `key_file` is none on a disk in memory.
-    fn open(store: &Store, key_file: Option<&Path>, now: u64) -> Result<Recall, StoreError> {
-        let metadata = key_file.and_then(|path| path.metadata().ok());
-        let stamp = metadata.map(|file| (file.ctime() as u64, file.ctime_nsec() as u64));
-        let stored = store.recall()?;
-        let recall =
-            Recall::at_start(stored.as_deref(), stamp.unwrap_or_default(), &store.pages()?, now);
-        if stamp.is_some() && stored != Some(recall.encode()) {
-            recall.save(store);
-        }
-        Ok(recall)
     }
 
     fn save(&self, store: &Store) {
@@ -98,11 +96,31 @@ impl Recall {
     }
 }
 
+/// Whether a file was written by a program that kept its old modification time, as `cp -a` and `rsync -a` do.
+fn is_copy(file: &Metadata) -> bool {
+    file.ctime() > file.mtime().saturating_add(WRITE_SECONDS_MAX)
+}
+
 impl Node {
     /// Finds out whether the data directory was restored or copied since it was last open.
     pub(super) fn open_recall(&self) -> Result<(), StoreError> {
-        let key_file = self.env.disk.on_host(&self.data_dir.join(key::FILE));
-        self.state().recall = Recall::open(&self.store, key_file.as_deref(), self.now())?;
+        // A disk in memory has no such times.
+        let metadata = |path: &Path| self.env.disk.on_host(path)?.metadata().ok();
+        let key_file = metadata(&self.data_dir.join(key::FILE));
+        let stamp = key_file.map(|file| (file.ctime() as u64, file.ctime_nsec() as u64));
+        let (stored, pages, now) = (self.store.recall()?, self.store.pages()?, self.now());
+        let mut recall =
+            Recall::at_start(stored.as_deref(), stamp.unwrap_or_default(), &pages, now);
+        for page in pages {
+            let journal = metadata(&self.store.open_height_path(&page, &self.key().raw()));
+            if journal.is_some_and(|file| is_copy(&file)) {
+                recall.note_copied(page, now);
+            }
+        }
+        if stamp.is_some() && stored != Some(recall.encode()) {
+            recall.save(&self.store);
+        }
+        self.state().recall = recall;
         Ok(())
     }
 
@@ -185,6 +203,15 @@ mod tests {
         let restored = start(Some(&[]), 1);
         assert_eq!(is_restored(&restored), Some(true));
         assert_eq!(is_restored(&start(Some(&restored.encode()), 2)), Some(true));
+    }
+
+    #[test]
+    fn a_file_with_an_old_modification_time_is_a_copy() {
+        let file = tempfile::tempfile().unwrap();
+        assert!(!is_copy(&file.metadata().unwrap()));
+        let written = file.metadata().unwrap().modified().unwrap();
+        file.set_modified(written - Duration::from_secs(5)).unwrap();
+        assert!(is_copy(&file.metadata().unwrap()));
     }
 
     /// S5 refuses: one peer's answer after a restore, and a seal from before it as the next one.

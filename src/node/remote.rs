@@ -207,6 +207,10 @@ impl Replica for Node {
     fn missing_statements(&self, page: &Id) -> Vec<Id> {
         Node::missing_statements(self, page)
     }
+
+    fn note_in_step(&self, page: &Id) {
+        self.note_compared(page);
+    }
 }
 
 /// A page that is synced with peers: held, and no demonstration.

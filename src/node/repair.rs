@@ -15,15 +15,16 @@ use super::{
     log::{
         append::PendingAppend,
         repair::Repair,
-        replay::{Cause, Note},
+        replay::{Cause, Note, REPAIR},
     },
 };
 use crate::{
     governance::{Governance, seal::SealRecord, statement::Statement},
     id::{Id, Kind},
+    key::PublicKey,
     limits::DUE_PER_PEER_MAX,
     page::genesis::Genesis,
-    store::{Record, StoreError},
+    store::{Cursor, Record, StoreError},
     sync::Verdict,
 };
 
@@ -95,7 +96,8 @@ impl Node {
     /// if the page has regained its height. Does nothing for other pages.
     pub(crate) fn continue_repair(&self, id: &Id) {
         while self.apply_salvaged_seal(id) {}
-        let Some((contradicting, is_complete)) = self.state().take_passed_seals(id) else { return };
+        let passed = self.state().take_passed_seals(id, &self.key());
+        let Some((contradicting, is_complete)) = passed else { return };
         // The lowest seal that differs is the evidence (T4).
         let unknown = contradicting.iter().find(|record| !self.knows_seal(id, &record.seal.id()));
         unknown.into_iter().for_each(|record| drop(self.take_evidence(id, record)));
@@ -108,6 +110,14 @@ impl Node {
             let error = anyhow::Error::from(error);
             tracing::warn!(page = %id, "the repair cannot be completed: {error:#}");
         }
+    }
+
+    /// [`Node::continue_repair`] once a peer or a bundle has nothing more for the page.
+    pub(crate) fn note_compared(&self, id: &Id) {
+        if let Some(repair) = self.state().repair_mut(id) {
+            repair.is_incomplete = false;
+        }
+        self.continue_repair(id);
     }
 
     /// Applies the next seal of the damaged log, or drops it if it is invalid. Returns whether it
@@ -142,7 +152,7 @@ impl Node {
         state.repair_mut(id).is_some_and(|repair| repair.seals.remove(&key).is_some())
     }
 
-    /// Admits the open statements of the damaged log, and records the end of the repair.
+    /// Admits the open statements of the damaged log, and removes the repair from the new log.
     fn end_repair(&self, state: &mut State, id: &Id) -> Result<(), StoreError> {
         let Some(repair) = state.repair_mut(id) else { return Ok(()) };
         let is_new = |statement: &&Statement| {
@@ -168,7 +178,10 @@ impl Node {
                 self.replace(state, pending.page, &pending.changed);
             }
         }
-        self.store.append(id, &[Repair::end_record()])?;
+        let mut records = Vec::new();
+        self.store.read(id, Cursor::START, &mut |record| records.push(record))?;
+        records.retain(|record| record.kind != REPAIR);
+        self.store.replace(id, self.nonce(), records)?;
         state.of(id).repair = None;
         let Some(page) = state.page(id).cloned() else { return Ok(()) };
         tracing::info!(page = %id, "{} is repaired", page.page().name());
@@ -279,13 +292,17 @@ impl State {
     }
 
     /// Removes the seals of a damaged log at heights that the page has reached through peers.
-    /// Returns them, and whether the page has regained its height.
-    fn take_passed_seals(&mut self, id: &Id) -> Option<(Vec<SealRecord>, bool)> {
-        let height = self.page(id)?.page().height();
+    /// Returns them, and whether the repair may end.
+    fn take_passed_seals(&mut self, id: &Id, me: &PublicKey) -> Option<(Vec<SealRecord>, bool)> {
+        self.repair_mut(id)?;
+        let page = self.page(id)?;
+        let (height, has_peers) = (page.page().height(), page.seats().any(|(_, node)| node != *me));
         let repair = self.repair_mut(id)?;
         let ahead = repair.seals.split_off(&(height + 1, Id::ZERO));
         let passed = std::mem::replace(&mut repair.seals, ahead);
-        Some((passed.into_values().collect(), height >= repair.height))
+        // Another node may have a lost statement, which a new one of its author would contradict (G11).
+        let is_complete = height >= repair.height && !(repair.is_incomplete && has_peers);
+        Some((passed.into_values().collect(), is_complete))
     }
 
     /// See [`Node::repair_message`].
@@ -298,11 +315,15 @@ impl State {
             ));
         };
         let (name, whole) = (page.name(), page.height());
+        let rest = match *height > whole {
+            true => format!("the rest up to height {height}"),
+            false => "what was lost".to_owned(),
+        };
         Some(format!(
             "{name} is being repaired, and accepts no changes here until that is done. Its log was \
-             damaged {fault}. It is answered as of height {whole} until a peer supplies the rest up \
-             to height {height}. If no peer has the page, import a bundle with `djdns page carry \
-             FILE`, or restore a backup"
+             damaged {fault}. It is answered as of height {whole} until a peer supplies {rest}. If \
+             no peer has the page, import a bundle with `djdns page carry FILE`, or restore a \
+             backup. Without either, found a new page from what `djdns page export` writes"
         ))
     }
 }

@@ -46,12 +46,17 @@ impl Store {
     /// # Errors
     /// [`StoreError::JournalDamaged`], or a disk error.
     pub fn open_height(&self, page: &Id, key: &RawKey) -> Result<Option<Vec<u8>>, StoreError> {
-        let path = self.dir.join(VOTES).join(height_name(page, key));
+        let path = self.open_height_path(page, key);
         if !self.disk.exists(&path).map_err(failed("look for", &path))? {
             return Ok(None);
         }
         let content = atomic_file::read(&*self.disk, &path, &MAGIC_HEIGHT)?;
         content.map(Some).ok_or(StoreError::JournalDamaged(path))
+    }
+
+    /// The file of [`Store::open_height`].
+    pub(crate) fn open_height_path(&self, page: &Id, key: &RawKey) -> std::path::PathBuf {
+        self.dir.join(VOTES).join(height_name(page, key))
     }
 
     /// Replaces what a key has stored about the height on which it votes, durably.

@@ -63,7 +63,7 @@ pub enum StoreError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "the log {} is damaged at byte {offset} (change {sequence}): {what}. \
-     djdns repairs a page by itself when a peer has it. Otherwise stop djdns, and restore the log from a \
+     The page is repaired when a peer has it. Otherwise stop djdns, and restore the log from a \
      backup",
     path.display()
 )]

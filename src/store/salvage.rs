@@ -24,6 +24,8 @@ pub(crate) struct Salvaged {
     pub whole: Vec<Record>,
     /// The records from there on, each with whether its frame matches its checksum.
     pub later: Vec<(Record, bool)>,
+    /// Whether any frame is damaged.
+    pub has_fault: bool,
 }
 
 impl Store {
@@ -91,20 +93,19 @@ fn salvage(page: &Id, log: &[u8]) -> Salvaged {
     let mut salvaged = Salvaged::default();
     let Some(nonce) = FileHead::nonce_unchecked(log) else { return salvaged };
     let mut place = FileHead { page: *page, nonce }.start();
-    let mut is_whole = true;
     while let Some(rest) = log.get(place.offset as usize..).filter(|rest| !rest.is_empty()) {
         let frame = Head::decode(&nonce, rest).and_then(|head| rest.get(..head.frame_bytes()));
         let next = frame.and_then(|frame| frame::follow(&place, frame));
         let records = frame.and_then(|frame| Records::of(frame).collect::<Result<_, _>>().ok());
         if let (Some(next), Some::<Vec<Record>>(records)) = (next, records) {
-            match is_whole {
-                true => salvaged.whole.extend(records),
-                false => salvaged.later.extend(records.into_iter().map(|record| (record, true))),
+            match salvaged.has_fault {
+                false => salvaged.whole.extend(records),
+                true => salvaged.later.extend(records.into_iter().map(|record| (record, true))),
             }
             place = next;
             continue;
         }
-        is_whole = false;
+        salvaged.has_fault = true;
         let length = Head::find_later(&nonce, place.sequence, &rest[1..]).map(|at| at + 1);
         let damaged = Records::of(&rest[..length.unwrap_or(rest.len())]);
         salvaged.later.extend(damaged.map_while(Result::ok).map(|record| (record, false)));
@@ -150,7 +151,7 @@ mod tests {
         for at in (0..log.len()).filter(|at| !(44..52).contains(at)) {
             let mut damaged = log.clone();
             damaged[at] ^= 1;
-            let Salvaged { whole, later } = salvage(&PAGE, &damaged);
+            let Salvaged { whole, later, .. } = salvage(&PAGE, &damaged);
             assert!(all.starts_with(&whole), "{at}");
             assert!(later.iter().all(|(record, is_checked)| !is_checked || all.contains(record)));
             let found = whole.iter().chain(later.iter().map(|(record, _)| record));

@@ -101,7 +101,7 @@ impl Page {
             }
         }
         self.want_list.fetch(&mut self.context, manager);
-        self.note_step(manager);
+        self.note_step(manager, replica);
     }
 
     /// Whether changes are to be fetched now (N8).
@@ -425,7 +425,7 @@ impl Page {
     }
 
     /// Reports once that nothing is left to fetch.
-    fn note_step(&mut self, manager: &mut PeerManager) {
+    fn note_step(&mut self, manager: &mut PeerManager, replica: &dyn Replica) {
         let page = &self.context;
         let is_idle = !self.catch_up.is_active()
             && !self.snapshot.is_active()
@@ -435,6 +435,7 @@ impl Page {
             && !page.peers.is_empty()
             && page.peers.values().all(|state| page.is_matched(state, manager.now.unix));
         if is_in_step && !self.is_in_step {
+            replica.note_in_step(&page.id);
             manager.event(Event::InStep { page: page.id });
         }
         self.is_in_step = is_in_step;

@@ -1,7 +1,8 @@
 //! The state of a repair, and its records in the log that replaces a damaged log (T3).
 //!
 //! The new log ends at the last whole seal. Everything readable after that seal follows as records
-//! of the kind [`REPAIR`], so that a repair continues after a restart and from a backup.
+//! of the kind [`REPAIR`], so that a repair continues after a restart and from a backup. They are
+//! removed when the repair ends.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -16,8 +17,8 @@ use crate::{
 const BEGIN: u8 = 0;
 /// The kind of a record of the damaged log follows, then its bytes.
 const SALVAGED: u8 = 1;
-/// The repair is complete.
-const END: u8 = 2;
+/// See [`Repair::is_incomplete`].
+const INCOMPLETE: u8 = 2;
 
 /// What a page has to regain after its log was damaged.
 #[derive(Clone, Default)]
@@ -26,6 +27,9 @@ pub(crate) struct Repair {
     pub height: u64,
     /// The fault and its place, in a few words.
     pub fault: String,
+    /// Whether a frame was damaged, and the page was not compared with a peer or a bundle since. A
+    /// statement or a seal may be lost of which nothing here tells.
+    pub is_incomplete: bool,
     /// The seals of the damaged log that were not applied yet, by height and id.
     pub seals: BTreeMap<(u64, Id), SealRecord>,
     /// Its evidence of forks (T4).
@@ -48,7 +52,7 @@ impl Repair {
                 repair.fault = String::from_utf8_lossy(fault).into_owned();
             }
             [SALVAGED, kind, bytes @ ..] => repair.get_or_insert_default().keep(*kind, bytes),
-            [END] => *repair = None,
+            [INCOMPLETE] => repair.get_or_insert_default().is_incomplete = true,
             _ => {}
         }
     }
@@ -80,6 +84,7 @@ impl Repair {
     /// Adds an earlier repair of the same page that was not complete.
     pub fn merge(&mut self, earlier: Repair) {
         self.height = self.height.max(earlier.height);
+        self.is_incomplete |= earlier.is_incomplete;
         self.seals.extend(earlier.seals);
         self.evidence.extend(earlier.evidence);
         earlier.statements.into_iter().for_each(|statement| self.keep_statement(statement));
@@ -104,11 +109,7 @@ impl Repair {
             self.statements.iter().map(move |it| salvaged(it.kind() as u8, it.bytes()));
         let seals = self.seals.values().map(move |it| salvaged(Kind::Seal as u8, &it.encode()));
         let evidence = self.evidence.iter().map(move |it| salvaged(FORK, &it.encode()));
-        [begin].into_iter().chain(statements).chain(seals).chain(evidence)
-    }
-
-    /// The record that ends a repair.
-    pub fn end_record() -> Record {
-        Record::unnamed(REPAIR, vec![END])
+        let incomplete = self.is_incomplete.then(|| record(&[&[INCOMPLETE]]));
+        [begin].into_iter().chain(incomplete).chain(statements).chain(seals).chain(evidence)
     }
 }

@@ -417,7 +417,8 @@ impl Replay {
         let id = statement.id();
         match self.page.admit(&statement) {
             Err(refusal) if is_full => self.uncounted.push((id, refusal)),
-            Err(refusal) => tracing::warn!("the stored statement {id} does not count: {refusal}"),
+            // A seal may list it all the same.
+            Err(refusal) => tracing::debug!("the stored statement {id} does not count: {refusal}"),
             Ok(_) => {}
         }
         if let Some(joined) = self.page.take_joined() {

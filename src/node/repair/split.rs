@@ -27,7 +27,7 @@ pub(super) struct SplitLog {
 
 /// Splits the log of a page. `fault` describes its damage.
 pub(super) fn split(page: &Id, salvaged: Salvaged, fault: &str) -> SplitLog {
-    let Salvaged { mut whole, later } = salvaged;
+    let Salvaged { mut whole, later, has_fault } = salvaged;
     let mut earlier = None;
     for record in whole.extract_if(.., |record| record.kind == replay::REPAIR) {
         Repair::read(&mut earlier, &record.bytes);
@@ -38,6 +38,7 @@ pub(super) fn split(page: &Id, salvaged: Salvaged, fault: &str) -> SplitLog {
     drop_download(&mut whole);
     let mut repair = Repair::default();
     repair.height = highest_height(page, last.as_ref(), &rest, &later);
+    repair.is_incomplete = has_fault;
     fault.clone_into(&mut repair.fault);
     let (mut local, mut causes) = (Vec::new(), BTreeSet::new());
     for (record, is_checked) in rest.into_iter().map(|record| (record, true)).chain(later) {

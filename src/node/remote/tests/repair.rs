@@ -187,6 +187,8 @@ fn a_flipped_bit_is_repaired_wherever_it_is() {
             network.want(0, lacking.page, &lacking.name.to_string());
         }
         network.run(20);
+        // The node's listener reports the end of a repair.
+        network.run(5);
         network.check_no_lies();
         network.check_equal(0, 1, &id);
         let repaired = &network.members[0].home;
@@ -195,6 +197,28 @@ fn a_flipped_bit_is_repaired_wherever_it_is() {
         assert!(repaired.node.damaged().is_empty(), "{at}");
         check_sound(repaired, &id);
     }
+}
+
+/// G11: a new proposal could take the slot of a lost one that a peer has.
+#[test]
+fn a_lost_proposal_is_awaited_from_a_peer() {
+    let (a, b, id, _) = pair();
+    let lost = b.pass(&id, 8, &[1]);
+    a.node.admit(&id, &b.node.key(), bytes(&lost));
+    let end = b.disk.bytes(&file(&id, "log")).len();
+    b.node.submit(&[ballot(&id, &key(5), BEGIN, Id::hash(&[b"later"]))]).unwrap();
+    let mut log = b.disk.bytes(&file(&id, "log"));
+    log[end - 400..end - 100].fill(0);
+    let disk = b.disk.reboot(KEPT);
+    disk.set_bytes(&file(&id, "log"), &log);
+    let b = Home::on(disk, 12, &b.clock).again();
+    assert!(b.node.repair_message(&id).is_some_and(|it| it.contains("supplies what was lost")));
+    let network = synced(a, b);
+    network.check_equal(0, 1, &id);
+    let b = &network.members[1].home;
+    check_sound(b, &id);
+    // Earlier versions can read the repaired log.
+    b.node.store.read(&id, Cursor::START, &mut |it| assert_ne!(it.kind, replay::REPAIR)).unwrap();
 }
 
 /// S5 refuses: a vote at a height that the journal has passed, and to overwrite that journal.
