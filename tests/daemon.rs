@@ -10,6 +10,10 @@
 //!     10,000 silent TCP connections, 200 slow writers and 200 that never read
 //! DJDNS_FULL=1 cargo test --release --test daemon kills
 //!     500 kills under load in ten directories (tests/daemon/kills.rs)
+//! DJDNS_FULL=1 cargo test --release --test daemon lan::soak -- --nocapture
+//!     five nodes seal one page through ten minutes of faults; DJDNS_SEED=7 chooses other faults
+//! DJDNS_FULL=1 cargo test --release --test daemon after_a_long_cut
+//!     a seal within 10 s after a partition of five minutes
 //! benches/load_1m.sh and benches/answers_during.sh
 //!     a page of 1,000,000 names: founded, started, imported while others are answered
 //! DJDNS_SEED=7 cargo test --test dns differential
@@ -49,10 +53,12 @@ mod daemon {
         mod content;
         mod dht;
         mod discovery;
+        mod firewall;
         mod friends;
         mod homes;
         mod node;
         mod sealing;
+        mod soak;
         mod stories;
     }
     /// NSD, Knot and BIND as secondaries, with signed transfers.

@@ -13,9 +13,6 @@ const LOOKS: [&str; 6] =
 /// The most commands of a friend until all five take part, which the issue of this story asks for.
 const COMMANDS_MAX: usize = 9;
 
-/// The longest wait for a seal that needs every node: some rounds of consensus, each longer than the one before.
-const SEALED_WITHIN: Duration = PATIENCE.saturating_mul(3);
-
 const FOUNDER: &str = "ann";
 
 /// The machines of a document, and what its commands printed.
@@ -51,7 +48,7 @@ impl Story<'_> {
             if let Some(found) = found(expect, &said) {
                 return self.words.extend(found);
             }
-            let is_late = system::ticks() - begun > SEALED_WITHIN.as_millis() as u64;
+            let is_late = system::ticks() - begun > PATIENCE.as_millis() as u64;
             assert!(
                 looks && !is_late,
                 "{who}$ djdns {command}\n{said}\n--- expected:\n{}\n--- the nodes say:\n{}",

@@ -20,6 +20,9 @@ use djdns::system;
 /// The longest that nodes may take for anything (choice: the machine may be busy).
 pub const PATIENCE: Duration = Duration::from_secs(30);
 
+/// The default port for peers.
+pub const PORT: u16 = 31415;
+
 const PROGRAM: &str = env!("CARGO_BIN_EXE_djdns");
 
 /// One node: its data directory and its daemon.
@@ -60,9 +63,14 @@ impl Node {
     }
 
     fn new(machine: &Machine, peers: &str) -> Node {
-        let home = Home::new();
-        home.write("djdns.toml", &format!("[peers]\n{peers}\n"));
-        Node { home, address: machine.address, clock: None, daemon: None }
+        let node = Node { home: Home::new(), address: machine.address, clock: None, daemon: None };
+        node.configure(peers);
+        node
+    }
+
+    /// Replaces its settings in `[peers]`, from the next start on.
+    pub fn configure(&self, peers: &str) {
+        self.home.write("djdns.toml", &format!("[peers]\n{peers}\n"));
     }
 
     /// A second machine with a copy of all its files, including the node's key.
@@ -151,6 +159,12 @@ impl Node {
         self.try_types(words).unwrap_or_else(|said| panic!("djdns {}: {said}", words.join(" ")))
     }
 
+    /// Runs a command that must succeed, with `--json`.
+    #[track_caller]
+    pub fn json(&self, words: &[&str]) -> serde_json::Value {
+        serde_json::from_str(&self.types(&[words, &["--json"]].concat())).expect("it prints JSON")
+    }
+
     /// Runs a command until it prints these words.
     #[track_caller]
     pub fn types_until(&self, words: &[&str], expect: &str) -> String {
@@ -227,6 +241,23 @@ impl Node {
     /// The log of its daemon.
     pub fn complaints(&self) -> String {
         fs::read_to_string(self.file("log")).unwrap_or_default()
+    }
+}
+
+/// The setting that makes a node connect to the nodes of these machines.
+pub fn contacts<'a>(machines: impl IntoIterator<Item = &'a Machine>) -> String {
+    let address = |machine: &Machine| format!("{}:{PORT}", machine.address);
+    format!("contact = {:?}", machines.into_iter().map(address).collect::<Vec<_>>())
+}
+
+/// Founds the page `club` of these people, with a seal every second, and waits until all nodes hold it.
+pub fn share_page(nodes: &[Node], people: &[&str]) {
+    let mut founded = vec!["page", "create", "club", "--param", "seal_interval=1s", "-q"];
+    founded.extend(people.iter().flat_map(|person| ["--participant", person]));
+    let page = nodes[0].types(&founded);
+    for node in nodes {
+        let _ = node.try_types(&["page", "join", "club", page.trim()]);
+        node.types_until(&["page", "list"], "club.");
     }
 }
 

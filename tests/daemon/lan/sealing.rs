@@ -1,23 +1,20 @@
 //! Several nodes that make changes of a page final together (S2 to S5).
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, fs, time::Duration};
 
-use super::node::Node;
+use super::{
+    firewall,
+    node::{Node, PORT, contacts, share_page},
+};
 use crate::support::{lan::Lan, random::Random};
-use djdns::system;
+use djdns::{limits::SEAL_HEARING, system};
 
 const PEOPLE: [&str; 4] = ["demo:alice", "demo:bob", "demo:carol", "demo:dave"];
 
 /// A node on each machine of a network, and a page of four participants that all of them hold.
 fn friends(lan: &Lan) -> Vec<Node> {
     let nodes: Vec<Node> = lan.machines.iter().map(|machine| Node::start(machine, "")).collect();
-    let mut founded = vec!["page", "create", "club", "--param", "seal_interval=1s", "-q"];
-    founded.extend(PEOPLE.iter().flat_map(|person| ["--participant", person]));
-    let page = nodes[0].types(&founded);
-    for node in &nodes {
-        let _ = node.try_types(&["page", "join", "club", page.trim()]);
-        node.types_until(&["page", "list"], "club.");
-    }
+    share_page(&nodes, &PEOPLE);
     nodes
 }
 
@@ -35,6 +32,35 @@ fn is_final(nodes: &[Node], owner: &str) {
         node.types_until(&["explain", &name, "--json"], "\"status\":\"sealed\"");
         assert!(!node.types(&["status", "--json"]).contains("contradicts"), "a fork");
     }
+}
+
+/// Founds a page with one participant for each node, who chooses that node.
+fn host_on_each(nodes: &[Node]) {
+    share_page(nodes, &PEOPLE[..nodes.len()]);
+    for (node, person) in nodes.iter().zip(PEOPLE) {
+        node.types(&["host", "club", "--as", person]);
+    }
+}
+
+/// [`is_final`], at most `seconds` after the tick `begun`.
+#[track_caller]
+fn is_final_within(nodes: &[Node], owner: &str, begun: u64, seconds: u64) {
+    is_final(nodes, owner);
+    let waited = system::ticks() - begun;
+    println!("{owner} is final after {waited} ms");
+    assert!(waited <= seconds * 1000, "{owner} is final only after {waited} ms");
+}
+
+/// Three nodes that are all needed for a seal. The first is the hub: a filter parts the two leaves.
+fn star(lan: &Lan) -> Vec<Node> {
+    let [hub, left, right] = &lan.machines[..] else { unreachable!() };
+    firewall::block(left, [right]);
+    firewall::block(right, [left]);
+    let leaf = format!("lan = false\n{}", contacts([hub]));
+    let nodes =
+        vec![Node::start(hub, "lan = false"), Node::start(left, &leaf), Node::start(right, &leaf)];
+    host_on_each(&nodes);
+    nodes
 }
 
 /// S2 accepts: seals by three of four nodes, after one is lost for good, and after all were killed.
@@ -79,7 +105,7 @@ fn seats_that_move_do_not_fork_the_page() {
     is_final(&nodes[..1], "here");
     PEOPLE.iter().for_each(|person| drop(nodes[1].types(&["host", "club", "--as", person])));
     change(&nodes[1], [PEOPLE[2], PEOPLE[3]], "there");
-    system::pause(std::time::Duration::from_secs(3));
+    system::pause(Duration::from_secs(3));
     let said = nodes[1].types(&["explain", "there.club", "--json"]);
     assert!(said.contains("\"status\":\"soft\""), "{said}");
     lan.machines[0].plug();
@@ -102,7 +128,7 @@ fn nodes_killed_while_they_vote_never_fork() {
         let n = random.below(nodes.len());
         let by = [PEOPLE[kill % 4], PEOPLE[(kill + 1) % 4]];
         change(&nodes[(n + 1) % 4], by, &format!("n{kill}"));
-        system::pause(std::time::Duration::from_millis(random.below(1500) as u64));
+        system::pause(Duration::from_millis(random.below(1500) as u64));
         nodes[n].kill();
         nodes[n].run(&lan.machines[n]);
     }
@@ -110,4 +136,100 @@ fn nodes_killed_while_they_vote_never_fork() {
     is_final(&nodes, &format!("n{}", kills - 1));
     let histories: BTreeSet<String> = nodes.iter().map(|node| node.state_of("club")).collect();
     assert_eq!(histories.len(), 1, "{histories:?}");
+}
+
+/// The peer of a killed node still holds the dead connection, and must not prefer it to the new one.
+/// Which connection is preferred depends on the keys and on who opened it, so all cases are tried.
+#[test]
+fn a_restarted_node_seals_again_within_seconds() {
+    let lan = Lan::new(2);
+    let calling = |n: usize| format!("lan = false\n{}", contacts([&lan.machines[n]]));
+    let mut nodes: Vec<Node> =
+        (0..2).map(|n| Node::start(&lan.machines[n], &calling(1 - n))).collect();
+    host_on_each(&nodes);
+    for (caller, killed) in [(0, 0), (0, 1), (1, 0), (1, 1)] {
+        nodes.iter_mut().for_each(Node::kill);
+        for (n, peers) in [(1 - caller, "lan = false".to_owned()), (caller, calling(1 - caller))] {
+            // A node also calls the peers that it remembers, if it has stored any yet.
+            let _ = fs::remove_file(nodes[n].file("data/peers"));
+            nodes[n].configure(&peers);
+            nodes[n].run(&lan.machines[n]);
+        }
+        nodes.iter().for_each(|node| drop(node.types_until(&["peers"], "club.")));
+        nodes[killed].kill();
+        nodes[killed].configure(&calling(1 - killed));
+        nodes[killed].run(&lan.machines[killed]);
+        let (begun, owner) = (system::ticks(), format!("caller{caller}-killed{killed}"));
+        change(&nodes[killed], [PEOPLE[0], PEOPLE[1]], &owner);
+        is_final_within(&nodes, &owner, begun, 10);
+    }
+}
+
+/// S5 accepts: votes of nodes that reach only one peer, soon after their first start and a restart.
+#[test]
+fn a_star_seals_soon_after_its_start() {
+    let lan = Lan::new(3);
+    let (begun, seconds) = (system::ticks(), SEAL_HEARING.as_secs() / 2);
+    let mut nodes = star(&lan);
+    change(&nodes[0], [PEOPLE[0], PEOPLE[1]], "first");
+    is_final_within(&nodes, "first", begun, seconds);
+    nodes.iter_mut().for_each(Node::kill);
+    let begun = system::ticks();
+    nodes.iter_mut().zip(&lan.machines).for_each(|(node, machine)| node.run(machine));
+    change(&nodes[1], [PEOPLE[1], PEOPLE[2]], "second");
+    is_final_within(&nodes, "second", begun, seconds);
+}
+
+/// S5 refuses: a vote of a restored node that has met only one peer, however long it has waited.
+/// S5 accepts: its vote once it has met nodes that hold a quorum with it.
+#[test]
+fn a_restored_leaf_votes_after_meeting_a_quorum() {
+    const REASON: &str = "does not vote on club. yet: it was restored from a backup";
+    let lan = Lan::new(3);
+    let mut nodes = star(&lan);
+    change(&nodes[0], [PEOPLE[0], PEOPLE[1]], "first");
+    is_final(&nodes, "first");
+    let backup = nodes[1].file("backup");
+    nodes[1].types(&["backup", "--keys", &backup]);
+    nodes[1].kill();
+    fs::remove_dir_all(nodes[1].file("data")).expect("it is removed");
+    nodes[1].types(&["restore", "--same-node", &backup]);
+    nodes[1].run(&lan.machines[1]);
+    change(&nodes[0], [PEOPLE[0], PEOPLE[2]], "second");
+    nodes[1].resolves("second.club", "192.0.2.1");
+    nodes[1].types_until(&["status"], REASON);
+    // After this time one peer would be enough for a directory that only looks copied.
+    system::pause(SEAL_HEARING + Duration::from_secs(3));
+    for node in &nodes {
+        assert_eq!(node.json(&["explain", "second.club"])["status"], "soft");
+    }
+    assert!(nodes[1].types(&["status"]).contains(REASON));
+    firewall::clear(&lan.machines);
+    nodes[1].types(&["connect", &format!("{}:{PORT}", lan.machines[2].address)]);
+    is_final(&nodes, "second");
+    nodes[1].types_until_without(&["status"], REASON);
+}
+
+/// Neither half of the nodes can seal during a cut, so their rounds and retries grow longer.
+/// The cut lasts 20 s, and five minutes with `DJDNS_FULL=1`.
+#[test]
+fn a_seal_comes_soon_after_a_long_cut() {
+    let lan = Lan::new(4);
+    let nodes = friends(&lan);
+    for (node, person) in nodes.iter().zip(PEOPLE) {
+        node.types(&["host", "club", "--as", person]);
+    }
+    change(&nodes[0], [PEOPLE[0], PEOPLE[1]], "first");
+    is_final(&nodes, "first");
+    firewall::partition(&lan.machines, &[0, 1]);
+    change(&nodes[0], [PEOPLE[0], PEOPLE[1]], "here");
+    change(&nodes[2], [PEOPLE[2], PEOPLE[3]], "there");
+    let seconds = if std::env::var_os("DJDNS_FULL").is_some() { 300 } else { 20 };
+    system::pause(Duration::from_secs(seconds));
+    assert_eq!(nodes[0].json(&["explain", "here.club"])["status"], "soft");
+    assert_eq!(nodes[2].json(&["explain", "there.club"])["status"], "soft");
+    firewall::clear(&lan.machines);
+    let healed = system::ticks();
+    is_final_within(&nodes, "here", healed, 10);
+    is_final(&nodes, "there");
 }

@@ -1,12 +1,10 @@
 //! Pages on several machines of a local network, with real daemons.
 
-use std::net::UdpSocket;
+use std::{fs, net::UdpSocket};
 
-use super::node::Node;
+use super::node::{Node, PORT};
 use crate::support::{lan::Lan, relay::Relay};
 
-/// The default port for peers.
-const PORT: u16 = 31415;
 const ZONE: &str = "$TTL 60\nwww A 192.0.2.80\n";
 
 /// Two laptops on one network without internet: a page founded on one resolves on the other.
@@ -252,8 +250,8 @@ fn a_node_with_a_wrong_clock_stays_in_step() {
     }
 }
 
-/// A page's log is damaged on one of three nodes: it reports that, goes on with its other pages, and gets the
-/// page from its peers.
+/// A page's log is damaged on one of three nodes: it reports that, goes on with its other pages, and repairs
+/// the page from its peers without a command. It keeps the damaged log.
 #[test]
 fn a_damaged_page_is_fetched_from_the_others_again() {
     let lan = Lan::new(3);
@@ -264,13 +262,17 @@ fn a_damaged_page_is_fetched_from_the_others_again() {
     let other = nodes[1].founds("other", ZONE);
     nodes[1].kill();
     nodes[1].spoils(&page);
+    let log = nodes[1].file(&format!("data/pages/{page}/log"));
+    let damaged = fs::read(&log).expect("the log");
     change(&nodes[0], &nodes[2], "new", "192.0.2.91");
     nodes[1].run(&lan.machines[1]);
-    nodes[1].types_until(&["status"], "is damaged at byte");
     nodes[1].resolves("www.other", "192.0.2.80");
-    nodes[1].types(&["page", "forget", "club", "--yes"]);
-    let _ = nodes[1].try_types(&["page", "join", "club", &page]);
     nodes[1].resolves("new.club", "192.0.2.91");
+    nodes[1].resolves("www.club", "192.0.2.80");
+    nodes[1].types_until_without(&["status"], "being repaired");
+    assert!(nodes[1].complaints().contains("damaged"), "{}", nodes[1].complaints());
+    nodes[1].types(&["page", "verify", "club", "--full"]);
+    assert_eq!(fs::read(format!("{log}.damaged-1")).expect("the damaged log is kept"), damaged);
     end_equal(&nodes);
     assert_ne!(page, other);
 }
