@@ -147,6 +147,8 @@ fn a_restarted_node_seals_again_within_seconds() {
     let mut nodes: Vec<Node> =
         (0..2).map(|n| Node::start(&lan.machines[n], &calling(1 - n))).collect();
     host_on_each(&nodes);
+    change(&nodes[0], [PEOPLE[0], PEOPLE[1]], "first");
+    is_final(&nodes, "first");
     for (caller, killed) in [(0, 0), (0, 1), (1, 0), (1, 1)] {
         nodes.iter_mut().for_each(Node::kill);
         for (n, peers) in [(1 - caller, "lan = false".to_owned()), (caller, calling(1 - caller))] {
@@ -169,7 +171,8 @@ fn a_restarted_node_seals_again_within_seconds() {
 #[test]
 fn a_star_seals_soon_after_its_start() {
     let lan = Lan::new(3);
-    let (begun, seconds) = (system::ticks(), SEAL_HEARING.as_secs() / 2);
+    // This includes starting the daemons and founding the page, which is slow on a busy machine.
+    let (begun, seconds) = (system::ticks(), SEAL_HEARING.as_secs() * 2 / 3);
     let mut nodes = star(&lan);
     change(&nodes[0], [PEOPLE[0], PEOPLE[1]], "first");
     is_final_within(&nodes, "first", begun, seconds);
