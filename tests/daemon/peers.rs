@@ -45,6 +45,8 @@ impl Node {
         let config = self.home.write("djdns.toml", settings);
         let mut command = self.home.serve_with_peers();
         command.args(["--listen", &self.reached_at, "--config"]).arg(config);
+        // Timeouts of peers are no warnings.
+        command.env("DJDNS_LOG", "info");
         for peer in peers {
             command.args(["--peer", peer]);
         }

@@ -561,12 +561,14 @@ fn a_full_check_finds_flips_under_right_checksums() {
         assert!(failure.message.contains("has a wrong signature"), "{failure}");
     }
     // Another founding entry gives another state root. The state has the id of a presence, so another
-    // presence is missing there. The page does not even load.
-    for (n, why) in [(1, "state root"), (2, "is not here")] {
+    // presence is missing there. Only the second log has a whole part.
+    for (n, what, why) in
+        [(1, "is not served", "state root"), (2, "is being repaired", "is not here")]
+    {
         let mut records = scripted.records();
         last(&mut records, n);
         let notices = status(&mut reframed(&id, &records)).notices;
-        let is_it = |text: &String| text.contains("is not served") && text.contains(why);
+        let is_it = |text: &String| text.contains(what) && text.contains(why);
         assert!(notices.iter().any(is_it), "{n}: {notices:?}");
     }
     // This machine's own notes prove nothing, and a changed one does no harm.
