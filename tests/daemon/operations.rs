@@ -13,7 +13,10 @@ use std::{
     time::Duration,
 };
 
-use djdns::limits::{HTTP_CONNECTIONS_MAX, HTTP_REQUEST_BYTES_MAX};
+use djdns::{
+    limits::{HTTP_CONNECTIONS_MAX, HTTP_REQUEST_BYTES_MAX},
+    system,
+};
 
 use crate::support::daemon::{Daemon, Home, NO_UPSTREAM, PATIENCE};
 
@@ -55,6 +58,12 @@ impl Drop for Upstream {
     fn drop(&mut self) {
         self.is_gone.store(true, Ordering::SeqCst);
         self.serving.take().expect("it serves").join().expect("it ends");
+        // A process that another test is starting has a copy of the socket until its `exec`. Queries
+        // are refused only after that.
+        let until = system::ticks() + PATIENCE.as_millis() as u64;
+        while UdpSocket::bind(self.address).is_err() && system::ticks() < until {
+            thread::yield_now();
+        }
     }
 }
 

@@ -223,7 +223,8 @@ fn five_nodes_end_equal_after_a_partition() {
 /// others.
 #[test]
 fn a_node_with_a_wrong_clock_stays_in_step() {
-    for off in [3 * 3600, -3 * 3600] {
+    // Clocks are compared in whole seconds, so exactly three hours may be reported as two.
+    for off in [3 * 3600 + 30, -3 * 3600 - 30] {
         let lan = Lan::new(3);
         let [one, two, three] = &lan.machines[..] else { unreachable!() };
         let mut nodes: Vec<Node> = [one, two].map(|machine| Node::start(machine, "")).into();
