@@ -325,10 +325,12 @@ fn the_driver_removes_pages_and_saves_query_times() {
     let homes: Vec<Home> = network.members.into_iter().map(|member| member.home).collect();
     let [a, mut b] = <[Home; 2]>::try_from(homes).ok().unwrap();
     let (giving, at) = starts(&a.node, None, 9);
-    let fetches = |driver: &Peers, n: usize| {
+    let fetches = |driver: &Peers, home: &Home, n: usize| {
         clock.fetch_add(1, Ordering::Relaxed);
         let lacking = Lacking { page: below[n], name: Name::parse(&format!("c{n}.ct")).unwrap() };
-        waits_until(|| format!("{n} comes"), || driver.fetch_now(&lacking));
+        // A page that has arrived before the wait began is not waited for.
+        let is_here = || driver.fetch_now(&lacking) || home.node.page(&below[n]).is_some();
+        waits_until(|| format!("{n} comes"), is_here);
     };
     let holds = |home: &Home, expect: &[usize]| {
         let held = || (0..BELOW).filter(|n| home.node.page(&below[*n]).is_some());
@@ -341,11 +343,11 @@ fn the_driver_removes_pages_and_saves_query_times() {
     };
     for round in [[0, 1, 2], [0, 1, 3]] {
         let (driver, _) = starts(&b.node, Some(&at), 2);
-        fetches(&driver, round[2]);
+        fetches(&driver, &b, round[2]);
         holds(&b, if round[2] == 2 { &[2] } else { &[1, 3] });
-        fetches(&driver, round[0]);
+        fetches(&driver, &b, round[0]);
         holds(&b, if round[2] == 2 { &[0, 2] } else { &[0, 3] });
-        fetches(&driver, round[1]);
+        fetches(&driver, &b, round[1]);
         holds(&b, &[0, 1]);
         driver.stop();
         b = b.again();
