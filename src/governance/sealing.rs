@@ -74,7 +74,7 @@ pub enum SealRefusal {
     Certificate(#[from] CertificateRefusal),
 }
 
-/// Whether a seal's time is so far ahead of `clock` that its page may be founded anew (S6).
+/// Whether a seal's time is so far ahead of `clock` that its page may be renewed (S6).
 pub(crate) fn is_far_ahead(time: u64, clock: u64) -> bool {
     time.saturating_sub(clock) > SEAL_CLOCK_GAP_MAX.as_secs()
 }

@@ -1,4 +1,4 @@
-//! `djdns page renew`: founds a page anew, after keys were lost or a seal was dated far ahead.
+//! `djdns page renew`: founds a page again, after keys were lost or a seal was dated far ahead.
 
 use clap::Args;
 use serde::Serialize;

@@ -23,7 +23,7 @@ pub(super) fn unconfirmed(node: &Node, pages: &[&Governance]) -> Option<String> 
     ))
 }
 
-/// Advises to found a page anew if its newest seal, here or on a peer, is dated far ahead.
+/// Advises to renew a page if its newest seal, here or on a peer, is dated far ahead.
 pub(super) fn renewal_advice(node: &Node, page: &Governance) -> Option<String> {
     let page = page.page();
     let peers = node.running().and_then(DaemonHandle::peers);
