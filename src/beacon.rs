@@ -23,6 +23,7 @@ use crate::{
 };
 
 mod code;
+pub(crate) mod hints;
 mod invitation;
 mod pages;
 mod verified;

@@ -21,6 +21,7 @@ mod confirm;
 mod connect;
 mod context;
 mod csv;
+mod dht_entry;
 mod explain;
 mod fault;
 mod inbox;

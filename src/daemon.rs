@@ -202,6 +202,8 @@ pub fn serve(
         let (addresses, doors) = (listeners.addresses(), listeners.doors());
         let config = Arc::new(LiveConfig::begin(node, options, &doors, certificate.clone())?);
         let forward = config.forward.clone();
+        let (resolver, runtime) = (Arc::new(forward.clone()), runtime.handle().clone());
+        started_peers.set_upstreams(peers::dht::Upstreams { resolver, runtime });
         let recent = options.recent.clone();
         let running =
             DaemonHandle::new(addresses.clone(), forward.clone(), recent, started_peers.clone());

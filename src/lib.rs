@@ -78,10 +78,12 @@
 //! | N10 | `sync::membership`, `peers::memberships` | built |
 //! | D1 | [`beacon`], `beacon::code` | built |
 //! | D2 | [`discovery`], `discovery::broadcast`, `discovery::lan` | built |
-//! | D3 | [`discovery::dht`], [`discovery::dht::topic`], `peers::dht`, `node::announced` | built |
+//! | D3 | [`discovery::dht`], [`discovery::dht::topic`], `peers::dht`, `node::announced`, `node::dht_memory` | built |
 //! | D4 | [`discovery::dht::agenda`], [`discovery::dht::topic`] | built |
 //! | D5 | [`sync`], `sync::peer_exchange` | built |
 //! | D6 | `beacon::pages` | built |
+//! | D8 | `discovery::dht::doorbell`, `peers::doorbell`, `peers::calling`, `network::punch`, `beacon::hints` | built |
+//! | D9 | `peers::reachability`, `network::shared_socket` | built |
 //! | C1 | [`content::tree`], [`content::shelf`], `page::rdata::album` | built |
 //! | C2 | [`store::content`], [`content::replicas`], `peers::copies` | built |
 //! | C3 | [`content::fetch`], [`content::message`], [`store::content`], `peers::content` | built |

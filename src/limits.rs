@@ -8,6 +8,7 @@ mod agents;
 mod backup;
 mod content;
 mod dht;
+mod meeting;
 mod network;
 mod nodes;
 
@@ -15,6 +16,7 @@ pub use agents::*;
 pub use backup::*;
 pub use content::*;
 pub use dht::*;
+pub(crate) use meeting::*;
 pub use network::*;
 pub use nodes::*;
 

@@ -26,7 +26,7 @@ pub use self::{
     },
     sockets::ListenError,
 };
-use self::{connection_limits::Places, fault::Code, table::Table};
+use self::{connection_limits::Places, fault::Code, shared_socket::SharedSocket, table::Table};
 use crate::{
     key::{PublicKey, SecretKey},
     limits::{
@@ -42,7 +42,9 @@ mod connection;
 mod connection_limits;
 mod fault;
 mod handshake;
+mod punch;
 mod reset;
+mod shared_socket;
 mod slow_readers;
 mod sockets;
 mod table;
@@ -163,6 +165,7 @@ struct Listening {
     /// Whether it handles both IPv4 and IPv6.
     both: bool,
     endpoint: Endpoint,
+    shared: Arc<SharedSocket>,
 }
 
 impl Network {
@@ -285,9 +288,13 @@ impl Network {
 impl Shared {
     /// The socket from which to connect to an address.
     fn endpoint_for(&self, address: SocketAddr) -> Option<&Endpoint> {
+        self.socket_for(address).map(|socket| &socket.endpoint)
+    }
+
+    fn socket_for(&self, address: SocketAddr) -> Option<&Listening> {
         let fit = |socket: &&Listening| sockets::fitness(socket.address, socket.both, address);
         let fitting = self.sockets.iter().filter(|socket| fit(socket).is_some());
-        fitting.max_by_key(fit).map(|socket| &socket.endpoint)
+        fitting.max_by_key(fit)
     }
 }
 
@@ -300,8 +307,10 @@ impl Listening {
         let address = socket.local_addr()?;
         let both = address.is_ipv6() && !socket2::SockRef::from(&socket).only_v6()?;
         let (config, runtime) = (reset::endpoint_config(key, address), Arc::new(TokioRuntime));
-        let endpoint = Endpoint::new(config, Some(server), socket, runtime)?;
-        Ok(Listening { address, both, endpoint })
+        let shared = Arc::new(SharedSocket::new(socket)?);
+        let endpoint =
+            Endpoint::new_with_abstract_socket(config, Some(server), shared.clone(), runtime)?;
+        Ok(Listening { address, both, endpoint, shared })
     }
 }
 

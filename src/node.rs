@@ -47,6 +47,7 @@ mod append_seal;
 mod consensus;
 pub mod content;
 pub(crate) mod damage;
+pub(crate) mod dht_memory;
 pub(crate) mod directory;
 pub mod env;
 pub(crate) mod export_snapshot;
@@ -135,6 +136,7 @@ pub struct Node {
     /// Content that pages list.
     library: content::Library,
     announced: announced::Announced,
+    dht_memory: dht_memory::Cached,
     /// Agents of this node, and messages for others.
     pub(crate) agents: agents::AgentRoom,
     /// Pages that are answered from an image while their log is not read yet.
@@ -301,6 +303,7 @@ impl Node {
             wishes,
             library: content::Library::default(),
             announced: announced::Announced::default(),
+            dht_memory: dht_memory::Cached::default(),
             agents: agents::AgentRoom::default(),
             loading,
             last_queried: Mutex::new(last_queried),

@@ -37,17 +37,20 @@ use crate::{
 
 mod ability;
 mod agents;
+mod calling;
 mod candidates;
 mod connections;
 mod contacts;
 pub mod content;
 mod copies;
 pub mod dht;
+mod doorbell;
 mod driver;
 mod duplicate_key;
 mod fetch;
 pub(crate) mod handle;
 mod introductions;
+mod invitations;
 mod known_peers;
 mod local_beacon;
 mod log_limiter;
@@ -58,6 +61,7 @@ mod partings;
 mod petition_delivery;
 mod port_mapping;
 mod queue;
+mod reachability;
 mod report;
 mod retention;
 pub mod sightings;
@@ -122,6 +126,8 @@ struct Shared {
     introductions: introductions::Introductions,
     memberships: memberships::Memberships,
     dht: dht::DhtService,
+    doorbell: doorbell::Doorbell,
+    outside: reachability::Outside,
     log_limiter: LogLimiter,
     duplicates: Mutex<DuplicateKeys>,
     reported: Reported,
@@ -157,7 +163,7 @@ impl Peers {
         node: &Arc<Node>,
         sockets: Vec<UdpSocket>,
         known: Book,
-        options: Options,
+        mut options: Options,
     ) -> Result<Arc<Peers>, NetworkError> {
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(1)
@@ -185,7 +191,9 @@ impl Peers {
             abilities: ability::Abilities::default(),
             introductions: introductions::Introductions::default(),
             memberships: memberships::Memberships::default(),
-            dht: dht::DhtService::default(),
+            dht: dht::DhtService::new(options.dht.take()),
+            doorbell: doorbell::Doorbell::default(),
+            outside: reachability::Outside::default(),
             log_limiter: LogLimiter::default(),
             duplicates: Mutex::default(),
             reported: Reported::default(),
@@ -210,6 +218,9 @@ impl Peers {
             followed.queue.push(Input::Wish { page: *page, wish });
             followed.dht.wake();
         });
+        lock(&shared.contacts).clone_from(&options.contacts);
+        // Before the first call, whose packets depend on whether the DHT is in use (D8).
+        shared.start_dht();
         shared.init_beacon();
         let engine = driver::start(&shared, known)?;
         shared.fetch_anchors();
@@ -264,9 +275,7 @@ impl Shared {
         let (renewing, calling, evicting) = (self.clone(), self.clone(), self.clone());
         let keeping = self.clone();
         self.runtime.spawn(async move { keeping.keep_copies().await });
-        if let Some(settings) = options.dht {
-            self.runtime.spawn(self.clone().run_dht(settings));
-        }
+        self.runtime.spawn(self.clone().test_reachability());
         self.runtime.spawn(async move { renewing.maintain_beacon().await });
         self.runtime.spawn(async move { calling.refresh_contacts().await });
         self.runtime.spawn(async move { evicting.limit_pages(options.asked_max).await });

@@ -62,6 +62,7 @@ mod timers;
 mod turnover;
 mod want_list;
 
+pub(crate) use book::Group;
 pub use book::{Book, BookRefusal, Candidate, Heard, Known, Lie, Link, Source};
 pub use engine::SyncEngine;
 pub use reconcile::{open_set, open_set_with};

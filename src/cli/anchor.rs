@@ -47,6 +47,7 @@ impl NewAnchor<'_> {
     /// # Errors
     /// The node's refusal; and when the page would replace another page, and the user did not agree.
     pub fn trust(&self, context: &mut Context) -> Outcome<Trusted> {
+        super::dht_entry::permit(context, Some(self.page), false);
         let Some(comparison) = self.compare(context)? else {
             let joining = self.join(context)?;
             return Ok(Trusted { joining, replaced: None, replaced_is_above: false });
@@ -165,7 +166,8 @@ impl NewAnchor<'_> {
         Ok(())
     }
 
-    fn join(&self, context: &mut Context) -> Outcome<Option<Joining>> {
+    /// Trusts the page without a comparison, and waits some seconds for it.
+    pub fn join(&self, context: &mut Context) -> Outcome<Option<Joining>> {
         match context.ask(Request::Join { name: self.name.clone(), page: self.page })? {
             Answer::Joined => Ok(None),
             Answer::Joining(joining) => Ok(Some(joining)),

@@ -40,6 +40,9 @@ impl Connect {
             true => signing::key_named(context, &self.to)?.to_string(),
             false => self.to.parse::<Contact>().map_err(Fault::usage)?.to_string(),
         };
+        if context.finds_daemon()? {
+            super::dht_entry::permit(context, None, false);
+        }
         let Answer::Connected(met) = context.ask_daemon(&Request::Connect { to })? else {
             return Err(Fault::other_answer());
         };

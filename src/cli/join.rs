@@ -7,6 +7,7 @@ use super::{
     anchor::NewAnchor,
     args::Author,
     context::{Context, ask},
+    dht_entry,
     fault::{Fault, Outcome},
     key::{file::KeyFile, people::People, ring::Keyring},
     output::{self, clean},
@@ -16,7 +17,7 @@ use super::{
     signing,
 };
 use crate::{
-    beacon::{Code, Invitation, InvitationRefusal},
+    beacon::{Code, Invitation, InvitationRefusal, hints::Hints},
     control::{
         request::{Answer, Request},
         shell_word::typed,
@@ -27,6 +28,7 @@ use crate::{
     },
     id::Id,
     key::SecretKey,
+    limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE, MEETING_TIME},
     page::entry::Rdata,
     system,
 };
@@ -35,7 +37,7 @@ use crate::{
 ///
 /// LINE is what `djdns page invite` printed on another machine. This machine then trusts that page for its name, fetches it
 /// and keeps it up to date. The participants are asked to let you take part: they vote on it, and `djdns request status` shows
-/// how that goes. If you have no identity key yet, one is made.
+/// how that goes. If you have no identity key yet, one is made. The command waits up to a minute for the page.
 ///
 /// If the name already comes from another page, the new page is fetched first, and the command shows which participants of
 /// the page in use have signed anything on it. It replaces that page only after a yes on a terminal, or with --replace. That
@@ -85,20 +87,22 @@ impl Join {
                  `djdns serve`, then run this command again",
             ));
         }
-        let mut is_reached = false;
-        if let Some(beacon) = &invitation.beacon {
-            let to = Code::Long(beacon.clone()).to_string();
-            context.note("looking for the node that invited you");
-            match context.ask(Request::Connect { to }) {
-                Ok(_) => is_reached = true,
-                Err(fault) => context.note(format!(
-                    "note: the node that invited you is not reached ({fault}). Others may have the page"
-                )),
-            }
-        }
         let Invitation { name, page, .. } = &invitation;
+        dht_entry::permit(context, Some(*page), false);
+        let is_reached = self.look_for_inviter(context, &invitation);
         let anchor = NewAnchor { name, page: *page, replaces: self.replace };
-        let trusted = anchor.trust(context)?;
+        let mut trusted = anchor.trust(context)?;
+        let gives_up_at =
+            system::ticks() + MEETING_TIME.saturating_sub(JOIN_PATIENCE).as_millis() as u64;
+        while dht_entry::permit(context, Some(*page), true)
+            && trusted.joining.as_ref().is_some_and(|joining| joining.state == "wanted")
+            && system::ticks() < gives_up_at
+        {
+            // The node waits for the page, unless it cannot be stored.
+            system::pause(JOIN_LOOKED_EVERY);
+            let joining = anchor.join(context)?;
+            trusted.joining = joining;
+        }
         if !context.json {
             anchor.report(context, &trusted)?;
         }
@@ -140,6 +144,29 @@ impl Join {
             ));
         }
         Ok(())
+    }
+
+    /// Starts the search for the node that invited. False if that node is known to be out of reach.
+    fn look_for_inviter(&self, context: &mut Context, invitation: &Invitation) -> bool {
+        if invitation.beacon.is_some() {
+            context.note("looking for the node that invited you");
+        }
+        let line = format!("{invitation} {}", Hints::find(&self.line.join(" ")));
+        match context.ask(Request::Accept { line }) {
+            Ok(Answer::Accepted { is_searching: true }) => return true,
+            Ok(_) => {}
+            // A daemon of an earlier version has closed the connection.
+            Err(_) => context.let_go(),
+        }
+        let Some(beacon) = &invitation.beacon else { return false };
+        let connected =
+            context.ask(Request::Connect { to: Code::Long(beacon.clone()).to_string() });
+        if let Err(fault) = &connected {
+            context.note(format!(
+                "note: the node that invited you is not reached ({fault}). Others may have the page"
+            ));
+        }
+        connected.is_ok()
     }
 
     /// Asks the participants to let this user take part. Returns the key and the petition, or nothing for a participant.

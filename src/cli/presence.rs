@@ -141,6 +141,7 @@ impl Host {
         })?;
         let request = Request::Page { page: self.page.clone() };
         let report = ask!(context, request, Answer::Page(report) => report);
+        super::dht_entry::permit(context, crate::id::Id::from_hex(&report.summary.page_id), false);
         if self.old_node_lost {
             context
                 .note("warning: if the old node still runs, both may vote, and the page can fork");

@@ -8,13 +8,12 @@ use super::{
     markup::{bare, command},
 };
 use crate::{
-    beacon::{Beacon, Code, Invitation},
+    beacon::{Beacon, Invitation},
     control::{
         report::PageSummary,
         request::{Answer, Failure, Request},
     },
     id::Id,
-    limits::{PEERS_PORT, PRESENCE_BEACON_BYTES_MAX},
     page::name::Name,
 };
 
@@ -23,14 +22,10 @@ use crate::{
 /// # Errors
 /// When the daemon cannot be asked.
 pub fn line(source: &mut dyn Source, page: &PageSummary) -> Result<(String, bool), Failure> {
-    let request = Request::Beacon { port: PEERS_PORT, letters: PRESENCE_BEACON_BYTES_MAX };
-    let Answer::Beacon(report) = source.ask(request)? else { return Err(super::other_answer()) };
-    let beacon = report.long.and_then(|long| match long.parse() {
-        Ok(Code::Long(beacon)) => Some(beacon),
-        _ => None,
-    });
-    let has_address = beacon.is_some();
-    Ok((to(page, beacon)?, has_address))
+    match source.ask(Request::Invite { page: page.page_id.clone() })? {
+        Answer::Invitation { line, has_address } => Ok((line, has_address)),
+        _ => Err(super::other_answer()),
+    }
 }
 
 /// The line that invites to a page, with this beacon.

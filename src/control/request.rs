@@ -139,6 +139,12 @@ pub enum Request {
     Compare { name: Name, page: Id },
     /// [`Request::Join`] after a comparison with `current`. Fails if the name comes from a third page by now.
     Replace { name: Name, page: Id, current: Id },
+    /// Permits entering the public DHT, unless the page is a demonstration. With `is_shared` the page is announced (D3).
+    EnterDht { page: Option<Id>, is_shared: bool },
+    /// The line that invites to a page.
+    Invite { page: PageSelector },
+    /// Begins to meet the node that made an invitation (D8).
+    Accept { line: String },
 }
 
 /// The answer to a request.
@@ -230,6 +236,20 @@ pub enum Answer {
     Agent(AgentAnswer),
     /// `None` if the page would replace no other page.
     Compared(Option<Comparison>),
+    EnteredDht {
+        /// What the user has to be told, once.
+        notice: Option<String>,
+        is_joined: bool,
+    },
+    Invitation {
+        line: String,
+        /// Whether it has an address of this node.
+        has_address: bool,
+    },
+    Accepted {
+        /// False if the DHT is off or out of reach.
+        is_searching: bool,
+    },
 }
 
 /// The settings to change (see [`Request::Follow`]). `None` keeps a setting.

@@ -14,6 +14,7 @@ pub(crate) mod excerpt;
 pub(crate) mod explain;
 pub(crate) mod forget;
 pub(crate) mod history;
+pub(crate) mod invitations;
 pub(crate) mod keys;
 pub(crate) mod lost_nodes;
 pub(crate) mod open_already;

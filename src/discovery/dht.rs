@@ -1,32 +1,40 @@
 //! The BitTorrent DHT, in which nodes find each other across networks (D3, D4).
 //!
-//! The `mainline` crate speaks its protocol (BEP 5, 42, 43, 44) in a thread of its own. It gets addresses only: without any,
-//! it would resolve the names of public hosts, through the system's resolver, which may be this program.
+//! The protocol is BEP 5, 42, 43 and 44. It is implemented here because djdns needs what the available crates lack: a rate
+//! limit for each queried node, polling a key without a lookup, and a store that expires.
 
 use std::{
     collections::BTreeSet,
-    fmt, io,
+    hash::{BuildHasher, RandomState},
+    io,
     net::{Ipv4Addr, SocketAddrV4, UdpSocket},
-    sync::{Arc, Mutex, PoisonError},
+    sync::Arc,
 };
 
-use futures_util::StreamExt;
-use mainline::{
-    DhtBuilder, Id, MutableItem, RequestFilter, RequestSpecific, ServerSettings,
-    async_dht::AsyncDht,
-};
-
-use super::allowance::Allowance;
 use crate::{
     beacon::Beacon,
+    id::Id,
     key::{PublicKey, SecretKey},
-    limits::*,
+    limits::DOORBELL_NODES,
 };
 
 pub mod agenda;
+pub(crate) mod doorbell;
+mod driver;
+mod engine;
+pub(crate) mod krpc;
+mod lookup;
 pub mod message;
+mod routing;
+mod server;
 pub mod topic;
 
+use driver::{Driver, Job};
+use engine::Engine;
+pub(crate) use engine::{Priority, Role};
+use krpc::{Body, Item, Query};
+use lookup::Responder;
+pub(crate) use routing::Key;
 use topic::Topic;
 
 /// The salt of the item with a node's beacon (BEP 44).
@@ -37,7 +45,7 @@ pub struct DhtOptions {
     pub address: SocketAddrV4,
     /// Nodes that are asked first. None: this node begins a DHT.
     pub nodes: Vec<SocketAddrV4>,
-    /// Whether it answers others from the start, because they can reach it. Else it does so once the DHT has seen that.
+    /// Whether it answers queries, because other nodes can reach it.
     pub serves: bool,
     /// A monotonic clock, in milliseconds.
     pub ticks: fn() -> u64,
@@ -45,7 +53,7 @@ pub struct DhtOptions {
 
 /// A running node of the DHT, stopped when dropped.
 #[derive(Clone)]
-pub struct Dht(AsyncDht);
+pub struct Dht(Arc<Driver>);
 
 impl Dht {
     /// Binds the socket, and begins to join.
@@ -53,44 +61,48 @@ impl Dht {
     /// # Errors
     /// If the address cannot be bound.
     pub fn start(options: &DhtOptions) -> io::Result<Dht> {
-        // The crate may panic if it cannot bind the address itself.
-        drop(UdpSocket::bind(options.address)?);
-        let allowance =
-            Arc::new(Mutex::new(Allowance::full(DHT_SERVED_PER_SECOND, (options.ticks)())));
-        let settings = ServerSettings {
-            max_info_hashes: DHT_SERVED_KEYS_MAX,
-            max_peers_per_info_hash: DHT_SERVED_ADDRESSES_MAX,
-            max_immutable_values: 1,
-            max_mutable_values: DHT_SERVED_ITEMS_MAX,
-            filter: Box::new(Limiter { allowance, ticks: options.ticks }),
-        };
-        let mut builder = DhtBuilder::default();
-        builder
-            .bootstrap(&options.nodes)
-            .bind_address(*options.address.ip())
-            .port(options.address.port())
-            .server_settings(settings);
-        if options.serves {
-            builder.server_mode();
-        }
-        Ok(Dht(builder.build()?.as_async()))
+        // These options cannot carry a seed, as the daemon passes to `bind`. The keys of a hash map are random and secret.
+        let keys = RandomState::new();
+        let seed = Id::hash(&[&keys.hash_one(0).to_le_bytes(), &keys.hash_one(1).to_le_bytes()]);
+        let role = if options.serves { Role::Server } else { Role::Client };
+        let dht = Dht::bind(options.address, role, seed, options.ticks)?;
+        dht.set_entries(options.nodes.clone());
+        dht.0.start_unobserved(|engine, now| {
+            let own = engine.table().own_id();
+            engine.look_up(own, Query::FindNode(own), Priority::Urgent, now);
+        });
+        Ok(dht)
     }
 
-    /// Whether a node of the DHT has answered.
+    /// Binds the socket. Nothing is sent before the first lookup.
+    pub(crate) fn bind(
+        address: SocketAddrV4,
+        role: Role,
+        seed: Id,
+        ticks: fn() -> u64,
+    ) -> io::Result<Dht> {
+        let engine = Engine::new(role, seed, ticks());
+        Ok(Dht(Arc::new(Driver::start(UdpSocket::bind(address)?, engine, ticks)?)))
+    }
+
+    /// Replaces the nodes through which [`Dht::has_joined`] joins.
+    pub(crate) fn set_entries(&self, entries: Vec<SocketAddrV4>) {
+        self.0.with_engine(|engine| engine.set_entries(entries));
+    }
+
+    /// Looks for the nodes closest to this node, and returns whether any node has responded.
     pub async fn has_joined(&self) -> bool {
-        // A node that knows no others answers without any.
-        self.0.bootstrapped().await || !self.nodes().await.is_empty()
+        !self.join().run(|_| {}).await.is_empty()
     }
 
-    /// The port of the socket, and whether this node answers others.
+    /// The port of the socket, and whether this node answers queries.
     pub async fn serving(&self) -> (u16, bool) {
-        let info = self.0.info().await;
-        (info.local_addr().port(), info.server_mode())
+        (self.0.port, self.0.with_engine(|engine| engine.serves()))
     }
 
-    /// Nodes of the DHT that have answered.
+    /// Nodes of the DHT that have responded, most recent first.
     pub async fn nodes(&self) -> Vec<SocketAddrV4> {
-        self.0.to_bootstrap().await.iter().filter_map(|node| node.parse().ok()).collect()
+        self.0.with_engine(|engine| engine.table().working().rev().map(|n| n.address).collect())
     }
 
     /// Announces that peers reach this node at this UDP port, for a topic.
@@ -98,26 +110,61 @@ impl Dht {
     /// # Errors
     /// If no node of the DHT stores it. The reason is a sentence.
     pub async fn announce(&self, topic: Topic, port: u16) -> Result<(), String> {
-        let announced = self.0.announce_peer(Id::from(topic.key()), Some(port)).await;
-        announced.map(|_| ()).map_err(|error| error.to_string())
+        self.announce_at(topic.key(), port, Priority::Routine).await
+    }
+
+    /// [`Dht::announce`] under any key.
+    pub(crate) async fn announce_at(
+        &self,
+        key: Key,
+        port: u16,
+        priority: Priority,
+    ) -> Result<(), String> {
+        let closest = self.look_up(key, Query::GetPeers(key), priority).run(|_| {}).await;
+        self.store(closest, priority, |token| Query::Announce { key, port, token }).await
     }
 
     /// Passes on the addresses that are announced for a topic, each once, as they arrive. They prove nothing.
-    pub async fn find(&self, topic: Topic, mut found: impl FnMut(SocketAddrV4)) {
-        let mut answers = self.0.get_peers(Id::from(topic.key()));
-        let mut seen = BTreeSet::new();
-        while let Some(addresses) = answers.next().await {
-            let possible = |address: &SocketAddrV4| {
-                let ip = address.ip();
-                address.port() != 0
-                    && !ip.is_unspecified()
-                    && !ip.is_multicast()
-                    && !ip.is_broadcast()
-            };
-            let new =
-                addresses.into_iter().filter(possible).filter(|address| seen.insert(*address));
-            new.for_each(&mut found);
-        }
+    pub async fn find(&self, topic: Topic, found: impl FnMut(SocketAddrV4)) {
+        let priority =
+            if matches!(topic, Topic::Slot(_)) { Priority::Routine } else { Priority::Urgent };
+        self.find_at(topic.key(), priority, found).await;
+    }
+
+    /// [`Dht::find`] under any key.
+    pub(crate) async fn find_at(
+        &self,
+        key: Key,
+        priority: Priority,
+        found: impl FnMut(SocketAddrV4),
+    ) {
+        self.look_up(key, Query::GetPeers(key), priority)
+            .run(each_peer_once(self.random(), found))
+            .await;
+    }
+
+    /// [`Dht::find_at`] without a lookup: queries a few of the nodes that the last lookup found, a different choice for
+    /// each `turn`. False: no node responded.
+    pub(crate) async fn poll(
+        &self,
+        key: Key,
+        turn: usize,
+        found: impl FnMut(SocketAddrV4),
+    ) -> bool {
+        let job = self.0.job(|engine, _| {
+            let nodes = engine.recent(&key);
+            let first = turn.wrapping_mul(DOORBELL_NODES) % nodes.len().max(1);
+            let nodes = nodes.iter().cycle().skip(first).take(DOORBELL_NODES.min(nodes.len()));
+            let queries = nodes.map(|node| (node.address, Query::GetPeers(key)));
+            engine.send_all(queries.collect(), Priority::Urgent)
+        });
+        let (mut pass_on, mut has_responded) = (each_peer_once(self.random(), found), false);
+        job.run(|body| {
+            has_responded = true;
+            pass_on(body);
+        })
+        .await;
+        has_responded
     }
 
     /// Publishes the beacon of this node. `now` is in seconds since 1970.
@@ -125,33 +172,88 @@ impl Dht {
     /// # Errors
     /// If no node of the DHT stores it. The reason is a sentence.
     pub async fn publish(&self, key: &SecretKey, beacon: &Beacon, now: u64) -> Result<(), String> {
-        let public = key.public();
-        // A clock that was ahead once may have left a higher number.
-        let before = self.0.get_mutable_most_recent(public.as_bytes(), Some(SALT)).await;
-        let before = before.map_or(0, |item| item.seq());
-        let sequence = i64::try_from(now).unwrap_or(i64::MAX).max(before.saturating_add(1));
-        let signature = key.sign_item(SALT, sequence, beacon.bytes());
-        let item = MutableItem::new_signed_unchecked(
-            *public.as_bytes(),
-            signature.0,
-            beacon.bytes(),
-            sequence,
-            Some(SALT),
-        );
-        self.0.put_mutable(item, None).await.map(|_| ()).map_err(|error| error.to_string())
+        self.put(key, SALT, beacon.bytes(), now).await
     }
 
     /// The newest beacon that a node has published, if it is one of this node and not expired.
     pub async fn beacon_of(&self, key: &PublicKey, now: u64) -> Option<Beacon> {
-        let mut items = self.0.get_mutable(key.as_bytes(), Some(SALT), None);
-        let mut newest: Option<Beacon> = None;
-        while let Some(item) = items.next().await {
-            newest = [newest, read_item(key, item.value(), now)]
-                .into_iter()
-                .flatten()
-                .max_by_key(Beacon::expires);
-        }
-        newest
+        read_item(key, &self.get(key, SALT).await?, now)
+    }
+
+    /// Stores a mutable item (BEP 44).
+    pub(crate) async fn put(
+        &self,
+        signer: &SecretKey,
+        salt: &[u8],
+        value: &[u8],
+        now: u64,
+    ) -> Result<(), String> {
+        let (stored, closest) = self.newest(&signer.public(), salt, Priority::Routine).await;
+        // A clock that was ahead once may have left a higher number.
+        let next = stored.map_or(0, |item| item.sequence.saturating_add(1));
+        let item = Item::sign(signer, salt, i64::try_from(now).unwrap_or(0).max(next), value);
+        let put = |token| Query::Put { item: item.clone(), token };
+        self.store(closest, Priority::Routine, put).await
+    }
+
+    /// The value of the newest mutable item of a signer.
+    pub(crate) async fn get(&self, signer: &PublicKey, salt: &[u8]) -> Option<Vec<u8>> {
+        self.newest(signer, salt, Priority::Urgent).await.0.map(|item| item.value)
+    }
+
+    async fn newest(
+        &self,
+        signer: &PublicKey,
+        salt: &[u8],
+        priority: Priority,
+    ) -> (Option<Item>, Vec<Responder>) {
+        let key = Item::key(signer.as_bytes(), salt);
+        let mut newest: Option<Item> = None;
+        let lookup = self.look_up(key, Query::Get(key), priority).run(|body| {
+            let is_newer = body.seq > newest.as_ref().map(|item| item.sequence);
+            if is_newer && body.k.is_some_and(|found| *found == *signer.as_bytes()) {
+                newest = Item::read(body, salt).or(newest.take());
+            }
+        });
+        let closest = lookup.await;
+        (newest, closest)
+    }
+
+    fn random(&self) -> Id {
+        self.0.with_engine(Engine::random)
+    }
+
+    fn join(&self) -> Job<'_> {
+        let own = self.0.with_engine(|engine| engine.table().own_id());
+        self.look_up(own, Query::FindNode(own), Priority::Urgent)
+    }
+
+    fn look_up(&self, key: Key, query: Query, priority: Priority) -> Job<'_> {
+        self.0.job(|engine, now| engine.look_up(key, query, priority, now))
+    }
+
+    async fn store(
+        &self,
+        closest: Vec<Responder>,
+        priority: Priority,
+        query: impl Fn(Vec<u8>) -> Query,
+    ) -> Result<(), String> {
+        let to_node = |(node, token): Responder| Some((node.address, query(token?)));
+        let queries = closest.into_iter().filter_map(to_node).collect();
+        let mut is_stored = false;
+        self.0.job(|engine, _| engine.send_all(queries, priority)).run(|_| is_stored = true).await;
+        is_stored.then_some(()).ok_or_else(|| "no node of the DHT has stored it".to_owned())
+    }
+}
+
+/// Passes on the announced addresses of responses, each once. libtorrent sorts them, so they are shuffled: otherwise all
+/// nodes would call the same first addresses.
+fn each_peer_once(order: Id, mut found: impl FnMut(SocketAddrV4)) -> impl FnMut(&Body) {
+    let mut seen = BTreeSet::new();
+    move |body| {
+        let mut new: Vec<SocketAddrV4> = body.peers().filter(|peer| seen.insert(*peer)).collect();
+        new.sort_by_cached_key(|peer| Id::hash(&[order.as_bytes(), &krpc::write_address(*peer)]));
+        new.into_iter().for_each(&mut found);
     }
 }
 
@@ -170,33 +272,13 @@ pub fn is_public(ip: Ipv4Addr) -> bool {
     !is_near && !ip.is_unspecified() && !ip.is_multicast() && !ip.is_broadcast()
 }
 
-/// Limits how many requests of others are answered.
-#[derive(Clone)]
-struct Limiter {
-    allowance: Arc<Mutex<Allowance>>,
-    ticks: fn() -> u64,
-}
-
-impl RequestFilter for Limiter {
-    fn allow_request(&self, _request: &RequestSpecific, _from: SocketAddrV4) -> bool {
-        let mut allowance = self.allowance.lock().unwrap_or_else(PoisonError::into_inner);
-        allowance.spend(DHT_SERVED_PER_SECOND, (self.ticks)())
-    }
-}
-
-impl fmt::Debug for Limiter {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Limiter")
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     fn options(nodes: Vec<SocketAddrV4>) -> DhtOptions {
         let address = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0);
-        DhtOptions { address, nodes, serves: true, ticks: || 0 }
+        DhtOptions { address, nodes, serves: true, ticks: crate::system::ticks }
     }
 
     fn key(n: u8) -> SecretKey {
@@ -232,6 +314,51 @@ mod tests {
             }
             assert_eq!(third.beacon_of(&key(3).public(), 1000).await, None);
         });
+    }
+
+    /// Earlier djdns nodes use the `mainline` crate, as a client and as a server.
+    #[tokio::test]
+    async fn the_dht_of_earlier_nodes_is_understood() {
+        use futures_util::StreamExt;
+        let earlier = |nodes: &[SocketAddrV4]| {
+            let mut builder = mainline::Dht::builder();
+            builder.bootstrap(nodes).bind_address(Ipv4Addr::LOCALHOST).port(0);
+            if nodes.is_empty() {
+                builder.server_mode();
+            }
+            builder.build().unwrap().as_async()
+        };
+        let (old_server, new_server) = (earlier(&[]), Dht::start(&options(Vec::new())).unwrap());
+        for port in [old_server.info().await.local_addr().port(), new_server.serving().await.0] {
+            let server = vec![SocketAddrV4::new(Ipv4Addr::LOCALHOST, port)];
+            let old = earlier(&server);
+            let new = Dht::start(&DhtOptions { serves: false, ..options(server) }).unwrap();
+            new.announce(Topic::Slot(1), 4242).await.unwrap();
+            let found = old.get_peers(Topic::Slot(1).key().into()).next().await;
+            assert_eq!(found, Some(vec![SocketAddrV4::new(Ipv4Addr::LOCALHOST, 4242)]));
+            old.announce_peer(Topic::Slot(2).key().into(), Some(4343)).await.unwrap();
+            let mut found = Vec::new();
+            new.find(Topic::Slot(2), |address| found.push(address.port())).await;
+            assert_eq!(found, [4343]);
+            new.publish(&key(2), &beacon(2, 2000), 1000).await.unwrap();
+            let item = old.get_mutable_most_recent(key(2).public().as_bytes(), Some(SALT)).await;
+            assert_eq!(item.unwrap().value(), beacon(2, 2000).bytes());
+            let signer = mainline::SigningKey::from_bytes(&key(3).seed());
+            let item = mainline::MutableItem::new(signer, beacon(3, 2000).bytes(), 1, Some(SALT));
+            old.put_mutable(item, None).await.unwrap();
+            assert_eq!(new.beacon_of(&key(3).public(), 1000).await, Some(beacon(3, 2000)));
+        }
+    }
+
+    #[test]
+    fn sorted_results_are_shuffled() {
+        let peer = |n| krpc::write_address(SocketAddrV4::new([192, 0, 2, n].into(), 1)).into();
+        let body = Body { values: Some((1..=100).map(peer).collect()), ..Body::default() };
+        let mut found = Vec::new();
+        let mut pass_on = each_peer_once(Id::ZERO, |address| found.push(address));
+        [&body, &body].into_iter().for_each(&mut pass_on);
+        drop(pass_on);
+        assert!(found.len() == 100 && !found.is_sorted());
     }
 
     /// D3 refuses: items that are forged, expired, too long, or the beacon of another node.

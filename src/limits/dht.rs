@@ -18,7 +18,7 @@ pub const DHT_PEERS_ASKED: usize = 4;
 pub const DHT_JOIN_TIME: Duration = Duration::from_secs(10);
 /// Pause after a start without an answer, at first and at most (choice): it doubles each time.
 pub const DHT_REST: Duration = Duration::from_secs(5);
-pub const DHT_REST_MAX: Duration = Duration::from_secs(300);
+pub const DHT_REST_MAX: Duration = Duration::from_secs(30);
 /// The longest time for one lookup or announcement (choice: ten rounds of requests that time out).
 pub const DHT_TASK_TIME: Duration = Duration::from_secs(20);
 /// Lookups and announcements at a time (choice: each sends some 50 packets).
@@ -48,3 +48,53 @@ pub const DHT_SERVED_ADDRESSES_MAX: usize = 100;
 pub const DHT_SERVED_ITEMS_MAX: usize = 500;
 /// Requests of others that are answered in a second (choice: a usual node of the DHT gets some ten).
 pub const DHT_SERVED_PER_SECOND: u64 = 200;
+/// Ports of one IP address that are stored under one key (choice: the nodes of a household).
+pub(crate) const DHT_SERVED_PORTS_MAX: usize = 8;
+/// How long an announcement is stored (choice: two slots), and an item (BEP 44).
+pub(crate) const DHT_ANNOUNCEMENT_LIFE: Duration = Duration::from_secs(1800);
+pub(crate) const DHT_ITEM_LIFE: Duration = Duration::from_secs(7200);
+/// Bytes of the value and of the salt of an item (BEP 44).
+pub(crate) const DHT_ITEM_BYTES_MAX: usize = 1000;
+pub(crate) const DHT_SALT_BYTES_MAX: usize = 64;
+/// Bytes of a transaction id that is echoed (choice: clients use 2 to 8).
+pub(crate) const DHT_TRANSACTION_BYTES_MAX: usize = 32;
+/// A token is valid in its period and in the next one (BEP 5).
+pub(crate) const DHT_TOKEN_PERIOD: Duration = Duration::from_secs(300);
+/// Interval at which a serving node pings one stale node of its routing table (choice).
+pub(crate) const DHT_CHECK_EVERY: Duration = Duration::from_secs(10);
+
+/// Nodes in a bucket of the routing table, and nodes that store one key (BEP 5).
+pub(crate) const DHT_BUCKET: usize = 8;
+/// Nodes at one IP address in the routing table and in a lookup (choice: ids cost nothing, addresses do).
+pub(crate) const DHT_NODES_PER_IP: usize = 2;
+/// Queries of one lookup at a time, and in all; and nodes that it remembers (choice: a lookup among ten million nodes
+/// takes some 40 queries).
+pub(crate) const DHT_LOOKUP_PARALLEL: usize = 4;
+pub(crate) const DHT_LOOKUP_QUERIES_MAX: usize = 120;
+pub(crate) const DHT_LOOKUP_CANDIDATES_MAX: usize = 200;
+/// The least time after which a lookup continues without a response, and the timeout of a query (choice).
+pub(crate) const DHT_OVERDUE: Duration = Duration::from_millis(500);
+pub(crate) const DHT_QUERY_TIMEOUT: Duration = Duration::from_secs(3);
+/// Resolution of these timers (choice).
+pub(crate) const DHT_TICK: Duration = Duration::from_millis(100);
+/// Queries to one node in a burst, and the interval after that (libtorrent bans 50 packets in 10 s; these allow 40).
+pub(crate) const DHT_QUERY_BURST: u64 = 20;
+pub(crate) const DHT_QUERY_EVERY: Duration = Duration::from_millis(500);
+/// Lookup results and rate limits that are cached (choice: 300 KB).
+pub(crate) const DHT_CACHED_MAX: usize = 1024;
+/// Interval at which a node in a DHT of fewer than [`DHT_BUCKET`] nodes looks for more (choice).
+pub(crate) const DHT_REJOIN_EVERY: Duration = Duration::from_secs(300);
+/// Pause before a failed announcement is repeated (choice).
+pub(crate) const DHT_RETRY: Duration = Duration::from_secs(20);
+/// How long a silent address from a slot is not probed again (choice).
+pub(crate) const DHT_SILENT_REMEMBERED: Duration = Duration::from_secs(3600);
+
+/// The public nodes through which the DHT is entered if too few known nodes respond. They are trusted for nothing.
+pub(crate) const DHT_ENTRIES: [(&str, u16); 4] = [
+    ("dht.transmissionbt.com", 6881),
+    ("dht.libtorrent.org", 25401),
+    ("router.bittorrent.com", 6881),
+    ("router.utorrent.com", 6881),
+];
+/// Addresses of each of them that are used (choice).
+pub(crate) const DHT_ENTRY_ADDRESSES: usize = 2;

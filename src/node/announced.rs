@@ -1,7 +1,7 @@
 //! The pages that this node announces in the DHT (D3).
 //!
-//! Announcing tells strangers that a page is here. So a node announces the pages that it hosts for a participant, and those
-//! for which a person said so.
+//! Announcing tells strangers that a page is here. So a node announces the pages that it hosts for a participant, pages
+//! for which its user has made or accepted an invitation, and pages for which the user said so.
 
 use std::{
     collections::BTreeMap,
@@ -51,6 +51,14 @@ impl Node {
         self.store.set_note(StateFile::Announced, &write(&changed)).map_err(sentence)?;
         *self.announced.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(changed);
         Ok(())
+    }
+
+    /// Announces a page, unless a person has said otherwise.
+    pub(crate) fn announce_by_default(&self, page: &Id) -> Result<(), Failure> {
+        match self.is_told_to_announce(page) {
+            None => self.announce(page, true),
+            Some(_) => Ok(()),
+        }
     }
 
     /// Reads the settings, from the file the first time.

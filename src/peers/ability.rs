@@ -26,6 +26,8 @@ pub enum Family {
     Membership,
     /// Cards and messages of agents (A3).
     Agents,
+    /// Tests whether a node can be reached (D9).
+    Probes,
 }
 
 /// Whether a peer understands a family; `None` before its first answer, for which all other requests wait.

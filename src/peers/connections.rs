@@ -5,7 +5,7 @@ use std::{
     sync::{Arc, atomic::Ordering},
 };
 
-use super::{Shared, lock};
+use super::{Shared, lock, reachability};
 use crate::{
     agent::exchange,
     content, discovery,
@@ -33,6 +33,7 @@ impl ConnectionHandler for PeerConnections {
         let passed = system::ticks().saturating_sub(self.0.node.opened_at).max(1);
         self.0.transfers.copies.notify_one();
         self.0.introductions.note_joined();
+        self.0.outside.wake();
         self.0.dht.wake();
         // Only the first peer counts.
         let _ = discovery.compare_exchange(0, passed, Ordering::Relaxed, Ordering::Relaxed);
@@ -51,6 +52,7 @@ impl ConnectionHandler for PeerConnections {
         self.0.queue.push(Input::Left { peer: *key });
         self.0.dht.wake();
         self.0.abilities.forget(key);
+        self.0.outside.forget(key);
         lock(&self.0.partings).note(*key, self.0.node.now());
         lock(&self.0.duplicates).disconnected(key, *why == CloseReason::Replaced);
         if *why == CloseReason::PushedOff {
@@ -72,6 +74,9 @@ impl ConnectionHandler for PeerConnections {
         }
         if discovery::dht::message::Request::is_one(&request) {
             return self.0.serve_dht(&request);
+        }
+        if reachability::Request::is_one(&request) {
+            return self.0.serve_probe(&peer.key, &request);
         }
         if membership::Question::is_one(&request) {
             return self.0.serve_membership(&peer.key, &request);

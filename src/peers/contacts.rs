@@ -4,24 +4,18 @@ use std::{net::SocketAddr, sync::Arc};
 
 use tokio::{net::lookup_host, time::sleep};
 
-use super::{Peers, Shared, lock, sightings::Seen};
+use super::{Peers, Shared, doorbell::Callee, lock, sightings::Seen};
 use crate::{
     beacon::{Beacon, Code, Short},
     config::peers::Contact,
     control::{peers::Connected, request::Failure},
     key::PublicKey,
-    limits::{CONNECT_LOOKED_FOR, CONTACTS_NAMED_EVERY},
-    network::{ConnectError, Network},
+    limits::{CONNECT_LOOKED_FOR, CONTACTS_NAMED_EVERY, MEETING_AWAITED, NETWORK_HANDSHAKE_TIME},
+    network::{ConnectError, Network, Peer},
     page::name::Name,
     sync::{How, Input, introduction::Who},
     system,
 };
-
-/// Addresses to try, and the key that the peer there must have.
-struct Target {
-    addresses: Vec<SocketAddr>,
-    key: Option<PublicKey>,
-}
 
 impl Peers {
     /// Connects to a peer now. Must not be called on a thread of a runtime.
@@ -43,7 +37,7 @@ impl Peers {
         }
         let seen = lock(&self.shared.sightings).of(key);
         let addresses = seen.unwrap_or_else(|| self.known_addresses(key));
-        self.connect_any(vec![Target { addresses, key: Some(*key) }], &self.connected_keys())
+        self.connect_any(vec![Callee { addresses, key: Some(*key) }], &self.connected_keys())
     }
 
     fn connected_keys(&self) -> Vec<PublicKey> {
@@ -54,13 +48,13 @@ impl Peers {
     /// Connects to the first of these nodes that can be reached. `before`: the peers that were connected.
     fn connect_any(
         &self,
-        targets: Vec<Target>,
+        targets: Vec<Callee>,
         before: &[PublicKey],
     ) -> Result<Connected, Failure> {
         let shared = &self.shared;
         let mut refusals = Vec::new();
         for target in targets {
-            match shared.runtime.block_on(shared.reach(&target.addresses, target.key, 0)) {
+            match shared.runtime.block_on(shared.reach_or_ring(&target)) {
                 Ok(peer) => {
                     let before = before.contains(&peer.key);
                     let (key, address) = (peer.key.to_string(), peer.address.to_string());
@@ -81,6 +75,21 @@ impl Peers {
 }
 
 impl Shared {
+    /// Connects to a node, and rings its doorbell if it does not answer (D8).
+    async fn reach_or_ring(&self, callee: &Callee) -> Result<Peer, ConnectError> {
+        let is_rung = self.dht.is_usable() && callee.public_address().is_some();
+        if is_rung {
+            self.meet(callee.clone(), true);
+        }
+        match self.reach(&callee.addresses, callee.key, 0).await {
+            Err(error @ ConnectError::TimedOut { .. }) if is_rung && self.dht.is_joined() => {
+                let patience = MEETING_AWAITED - NETWORK_HANDSHAKE_TIME;
+                self.wait_for_peer(|peer| callee.is(peer), patience).await.ok_or(error)
+            }
+            result => result,
+        }
+    }
+
     /// Replaces the configured peers, and connects to them.
     pub(super) fn set_contacts(&self, contacts: Vec<Contact>) {
         contacts.iter().for_each(|contact| self.contact(contact));
@@ -132,9 +141,9 @@ impl Shared {
     }
 
     /// Finds the addresses of the peer that a person named.
-    fn targets(&self, to: &Contact) -> Result<Vec<Target>, Failure> {
+    fn targets(&self, to: &Contact) -> Result<Vec<Callee>, Failure> {
         match to {
-            Contact::Address(address) => Ok(vec![Target { addresses: vec![*address], key: None }]),
+            Contact::Address(address) => Ok(vec![Callee { addresses: vec![*address], key: None }]),
             Contact::Code(Code::Long(beacon)) => {
                 self.beacon_target(beacon).map(|target| vec![target])
             }
@@ -143,17 +152,17 @@ impl Shared {
         }
     }
 
-    fn beacon_target(&self, beacon: &Beacon) -> Result<Target, Failure> {
+    fn beacon_target(&self, beacon: &Beacon) -> Result<Callee, Failure> {
         if beacon.key() == self.node.key() {
             return Err(Failure::refused("this is this node's own beacon"));
         }
         beacon.check_time(system::now()).map_err(Failure::refused)?;
         self.queue.push(Input::Found { beacon: beacon.clone(), how: How::Told });
-        Ok(Target { addresses: beacon.addresses().to_vec(), key: Some(beacon.key()) })
+        Ok(Callee { addresses: beacon.addresses().to_vec(), key: Some(beacon.key()) })
     }
 
     /// Asks peers for the node with a short beacon, then waits some seconds until discovery finds it.
-    fn discovered_targets(&self, short: &Short) -> Result<Vec<Target>, Failure> {
+    fn discovered_targets(&self, short: &Short) -> Result<Vec<Callee>, Failure> {
         if short.matches(&self.node.key()) {
             return Err(Failure::refused("this is this node's own beacon"));
         }
@@ -170,12 +179,12 @@ impl Shared {
         };
         match far {
             Ok(peer) => {
-                return Ok(vec![Target { addresses: vec![peer.address], key: Some(peer.key) }]);
+                return Ok(vec![Callee { addresses: vec![peer.address], key: Some(peer.key) }]);
             }
             Err(Some(silent)) => {
                 return Err(Failure::unreachable(format!(
-                    "the node {short} was found at {silent}, and does not answer: its router may let no connections in. \
-                     Run `djdns connect` there with the beacon of this node, or wait until both have a peer in common"
+                    "the node {short} was found at {silent}, and does not answer. It may be off. If it is on, `djdns peers` \
+                     there says what is in the way"
                 )));
             }
             Err(None) => {}
@@ -192,7 +201,7 @@ impl Shared {
         loop {
             let seen = lock(&self.sightings).meant_by(short);
             if !seen.is_empty() {
-                let target = |seen: &Seen| Target {
+                let target = |seen: &Seen| Callee {
                     addresses: seen.addresses(),
                     key: Some(seen.beacon.key()),
                 };
@@ -212,10 +221,10 @@ impl Shared {
     }
 
     /// Uses the BEACON records at a name, or else its addresses.
-    fn named_targets(&self, name: &Name, port: u16) -> Result<Vec<Target>, Failure> {
+    fn named_targets(&self, name: &Name, port: u16) -> Result<Vec<Callee>, Failure> {
         let beacons = self.node.beacons_at_name(name);
         let usable = beacons.iter().filter(|beacon| beacon.key() != self.node.key());
-        let good: Vec<Target> =
+        let good: Vec<Callee> =
             usable.filter_map(|beacon| self.beacon_target(beacon).ok()).collect();
         if !good.is_empty() {
             return Ok(good);
@@ -227,7 +236,7 @@ impl Shared {
         }
         let addresses = self.runtime.block_on(self.addresses_of(name, port));
         let addresses = addresses.map_err(Failure::unreachable)?;
-        Ok(vec![Target { addresses, key: None }])
+        Ok(vec![Callee { addresses, key: None }])
     }
 
     /// Resolves a name with the pages stored here, or else with this machine's resolver.

@@ -3,22 +3,27 @@
 //! Peers start after the logs of large pages are loaded. Until then a query for a missing page
 //! waits.
 
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use tokio::sync::watch;
 
-use super::Peers;
+use super::{Peers, dht::Upstreams};
 use crate::dns::{Fetch, Lacking, fetch::Waiting};
 
 /// A handle to the peers, which is empty until they have started or are known to be off.
 pub struct PeersHandle {
     peers: OnceLock<Option<Arc<Peers>>>,
     is_set: watch::Sender<bool>,
+    upstreams: Mutex<Option<Upstreams>>,
 }
 
 impl Default for PeersHandle {
     fn default() -> PeersHandle {
-        PeersHandle { peers: OnceLock::new(), is_set: watch::Sender::new(false) }
+        PeersHandle {
+            peers: OnceLock::new(),
+            is_set: watch::Sender::new(false),
+            upstreams: Mutex::default(),
+        }
     }
 }
 
@@ -27,6 +32,20 @@ impl PeersHandle {
     pub fn set(&self, peers: Option<Arc<Peers>>) {
         let _ = self.peers.set(peers);
         self.is_set.send_replace(true);
+        self.pass_on_upstreams();
+    }
+
+    /// Sets the upstream resolvers, before or after the peers have started.
+    pub(crate) fn set_upstreams(&self, upstreams: Upstreams) {
+        *super::lock(&self.upstreams) = Some(upstreams);
+        self.pass_on_upstreams();
+    }
+
+    fn pass_on_upstreams(&self) {
+        let upstreams = super::lock(&self.upstreams).clone();
+        if let Some((peers, upstreams)) = self.get().zip(upstreams) {
+            peers.set_upstreams(upstreams);
+        }
     }
 
     /// The peers, once they have started.

@@ -4,9 +4,13 @@
 
 use std::{net::SocketAddr, sync::Mutex, time::Duration};
 
-use tokio::{sync::watch, task::JoinSet, time::timeout};
+use tokio::{
+    sync::watch,
+    task::JoinSet,
+    time::{sleep, timeout},
+};
 
-use super::{Shared, ability::Family, lock};
+use super::{Shared, ability::Family, lock, reachability::public_v4};
 use crate::{
     beacon::Beacon,
     key::PublicKey,
@@ -47,9 +51,9 @@ impl Shared {
         key: Option<PublicKey>,
         kept: u64,
     ) -> Result<Peer, ConnectError> {
-        let network = self.network().cloned().ok_or(ConnectError::Closed)?;
+        let shared = self.me.upgrade().ok_or(ConnectError::Closed)?;
         // A task of its own: the peer may have chosen this connection already when another one is found.
-        let mut direct = self.runtime.spawn(connect_directly(network, addresses.to_vec(), key));
+        let mut direct = self.runtime.spawn(shared.call_directly(addresses.to_vec(), key));
         let early = timeout(INTRODUCTION_AFTER, &mut direct).await.ok();
         let is_settled = match &early {
             Some(Ok(Ok(_) | Err(ConnectError::Refused { .. } | ConnectError::Full(_)))) => true,
@@ -127,6 +131,12 @@ impl Shared {
         if let Some(beacon) = beacon {
             let teller = Some(*neighbour);
             self.queue.run(move |engine| engine.hear(&beacon, How::Exchange, teller));
+        }
+        // Both sides open their routers before an ordinary packet of the other side arrives (D8).
+        if let Some(public) = public_v4(address)
+            && self.open_router(public).await
+        {
+            sleep(INTRODUCTION_HEAD_START).await;
         }
         let mut joined = self.introductions.joined.subscribe();
         let mut calls = lock(&self.introductions.wanted).begin(&key, system::ticks());
@@ -221,6 +231,21 @@ impl Shared {
         })
     }
 
+    /// Waits until such a peer is connected.
+    pub(super) async fn wait_for_peer(
+        &self,
+        is_meant: impl Fn(&PeerLook) -> bool,
+        patience: Duration,
+    ) -> Option<Peer> {
+        let (mut joined, mut found) = (self.introductions.joined.subscribe(), None);
+        let is_there = joined.wait_for(|()| {
+            found = self.look(&is_meant);
+            found.is_some()
+        });
+        drop(timeout(patience, is_there).await);
+        found.map(|look| Peer { key: look.key, address: look.address, outbound: look.outbound })
+    }
+
     fn connected(&self, who: &Who) -> Option<Peer> {
         let look = self.look(|look| who.is(&look.key, look.address))?;
         Some(Peer { key: look.key, address: look.address, outbound: look.outbound })
@@ -228,26 +253,5 @@ impl Shared {
 
     fn look(&self, is_meant: impl Fn(&PeerLook) -> bool) -> Option<PeerLook> {
         self.network().map(Network::peers)?.into_iter().find(is_meant)
-    }
-}
-
-/// Connects to a node at any of its addresses. Machines in different homes often have the same private address, so that
-/// another node may answer there.
-async fn connect_directly(
-    network: Network,
-    mut addresses: Vec<SocketAddr>,
-    key: Option<PublicKey>,
-) -> Result<Peer, ConnectError> {
-    loop {
-        let done = network.connect(&addresses, key).await;
-        let wrong = match &done {
-            Err(ConnectError::Oneself(at) | ConnectError::OtherNode { address: at, .. }) => *at,
-            _ => return done,
-        };
-        let count = addresses.len();
-        addresses.retain(|address| *address != wrong);
-        if key.is_none() || addresses.is_empty() || addresses.len() == count {
-            return done;
-        }
     }
 }

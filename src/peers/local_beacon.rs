@@ -125,8 +125,9 @@ impl Shared {
     /// peers see. Behind a router the last may be the ones that work.
     fn own_addresses(&self, observed: Vec<SocketAddr>) -> Vec<SocketAddr> {
         let listening = self.network().map(Network::addresses).unwrap_or_default();
-        let mut addresses = discovery::own_addresses(&listening);
-        for address in self.mapped_address().into_iter().chain(observed) {
+        let mut addresses = Vec::new();
+        let public = self.mapped_address().into_iter().chain(self.seen_address()).chain(observed);
+        for address in public.chain(discovery::own_addresses(&listening)) {
             if !addresses.contains(&address) && addresses.len() < BEACON_ADDRESSES_MAX {
                 addresses.push(address);
             }
@@ -148,6 +149,7 @@ impl Shared {
         self.queue.run(move |engine| engine.set_beacon(beacon));
         // The machine may be in another network.
         self.dht.wake();
+        self.outside.wake();
     }
 }
 

@@ -275,6 +275,7 @@ impl Book {
             let salt = key.as_bytes();
             if let Some(known) = self.met.get_mut(key) {
                 known.tries.fail(seed, salt, now);
+                known.tries.align(&self.me, key, now);
             } else if let Some(known) = self.heard.get_mut(key) {
                 known.tries.fail(seed, salt, now);
                 if known.tries.failures >= BOOK_FAILURES_MAX && known.source.how != How::Told {
@@ -286,6 +287,10 @@ impl Book {
         for address in addresses {
             if let Some(place) = self.places.get_mut(address) {
                 place.tries.fail(seed, address.to_string().as_bytes(), now);
+                // The DHT names an address again as long as it is announced.
+                if place.how == How::Dht && place.tries.failures >= BOOK_FAILURES_MAX {
+                    self.places.remove(address);
+                }
             }
         }
     }
@@ -552,6 +557,18 @@ impl Tries {
         }
         let jitter = chance(seed ^ u64::from(self.failures), salt) % (pause / 2);
         self.next = now.ticks + pause - pause / 4 + jitter;
+    }
+
+    /// Moves the end of a long pause to a moment that follows from the clock and both keys. Two nodes behind routers meet
+    /// only if they call at the same time (N9). The periods are powers of two, so a longer period's moments are shared.
+    fn align(&mut self, me: &PublicKey, peer: &PublicKey, now: Moment) {
+        let pause = self.next.saturating_sub(now.ticks) / 1000;
+        if pause >= SHARED_MOMENTS_FROM.as_secs() {
+            let period = 1 << pause.ilog2();
+            let pair = [me.min(peer).as_bytes().as_slice(), me.max(peer).as_bytes()].concat();
+            let passed = now.unix.wrapping_add(chance(0, &pair)) % period;
+            self.next = now.ticks + (period - passed) * 1000;
+        }
     }
 }
 

@@ -9,6 +9,7 @@ use crate::{
     cli::{
         args,
         context::{Context, ask},
+        dht_entry,
         fault::{Fault, Outcome},
         output, qr,
     },
@@ -18,13 +19,14 @@ use crate::{
         request::{Answer, PageSelector, Request},
         shell_word::typed,
     },
+    id::Id,
 };
 
 /// Print a line by which friends join a page.
 ///
 /// It names the page, its id, and this node, from which they fetch it. On their machine they run `djdns join LINE`:
 /// that trusts the page, fetches it, and asks the participants to let them take part. The line is not secret: it
-/// gives no vote.
+/// gives no vote. It works while any member who has the page is on.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page invite ff.ct")]
 pub struct Invite {
@@ -87,6 +89,7 @@ impl Invite {
 /// # Errors
 /// When the daemon cannot be asked.
 pub fn line(context: &mut Context, page: &PageSummary) -> Outcome<String> {
+    dht_entry::permit(context, Id::from_hex(&page.page_id), true);
     let (line, has_address) = invite::line(context, page)?;
     if !has_address {
         context.note(

@@ -3,8 +3,9 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use super::{
-    agents, attestations, beacon, content, effect, excerpt, explain, forget, history, keys,
-    open_already, operations, petitions, quorum, reading::Reading, resolve, stats, status, trust,
+    agents, attestations, beacon, content, effect, excerpt, explain, forget, history, invitations,
+    keys, open_already, operations, petitions, quorum, reading::Reading, resolve, stats, status,
+    trust,
 };
 use crate::{
     config::peers::Contact,
@@ -180,6 +181,11 @@ impl Session for NodeSession {
                 trust::replace(&node, &name, page, current)?;
                 Answer::Joined
             }
+            Request::EnterDht { page, is_shared } => {
+                invitations::enter_dht(&node, page, is_shared)?
+            }
+            Request::Invite { page } => invitations::invite(&node, &page)?,
+            Request::Accept { line } => invitations::accept(&node, &line)?,
             Request::Resolve { name, rtype, offline } => {
                 Answer::Resolved(resolve::resolve(&node, &name, rtype, offline))
             }

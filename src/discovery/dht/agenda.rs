@@ -56,6 +56,10 @@ pub struct Agenda {
     /// The round in which the beacon was published last, and its expiry.
     published: Option<(u64, u64)>,
     searches: BTreeMap<Sought, Search>,
+    /// Whether this node appears in slots, which is of use only if other nodes can reach it.
+    is_reachable: bool,
+    /// Announcements that failed, and when each is repeated, in ticks.
+    retries: Vec<(Task, u64)>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -79,13 +83,25 @@ impl Agenda {
         let (announced, published, searches) = Default::default();
         // Nodes that start together do not all announce themselves at once.
         let appears_at = now.ticks + phase * 1000 / DHT_START_SHARE;
-        Agenda { id: short.id(), phase, appears_at, announced, published, searches }
+        let (id, is_reachable, retries) = (short.id(), true, Vec::new());
+        Agenda { id, phase, appears_at, announced, published, searches, is_reachable, retries }
     }
 
     /// What is to be done now: about `room` tasks at most. They count as done.
     pub fn next(&mut self, now: Moment, facts: &Facts, room: usize) -> Vec<Task> {
+        for (task, _) in self.retries.extract_if(.., |(_, at)| *at <= now.ticks) {
+            match task {
+                Task::Announce(topic, _) => _ = self.announced.remove(&topic),
+                _ => self.published = None,
+            }
+        }
         let mut tasks = self.finds(now, facts, room);
         let round = self.round(now.unix);
+        let beacon = facts.beacon.map(|expires| (round, expires));
+        if beacon.is_some() && self.published != beacon && tasks.len() < room {
+            self.published = beacon;
+            tasks.push(Task::Publish);
+        }
         for topic in self.topics(now, facts) {
             if tasks.len() >= room {
                 return tasks;
@@ -101,20 +117,41 @@ impl Agenda {
         }
         // Old slots, and pages that are not announced any more.
         self.announced.retain(|_, (announced, _)| *announced == round);
-        let beacon = facts.beacon.map(|expires| (round, expires));
-        if beacon.is_some() && self.published != beacon && tasks.len() < room {
-            self.published = beacon;
-            tasks.push(Task::Publish);
-        }
         tasks
+    }
+
+    /// Schedules the retry of an announcement that no node has stored.
+    pub(crate) fn failed(&mut self, task: Task, now: Moment) {
+        self.retries.retain(|(known, _)| *known != task);
+        self.retries.push((task, now.ticks + DHT_RETRY.as_millis() as u64));
+    }
+
+    /// Repeats all announcements and searches now, because this node has moved or was offline.
+    pub(crate) fn restart(&mut self) {
+        self.announced.clear();
+        self.searches.clear();
+        self.republish();
+    }
+
+    /// Publishes the node's items again now.
+    pub(crate) fn republish(&mut self) {
+        self.published = None;
+    }
+
+    /// Sets whether this node appears in slots (D4).
+    pub(crate) fn set_reachable(&mut self, is_reachable: bool) {
+        self.is_reachable = is_reachable;
     }
 
     /// The time until [`Agenda::next`] has something to do, if the facts stay the same.
     pub fn wait(&self, now: Moment) -> Duration {
         let slot = DHT_SLOT.as_secs();
         let to_phase = Duration::from_secs(slot - (now.unix + slot - self.phase) % slot);
-        let searches = self.searches.values().map(|search| search.next.saturating_sub(now.ticks));
-        searches.min().map_or(to_phase, |next| to_phase.min(Duration::from_millis(next)))
+        let searches = self.searches.values().map(|search| search.next);
+        let appears = Some(self.appears_at).filter(|at| *at > now.ticks);
+        let next = searches.chain(self.retries.iter().map(|(_, at)| *at)).chain(appears).min();
+        let until = |at: u64| Duration::from_millis(at.saturating_sub(now.ticks));
+        next.map_or(to_phase, |at| to_phase.min(until(at)))
     }
 
     /// Lets the next search for a page begin at once, because a person wants it now.
@@ -133,7 +170,8 @@ impl Agenda {
         let is_there = slot == Topic::Slot(self.round(now.unix)) || now.ticks >= self.appears_at;
         let pages = facts.pages.iter().filter(|page| page.is_announced).take(DHT_PAGES_MAX);
         let pages = pages.map(|page| Topic::Page(page.page));
-        is_there.then_some(slot).into_iter().chain([Topic::Node(self.id)]).chain(pages).collect()
+        let slot = (is_there && self.is_reachable).then_some(slot);
+        slot.into_iter().chain([Topic::Node(self.id)]).chain(pages).collect()
     }
 
     fn finds(&mut self, now: Moment, facts: &Facts, room: usize) -> Vec<Task> {
@@ -247,6 +285,23 @@ mod tests {
         assert_eq!(agenda.next(at(begin + SLOT), &facts, 2).len(), 2);
         assert_eq!(agenda.next(at(begin + SLOT), &facts, 100).len(), 2);
         assert!(agenda.announced.len() <= 3);
+    }
+
+    /// D4 refuses: a node that cannot be reached in the slot.
+    #[test]
+    fn failures_and_moves_are_announced_again() {
+        let mut agenda = agenda(1);
+        agenda.set_reachable(false);
+        let facts = Facts { port: 1, beacon: Some(5), ..Facts::default() };
+        let begin = 5 * SLOT + agenda.phase;
+        let all = [Task::Publish, Task::Announce(Topic::Node(agenda.id), 1)];
+        assert_eq!(agenda.next(at(begin), &facts, 100), all);
+        agenda.failed(all[1], at(begin));
+        assert_eq!(agenda.wait(at(begin)), DHT_RETRY);
+        assert_eq!(agenda.next(at(begin + 1), &facts, 100), []);
+        assert_eq!(agenda.next(at(begin + DHT_RETRY.as_secs()), &facts, 100), all[1..]);
+        agenda.restart();
+        assert_eq!(agenda.next(at(begin + 60), &facts, 100), all);
     }
 
     #[test]

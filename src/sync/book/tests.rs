@@ -193,12 +193,12 @@ fn pauses_grow_after_failed_attempts() {
         let next = book.next_try(&[], now).unwrap();
         pauses.push(next - now.ticks);
         assert_eq!(book.candidates(&[], 1, Moment { ticks: next - 1, ..now }), []);
-        now = Moment { ticks: next, ..now };
+        now = later(next - NOW.ticks);
     }
     let (first, most) = (BOOK_RETRY_FIRST.as_millis() as u64, BOOK_RETRY_MAX.as_millis() as u64);
     assert!((first * 3 / 4..=first * 5 / 4).contains(&pauses[0]), "{pauses:?}");
-    assert!(pauses[..8].is_sorted(), "{pauses:?}");
-    assert!((most * 3 / 4..=most * 5 / 4).contains(&pauses[11]), "{pauses:?}");
+    assert!(pauses[..4].is_sorted(), "{pauses:?}");
+    assert!((most / 2..=most * 5 / 4).contains(&pauses[11]), "{pauses:?}");
     book.joined(key(1), at("10.0.0.1:1"), true, now);
     book.parted(&key(1), BOOK_LASTED.as_millis() as u64, now);
     assert_eq!(book.get(&key(1)).unwrap().failures(), 0);
@@ -224,12 +224,31 @@ fn pauses_for_a_needed_node_grow_slowly() {
         book.failed(Some(&key(1)), &[], now);
         let next = book.next_try(&[], now).unwrap();
         assert!(now.ticks - NOW.ticks > 300_000 || next - now.ticks <= 2_500, "{now:?}");
-        now.ticks = next + NETWORK_HANDSHAKE_TIME.as_millis() as u64;
+        now = later(next + NETWORK_HANDSHAKE_TIME.as_millis() as u64 - NOW.ticks);
         attempts += 1;
     }
-    assert!(attempts < 700, "{attempts} in a day");
+    assert!(attempts < 1000, "{attempts} in a day");
     book.parted_inbound(&key(1));
     assert_eq!(book.get(&key(1)).unwrap().failures(), 0);
+}
+
+/// N9 accepts: two nodes that began to fail at different times, and call each other at the same moments.
+#[test]
+fn long_pauses_end_at_shared_moments() {
+    let calls = |me: u32, peer: u32, begin: u64| {
+        let mut book = Book::new(key(me), me.into());
+        met(&mut book, peer, "192.0.2.1:1", How::Page);
+        let (mut now, mut times) = (later(begin), BTreeSet::new());
+        while now.unix < NOW.unix + 6 * 3600 {
+            book.failed(Some(&key(peer)), &[], now);
+            let next = book.next_try(&[], now).unwrap() - NOW.ticks;
+            times.insert(next / 1000);
+            now = later(next + NETWORK_HANDSHAKE_TIME.as_millis() as u64);
+        }
+        times
+    };
+    let shared = calls(1, 2, 0).intersection(&calls(2, 1, 777_000)).count();
+    assert!(shared >= 18, "{shared} in six hours");
 }
 
 #[test]

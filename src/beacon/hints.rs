@@ -1,0 +1,142 @@
+//! The second word of an invitation: addresses that help to reach the inviting node (D8).
+//!
+//! ```text
+//! VIA:<Base32 of 2 octets of SHA-256 of the rest, and for each address its kind, its 4 or 16 octets and 2 of its port>
+//! ```
+//! They prove nothing, and an invitation works without them. Earlier programs ignore the word.
+
+use std::{
+    fmt,
+    net::{SocketAddr, SocketAddrV4},
+};
+
+use data_encoding::BASE32_NOPAD;
+
+use super::{is_reachable, raw_address, read_address};
+use crate::{
+    id::Id,
+    limits::{INTRODUCERS_WANTED, INVITATION_BYTES_MAX, INVITATION_DHT_NODES},
+};
+
+const HEAD: &str = "VIA:";
+
+/// The kinds of addresses.
+const DHT_NODE: u8 = 1;
+const INTRODUCER_V4: u8 = 2;
+const INTRODUCER_V6: u8 = 3;
+
+/// Addresses that help to reach a node.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Hints {
+    /// Reachable peers of the node, which can introduce it.
+    pub introducers: Vec<SocketAddr>,
+    pub dht_nodes: Vec<SocketAddrV4>,
+}
+
+impl Hints {
+    pub fn is_empty(&self) -> bool {
+        self.introducers.is_empty() && self.dht_nodes.is_empty()
+    }
+
+    pub fn encode(&self) -> Vec<u8> {
+        let kind =
+            |address: &SocketAddr| if address.is_ipv4() { INTRODUCER_V4 } else { INTRODUCER_V6 };
+        let introducers = self.introducers.iter().map(|address| (kind(address), *address));
+        let rows = introducers.chain(self.dht_nodes.iter().map(|node| (DHT_NODE, (*node).into())));
+        rows.flat_map(|(kind, address)| [&[kind], &raw_address(&address).0[..]].concat()).collect()
+    }
+
+    /// Parses addresses up to the first unknown kind, and keeps as many as a node writes.
+    pub fn decode(mut bytes: &[u8]) -> Hints {
+        let mut hints = Hints::default();
+        while let Some((kind @ DHT_NODE..=INTRODUCER_V6, rest)) = bytes.split_first() {
+            let length = if *kind == INTRODUCER_V6 { 18 } else { 6 };
+            let Some((octets, rest)) = rest.split_at_checked(length) else { break };
+            bytes = rest;
+            match read_address(octets).ok().filter(is_reachable) {
+                Some(SocketAddr::V4(node)) if *kind == DHT_NODE => hints.dht_nodes.push(node),
+                address => hints.introducers.extend(address),
+            }
+        }
+        hints.introducers.truncate(INTRODUCERS_WANTED);
+        hints.dht_nodes.truncate(INVITATION_DHT_NODES);
+        hints
+    }
+
+    /// Finds the hints in a text with an invitation. They are empty if the word is missing or damaged.
+    pub fn find(text: &str) -> Hints {
+        let upper = text.to_ascii_uppercase();
+        let Some((_, rest)) = upper.rsplit_once(HEAD) else { return Hints::default() };
+        // A mail program may have broken the line. The checksum tells where it ends.
+        let mut code = String::new();
+        for word in rest.split_whitespace() {
+            code.extend(word.chars().filter(char::is_ascii_alphanumeric));
+            if code.len() > INVITATION_BYTES_MAX {
+                break;
+            }
+            let bytes = BASE32_NOPAD.decode(code.as_bytes()).unwrap_or_default();
+            if let Some((sum, rest)) = bytes.split_first_chunk()
+                && *sum == checksum(rest)
+            {
+                return Hints::decode(rest);
+            }
+        }
+        Hints::default()
+    }
+}
+
+impl fmt::Display for Hints {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let bytes = self.encode();
+        write!(f, "{HEAD}{}", BASE32_NOPAD.encode(&[&checksum(&bytes)[..], &bytes].concat()))
+    }
+}
+
+fn checksum(bytes: &[u8]) -> [u8; 2] {
+    let hash = Id::hash(&[bytes]);
+    std::array::from_fn(|n| hash.as_bytes()[n])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        beacon::{Beacon, Invitation},
+        key::SecretKey,
+        limits::PRESENCE_BEACON_BYTES_MAX,
+        page::name::Name,
+    };
+
+    fn hints() -> Hints {
+        let introducers = ["192.0.2.1:31415", "[2001:db8::1]:31415", "[2001:db9::1]:31415"];
+        Hints {
+            introducers: introducers.map(|text| text.parse().unwrap()).into(),
+            dht_nodes: ["192.0.2.2:6881", "192.0.2.3:1"].map(|text| text.parse().unwrap()).into(),
+        }
+    }
+
+    #[test]
+    fn the_longest_line_is_read_and_fits_a_qr_code() {
+        let addresses: Vec<SocketAddr> =
+            (1..=8).map(|n| format!("[2001:db8::{n}]:31415").parse().unwrap()).collect();
+        let key = SecretKey::from_seed(&[1; 32]);
+        let beacon = Beacon::sign_within(&key, &addresses, 1000, PRESENCE_BEACON_BYTES_MAX).ok();
+        let invitation = Invitation { name: Name::parse("via").unwrap(), page: Id::ZERO, beacon };
+        let line = format!("{invitation} {}", hints());
+        let folded = format!("> {}\n> {}. Bye", &line[..line.len() - 20], &line[line.len() - 20..]);
+        for text in [&line, &folded.to_lowercase()] {
+            assert_eq!((text.parse().as_ref(), Hints::find(text)), (Ok(&invitation), hints()));
+        }
+        let code = qrcode::QrCode::with_error_correction_level(&line, qrcode::EcLevel::L).unwrap();
+        assert!(line.len() < 600 && code.width() <= 73, "{} {}", line.len(), code.width());
+    }
+
+    #[test]
+    fn damaged_hints_are_ignored() {
+        let word = hints().to_string();
+        (0..word.len()).for_each(|end| assert!(Hints::find(&word[..end]).is_empty(), "{end}"));
+        let many = Hints::decode(&hints().encode().repeat(50));
+        assert_eq!(many, hints());
+        assert!(Hints::decode(&[INTRODUCER_V4, 224, 0, 0, 1, 0, 1, 9, 9]).is_empty());
+    }
+}

@@ -1,0 +1,26 @@
+//! Tells the node that the user has done something that concerns other machines, which permits the public DHT (D3).
+
+use super::context::Context;
+use crate::{
+    control::request::{Answer, Request},
+    id::Id,
+};
+
+/// Permits the DHT, and prints the notice if this is the first time. Returns whether the DHT is joined.
+///
+/// `is_shared`: the page is announced there. A failure does not stop the command, which can do without the DHT.
+pub fn permit(context: &mut Context, page: Option<Id>, is_shared: bool) -> bool {
+    match context.ask(Request::EnterDht { page, is_shared }) {
+        Ok(Answer::EnteredDht { notice, is_joined }) => {
+            notice.into_iter().for_each(|notice| context.note(format!("note: {notice}")));
+            is_joined
+        }
+        Ok(_) => false,
+        Err(fault) => {
+            tracing::debug!("the DHT is not permitted: {fault}");
+            // A daemon of an earlier version has closed the connection.
+            context.let_go();
+            false
+        }
+    }
+}

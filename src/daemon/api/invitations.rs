@@ -1,0 +1,62 @@
+//! Makes and accepts invitations, and permits entering the public DHT (D3, D8).
+
+use super::beacon;
+use crate::{
+    beacon::{Invitation, hints::Hints},
+    control::request::{Answer, Failure, PageSelector},
+    daemon::handle::DaemonHandle,
+    id::Id,
+    limits::{PEERS_PORT, PRESENCE_BEACON_BYTES_MAX},
+    node::{Node, dht_memory::Permission},
+    peers::Peers,
+};
+
+/// Notes that the user has done something that concerns other machines. Demonstration pages concern none.
+///
+/// With `is_shared`, the page is announced unless the user has said otherwise, so that other members' invitations lead here.
+pub fn enter_dht(node: &Node, page: Option<Id>, is_shared: bool) -> Result<Answer, Failure> {
+    let held = page.and_then(|page| node.page(&page));
+    if held.is_some_and(|held| held.page().is_demonstration()) {
+        return Ok(Answer::EnteredDht { notice: None, is_joined: false });
+    }
+    if let Some(page) = page.filter(|_| is_shared) {
+        node.announce_by_default(&page)?;
+    }
+    let Some(peers) = peers(node) else {
+        node.update_dht_memory(|own| own.permission = own.permission.max(Permission::Given))?;
+        return Ok(Answer::EnteredDht { notice: None, is_joined: false });
+    };
+    let notice = peers.permit_dht()?.map(str::to_owned);
+    if is_shared {
+        peers.expect_callers();
+    }
+    Ok(Answer::EnteredDht { notice, is_joined: peers.is_in_dht() })
+}
+
+/// The line that invites to a page.
+pub fn invite(node: &Node, page: &PageSelector) -> Result<Answer, Failure> {
+    let held = node.select(page)?;
+    let hints = peers(node).map(Peers::invitation_hints).unwrap_or_default();
+    let long = beacon::report(node, PEERS_PORT, PRESENCE_BEACON_BYTES_MAX)?.long;
+    let beacon = long.and_then(|long| match long.parse() {
+        Ok(crate::beacon::Code::Long(beacon)) => Some(beacon),
+        _ => None,
+    });
+    let has_address = beacon.is_some();
+    let invitation =
+        Invitation { name: held.page().name().clone(), page: held.page().id(), beacon };
+    let line =
+        if hints.is_empty() { invitation.to_string() } else { format!("{invitation} {hints}") };
+    Ok(Answer::Invitation { line, has_address })
+}
+
+/// Begins to meet the node that made an invitation.
+pub fn accept(node: &Node, line: &str) -> Result<Answer, Failure> {
+    let invitation: Invitation = line.parse().map_err(Failure::refused)?;
+    let accept = |peers: &Peers| peers.accept_invitation(&invitation, Hints::find(line));
+    Ok(Answer::Accepted { is_searching: peers(node).is_some_and(accept) })
+}
+
+fn peers(node: &Node) -> Option<&Peers> {
+    node.running().and_then(DaemonHandle::peers)
+}

@@ -1,0 +1,348 @@
+//! A node of the DHT without I/O: it takes datagrams and the time, and returns datagrams and results (D3).
+
+#[cfg(test)]
+mod tests;
+
+use std::{
+    collections::{BTreeMap, VecDeque},
+    net::{Ipv4Addr, SocketAddrV4},
+    num::NonZeroUsize,
+};
+
+use lru::LruCache;
+
+use super::{
+    is_public,
+    krpc::{Body, Message, Query},
+    lookup::{Lookup, Responder},
+    routing::{Contact, Key, RoutingTable, id_for},
+    server::Server,
+};
+use crate::{id::Id, limits::*};
+
+/// What a node does for other nodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Role {
+    /// It answers no queries (BEP 43).
+    Client,
+    /// It answers queries, but stays out of the routing tables of BitTorrent clients, whose queries would cost hundreds of
+    /// megabytes a day.
+    ServerForDjdns,
+    Server,
+}
+
+/// Which job is served first when a node's rate limit is near.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Priority {
+    /// A connection waits for it.
+    Urgent,
+    Routine,
+}
+
+pub(crate) type JobId = u64;
+
+/// What the driver has to do.
+#[derive(Debug)]
+pub(crate) enum Output {
+    Send(SocketAddrV4, Vec<u8>),
+    /// A response for a job.
+    Response(JobId, Box<Body>),
+    /// A job has ended. A lookup names the closest nodes.
+    Done(JobId, Vec<Responder>),
+}
+
+pub(crate) struct Engine {
+    role: Role,
+    seed: Id,
+    /// Counts job ids and pseudorandom numbers.
+    counter: u64,
+    table: RoutingTable,
+    server: Option<Server>,
+    /// Addresses to start from while the routing table is almost empty.
+    entries: Vec<SocketAddrV4>,
+    /// The results of recent lookups, by the first octets of their keys. A repeated lookup starts there.
+    recent: LruCache<[u8; 8], Vec<Contact>>,
+    jobs: BTreeMap<JobId, (Job, Priority)>,
+    /// Queries that await a response, by transaction id.
+    pending: BTreeMap<[u8; 4], Pending>,
+    /// For each node, when its rate limit is fully available again.
+    rested_at: LruCache<SocketAddrV4, u64>,
+    /// The smoothed round-trip time in milliseconds.
+    round_trip: u64,
+    /// The latest responders, and the address that each saw.
+    seen_as: VecDeque<(Ipv4Addr, Ipv4Addr)>,
+    maintains_at: u64,
+    outputs: Vec<Output>,
+}
+
+enum Job {
+    Lookup(Lookup, Query),
+    /// Queries that are not sent yet.
+    Batch(Vec<(SocketAddrV4, Query)>),
+}
+
+struct Pending {
+    job: Option<JobId>,
+    to: SocketAddrV4,
+    sent_at: u64,
+}
+
+impl Engine {
+    /// `seed` must be secret and random. Times are milliseconds of a monotonic clock.
+    pub fn new(role: Role, seed: Id, now: u64) -> Engine {
+        let derive = |label: &[u8]| Id::hash(&[seed.as_bytes(), label]);
+        let own = derive(b"id");
+        let capacity = NonZeroUsize::new(DHT_CACHED_MAX).unwrap_or(NonZeroUsize::MIN);
+        Engine {
+            role,
+            seed,
+            counter: 0,
+            table: RoutingTable::new(std::array::from_fn(|n| own.as_bytes()[n])),
+            server: (role != Role::Client).then(|| Server::new(derive(b"tokens"), now)),
+            entries: Vec::new(),
+            recent: LruCache::new(capacity),
+            jobs: BTreeMap::new(),
+            pending: BTreeMap::new(),
+            rested_at: LruCache::new(capacity),
+            round_trip: 0,
+            seen_as: VecDeque::new(),
+            maintains_at: now,
+            outputs: Vec::new(),
+        }
+    }
+
+    pub fn table(&self) -> &RoutingTable {
+        &self.table
+    }
+
+    /// The next pseudorandom number.
+    pub fn random(&mut self) -> Id {
+        self.counter += 1;
+        Id::hash(&[self.seed.as_bytes(), &self.counter.to_be_bytes()])
+    }
+
+    pub fn serves(&self) -> bool {
+        self.server.is_some()
+    }
+
+    /// Replaces the addresses from which lookups start while few nodes are known.
+    pub fn set_entries(&mut self, entries: Vec<SocketAddrV4>) {
+        self.entries = entries;
+    }
+
+    /// The closest nodes that the last lookup of this key, or of a key with the same beginning, found.
+    pub fn recent(&mut self, key: &Key) -> Vec<Contact> {
+        self.recent.get(&prefix(key)).cloned().unwrap_or_default()
+    }
+
+    /// Starts a lookup that sends `query` to ever closer nodes.
+    pub fn look_up(&mut self, key: Key, query: Query, priority: Priority, now: u64) -> JobId {
+        let mut lookup = Lookup::new(key);
+        for contact in self.recent(&key).into_iter().chain(self.table.closest(&key, true)) {
+            lookup.add(Some(contact.id), contact.address);
+        }
+        let is_join = matches!(query, Query::FindNode(_));
+        if is_join || self.table.working().next().is_none() {
+            self.entries.iter().for_each(|entry| lookup.add(None, *entry));
+        }
+        let job = self.add(Job::Lookup(lookup, query), priority);
+        let stored = self.server.as_ref().map(|own| own.add_stored(&key, Body::default(), now));
+        self.outputs.extend(stored.map(|body| Output::Response(job, Box::new(body))));
+        job
+    }
+
+    /// Starts a job that sends each query to its node.
+    pub fn send_all(&mut self, queries: Vec<(SocketAddrV4, Query)>, priority: Priority) -> JobId {
+        self.add(Job::Batch(queries), priority)
+    }
+
+    pub fn cancel(&mut self, job: JobId) {
+        self.jobs.remove(&job);
+    }
+
+    /// Handles a datagram.
+    pub fn receive(&mut self, datagram: &[u8], from: SocketAddrV4, now: u64) {
+        let Some(message) = Message::decode(datagram) else { return };
+        if message.y == "q" {
+            return self.serve(message, from, now);
+        }
+        let Ok(transaction) = <[u8; 4]>::try_from(&message.t[..]) else { return };
+        if self.pending.get(&transaction).is_none_or(|pending| pending.to != from) {
+            return;
+        }
+        let Some(Pending { job, sent_at, .. }) = self.pending.remove(&transaction) else { return };
+        self.round_trip = (self.round_trip * 7 + now.saturating_sub(sent_at)) / 8;
+        let seen_as = message.seen_as();
+        let Some((id, body)) = message.r.and_then(|body| Some((*body.id?, body))) else {
+            return self.fail(job, from);
+        };
+        let contact = Contact { id, address: from };
+        self.table.responded(contact, now);
+        if let Some(seen_as) = seen_as {
+            self.note_own_address(*from.ip(), *seen_as.ip(), now);
+        }
+        let own = self.table.own_id();
+        let Some((id, (job, _))) = job.and_then(|id| Some((id, self.jobs.get_mut(&id)?))) else {
+            return;
+        };
+        if let Job::Lookup(lookup, _) = job {
+            lookup.responded(contact, body.token.as_ref().map(|token| token.to_vec()));
+            // A node on the internet cannot direct queries into this machine's networks.
+            let is_allowed = |ip: &Ipv4Addr| is_public(*ip) || !is_public(*from.ip());
+            let named = body.contacts().take(2 * DHT_BUCKET);
+            let named = named.filter(|node| node.id != own && is_allowed(node.address.ip()));
+            named.for_each(|node| lookup.add(Some(node.id), node.address));
+        }
+        self.outputs.push(Output::Response(id, Box::new(body)));
+    }
+
+    /// Handles timeouts, sends what is due, and returns all outputs since the last call.
+    pub fn advance(&mut self, now: u64) -> Vec<Output> {
+        let timeout = DHT_QUERY_TIMEOUT.as_millis() as u64;
+        let expired = self.pending.extract_if(.., |_, pending| now >= pending.sent_at + timeout);
+        for (_, Pending { job, to, .. }) in expired.collect::<Vec<_>>() {
+            self.table.failed(to);
+            self.fail(job, to);
+        }
+        let mut jobs: Vec<_> = std::mem::take(&mut self.jobs).into_iter().collect();
+        jobs.sort_by_key(|(_, (_, priority))| *priority == Priority::Routine);
+        for (id, (mut job, priority)) in jobs {
+            match self.step(id, &mut job, priority, now) {
+                Some(closest) => self.outputs.push(Output::Done(id, closest)),
+                None => _ = self.jobs.insert(id, (job, priority)),
+            }
+        }
+        if self.serves() && now >= self.maintains_at {
+            self.maintains_at = now + DHT_CHECK_EVERY.as_millis() as u64;
+            let before = now.saturating_sub(DHT_SLOT.as_millis() as u64);
+            if let Some(stale) = self.table.take_stale(before, now) {
+                self.send(None, stale, &Query::Ping, now);
+            }
+        }
+        std::mem::take(&mut self.outputs)
+    }
+
+    /// Milliseconds until [`Engine::advance`] has to be called, if no datagram arrives. `None`: never.
+    pub fn patience(&self) -> Option<u64> {
+        let is_busy = !self.jobs.is_empty() || !self.pending.is_empty();
+        let idle = self.serves().then_some(DHT_CHECK_EVERY);
+        is_busy.then_some(DHT_TICK).or(idle).map(|span| span.as_millis() as u64)
+    }
+
+    fn add(&mut self, job: Job, priority: Priority) -> JobId {
+        self.counter += 1;
+        self.jobs.insert(self.counter, (job, priority));
+        self.counter
+    }
+
+    /// Sends the queries of a job that are due. Returns its result if it has ended.
+    fn step(
+        &mut self,
+        id: JobId,
+        job: &mut Job,
+        priority: Priority,
+        now: u64,
+    ) -> Option<Vec<Responder>> {
+        match job {
+            Job::Lookup(lookup, query) => {
+                let overdue_at = now + (3 * self.round_trip).max(DHT_OVERDUE.as_millis() as u64);
+                for to in lookup.next(now, overdue_at, |to| self.take_permit(to, priority, now)) {
+                    self.send(Some(id), to, query, now);
+                }
+                let closest = lookup.is_done(now).then(|| lookup.closest())?;
+                if !closest.is_empty() {
+                    let contacts = closest.iter().map(|(contact, _)| *contact).collect();
+                    self.recent.put(prefix(&lookup.key()), contacts);
+                }
+                Some(closest)
+            }
+            Job::Batch(queries) => {
+                queries.retain(|(to, query)| {
+                    let may_send = self.take_permit(*to, priority, now);
+                    if may_send {
+                        self.send(Some(id), *to, query, now);
+                    }
+                    !may_send
+                });
+                let is_waiting = self.pending.values().any(|pending| pending.job == Some(id));
+                (queries.is_empty() && !is_waiting).then(Vec::new)
+            }
+        }
+    }
+
+    /// Counts a query to a node. False: it has to wait. libtorrent bans an address after 50 packets in 10 s.
+    fn take_permit(&mut self, to: SocketAddrV4, priority: Priority, now: u64) -> bool {
+        let every = DHT_QUERY_EVERY.as_millis() as u64;
+        let burst = match priority {
+            Priority::Urgent => DHT_QUERY_BURST,
+            Priority::Routine => DHT_QUERY_BURST / 2,
+        };
+        let rested_at = self.rested_at.get_or_insert_mut(to, || now);
+        let after = now.max(*rested_at) + every;
+        let may_send = after <= now + burst * every;
+        if may_send {
+            *rested_at = after;
+        }
+        may_send
+    }
+
+    fn send(&mut self, job: Option<JobId>, to: SocketAddrV4, query: &Query, now: u64) {
+        let random = self.random();
+        // Earlier djdns nodes accept transaction ids of 4 octets only.
+        let transaction = std::array::from_fn(|n| random.as_bytes()[n]);
+        let is_read_only = match self.role {
+            Role::Client => true,
+            Role::ServerForDjdns => to.port() != DHT_PORT,
+            Role::Server => false,
+        };
+        let datagram = query.encode(&transaction, self.table.own_id(), is_read_only);
+        self.pending.insert(transaction, Pending { job, to, sent_at: now });
+        self.outputs.push(Output::Send(to, datagram));
+    }
+
+    fn fail(&mut self, job: Option<JobId>, address: SocketAddrV4) {
+        if let Some((Job::Lookup(lookup, _), _)) = job.and_then(|id| self.jobs.get_mut(&id)) {
+            lookup.failed(address);
+        }
+    }
+
+    fn serve(&mut self, message: Message, from: SocketAddrV4, now: u64) {
+        let (Some(server), Some(name), Some(query)) = (&mut self.server, &message.q, &message.a)
+        else {
+            return;
+        };
+        if message.t.len() > DHT_TRANSACTION_BYTES_MAX {
+            return;
+        }
+        let Some(result) = server.answer((name, query), from, &self.table, now) else { return };
+        self.outputs.push(Output::Send(from, Message::reply(message.t, from, result).encode()));
+        // The source address may be forged, so the sender is listed only after it has answered a ping.
+        let sender = query.id.filter(|_| message.ro != Some(1));
+        if sender.is_some_and(|id| self.table.wants(&Contact { id: *id, address: from }))
+            && self.pending.len() < DHT_LOOKUP_QUERIES_MAX
+            && self.pending.values().all(|pending| pending.to != from)
+        {
+            self.send(None, from, &Query::Ping, now);
+        }
+    }
+
+    /// Takes the id that BEP 42 requires, once several nodes agree on the public address.
+    fn note_own_address(&mut self, responder: Ipv4Addr, own: Ipv4Addr, now: u64) {
+        if self.role != Role::Server || !is_public(own) {
+            return;
+        }
+        self.seen_as.retain(|(known, _)| *known != responder);
+        self.seen_as.push_front((responder, own));
+        self.seen_as.truncate(DHT_BUCKET);
+        let votes = self.seen_as.iter().filter(|(_, seen)| *seen == own).count();
+        let id = id_for(own, self.table.own_id());
+        if votes > DHT_BUCKET / 2 && id != self.table.own_id() {
+            self.table.set_own_id(id);
+            self.look_up(id, Query::FindNode(id), Priority::Routine, now);
+        }
+    }
+}
+
+fn prefix(key: &Key) -> [u8; 8] {
+    std::array::from_fn(|n| key[n])
+}

@@ -1,0 +1,162 @@
+//! Engines that exchange datagrams in memory.
+
+use super::*;
+use crate::{discovery::dht::krpc::Item, key::SecretKey};
+
+const KEY: Key = [7; 20];
+
+struct World {
+    engines: Vec<Engine>,
+    now: u64,
+    /// Time, sender and receiver of each datagram, and its length.
+    sent: Vec<(u64, usize, usize, usize)>,
+}
+
+fn address(n: usize) -> SocketAddrV4 {
+    SocketAddrV4::new((0x0b00_0000 + n as u32 * 0x0101).into(), 6881)
+}
+
+impl World {
+    /// So many servers that have joined, and then one client.
+    fn new(servers: usize) -> World {
+        let mut world = World { engines: Vec::new(), now: 0, sent: Vec::new() };
+        for n in 0..=servers {
+            let role = if n < servers { Role::Server } else { Role::Client };
+            let mut engine = Engine::new(role, Id::hash(&[&n.to_be_bytes()]), world.now);
+            engine.set_entries((n > 0).then(|| address(n / 2)).into_iter().collect());
+            world.engines.push(engine);
+            let own = world.engines[n].table.own_id();
+            world.look_up(n, own, Query::FindNode(own));
+        }
+        world
+    }
+
+    /// Delivers datagrams until a node has no jobs. Returns its responses, and the result of its last job.
+    fn run(&mut self, node: usize) -> (Vec<Body>, Vec<Responder>) {
+        let (mut responses, mut closest) = (Vec::new(), Vec::new());
+        let mut due = VecDeque::from([node]);
+        while let Some(from) = due.pop_front() {
+            for output in self.engines[from].advance(self.now) {
+                match output {
+                    Output::Send(to, datagram) => {
+                        let to = (to.ip().to_bits() - 0x0b00_0000) as usize / 0x0101;
+                        self.sent.push((self.now, from, to, datagram.len()));
+                        self.engines[to].receive(&datagram, address(from), self.now);
+                        due.push_back(to);
+                    }
+                    Output::Response(_, body) if from == node => responses.push(*body),
+                    Output::Done(_, found) if from == node => closest = found,
+                    _ => {}
+                }
+            }
+            if due.is_empty() && !self.engines[node].jobs.is_empty() {
+                self.now += 100;
+                due.push_back(node);
+            }
+        }
+        (responses, closest)
+    }
+
+    fn look_up(&mut self, node: usize, key: Key, query: Query) -> (Vec<Body>, Vec<Responder>) {
+        self.engines[node].look_up(key, query, Priority::Urgent, self.now);
+        self.run(node)
+    }
+
+    /// Stores something at the closest nodes, and returns how many accepted it.
+    fn store(&mut self, node: usize, key: Key, query: impl Fn(Vec<u8>) -> Query) -> usize {
+        let (_, closest) = self.look_up(node, key, Query::GetPeers(key));
+        let queries = closest.into_iter().map(|(at, token)| (at.address, query(token.unwrap())));
+        self.engines[node].send_all(queries.collect(), Priority::Urgent);
+        self.run(node).0.len()
+    }
+
+    fn peers(&mut self, node: usize) -> Vec<SocketAddrV4> {
+        let (responses, _) = self.look_up(node, KEY, Query::GetPeers(KEY));
+        let mut peers: Vec<SocketAddrV4> = responses.iter().flat_map(Body::peers).collect();
+        peers.dedup();
+        peers
+    }
+}
+
+fn announce(token: Vec<u8>) -> Query {
+    Query::Announce { key: KEY, port: 6881, token }
+}
+
+#[test]
+fn announcements_are_found_until_they_expire() {
+    let mut world = World::new(60);
+    assert_eq!(world.store(60, KEY, announce), DHT_BUCKET);
+    assert_eq!(world.peers(3), [address(60)]);
+    world.now += DHT_ANNOUNCEMENT_LIFE.as_millis() as u64;
+    assert_eq!(world.peers(3), []);
+}
+
+#[test]
+fn a_repeated_lookup_queries_only_the_closest() {
+    let mut world = World::new(60);
+    world.peers(60);
+    world.sent.clear();
+    world.peers(60);
+    assert_eq!(world.sent.iter().filter(|(_, from, ..)| *from == 60).count(), DHT_BUCKET);
+}
+
+#[test]
+fn servers_take_bep_42_ids_and_list_no_client() {
+    let world = World::new(30);
+    let last = world.engines[29].table();
+    assert_eq!(id_for(*address(29).ip(), last.own_id()), last.own_id());
+    assert!(last.working().count() >= DHT_BUCKET);
+    let mut listed = world.engines.iter().flat_map(|engine| engine.table.working());
+    assert!(listed.all(|contact| contact.address != address(30)));
+}
+
+/// libtorrent bans an address that sends 50 packets in 10 s.
+#[test]
+fn no_node_gets_more_than_40_queries_in_10_s() {
+    let mut world = World::new(4);
+    for page in 0..100 {
+        world.engines[4].look_up([page; 20], Query::GetPeers([page; 20]), Priority::Urgent, 0);
+    }
+    world.run(4);
+    let to_first = world.sent.iter().filter(|(_, from, to, _)| (*from, *to) == (4, 0));
+    let times: Vec<u64> = to_first.map(|(at, ..)| *at).collect();
+    assert!(times.len() > 100);
+    assert!(times.windows(41).all(|window| window[40] - window[0] >= 10_000), "{times:?}");
+}
+
+/// libtorrent sends transaction ids of 2 octets.
+#[test]
+fn short_transaction_ids_are_answered() {
+    let mut engine = Engine::new(Role::Server, Id::ZERO, 0);
+    engine.receive(&Query::Ping.encode(b"aa", KEY, true), address(1), 0);
+    let [Output::Send(to, reply)] = &engine.advance(0)[..] else { panic!("one reply") };
+    let reply = Message::decode(reply).unwrap();
+    assert_eq!((*to, &reply.t[..], reply.seen_as()), (address(1), &b"aa"[..], Some(address(1))));
+}
+
+#[test]
+fn wrong_tokens_and_old_items_are_refused() {
+    let mut world = World::new(3);
+    assert_eq!(world.store(3, KEY, |_| announce(vec![0; 8])), 0);
+    let signer = SecretKey::from_seed(&[1; 32]);
+    let key = Item::key(signer.public().as_bytes(), b"salt");
+    for (sequence, bytes, accepted) in [(5, 10, 3), (4, 10, 0), (5, 11, 0), (6, 1001, 0), (6, 9, 3)]
+    {
+        let item = Item::sign(&signer, b"salt", sequence, &vec![0; bytes]);
+        let put = |token| Query::Put { item: item.clone(), token };
+        assert_eq!(world.store(3, key, put), accepted, "{sequence} {bytes}");
+    }
+}
+
+#[test]
+fn a_response_from_another_address_is_ignored() {
+    let mut engine = Engine::new(Role::Client, Id::ZERO, 0);
+    engine.send_all(vec![(address(1), Query::Ping)], Priority::Urgent);
+    let [Output::Send(_, query)] = &engine.advance(0)[..] else { panic!("one query") };
+    let body = Body { id: Some(KEY.into()), ..Body::default() };
+    let reply = Message::reply(Message::decode(query).unwrap().t, address(0), Ok(body)).encode();
+    engine.receive(&reply, address(2), 1);
+    assert!(engine.advance(1).is_empty());
+    engine.receive(&reply, address(1), 2);
+    assert!(matches!(engine.advance(2)[..], [Output::Response(..), Output::Done(..)]));
+}

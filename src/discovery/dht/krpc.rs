@@ -1,0 +1,244 @@
+//! KRPC, the messages of the BitTorrent DHT (BEP 5, 42, 43, 44; D3).
+
+use std::net::{Ipv4Addr, SocketAddrV4};
+
+use ed25519_dalek::{Signature, VerifyingKey};
+use serde::{Deserialize, Serialize};
+use serde_bencode::value::Value;
+use serde_bytes::{ByteArray, ByteBuf};
+
+use super::routing::{Contact, Key};
+use crate::key::SecretKey;
+
+/// Nested lists and dictionaries in a message (choice: the deepest known message has 3).
+const DEPTH_MAX: usize = 8;
+
+/// A query, a response or an error. The fields have the names of the BEPs.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Message {
+    /// The transaction id, of any length.
+    pub t: ByteBuf,
+    /// `q`, `r` or `e`.
+    pub y: String,
+    pub q: Option<String>,
+    pub a: Option<Body>,
+    pub r: Option<Body>,
+    pub e: Option<Vec<Value>>,
+    /// The address from which the query came (BEP 42).
+    pub ip: Option<ByteBuf>,
+    /// 1 if the sender answers no queries (BEP 43).
+    pub ro: Option<i64>,
+}
+
+/// The arguments of a query, or the values of a response.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Body {
+    pub id: Option<ByteArray<20>>,
+    pub target: Option<ByteArray<20>>,
+    pub info_hash: Option<ByteArray<20>>,
+    pub port: Option<u16>,
+    pub implied_port: Option<i64>,
+    pub token: Option<ByteBuf>,
+    pub nodes: Option<ByteBuf>,
+    pub values: Option<Vec<ByteBuf>>,
+    pub k: Option<ByteArray<32>>,
+    pub salt: Option<ByteBuf>,
+    pub seq: Option<i64>,
+    pub cas: Option<i64>,
+    pub sig: Option<ByteArray<64>>,
+    pub v: Option<ByteBuf>,
+}
+
+/// A query that this node sends.
+#[derive(Clone, Debug)]
+pub(crate) enum Query {
+    Ping,
+    FindNode(Key),
+    GetPeers(Key),
+    Get(Key),
+    Announce { key: Key, port: u16, token: Vec<u8> },
+    Put { item: Item, token: Vec<u8> },
+}
+
+/// A mutable item with a valid signature (BEP 44).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Item {
+    pub signer: [u8; 32],
+    pub salt: Vec<u8>,
+    pub sequence: i64,
+    pub value: Vec<u8>,
+    pub signature: [u8; 64],
+}
+
+impl Message {
+    /// Parses a datagram. `None` if it is malformed.
+    pub fn decode(datagram: &[u8]) -> Option<Message> {
+        is_shallow(datagram).then(|| serde_bencode::from_bytes(datagram).ok())?
+    }
+
+    pub fn encode(&self) -> Vec<u8> {
+        // Only floats and maps with other keys than strings fail.
+        serde_bencode::to_bytes(self).unwrap_or_default()
+    }
+
+    /// The response to a query that came from `from`, or an error with its code.
+    pub fn reply(t: ByteBuf, from: SocketAddrV4, result: Result<Body, (i64, &str)>) -> Message {
+        let message = Message { t, ip: Some(write_address(from).into()), ..Message::default() };
+        match result {
+            Ok(body) => Message { y: "r".to_owned(), r: Some(body), ..message },
+            Err((code, text)) => {
+                let e = Some(vec![Value::Int(code), Value::Bytes(text.into())]);
+                Message { y: "e".to_owned(), e, ..message }
+            }
+        }
+    }
+
+    /// The address at which the responder saw this node.
+    pub fn seen_as(&self) -> Option<SocketAddrV4> {
+        read_address(self.ip.as_ref()?)
+    }
+}
+
+impl Query {
+    pub fn encode(&self, transaction: &[u8], sender: Key, is_read_only: bool) -> Vec<u8> {
+        let own = Body { id: Some(sender.into()), ..Body::default() };
+        let (name, body) = match self.clone() {
+            Query::Ping => ("ping", own),
+            Query::FindNode(key) => ("find_node", Body { target: Some(key.into()), ..own }),
+            Query::GetPeers(key) => ("get_peers", Body { info_hash: Some(key.into()), ..own }),
+            Query::Get(key) => ("get", Body { target: Some(key.into()), ..own }),
+            Query::Announce { key, port, token } => {
+                let (info_hash, token) = (Some(key.into()), Some(token.into()));
+                ("announce_peer", Body { info_hash, port: Some(port), token, ..own })
+            }
+            Query::Put { item, token } => {
+                // BEP 44 has no target here, but earlier djdns nodes require it.
+                let target = Some(Item::key(&item.signer, &item.salt).into());
+                let (salt, token) = (Some(item.salt.clone().into()), Some(token.into()));
+                ("put", item.write(Body { target, salt, token, ..own }))
+            }
+        };
+        let (t, y, q) = (transaction.to_vec().into(), "q".to_owned(), Some(name.to_owned()));
+        let ro = is_read_only.then_some(1);
+        Message { t, y, q, a: Some(body), ro, ..Message::default() }.encode()
+    }
+}
+
+impl Body {
+    /// The nodes of a response, without impossible addresses.
+    pub fn contacts(&self) -> impl Iterator<Item = Contact> {
+        let rows = self.nodes.iter().flat_map(|nodes| nodes.chunks_exact(26));
+        rows.filter_map(|row| {
+            let (id, address) = row.split_first_chunk()?;
+            Some(Contact { id: *id, address: read_address(address)? })
+        })
+    }
+
+    /// The announced addresses of a response, without impossible addresses.
+    pub fn peers(&self) -> impl Iterator<Item = SocketAddrV4> {
+        self.values.iter().flatten().filter_map(|value| read_address(value))
+    }
+}
+
+impl Item {
+    pub fn sign(signer: &SecretKey, salt: &[u8], sequence: i64, value: &[u8]) -> Item {
+        let signature = signer.sign_item(salt, sequence, value).0;
+        let (signer, salt, value) = (*signer.public().as_bytes(), salt.to_vec(), value.to_vec());
+        Item { signer, salt, sequence, value, signature }
+    }
+
+    /// The key under which the item of a signer is stored.
+    pub fn key(signer: &[u8; 32], salt: &[u8]) -> Key {
+        sha1_smol::Sha1::from([signer, salt].concat()).digest().bytes()
+    }
+
+    /// The item in a message. `None` if there is none, or its signature is wrong.
+    pub fn read(body: &Body, salt: &[u8]) -> Option<Item> {
+        let (signer, signature, sequence) = (*body.k?, *body.sig?, body.seq?);
+        let value = body.v.as_ref()?.to_vec();
+        let head = if salt.is_empty() { String::new() } else { format!("4:salt{}:", salt.len()) };
+        let middle = format!("3:seqi{sequence}e1:v{}:", value.len());
+        let signed = [head.as_bytes(), salt, middle.as_bytes(), &value].concat();
+        let key = VerifyingKey::from_bytes(&signer).ok()?;
+        key.verify_strict(&signed, &Signature::from_bytes(&signature)).ok()?;
+        Some(Item { signer, salt: salt.to_vec(), sequence, value, signature })
+    }
+
+    /// Adds the item to a message, without its salt.
+    pub fn write(&self, body: Body) -> Body {
+        let (k, sig) = (Some(self.signer.into()), Some(self.signature.into()));
+        Body { k, sig, seq: Some(self.sequence), v: Some(self.value.clone().into()), ..body }
+    }
+}
+
+/// Encodes an address in 6 octets.
+pub(crate) fn write_address(address: SocketAddrV4) -> Vec<u8> {
+    [&address.ip().octets()[..], &address.port().to_be_bytes()].concat()
+}
+
+/// Parses an address of 6 octets. `None` if no node can have it.
+pub(crate) fn read_address(octets: &[u8]) -> Option<SocketAddrV4> {
+    let [a, b, c, d, high, low] = octets.try_into().ok()?;
+    let (ip, port) = (Ipv4Addr::new(a, b, c, d), u16::from_be_bytes([high, low]));
+    let is_possible = port != 0 && a != 0 && !ip.is_multicast() && !ip.is_broadcast();
+    is_possible.then(|| SocketAddrV4::new(ip, port))
+}
+
+/// Whether bencoded bytes are nested at most [`DEPTH_MAX`] deep. The parser recurses without a limit.
+fn is_shallow(mut bytes: &[u8]) -> bool {
+    let mut depth = 0_usize;
+    while let Some(first) = bytes.first() {
+        let length = match first {
+            b'd' | b'l' | b'e' => {
+                depth = if *first == b'e' { depth.saturating_sub(1) } else { depth + 1 };
+                Some(1)
+            }
+            b'i' => memchr::memchr(b'e', bytes).map(|end| end + 1),
+            _ => memchr::memchr(b':', bytes).and_then(|colon| {
+                let length: usize = str::from_utf8(&bytes[..colon]).ok()?.parse().ok()?;
+                length.checked_add(colon + 1)
+            }),
+        };
+        match length.and_then(|length| bytes.get(length..)) {
+            Some(rest) if depth <= DEPTH_MAX => bytes = rest,
+            _ => return false,
+        }
+    }
+    true
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_ping_is_encoded_as_in_bep_5() {
+        let ping = Query::Ping.encode(b"aa", *b"abcdefghij0123456789", false);
+        assert_eq!(ping, b"d1:ad2:id20:abcdefghij0123456789e1:q4:ping1:t2:aa1:y1:qe");
+    }
+
+    #[test]
+    fn errors_and_unknown_fields_are_parsed() {
+        let error = Message::decode(b"d1:eli201e3:bade1:t2:aa1:v4:LT201:y1:ee").unwrap();
+        assert_eq!((&error.t[..], &*error.y), (&b"aa"[..], "e"));
+    }
+
+    #[test]
+    fn malformed_datagrams_are_dropped() {
+        let deep = [&b"d1:x"[..], &[b'l'; 900], &[b'e'; 901]].concat();
+        for datagram in [&deep[..], b"", b"d", b"d1:t99999999999999999999:ae", b"d1:ad2:id1:xee"] {
+            assert!(Message::decode(datagram).is_none(), "{datagram:?}");
+        }
+    }
+
+    #[test]
+    fn a_changed_item_is_refused() {
+        let item = Item::sign(&SecretKey::from_seed(&[1; 32]), b"salt", 7, b"value");
+        let body = item.write(Body::default());
+        assert_eq!(Item::read(&body, b"salt"), Some(item));
+        assert_eq!(Item::read(&body, b"pepper"), None);
+        assert_eq!(Item::read(&Body { seq: Some(i64::MAX), ..body }, b"salt"), None);
+    }
+}

@@ -1,0 +1,187 @@
+//! The iterative search for the nodes that are closest to a key (BEP 5; D3).
+
+use std::net::SocketAddrV4;
+
+use super::routing::{Contact, Key, distance};
+use crate::limits::{
+    DHT_BUCKET, DHT_LOOKUP_CANDIDATES_MAX, DHT_LOOKUP_PARALLEL, DHT_LOOKUP_QUERIES_MAX,
+    DHT_NODES_PER_IP,
+};
+
+/// A lookup in progress.
+pub(crate) struct Lookup {
+    key: Key,
+    /// Closest first. Nodes with an unknown id come before all others.
+    candidates: Vec<Candidate>,
+    queries: usize,
+}
+
+struct Candidate {
+    id: Option<Key>,
+    address: SocketAddrV4,
+    state: State,
+}
+
+#[derive(Clone, PartialEq, Eq)]
+enum State {
+    New,
+    /// The response is overdue from this time on, in ticks.
+    Queried(u64),
+    /// With the token that permits storing there.
+    Responded(Option<Vec<u8>>),
+    Failed,
+}
+
+/// A node that has responded, with its token.
+pub(crate) type Responder = (Contact, Option<Vec<u8>>);
+
+impl Lookup {
+    pub fn new(key: Key) -> Lookup {
+        Lookup { key, candidates: Vec::new(), queries: 0 }
+    }
+
+    pub fn key(&self) -> Key {
+        self.key
+    }
+
+    /// Adds a node that may be queried.
+    pub fn add(&mut self, id: Option<Key>, address: SocketAddrV4) {
+        let at_ip = self.candidates.iter().filter(|known| known.address.ip() == address.ip());
+        let is_known = at_ip.clone().any(|known| known.address == address);
+        if is_known || at_ip.count() >= DHT_NODES_PER_IP && !address.ip().is_loopback() {
+            return;
+        }
+        self.candidates.push(Candidate { id, address, state: State::New });
+        self.sort();
+        if self.candidates.len() > DHT_LOOKUP_CANDIDATES_MAX
+            && let Some(at) = self.candidates.iter().rposition(|known| known.state == State::New)
+        {
+            self.candidates.remove(at);
+        }
+    }
+
+    /// The nodes to query now, as far as `may_send` permits. Their responses are overdue at `overdue_at`.
+    pub fn next(
+        &mut self,
+        now: u64,
+        overdue_at: u64,
+        mut may_send: impl FnMut(SocketAddrV4) -> bool,
+    ) -> Vec<SocketAddrV4> {
+        let is_awaited = |state: &State| matches!(state, State::Queried(at) if *at > now);
+        let awaited = self.candidates.iter().filter(|known| is_awaited(&known.state)).count();
+        let permits = DHT_LOOKUP_PARALLEL.saturating_sub(awaited);
+        let permits = permits.min(DHT_LOOKUP_QUERIES_MAX - self.queries);
+        let front = self.candidates.iter_mut().filter(|known| known.counts(now)).take(DHT_BUCKET);
+        let chosen = front.filter(|known| known.state == State::New && may_send(known.address));
+        let query = |known: &mut Candidate| {
+            known.state = State::Queried(overdue_at);
+            known.address
+        };
+        let addresses: Vec<SocketAddrV4> = chosen.take(permits).map(query).collect();
+        self.queries += addresses.len();
+        addresses
+    }
+
+    /// Records a response.
+    pub fn responded(&mut self, contact: Contact, token: Option<Vec<u8>>) {
+        if let Some(known) = self.candidate(contact.address) {
+            (known.id, known.state) = (Some(contact.id), State::Responded(token));
+        }
+        self.sort();
+    }
+
+    /// Records a timeout or an error.
+    pub fn failed(&mut self, address: SocketAddrV4) {
+        self.candidate(address).into_iter().for_each(|known| known.state = State::Failed);
+    }
+
+    /// Whether the closest nodes have responded. Overdue responses are awaited only while too few nodes have.
+    pub fn is_done(&self, now: u64) -> bool {
+        let front = || self.candidates.iter().filter(|known| known.counts(now)).take(DHT_BUCKET);
+        let has_responded = |known: &Candidate| matches!(known.state, State::Responded(_));
+        let is_complete = front().count() == DHT_BUCKET && front().all(has_responded);
+        let can_query =
+            self.queries < DHT_LOOKUP_QUERIES_MAX && front().any(|known| known.state == State::New);
+        let is_waiting = self.candidates.iter().any(|one| matches!(one.state, State::Queried(_)));
+        is_complete || !can_query && !is_waiting
+    }
+
+    /// The closest nodes that have responded.
+    pub fn closest(&self) -> Vec<Responder> {
+        let responder = |known: &Candidate| match &known.state {
+            State::Responded(token) => {
+                Some((Contact { id: known.id?, address: known.address }, token.clone()))
+            }
+            _ => None,
+        };
+        self.candidates.iter().filter_map(responder).take(DHT_BUCKET).collect()
+    }
+
+    fn candidate(&mut self, address: SocketAddrV4) -> Option<&mut Candidate> {
+        self.candidates.iter_mut().find(|known| known.address == address)
+    }
+
+    fn sort(&mut self) {
+        self.candidates.sort_by_key(|known| known.id.map(|id| distance(&id, &self.key)));
+    }
+}
+
+impl Candidate {
+    /// Whether it has responded, or is still expected to.
+    fn counts(&self, now: u64) -> bool {
+        match self.state {
+            State::New | State::Responded(_) => true,
+            State::Queried(overdue_at) => overdue_at > now,
+            State::Failed => false,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn contact(n: u32) -> Contact {
+        let mut id = [0; 20];
+        id[..4].copy_from_slice(&n.to_be_bytes());
+        Contact { id, address: SocketAddrV4::new((0x0b00_0000 + n).into(), 6881) }
+    }
+
+    fn number(address: SocketAddrV4) -> u32 {
+        address.ip().to_bits() - 0x0b00_0000
+    }
+
+    #[test]
+    fn silent_nodes_do_not_hold_up_a_lookup() {
+        let mut lookup = Lookup::new([0; 20]);
+        (1..=20).for_each(|n| lookup.add(Some(contact(n).id), contact(n).address));
+        let mut now = 0;
+        while !lookup.is_done(now) {
+            let queried = lookup.next(now, now + 500, |_| true).into_iter().map(number);
+            queried.filter(|n| n % 2 == 0).for_each(|n| lookup.responded(contact(n), None));
+            now += 100;
+        }
+        let closest: Vec<u32> = lookup.closest().iter().map(|(c, _)| number(c.address)).collect();
+        assert_eq!(closest, [2, 4, 6, 8, 10, 12, 14, 16]);
+        assert!(now < 2000, "{now}");
+    }
+
+    #[test]
+    fn ever_closer_invented_nodes_end_at_a_limit() {
+        let mut lookup = Lookup::new([0; 20]);
+        let (mut invented, mut queries) = (100_000, 0);
+        lookup.add(None, contact(invented).address);
+        while !lookup.is_done(0) {
+            for address in lookup.next(0, 1, |_| true) {
+                queries += 1;
+                lookup.responded(contact(number(address)), None);
+                for _ in 0..8 {
+                    invented -= 1;
+                    lookup.add(Some(contact(invented).id), contact(invented).address);
+                }
+            }
+        }
+        assert_eq!(queries, DHT_LOOKUP_QUERIES_MAX);
+        assert!(lookup.candidates.len() <= DHT_LOOKUP_CANDIDATES_MAX);
+    }
+}

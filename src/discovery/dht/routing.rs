@@ -1,0 +1,161 @@
+//! Node ids and the routing table of the DHT (BEP 5, 42; D3).
+
+use std::net::{Ipv4Addr, SocketAddrV4};
+
+use crate::limits::{DHT_BUCKET, DHT_NODES_PER_IP};
+
+/// A node id, or a key under which something is stored.
+pub(crate) type Key = [u8; 20];
+
+/// A node of the DHT.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Contact {
+    pub id: Key,
+    pub address: SocketAddrV4,
+}
+
+/// Nodes that have responded, at most [`DHT_BUCKET`] for each length of the prefix that they share with this node.
+pub(crate) struct RoutingTable {
+    own: Key,
+    rows: Vec<Row>,
+}
+
+struct Row {
+    contact: Contact,
+    /// The last response or check, in ticks.
+    checked_at: u64,
+    /// Whether the last query timed out. The node stays until it is replaced, since this machine may be offline.
+    has_failed: bool,
+}
+
+/// The XOR metric.
+pub(crate) fn distance(a: &Key, b: &Key) -> Key {
+    std::array::from_fn(|n| a[n] ^ b[n])
+}
+
+/// Changes the first 21 bits of an id to the bits that BEP 42 requires of a node at this address.
+pub(crate) fn id_for(ip: Ipv4Addr, mut id: Key) -> Key {
+    let masked = ip.to_bits() & 0x030f_3fff | u32::from(id[19]) << 29;
+    let crc = crc::Crc::<u32>::new(&crc::CRC_32_ISCSI).checksum(&masked.to_be_bytes());
+    let [first, second, third, _] = crc.to_be_bytes();
+    (id[0], id[1], id[2]) = (first, second, third & 0xf8 | id[2] & 7);
+    id
+}
+
+impl RoutingTable {
+    pub fn new(own: Key) -> RoutingTable {
+        RoutingTable { own, rows: Vec::new() }
+    }
+
+    pub fn own_id(&self) -> Key {
+        self.own
+    }
+
+    /// Changes this node's id, and keeps the known nodes that fit the new buckets.
+    pub fn set_own_id(&mut self, own: Key) {
+        self.own = own;
+        for row in std::mem::take(&mut self.rows).into_iter().filter(|row| !row.has_failed) {
+            self.responded(row.contact, row.checked_at);
+        }
+    }
+
+    /// Whether a node is unknown, and would be added if it responded.
+    pub fn wants(&self, contact: &Contact) -> bool {
+        let bucket = self.bucket(&contact.id);
+        let in_bucket = self.working().filter(|known| self.bucket(&known.id) == bucket);
+        let at_ip = self.working().filter(|known| known.address.ip() == contact.address.ip());
+        contact.id != self.own
+            && in_bucket.count() < DHT_BUCKET
+            && (at_ip.count() < DHT_NODES_PER_IP || contact.address.ip().is_loopback())
+            && self.working().all(|known| known.address != contact.address)
+    }
+
+    /// Records a response.
+    pub fn responded(&mut self, contact: Contact, now: u64) {
+        self.rows.retain(|row| row.contact.address != contact.address);
+        if !self.wants(&contact) {
+            return;
+        }
+        let bucket = self.bucket(&contact.id);
+        let is_in_bucket = |row: &Row| self.bucket(&row.contact.id) == bucket;
+        if self.rows.iter().filter(|row| is_in_bucket(row)).count() >= DHT_BUCKET
+            && let Some(at) = self.rows.iter().position(|row| row.has_failed && is_in_bucket(row))
+        {
+            self.rows.remove(at);
+        }
+        self.rows.push(Row { contact, checked_at: now, has_failed: false });
+    }
+
+    /// Records a timeout.
+    pub fn failed(&mut self, address: SocketAddrV4) {
+        let rows = self.rows.iter_mut().filter(|row| row.contact.address == address);
+        rows.for_each(|row| row.has_failed = true);
+    }
+
+    /// The nodes whose last query was answered, least recently heard first.
+    pub fn working(&self) -> impl DoubleEndedIterator<Item = &Contact> {
+        self.rows.iter().filter(|row| !row.has_failed).map(|row| &row.contact)
+    }
+
+    /// The [`DHT_BUCKET`] nodes closest to a key. Failed nodes fill up the list if `with_failed` is set.
+    pub fn closest(&self, key: &Key, with_failed: bool) -> Vec<Contact> {
+        let mut rows: Vec<&Row> =
+            self.rows.iter().filter(|row| with_failed || !row.has_failed).collect();
+        rows.sort_by_key(|row| (row.has_failed, distance(&row.contact.id, key)));
+        rows.iter().take(DHT_BUCKET).map(|row| row.contact).collect()
+    }
+
+    /// A working node that was last checked before this time. It counts as checked now.
+    pub fn take_stale(&mut self, before: u64, now: u64) -> Option<SocketAddrV4> {
+        let row = self.rows.iter_mut().find(|row| !row.has_failed && row.checked_at < before)?;
+        row.checked_at = now;
+        Some(row.contact.address)
+    }
+
+    fn bucket(&self, id: &Key) -> u32 {
+        let [a, b, c, d, ..] = distance(&self.own, id);
+        u32::from_be_bytes([a, b, c, d]).leading_zeros()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn contact(n: u8) -> Contact {
+        Contact { id: [n; 20], address: SocketAddrV4::new([192, 0, 2, n].into(), 6881) }
+    }
+
+    /// The examples of BEP 42.
+    #[test]
+    fn ids_follow_from_the_address() {
+        for (ip, last, expect) in [
+            ([124, 31, 75, 21], 1, [0x5f, 0xbf, 0xb8]),
+            ([21, 75, 31, 124], 86, [0x5a, 0x3c, 0xe8]),
+        ] {
+            let mut id = [0; 20];
+            id[19] = last;
+            assert_eq!(id_for(ip.into(), id)[..3], expect);
+        }
+    }
+
+    #[test]
+    fn a_full_bucket_replaces_only_failed_nodes() {
+        let mut table = RoutingTable::new([0; 20]);
+        (128..140).for_each(|n| table.responded(contact(n), 0));
+        assert_eq!(table.working().count(), DHT_BUCKET);
+        table.failed(contact(128).address);
+        assert_eq!(table.closest(&[128; 20], true).last(), Some(&contact(128)));
+        table.responded(contact(200), 0);
+        assert!(!table.closest(&[128; 20], true).contains(&contact(128)));
+        assert!(table.working().any(|known| *known == contact(200)));
+    }
+
+    #[test]
+    fn a_new_id_keeps_the_known_nodes() {
+        let mut table = RoutingTable::new([0; 20]);
+        (1..=6).for_each(|n| table.responded(contact(n * 40), 0));
+        table.set_own_id([255; 20]);
+        assert_eq!(table.working().count(), 6);
+    }
+}

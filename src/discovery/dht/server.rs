@@ -1,0 +1,136 @@
+//! Answers queries of other DHT nodes, and stores their announcements and items for a limited time (D3).
+
+use std::{net::SocketAddrV4, num::NonZeroUsize};
+
+use lru::LruCache;
+
+use super::{
+    krpc::{Body, Item, write_address},
+    routing::{Key, RoutingTable},
+};
+use crate::{discovery::allowance::Allowance, id::Id, limits::*};
+
+/// A KRPC error code and its text.
+type Refusal = (i64, &'static str);
+
+const MALFORMED: Refusal = (203, "missing argument or bad token");
+
+/// The state of a node that answers queries. Times are ticks.
+pub(crate) struct Server {
+    secret: Id,
+    allowance: Allowance,
+    /// Addresses with the time of their announcement, oldest first.
+    announced: LruCache<Key, Vec<(SocketAddrV4, u64)>>,
+    items: LruCache<Key, (Item, u64)>,
+}
+
+impl Server {
+    pub fn new(secret: Id, now: u64) -> Server {
+        let capacity = |count| NonZeroUsize::new(count).unwrap_or(NonZeroUsize::MIN);
+        Server {
+            secret,
+            allowance: Allowance::full(DHT_SERVED_PER_SECOND, now),
+            announced: LruCache::new(capacity(DHT_SERVED_KEYS_MAX)),
+            items: LruCache::new(capacity(DHT_SERVED_ITEMS_MAX)),
+        }
+    }
+
+    /// The response to a query. `None` if the rate limit is exceeded.
+    pub fn answer(
+        &mut self,
+        (name, query): (&str, &Body),
+        from: SocketAddrV4,
+        table: &RoutingTable,
+        now: u64,
+    ) -> Option<Result<Body, Refusal>> {
+        if !self.allowance.spend(DHT_SERVED_PER_SECOND, now) {
+            return None;
+        }
+        let own = Body { id: Some(table.own_id().into()), ..Body::default() };
+        let period = now / DHT_TOKEN_PERIOD.as_millis() as u64;
+        let tokens = [period, period.wrapping_sub(1)].map(|period| self.token(from, period));
+        let has_token = query.token.as_ref().is_some_and(|token| tokens.contains(token));
+        let key = query.info_hash.or(query.target).map(|key| *key);
+        let with_nodes = |key: &Key| {
+            let closest = table.closest(key, false).into_iter();
+            let nodes = closest.flat_map(|node| [node.id.to_vec(), write_address(node.address)]);
+            Body { nodes: Some(nodes.flatten().collect::<Vec<u8>>().into()), ..own.clone() }
+        };
+        let token = Some(tokens[0].clone().into());
+        Some(match (name, key) {
+            ("ping", _) => Ok(own),
+            ("find_node", Some(key)) => Ok(with_nodes(&key)),
+            ("get_peers" | "get", Some(key)) => {
+                Ok(self.add_stored(&key, Body { token, ..with_nodes(&key) }, now))
+            }
+            ("announce_peer", Some(key)) if has_token => {
+                let is_implied = query.implied_port.is_some_and(|flag| flag != 0);
+                let port = if is_implied { Some(from.port()) } else { query.port };
+                port.ok_or(MALFORMED).map(|port| {
+                    self.announce(key, SocketAddrV4::new(*from.ip(), port), now);
+                    own
+                })
+            }
+            ("put", _) if has_token => self.put(query, now).map(|()| own),
+            ("find_node" | "get_peers" | "get" | "announce_peer" | "put", _) => Err(MALFORMED),
+            _ => Err((204, "unknown method")),
+        })
+    }
+
+    /// Adds what is stored under a key, and has not expired, to a response.
+    pub fn add_stored(&self, key: &Key, body: Body, now: u64) -> Body {
+        if let Some(item) = self.item(key, now) {
+            return item.write(body);
+        }
+        let life = DHT_ANNOUNCEMENT_LIFE.as_millis() as u64;
+        let rows = self.announced.peek(key).into_iter().flatten();
+        let fresh = rows.filter(|(_, at)| now < at + life);
+        let values: Vec<_> = fresh.map(|(address, _)| write_address(*address).into()).collect();
+        Body { values: (!values.is_empty()).then_some(values), ..body }
+    }
+
+    fn token(&self, from: SocketAddrV4, period: u64) -> Vec<u8> {
+        let parts = [self.secret.as_bytes(), &from.ip().octets()[..], &period.to_be_bytes()];
+        Id::hash(&parts).as_bytes()[..8].to_vec()
+    }
+
+    fn item(&self, key: &Key, now: u64) -> Option<&Item> {
+        let (item, at) = self.items.peek(key)?;
+        (now < at + DHT_ITEM_LIFE.as_millis() as u64).then_some(item)
+    }
+
+    fn announce(&mut self, key: Key, address: SocketAddrV4, now: u64) {
+        let rows = self.announced.get_or_insert_mut(key, Vec::new);
+        rows.retain(|(known, _)| *known != address);
+        let has_ip = |(known, _): &(SocketAddrV4, u64)| known.ip() == address.ip();
+        if rows.iter().filter(|row| has_ip(row)).count() >= DHT_SERVED_PORTS_MAX {
+            let oldest = rows.iter().position(has_ip).unwrap_or(0);
+            rows.remove(oldest);
+        } else if rows.len() >= DHT_SERVED_ADDRESSES_MAX {
+            rows.remove(0);
+        }
+        rows.push((address, now));
+    }
+
+    fn put(&mut self, query: &Body, now: u64) -> Result<(), Refusal> {
+        let salt = query.salt.as_ref().map_or(&[][..], |salt| salt);
+        if query.v.as_ref().is_some_and(|value| value.len() > DHT_ITEM_BYTES_MAX) {
+            return Err((205, "value too big"));
+        }
+        if salt.len() > DHT_SALT_BYTES_MAX {
+            return Err((207, "salt too big"));
+        }
+        let item = Item::read(query, salt).ok_or((206, "invalid signature"))?;
+        let key = Item::key(&item.signer, salt);
+        if let Some(stored) = self.item(&key, now) {
+            if query.cas.is_some_and(|expected| expected != stored.sequence) {
+                return Err((301, "CAS mismatch"));
+            }
+            if item.sequence <= stored.sequence && item != *stored {
+                return Err((302, "sequence number less than current"));
+            }
+        }
+        self.items.put(key, (item, now));
+        Ok(())
+    }
+}

@@ -1,0 +1,63 @@
+//! Limits for meeting nodes behind routers (D8, D9).
+
+use std::time::Duration;
+
+/// The period of a doorbell's key, and how far a ring reaches into the past and the future (choice: clocks may differ by
+/// half a minute and more, and a ring needs two keys at most).
+pub(crate) const DOORBELL_WINDOW: Duration = Duration::from_secs(120);
+pub(crate) const DOORBELL_BEHIND: Duration = Duration::from_secs(45);
+pub(crate) const DOORBELL_AHEAD: Duration = Duration::from_secs(75);
+/// Interval at which the doorbell is polled, and DHT nodes that are queried each time (choice: 5 MB a day).
+pub(crate) const DOORBELL_POLL: Duration = Duration::from_secs(15);
+pub(crate) const DOORBELL_NODES: usize = 2;
+/// The interval while callers are expected, and how long that is after an invitation or a start (choice).
+pub(crate) const DOORBELL_POLL_EAGER: Duration = Duration::from_secs(4);
+pub(crate) const DOORBELL_EAGER_TIME: Duration = Duration::from_secs(120);
+
+/// How long a caller keeps its router open for the call back, and the interval of its packets (choice: routers forget an
+/// unanswered packet after 30 s).
+pub(crate) const MEETING_TIME: Duration = Duration::from_secs(60);
+pub(crate) const MEETING_PUNCH_EVERY: Duration = Duration::from_secs(10);
+/// When a caller that was not called back sends ordinary packets (choice: two polls).
+pub(crate) const MEETING_CALL_AFTER: Duration = Duration::from_secs(30);
+/// How long a node has to be unreachable before background meetings do that too (choice).
+pub(crate) const MEETING_CALL_UNREACHED: Duration = Duration::from_secs(300);
+/// How long `djdns connect` waits for a call back (choice: one poll and a lookup).
+pub(crate) const MEETING_AWAITED: Duration = Duration::from_secs(25);
+/// Meetings at a time with nodes of a known key, and as many with bare addresses (choice).
+pub(crate) const MEETINGS_MAX: usize = 16;
+/// Addresses of one short beacon whose doorbells are rung (choice: the present one and the one before).
+pub(crate) const SHORT_BEACON_RINGS: usize = 2;
+/// Addresses whose meetings are remembered (choice).
+pub(crate) const MEETINGS_REMEMBERED_MAX: usize = 256;
+/// Reachable peers that a node keeps and names, so that they introduce it (choice).
+pub(crate) const INTRODUCERS_WANTED: usize = 3;
+/// DHT nodes in an invitation (choice: it has to fit a QR code).
+pub(crate) const INVITATION_DHT_NODES: usize = 2;
+/// How long an invitation waits for the public address after the node began to enter the DHT (choice).
+pub(crate) const INVITATION_PATIENCE: Duration = Duration::from_secs(8);
+
+/// Interval at which the public address is checked (choice: 1 MB a day; it also keeps the router's port).
+pub(crate) const ADDRESS_CHECK_EVERY: Duration = Duration::from_secs(15);
+/// DHT nodes that are asked for it when it may have changed, and the timeout (choice).
+pub(crate) const ADDRESS_WITNESSES: usize = 5;
+pub(crate) const ADDRESS_TIMEOUT: Duration = Duration::from_secs(2);
+/// Interval at which peers are asked whether they reach this node (choice).
+pub(crate) const REACHABILITY_CHECK_EVERY: Duration = Duration::from_secs(1800);
+/// Pause between opening the own router and calling an introduced node (choice: the neighbour's message may take longer
+/// to one side).
+pub(crate) const INTRODUCTION_HEAD_START: Duration = Duration::from_millis(300);
+/// The shortest pause between calls that ends at a moment shared with the callee (choice: routers remember a call for
+/// 30 s, which bridges shorter pauses).
+pub(crate) const SHARED_MOMENTS_FROM: Duration = Duration::from_secs(32);
+/// Packets of a probe, and the timeout of each (choice).
+pub(crate) const PROBE_TRIES: usize = 2;
+pub(crate) const PROBE_TIMEOUT: Duration = Duration::from_millis(750);
+/// Routers that may lie between a home and the internet, and the timeout for each of them (choice).
+pub(crate) const PRIVATE_HOPS_MAX: u8 = 6;
+pub(crate) const HOP_TIMEOUT: Duration = Duration::from_millis(250);
+
+const _: () = assert!(
+    DOORBELL_BEHIND.as_secs() + DOORBELL_AHEAD.as_secs() <= DOORBELL_WINDOW.as_secs()
+        && 3600_u64.is_multiple_of(DOORBELL_WINDOW.as_secs())
+);

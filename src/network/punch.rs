@@ -1,0 +1,127 @@
+//! Probes and packets with a low TTL, by which a node behind a router calls without harm to the other router (D8, D9).
+//!
+//! A Linux router without an input filter remembers a packet that nothing inside asked for. When its own machine then
+//! calls that sender, the router finds the port taken and chooses another, and the two nodes cannot meet.
+
+use std::{
+    io::{self, IoSliceMut},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV4, UdpSocket},
+    os::fd::AsRawFd,
+    time::Duration,
+};
+
+use nix::sys::socket::{
+    ControlMessageOwned, MsgFlags, SockaddrIn, recvmsg, setsockopt, sockopt::Ipv4RecvErr,
+};
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use tokio::time::timeout;
+
+use super::Network;
+use crate::limits::{HOP_TIMEOUT, PRIVATE_HOPS_MAX, PROBE_TIMEOUT, PROBE_TRIES};
+
+/// Servers ignore shorter packets of an unknown version (RFC 9000 section 5.2.2).
+const PROBE_BYTES: usize = 1200;
+/// A long header with a version that is reserved to force version negotiation (RFC 9000 section 15).
+const PROBE_HEAD: [u8; 5] = [0xc0, 0x1a, 0x2a, 0x3a, 0x4a];
+/// The ICMP type of a packet whose TTL ran out (RFC 792).
+const TIME_EXCEEDED: u8 = 11;
+
+impl Network {
+    /// Whether a QUIC server answers at an address although it has sent nothing to the source. The probe leaves from a
+    /// new port, and asks for version negotiation, for which the server keeps no state.
+    pub(crate) async fn probe(&self, address: SocketAddr, nonce: [u8; 8]) -> bool {
+        let Ok(socket) = self.socket_towards(address).and_then(tokio::net::UdpSocket::from_std)
+        else {
+            return false;
+        };
+        let mut probe = [&PROBE_HEAD[..], &[8], &nonce, &[0]].concat();
+        probe.resize(PROBE_BYTES, 0);
+        // Version 0, and the two connection ids swapped.
+        let expected = [&[0, 0, 0, 0, 0, 8][..], &nonce].concat();
+        let mut response = [0; 64];
+        for _ in 0..PROBE_TRIES {
+            if socket.send(&probe).await.is_err() {
+                return false;
+            }
+            if let Ok(received) = timeout(PROBE_TIMEOUT, socket.recv(&mut response)).await {
+                return received.is_ok() && response[1..].starts_with(&expected);
+            }
+        }
+        false
+    }
+
+    /// Opens this node's routers for packets from an address. `ttl` is that of [`Network::hops_to_internet`].
+    pub(crate) fn punch(&self, address: SocketAddrV4, ttl: u8) {
+        let sent =
+            self.0.socket_for(address.into()).map(|own| own.shared.send_with_ttl(address, ttl));
+        if let Some(Err(error)) = sent {
+            tracing::debug!(%address, %error, "cannot open the router");
+        }
+    }
+
+    /// Sends a KRPC query from the socket for peers, and returns the response.
+    pub(crate) async fn query_dht_node(
+        &self,
+        node: SocketAddrV4,
+        query: &[u8],
+        patience: Duration,
+    ) -> Option<Vec<u8>> {
+        self.0.socket_for(node.into())?.shared.query(node, query, patience).await
+    }
+
+    /// The address of this machine from which packets to an address leave. `None` if there is no route.
+    pub(crate) fn source_towards(&self, address: SocketAddr) -> Option<IpAddr> {
+        Some(self.socket_towards(address).ok()?.local_addr().ok()?.ip())
+    }
+
+    /// The lowest TTL with which a packet passes all routers that have private addresses. Blocks for a moment.
+    pub(crate) fn hops_to_internet(
+        &self,
+        towards: SocketAddrV4,
+        is_public: fn(Ipv4Addr) -> bool,
+    ) -> u8 {
+        let mut last_private = 1;
+        for ttl in 2..=PRIVATE_HOPS_MAX {
+            match self.router_at(towards, ttl) {
+                Ok(Some(router)) if is_public(router) => return ttl,
+                Ok(Some(_)) => last_private = ttl,
+                Ok(None) | Err(_) => {}
+            }
+        }
+        last_private + 1
+    }
+
+    /// The router that reports the end of a packet with this TTL, as in traceroute.
+    fn router_at(&self, towards: SocketAddrV4, ttl: u8) -> io::Result<Option<Ipv4Addr>> {
+        let socket = self.socket_towards(towards.into())?;
+        setsockopt(&socket, Ipv4RecvErr, &true)?;
+        socket.set_ttl(ttl.into())?;
+        socket.send(&[0])?;
+        let patience = Timespec::try_from(HOP_TIMEOUT).map_err(io::Error::other)?;
+        poll(&mut [PollFd::new(&socket, PollFlags::IN)], Some(&patience))?;
+        let (mut payload, mut control) = ([0], nix::cmsg_space!([u8; 128]));
+        let mut payload = [IoSliceMut::new(&mut payload)];
+        let (socket, flags) = (socket.as_raw_fd(), MsgFlags::MSG_ERRQUEUE);
+        let message = recvmsg::<SockaddrIn>(socket, &mut payload, Some(&mut control), flags)?;
+        Ok(message.cmsgs()?.find_map(|control| match control {
+            ControlMessageOwned::Ipv4RecvErr(error, from) if error.ee_type == TIME_EXCEEDED => {
+                Some(SockaddrIn::from(from?).ip())
+            }
+            _ => None,
+        }))
+    }
+
+    /// A socket with a new port, connected to an address, at the IP address on which this node listens.
+    fn socket_towards(&self, address: SocketAddr) -> io::Result<UdpSocket> {
+        let own = self.0.socket_for(address).ok_or(io::ErrorKind::AddrNotAvailable)?;
+        let ip = match (own.address.ip(), address) {
+            (ip, _) if !ip.is_unspecified() => ip,
+            (_, SocketAddr::V4(_)) => Ipv4Addr::UNSPECIFIED.into(),
+            (_, SocketAddr::V6(_)) => Ipv6Addr::UNSPECIFIED.into(),
+        };
+        let socket = UdpSocket::bind((ip, 0))?;
+        socket.connect(address)?;
+        socket.set_nonblocking(true)?;
+        Ok(socket)
+    }
+}

@@ -1,0 +1,113 @@
+//! Lets other datagrams than QUIC's use the socket for peers, so that they pass the router by the same port (D9).
+
+use std::{
+    collections::HashMap,
+    io::{self, IoSlice, IoSliceMut},
+    net::{SocketAddr, SocketAddrV4, UdpSocket},
+    os::fd::AsRawFd,
+    pin::Pin,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    task::{Context, Poll, ready},
+    time::Duration,
+};
+
+use nix::sys::socket::{ControlMessage, MsgFlags, SockaddrIn, sendmsg};
+use quinn::{
+    AsyncUdpSocket, Runtime, TokioRuntime, UdpPoller,
+    udp::{RecvMeta, Transmit},
+};
+use tokio::{sync::oneshot, time::timeout};
+
+use super::canonical;
+
+/// A socket for quinn that takes out the responses of DHT nodes.
+#[derive(Debug)]
+pub(super) struct SharedSocket {
+    quic: Arc<dyn AsyncUdpSocket>,
+    /// The same socket, for sending. A socket for both families takes IPv4 addresses as they are (Linux).
+    plain: UdpSocket,
+    /// The addresses from which a response is awaited.
+    awaited: Mutex<HashMap<SocketAddr, oneshot::Sender<Vec<u8>>>>,
+}
+
+impl SharedSocket {
+    pub fn new(socket: UdpSocket) -> io::Result<SharedSocket> {
+        let plain = socket.try_clone()?;
+        let quic = TokioRuntime.wrap_udp_socket(socket)?;
+        Ok(SharedSocket { quic, plain, awaited: Mutex::default() })
+    }
+
+    /// Sends a KRPC query, and returns the next bencoded datagram from that address.
+    pub async fn query(
+        &self,
+        to: SocketAddrV4,
+        query: &[u8],
+        patience: Duration,
+    ) -> Option<Vec<u8>> {
+        let (sender, response) = oneshot::channel();
+        {
+            let mut awaited = self.awaited();
+            awaited.retain(|_, sender| !sender.is_closed());
+            awaited.insert(to.into(), sender);
+        }
+        self.plain.send_to(query, to).ok()?;
+        timeout(patience, response).await.ok()?.ok()
+    }
+
+    /// Sends one octet that passes at most `ttl - 1` routers.
+    pub fn send_with_ttl(&self, to: SocketAddrV4, ttl: u8) -> io::Result<()> {
+        let (payload, ttl) = ([IoSlice::new(&[0])], i32::from(ttl));
+        let (options, to) = ([ControlMessage::Ipv4Ttl(&ttl)], SockaddrIn::from(to));
+        sendmsg(self.plain.as_raw_fd(), &payload, &options, MsgFlags::MSG_DONTWAIT, Some(&to))?;
+        Ok(())
+    }
+
+    fn awaited(&self) -> MutexGuard<'_, HashMap<SocketAddr, oneshot::Sender<Vec<u8>>>> {
+        self.awaited.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl AsyncUdpSocket for SharedSocket {
+    fn create_io_poller(self: Arc<Self>) -> Pin<Box<dyn UdpPoller>> {
+        self.quic.clone().create_io_poller()
+    }
+
+    fn try_send(&self, transmit: &Transmit) -> io::Result<()> {
+        self.quic.try_send(transmit)
+    }
+
+    fn poll_recv(
+        &self,
+        context: &mut Context,
+        buffers: &mut [IoSliceMut<'_>],
+        metas: &mut [RecvMeta],
+    ) -> Poll<io::Result<usize>> {
+        let count = ready!(self.quic.poll_recv(context, buffers, metas))?;
+        for (buffer, meta) in buffers.iter().zip(metas).take(count) {
+            let datagram = &buffer[..meta.len.min(meta.stride)];
+            if matches!(datagram, [b'd', b'1'..=b'9', b':', ..])
+                && let Some(sender) = self.awaited().remove(&canonical(meta.addr))
+            {
+                let _ = sender.send(datagram.to_vec());
+                meta.len = 0;
+            }
+        }
+        Poll::Ready(Ok(count))
+    }
+
+    fn local_addr(&self) -> io::Result<SocketAddr> {
+        self.quic.local_addr()
+    }
+
+    fn max_transmit_segments(&self) -> usize {
+        self.quic.max_transmit_segments()
+    }
+
+    fn max_receive_segments(&self) -> usize {
+        self.quic.max_receive_segments()
+    }
+
+    fn may_fragment(&self) -> bool {
+        self.quic.may_fragment()
+    }
+}

@@ -1,0 +1,106 @@
+//! What a node remembers about the DHT between runs: whether it may enter, known nodes, and its public address (D3, D9).
+//!
+//! The file has one line for each fact. Earlier programs read the lines that are addresses, and ignore the rest.
+
+use std::{
+    fmt,
+    net::SocketAddrV4,
+    sync::{Mutex, PoisonError},
+};
+
+use super::{Node, sentence};
+use crate::{control::request::Failure, store::StateFile};
+
+/// Whether the user has done something that concerns other machines, which permits entering the public DHT.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Permission {
+    #[default]
+    None,
+    /// The user has not been told yet what that means.
+    Given,
+    Explained,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct DhtMemory {
+    pub permission: Permission,
+    pub nodes: Vec<SocketAddrV4>,
+    /// The public address, and whether peers reached this node there.
+    pub address: Option<SocketAddrV4>,
+    pub is_reachable: Option<bool>,
+}
+
+/// The content of the file; `None` before it is read.
+#[derive(Default)]
+pub(crate) struct Cached(Mutex<Option<DhtMemory>>);
+
+impl Node {
+    pub(crate) fn dht_memory(&self) -> DhtMemory {
+        let mut cached = self.dht_memory.0.lock().unwrap_or_else(PoisonError::into_inner);
+        cached.get_or_insert_with(|| self.read_dht_memory()).clone()
+    }
+
+    /// Changes the memory, and writes it if it differs. After a failed write the change holds until the daemon stops.
+    pub(crate) fn update_dht_memory<T>(
+        &self,
+        change: impl FnOnce(&mut DhtMemory) -> T,
+    ) -> Result<T, Failure> {
+        let mut cached = self.dht_memory.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let memory = cached.get_or_insert_with(|| self.read_dht_memory());
+        let before = memory.clone();
+        let result = change(memory);
+        if *memory != before {
+            self.store.set_note(StateFile::Dht, memory.to_string().as_bytes()).map_err(sentence)?;
+        }
+        Ok(result)
+    }
+
+    /// A damaged file counts as empty.
+    fn read_dht_memory(&self) -> DhtMemory {
+        let bytes = self.store.note(StateFile::Dht).unwrap_or_default();
+        DhtMemory::parse(&String::from_utf8_lossy(&bytes))
+    }
+}
+
+impl DhtMemory {
+    fn parse(text: &str) -> DhtMemory {
+        let mut memory = DhtMemory::default();
+        for line in text.lines() {
+            match line.split_once(' ') {
+                Some(("public", "given")) => memory.permission = Permission::Given,
+                Some(("public", "explained")) => memory.permission = Permission::Explained,
+                Some(("address", address)) => memory.address = address.parse().ok(),
+                Some(("reachable", flag)) => memory.is_reachable = flag.parse().ok(),
+                _ => memory.nodes.extend(line.parse::<SocketAddrV4>()),
+            }
+        }
+        memory
+    }
+}
+
+impl fmt::Display for DhtMemory {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.permission {
+            Permission::None => {}
+            Permission::Given => writeln!(f, "public given")?,
+            Permission::Explained => writeln!(f, "public explained")?,
+        }
+        self.address.iter().try_for_each(|address| writeln!(f, "address {address}"))?;
+        self.is_reachable.iter().try_for_each(|flag| writeln!(f, "reachable {flag}"))?;
+        self.nodes.iter().try_for_each(|node| writeln!(f, "{node}"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_file_of_an_earlier_run_permits_nothing() {
+        let earlier = DhtMemory::parse("192.0.2.1:31417\nnonsense here\n");
+        assert_eq!((earlier.permission, earlier.nodes.len()), (Permission::None, 1));
+        let (address, is_reachable) = ("192.0.2.9:31415".parse().ok(), Some(false));
+        let memory = DhtMemory { permission: Permission::Given, address, is_reachable, ..earlier };
+        assert_eq!(DhtMemory::parse(&memory.to_string()), memory);
+    }
+}

@@ -1,0 +1,200 @@
+//! Decides whether this node may enter the DHT, and finds the nodes through which it does (D3).
+
+use std::{
+    collections::BTreeSet,
+    net::{Ipv4Addr, SocketAddr, SocketAddrV4},
+    sync::Arc,
+};
+
+use futures_util::future::join_all;
+use tokio::{net::lookup_host, runtime::Handle, time::timeout};
+
+use super::DhtSettings;
+use crate::{
+    config::dht::DhtNode,
+    control::request::Failure,
+    discovery::{
+        self,
+        dht::{Dht, is_public, message},
+    },
+    dns::{Resolver, Wanted, query_name::QueryName},
+    limits::*,
+    network::Network,
+    node::dht_memory::Permission,
+    page::{name::Name, record::RecordType},
+    peers::{Peers, Shared, ability::Family, lock},
+    system,
+};
+
+/// What the user is told once, when the node enters the public DHT.
+const NOTICE: &str = "this node now uses BitTorrent's public DHT to find friends on other networks\n\
+                      Strangers can see its address and key there. To forbid this, set `dht = \"off\"` below [peers]";
+
+/// The daemon's upstream resolvers. The system's resolver may be this daemon, which would answer from pages.
+#[derive(Clone)]
+pub(crate) struct Upstreams {
+    pub resolver: Arc<dyn Resolver>,
+    /// The runtime to which the resolver's sockets and timers belong.
+    pub runtime: Handle,
+}
+
+impl Upstreams {
+    async fn addresses_of(&self, host: &str) -> Vec<Ipv4Addr> {
+        let Ok(name) = Name::parse(host) else { return Vec::new() };
+        let (name, qtype) = (QueryName::from(&name), RecordType::A);
+        let wanted = Wanted { name, qtype, dnssec_ok: false, checking_disabled: false };
+        let resolver = self.resolver.clone();
+        let answer = self.runtime.spawn(async move { resolver.resolve(wanted).await }).await;
+        let sets = answer.iter().flat_map(|answer| &answer.answer).filter(|set| set.rtype == qtype);
+        let records = sets.flat_map(|set| set.iter());
+        records.filter_map(|record| Some(<[u8; 4]>::try_from(record.rdata).ok()?.into())).collect()
+    }
+}
+
+impl Peers {
+    /// Provides the resolvers for the names of the DHT's public entries.
+    pub(crate) fn set_upstreams(&self, upstreams: Upstreams) {
+        self.shared.dht.upstreams.send_replace(Some(upstreams));
+    }
+
+    /// Permits entering the public DHT. Returns the notice for the user, the first time that the permission has an effect.
+    pub(crate) fn permit_dht(&self) -> Result<Option<&'static str>, Failure> {
+        let shared = &self.shared;
+        let has_effect =
+            shared.dht.settings.as_ref().is_some_and(|own| shared.has_public_entries(own));
+        let permission = if has_effect { Permission::Explained } else { Permission::Given };
+        let before = shared.node.update_dht_memory(|memory| {
+            let before = memory.permission;
+            memory.permission = before.max(permission);
+            before
+        })?;
+        if before == Permission::None {
+            lock(&shared.dht.state).entering_since = Some(system::ticks());
+        }
+        shared.dht.wake();
+        Ok((has_effect && before != Permission::Explained).then_some(NOTICE))
+    }
+}
+
+impl Shared {
+    /// Whether this node may send queries to DHT nodes that it is told of or remembers.
+    pub(super) fn may_use_dht(&self, settings: &DhtSettings) -> bool {
+        let memory = self.node.dht_memory();
+        let is_configured =
+            settings.is_chosen || !settings.nodes.is_empty() || !lock(&self.contacts).is_empty();
+        is_configured || memory.permission != Permission::None || !memory.nodes.is_empty()
+    }
+
+    /// Whether the shipped entries apply: no entry is configured, and other machines can be peers.
+    fn has_public_entries(&self, settings: &DhtSettings) -> bool {
+        let listening = self.network().map(Network::addresses).unwrap_or_default();
+        settings.nodes.is_empty()
+            && !settings.address.ip().is_loopback()
+            && listening.iter().any(|address| !address.ip().is_loopback())
+    }
+
+    /// Joins through configured, handed-on and remembered nodes. False: no node has responded.
+    pub(super) async fn join_by_known_nodes(&self, settings: &DhtSettings, dht: &Dht) -> bool {
+        let mut nodes = Vec::new();
+        for node in &settings.nodes {
+            match node {
+                DhtNode::Address(address) => nodes.push(*address),
+                DhtNode::Host(name, port) => {
+                    let found = lookup_host((name.to_string(), *port)).await;
+                    let found =
+                        found.inspect_err(|error| tracing::debug!(%name, %error, "not found"));
+                    nodes.extend(found.into_iter().flatten().filter_map(v4));
+                }
+            }
+        }
+        let (own, state) = (own_addresses(settings.address), self.dht.state());
+        let is_own =
+            |node: &SocketAddrV4| state.serves_at == Some(node.port()) && own.contains(node.ip());
+        nodes.extend(self.dht_nodes_of_peers().await.into_iter().filter(|node| !is_own(node)));
+        nodes.extend(self.node.dht_memory().nodes);
+        // An invitation does not lead a node with configured entries into another DHT.
+        nodes.splice(..0, state.hinted.into_iter().filter(|_| settings.nodes.is_empty()));
+        let mut seen = BTreeSet::new();
+        nodes.retain(|node| seen.insert(*node));
+        nodes.truncate(DHT_REMEMBERED_MAX);
+        self.join_through(dht, nodes).await
+    }
+
+    /// Joins through the shipped entries, if that is permitted. False: no node has responded.
+    pub(super) async fn join_by_public_entries(&self, settings: &DhtSettings, dht: &Dht) -> bool {
+        let permission = self.node.dht_memory().permission;
+        if permission == Permission::None || !self.has_public_entries(settings) {
+            return false;
+        }
+        if permission == Permission::Given {
+            tracing::warn!("{}", NOTICE.replace('\n', ". "));
+            self.remember_dht(|memory| memory.permission = Permission::Explained);
+        }
+        let mut upstreams = self.dht.upstreams.subscribe();
+        let provided = async { upstreams.wait_for(Option::is_some).await.ok()?.clone() };
+        let Ok(Some(upstreams)) = timeout(DHT_JOIN_TIME, provided).await else { return false };
+        let upstreams = &upstreams;
+        let resolve = |(host, port)| async move {
+            let ips = upstreams.addresses_of(host).await.into_iter().filter(|ip| is_public(*ip));
+            ips.take(DHT_ENTRY_ADDRESSES).map(|ip| SocketAddrV4::new(ip, port)).collect::<Vec<_>>()
+        };
+        let nodes = join_all(DHT_ENTRIES.map(resolve)).await.concat();
+        if nodes.is_empty() {
+            let why = "not joined: the upstream resolvers do not resolve the names of its entries";
+            lock(&self.dht.state).trouble = Some(why.to_owned());
+            return false;
+        }
+        self.join_through(dht, nodes).await
+    }
+
+    async fn join_through(&self, dht: &Dht, nodes: Vec<SocketAddrV4>) -> bool {
+        let has_entries = !nodes.is_empty();
+        dht.set_entries(nodes);
+        let has_joined = timeout(DHT_JOIN_TIME, dht.has_joined()).await;
+        let has_joined = has_joined.unwrap_or(!dht.nodes().await.is_empty());
+        if has_entries && !has_joined {
+            lock(&self.dht.state).trouble = Some("not joined: no node of it answers".to_owned());
+        }
+        has_joined
+    }
+
+    async fn dht_nodes_of_peers(&self) -> Vec<SocketAddrV4> {
+        let peers = self.able_peers(Family::Meeting);
+        let looks = self.network().map(Network::peers).unwrap_or_default();
+        let ask = async |peer| {
+            let request = message::Request::Nodes(DHT_HANDED_MAX as u8).encode();
+            let patience = INTRODUCTION_PATIENCE;
+            let answer = self.ask_newer(peer, Family::Meeting, request, 256, patience).await?;
+            let look = looks.iter().find(|look| look.key == *peer)?;
+            Some(message::read_nodes(&answer, look.address))
+        };
+        let mut nodes = Vec::new();
+        for peer in peers.iter().take(DHT_PEERS_ASKED) {
+            nodes.extend(ask(peer).await.into_iter().flatten());
+        }
+        nodes
+    }
+
+    /// Answers a request about the DHT. `None` if it is malformed.
+    pub(in crate::peers) fn serve_dht(&self, request: &[u8]) -> Option<Vec<u8>> {
+        let message::Request::Nodes(wanted) = message::Request::decode(request)?;
+        let state = self.dht.state();
+        let itself = state.serves_at.map(|port| SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, port));
+        let nodes: Vec<SocketAddrV4> =
+            itself.into_iter().chain(state.nodes).take(usize::from(wanted)).collect();
+        Some(message::write_nodes(&nodes))
+    }
+}
+
+/// The addresses of this machine at which the DHT listens.
+pub(super) fn own_addresses(listening: SocketAddrV4) -> Vec<Ipv4Addr> {
+    let own = discovery::own_addresses(&[listening.into()]);
+    own.into_iter().filter_map(v4).map(|address| *address.ip()).collect()
+}
+
+fn v4(address: SocketAddr) -> Option<SocketAddrV4> {
+    match address {
+        SocketAddr::V4(address) => Some(address),
+        SocketAddr::V6(_) => None,
+    }
+}

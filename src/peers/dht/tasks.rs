@@ -1,0 +1,241 @@
+//! Collects the facts for the DHT's agenda, and carries out its tasks (D3, D4).
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::SocketAddr,
+    sync::Arc,
+};
+
+use futures_util::future::join_all;
+use tokio::{sync::Semaphore, task::JoinSet, time::timeout};
+
+use crate::{
+    beacon::{Beacon, Short},
+    control::report::Kept,
+    discovery::dht::{
+        Dht,
+        agenda::{Facts, PageFacts, Task},
+        topic::Topic,
+    },
+    id::Id,
+    key::PublicKey,
+    limits::*,
+    network::{Network, Peer},
+    peers::{Shared, doorbell::Callee, lock},
+    sync::{How, Input, Replica, Want},
+    system,
+};
+
+impl Shared {
+    /// The facts on which the agenda decides, and the number of peers of each page. It asks the sync engine, so it may block.
+    pub(super) fn dht_facts(&self) -> Option<(Facts, BTreeMap<Id, usize>)> {
+        let (peers, sources) =
+            self.query_engine(PEERS_LOOK_PATIENCE, |engine| (engine.peers(), engine.sources()))?;
+        let connected: BTreeSet<PublicKey> = peers.iter().map(|peer| peer.key).collect();
+        let (kept, inviters) = (self.node.all_kept(), self.dht.state().inviters);
+        let (mut pages, mut counts) = (Vec::new(), BTreeMap::new());
+        let (mut announced, mut sought) = (Vec::new(), Vec::new());
+        for (page, why, count) in sources {
+            if !is_used(why, kept.get(&page).copied()) {
+                continue;
+            }
+            let held = self.node.page(&page);
+            let name = held.as_ref().map(|held| held.page().name().to_string());
+            let is_announced = held.is_some() && self.node.is_announced(&page);
+            if is_announced {
+                announced.extend(name.clone());
+            }
+            let mut nodes = BTreeSet::new();
+            if count < PAGE_SOURCES_WANTED {
+                nodes.extend(held.iter().flat_map(|held| held.seats().map(|(_, node)| node)));
+                nodes.extend(Replica::beacons(&*self.node, &page).iter().map(Beacon::key));
+                let invited = inviters.iter().filter(|(to, _)| *to == page && count == 0);
+                nodes.extend(invited.map(|(_, inviter)| *inviter));
+            }
+            let is_away = |node: &PublicKey| *node != self.node.key() && !connected.contains(node);
+            let nodes: Vec<_> =
+                nodes.into_iter().filter(is_away).take(BEACONS_OF_PAGE_MAX).collect();
+            // Two groups of friends that have not met would otherwise stay apart.
+            let lacks_peers = count == 0 || !nodes.is_empty();
+            if lacks_peers {
+                sought.push(name.unwrap_or_else(|| format!("the page {}", page.short())));
+            }
+            counts.insert(page, count);
+            pages.push(PageFacts { page, is_announced, lacks_peers, nodes });
+        }
+        {
+            let mut state = lock(&self.dht.state);
+            (state.announced, state.sought) = (announced, sought);
+            state.is_isolated = counts.values().any(|count| *count == 0);
+        }
+        let facts = Facts {
+            port: self.public_port(),
+            beacon: self.own_beacon().map(|beacon| beacon.expires()),
+            lacks_peers: self.introducers().len() < INTRODUCERS_WANTED
+                && peers.iter().filter(|peer| peer.outbound).count() < OUTBOUND_WANTED,
+            pages,
+        };
+        Some((facts, counts))
+    }
+
+    /// Carries out a task. Returns it if it is an announcement that has failed.
+    pub(super) async fn do_in_dht(self: Arc<Self>, dht: Dht, task: Task) -> Option<Task> {
+        let done = timeout(DHT_TASK_TIME, async {
+            match task {
+                Task::Announce(topic, port) => return dht.announce(topic, port).await,
+                Task::Publish => {
+                    if let Some(beacon) = self.own_beacon() {
+                        dht.publish(&self.node.key, &beacon, system::now()).await?;
+                        self.publish_introducers(&dht).await?;
+                    }
+                }
+                Task::Find(topic @ Topic::Slot(_)) => self.find_reachable_nodes(&dht, topic).await,
+                Task::Find(topic) => self.find_members(&dht, topic).await,
+                Task::FindBeacon(key) => {
+                    if let Some(beacon) = dht.beacon_of(&key, system::now()).await {
+                        let callee = Callee::of(&beacon);
+                        self.queue.push(Input::Found { beacon, how: How::Dht });
+                        self.meet(callee, false);
+                    }
+                }
+            }
+            Ok(())
+        });
+        let outcome = done.await.unwrap_or_else(|_| Err("it took too long".to_owned()));
+        tracing::debug!(?task, ?outcome, "the DHT was used");
+        (outcome.is_err() && matches!(task, Task::Announce(..) | Task::Publish)).then_some(task)
+    }
+
+    /// Connects to nodes that announced a page.
+    async fn find_members(&self, dht: &Dht, topic: Topic) {
+        let mut found = 0;
+        dht.find(topic, |address| {
+            if found < DHT_TRIED_MAX && self.try_address(address.into()) {
+                found += 1;
+                self.meet(Callee::at(address.into()), false);
+            }
+        })
+        .await;
+    }
+
+    /// Connects to nodes in a slot that answer a probe. Anyone can announce there, and a probe costs less than a call.
+    async fn find_reachable_nodes(&self, dht: &Dht, topic: Topic) {
+        let (mut found, now) = (Vec::new(), system::ticks());
+        dht.find(topic, |address| {
+            let address = SocketAddr::from(address);
+            let silent_until = lock(&self.dht.silent).peek(&address).copied();
+            let is_new = silent_until.is_none_or(|until| until <= now) && self.is_new(&address);
+            if is_new && found.len() < DHT_TRIED_MAX && address.port() >= INTRODUCTION_PORT_MIN {
+                found.push(address);
+            }
+        })
+        .await;
+        let Some(network) = self.network() else { return };
+        let try_one = |address| async move {
+            if network.probe(address, system::random()).await {
+                self.try_address(address);
+            } else {
+                lock(&self.dht.silent).put(address, now + DHT_SILENT_REMEMBERED.as_millis() as u64);
+            }
+        };
+        join_all(found.into_iter().map(try_one)).await;
+    }
+
+    /// Lets the sync engine connect to an address that the DHT named. False: this node or a peer is there.
+    pub(in crate::peers) fn try_address(&self, address: SocketAddr) -> bool {
+        let is_new = self.is_new(&address);
+        if is_new {
+            self.queue.push(Input::FoundAt { address, how: How::Dht });
+        }
+        is_new
+    }
+
+    fn is_new(&self, address: &SocketAddr) -> bool {
+        let is_own = self.own_beacon().is_some_and(|own| own.addresses().contains(address));
+        !is_own && !self.is_connected_at(address)
+    }
+
+    /// Connects to the node that a short beacon means, if it is announced in the DHT. TLS proves its key.
+    ///
+    /// # Errors
+    /// An address that is announced and where it does not answer, if there is one.
+    pub(in crate::peers) async fn connect_by_dht(
+        &self,
+        short: &Short,
+    ) -> Result<Peer, Option<SocketAddr>> {
+        let (Some(dht), Some(me)) = (self.dht.joined(), self.me.upgrade()) else {
+            return Err(None);
+        };
+        let (mut calls, mut silent) = (JoinSet::new(), None);
+        // Many may claim one id, and only TLS tells which of them has the key.
+        let places = Arc::new(Semaphore::new(DHT_TRIED_MAX));
+        let short = *short;
+        let found = dht.find(Topic::Node(short.id()), |address| {
+            silent.get_or_insert(address.into());
+            if calls.len() < SHORT_BEACON_RINGS {
+                self.meet(Callee::at(address.into()), true);
+            }
+            if calls.len() < DHT_CLAIMS_MAX {
+                let (shared, places) = (me.clone(), places.clone());
+                calls.spawn(async move {
+                    let _place = places.acquire_owned().await;
+                    shared.connect_if_meant(address.into(), &short).await
+                });
+            }
+        });
+        let _ = timeout(DHT_TASK_TIME, found).await;
+        while let Some(called) = calls.join_next().await {
+            if let Ok(Some(peer)) = called {
+                return Ok(peer);
+            }
+        }
+        let silent = silent.ok_or(None)?;
+        self.wait_for_peer(|peer| short.matches(&peer.key), MEETING_AWAITED)
+            .await
+            .ok_or(Some(silent))
+    }
+
+    async fn connect_if_meant(&self, address: SocketAddr, short: &Short) -> Option<Peer> {
+        let was_there = self.is_connected_at(&address);
+        let peer = self.reach(&[address], None, 0).await.ok()?;
+        let is_meant = short.matches(&peer.key);
+        if !is_meant && !was_there {
+            self.network()?.close(&peer.key, "another node was meant");
+        }
+        is_meant.then_some(peer)
+    }
+
+    fn is_connected_at(&self, address: &SocketAddr) -> bool {
+        let peers = self.network().map(Network::peers).unwrap_or_default();
+        peers.iter().any(|peer| peer.address == *address)
+    }
+}
+
+/// Whether a person uses a page: it is wanted for this reason, or kept for this one.
+fn is_used(wanted: Option<Want>, kept: Option<Kept>) -> bool {
+    match wanted {
+        Some(wanted) => wanted != Want::Resolve,
+        None => !matches!(kept, None | Some(Kept::Asked | Kept::Demonstration)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// D3 refuses: pages that only DNS queries want, and demonstrations.
+    #[test]
+    fn only_pages_that_a_person_uses_are_looked_for() {
+        assert!(is_used(Some(Want::Anchor), None) && is_used(Some(Want::Link), None));
+        assert!(!is_used(Some(Want::Resolve), None) && !is_used(None, None));
+        for (kept, expect) in [
+            (Kept::Trusted, true),
+            (Kept::Way, true),
+            (Kept::Hosted, true),
+            (Kept::Asked, false),
+            (Kept::Demonstration, false),
+        ] {
+            assert_eq!(is_used(None, Some(kept)), expect, "{kept:?}");
+        }
+    }
+}

@@ -1,0 +1,338 @@
+//! Connects two nodes behind routers that have no peer in common (D8).
+//!
+//! The caller keeps its router open, and announces itself in the DHT under the callee's doorbell. The callee polls its
+//! doorbell and calls back. Meanwhile the caller tries the callee's reachable peers, which can introduce or relay.
+
+use std::{
+    collections::BTreeMap,
+    net::{SocketAddr, SocketAddrV4},
+    sync::{Arc, Mutex},
+    time::Duration,
+};
+
+use futures_util::future::join_all;
+use tokio::{
+    sync::Notify,
+    time::{sleep, timeout},
+};
+
+use super::{
+    Shared, lock,
+    reachability::{Way, is_global, public_v4},
+};
+use crate::{
+    beacon::{Beacon, hints::Hints},
+    discovery::dht::{Dht, Key, Priority, doorbell},
+    id::Id,
+    key::{PublicKey, SecretKey},
+    limits::*,
+    network::{Network, PeerLook},
+    sync::introduction::Limits,
+    system,
+};
+
+/// The salt of the item that names a node's introducers (BEP 44).
+const INTRODUCERS_SALT: &[u8] = b"djdns/1/via";
+
+/// A node that is to be met.
+#[derive(Clone, Debug)]
+pub(super) struct Callee {
+    pub addresses: Vec<SocketAddr>,
+    pub key: Option<PublicKey>,
+}
+
+#[derive(Default)]
+pub(super) struct Doorbell {
+    /// Meetings that are under way or have failed, by the callee's public address.
+    meetings: Mutex<BTreeMap<SocketAddrV4, Meeting>>,
+    /// Until when the doorbell is polled more often, in ticks.
+    eager_until: Mutex<u64>,
+    wake: Notify,
+    /// The limit on calls back (N9).
+    calls: Mutex<Limits>,
+}
+
+/// Times are ticks.
+#[derive(Clone, Copy)]
+struct Meeting {
+    first_at: u64,
+    last_at: u64,
+    is_running: bool,
+    has_key: bool,
+}
+
+impl Callee {
+    pub fn of(beacon: &Beacon) -> Callee {
+        Callee { addresses: beacon.addresses().to_vec(), key: Some(beacon.key()) }
+    }
+
+    pub fn at(address: SocketAddr) -> Callee {
+        Callee { addresses: vec![address], key: None }
+    }
+
+    /// The address whose doorbell is rung.
+    pub fn public_address(&self) -> Option<SocketAddrV4> {
+        self.addresses.iter().copied().find_map(public_v4)
+    }
+
+    pub fn is(&self, peer: &PeerLook) -> bool {
+        self.key.map_or_else(|| self.addresses.contains(&peer.address), |key| key == peer.key)
+    }
+}
+
+impl Doorbell {
+    /// Polls more often for a while.
+    pub fn expect_callers(&self) {
+        *lock(&self.eager_until) = system::ticks() + DOORBELL_EAGER_TIME.as_millis() as u64;
+        self.wake.notify_one();
+    }
+
+    /// Registers a meeting, and returns since when the address is tried. `None` if it is under way, or too many are.
+    fn begin(&self, address: SocketAddrV4, has_key: bool, now: u64) -> Option<u64> {
+        let mut meetings = lock(&self.meetings);
+        // Anyone who knows a page can announce addresses for it. They take no capacity from nodes with a known key.
+        let running = meetings.values().filter(|one| one.is_running && one.has_key == has_key);
+        let before = meetings.get(&address).copied();
+        if running.count() >= MEETINGS_MAX || before.is_some_and(|before| before.is_running) {
+            return None;
+        }
+        if meetings.len() >= MEETINGS_REMEMBERED_MAX {
+            let ended = meetings.iter().filter(|(_, one)| !one.is_running);
+            let oldest = ended.min_by_key(|(_, one)| one.last_at).map(|(address, _)| *address);
+            oldest.and_then(|oldest| meetings.remove(&oldest));
+        }
+        let is_recent = |before: &Meeting| now < before.last_at + 2 * DHT_SLOT.as_millis() as u64;
+        let first_at = before.filter(is_recent).map_or(now, |before| before.first_at);
+        meetings.insert(address, Meeting { first_at, last_at: now, is_running: true, has_key });
+        Some(first_at)
+    }
+
+    fn end(&self, address: SocketAddrV4, has_met: bool) {
+        let mut meetings = lock(&self.meetings);
+        match meetings.get_mut(&address) {
+            Some(meeting) if !has_met => meeting.is_running = false,
+            _ => _ = meetings.remove(&address),
+        }
+    }
+}
+
+impl Shared {
+    /// Tries for a minute to meet a node, in the background. `is_urgent`: a person waits for it.
+    pub(super) fn meet(&self, callee: Callee, is_urgent: bool) {
+        let Some((shared, address)) = self.me.upgrade().zip(callee.public_address()) else {
+            return;
+        };
+        let is_own = callee.key.map_or(self.seen_address() == Some(address.into()), |key| {
+            key == self.node.key() || lock(&self.liars).contains(&key)
+        });
+        if is_own || address.port() < INTRODUCTION_PORT_MIN || self.has_met(&callee) {
+            return;
+        }
+        let now = system::ticks();
+        let Some(first_at) = self.doorbell.begin(address, callee.key.is_some(), now) else {
+            return;
+        };
+        let may_call = is_urgent || now >= first_at + MEETING_CALL_UNREACHED.as_millis() as u64;
+        self.runtime.spawn(async move {
+            let has_met = tokio::select! {
+                () = shared.keep_calling(&callee, is_urgent) => true,
+                () = shared.ring_and_ask_around(&callee, address, may_call) => false,
+            };
+            tracing::debug!(%address, has_met, "a meeting has ended");
+            shared.doorbell.end(address, has_met);
+        });
+    }
+
+    /// Whether a node is connected. Without its key, any peer behind the same router counts.
+    fn has_met(&self, callee: &Callee) -> bool {
+        let own = self.seen_address().map(|own| own.ip());
+        let is_in_same_home = |peer: &PeerLook| {
+            let ip = peer.address.ip();
+            callee.key.is_none()
+                && own != Some(ip)
+                && callee.addresses.iter().any(|at| at.ip() == ip)
+        };
+        let peers = self.network().map(Network::peers).unwrap_or_default();
+        peers.iter().any(|peer| callee.is(peer) || is_in_same_home(peer))
+    }
+
+    /// Returns when the node is connected. Each attempt keeps this node's router open for the call back.
+    async fn keep_calling(&self, callee: &Callee, is_urgent: bool) {
+        let kept = if is_urgent { 0 } else { INTRODUCTIONS_KEPT };
+        while !self.has_met(callee) {
+            let pause = sleep(MEETING_PUNCH_EVERY);
+            if self.reach(&callee.addresses, callee.key, kept).await.is_ok() {
+                return;
+            }
+            pause.await;
+        }
+    }
+
+    /// Returns when the time for the meeting is over. `may_call`: ordinary packets are sent if no call comes back.
+    async fn ring_and_ask_around(&self, callee: &Callee, address: SocketAddrV4, may_call: bool) {
+        let use_dht = async {
+            // A reachable node has answered by then.
+            sleep(PROBE_TIMEOUT).await;
+            self.open_router(address).await;
+            let dht = loop {
+                match self.dht.joined() {
+                    Some(dht) => break dht,
+                    None => sleep(DHT_LOOK_LEAST).await,
+                }
+            };
+            let ring = async {
+                for key in doorbell::keys_to_ring(*address.ip(), system::now()) {
+                    let rung = dht.announce_at(key, self.public_port(), Priority::Urgent).await;
+                    tracing::debug!(%address, ?rung, "rang a doorbell");
+                }
+            };
+            let ask_around = async {
+                let signer = callee.key.unwrap_or_else(|| signer_at(address).public());
+                let item = dht.get(&signer, INTRODUCERS_SALT).await.unwrap_or_default();
+                self.meet_through(&Hints::decode(&item).introducers, callee).await;
+            };
+            tokio::join!(ring, ask_around)
+        };
+        // The callee's clock may be wrong, or the low TTL too low.
+        let call = async {
+            sleep(MEETING_CALL_AFTER).await;
+            if let Some(network) = self.network().filter(|_| may_call).cloned() {
+                let key = callee.key;
+                self.runtime.spawn(async move { network.connect(&[address.into()], key).await });
+            }
+        };
+        let all = async { tokio::join!(use_dht, call, std::future::pending::<()>()) };
+        let _ = timeout(MEETING_TIME, all).await;
+    }
+
+    /// Connects to the reachable peers of a node, and asks them for an introduction.
+    pub(super) async fn meet_through(&self, introducers: &[SocketAddr], callee: &Callee) {
+        let connect = |address: SocketAddr| async move {
+            let is_callable = is_global(&address) && address.port() >= INTRODUCTION_PORT_MIN;
+            let is_connected =
+                || self.wait_for_peer(|peer| peer.address == address, Duration::ZERO);
+            if is_callable && is_connected().await.is_none() && self.may_call_unproven() {
+                self.try_address(address);
+                let _ = self.reach(&[address], None, INTRODUCTIONS_PER_PEER).await;
+            }
+            if is_connected().await.is_some() && !self.has_met(callee) {
+                let _ = self.reach(&callee.addresses, callee.key, 0).await;
+            }
+        };
+        join_all(introducers.iter().copied().map(connect)).await;
+    }
+
+    /// Publishes the introducers under this node's key, and under its address for callers that know only that.
+    pub(super) async fn publish_introducers(&self, dht: &Dht) -> Result<(), String> {
+        let (introducers, reachability) = (self.introducers(), self.reachability());
+        if introducers.is_empty() || reachability.is_reachable == Some(true) {
+            return Ok(());
+        }
+        let value = Hints { introducers, ..Hints::default() }.encode();
+        let by_address = reachability.address.and_then(public_v4).map(signer_at);
+        for signer in [&self.node.key].into_iter().chain(&by_address) {
+            dht.put(signer, INTRODUCERS_SALT, &value, system::now()).await?;
+        }
+        Ok(())
+    }
+
+    /// Polls this node's doorbell, and calls back. Never returns.
+    pub(super) async fn answer_doorbell(self: &Arc<Self>, dht: &Dht) {
+        self.doorbell.expect_callers();
+        // The key of the last lookup, and when the lookup is repeated.
+        let mut looked_up: Option<(Key, u64)> = None;
+        for turn in 0.. {
+            let is_eager = system::ticks() < *lock(&self.doorbell.eager_until);
+            let pause = if is_eager { DOORBELL_POLL_EAGER } else { DOORBELL_POLL };
+            let _ = timeout(pause, self.doorbell.wake.notified()).await;
+            let reachability = self.reachability();
+            let Some(own) = reachability.address.and_then(public_v4) else { continue };
+            // Routers that filter by IP address only pass the test too, so only a machine without a router relies on it.
+            if reachability.way == Way::Open && reachability.is_reachable == Some(true) {
+                continue;
+            }
+            let (key, now) = (doorbell::key(*own.ip(), system::now()), system::ticks());
+            let is_known =
+                looked_up.is_some_and(|(last, until)| last[..19] == key[..19] && now < until);
+            let call_back = |caller| self.call_back(caller, own);
+            if !is_known || !dht.poll(key, turn, call_back).await {
+                looked_up = Some((key, now + DHT_SLOT.as_millis() as u64));
+                let _ = timeout(DHT_TASK_TIME, dht.find_at(key, Priority::Urgent, call_back)).await;
+            }
+        }
+    }
+
+    fn call_back(&self, caller: SocketAddrV4, own: SocketAddrV4) {
+        let Some(network) = self.network().cloned() else { return };
+        let is_callable =
+            public_v4(caller.into()).is_some() && caller.port() >= INTRODUCTION_PORT_MIN;
+        let is_connected = network.peers().iter().any(|peer| peer.address == caller.into());
+        if !is_callable || caller == own || is_connected || !self.may_call_unproven() {
+            return;
+        }
+        tracing::debug!(%caller, "calling back");
+        self.try_address(caller.into());
+        self.runtime.spawn(async move { network.connect(&[caller.into()], None).await });
+    }
+
+    /// Counts a call to an address that only the DHT has named. False: there were too many (N9).
+    fn may_call_unproven(&self) -> bool {
+        lock(&self.doorbell.calls).take(&self.node.key(), 0, system::ticks())
+    }
+
+    /// What a person can do about nodes that were found and not reached, while a page has no peer.
+    pub(super) fn unreached(&self) -> Vec<String> {
+        let since = system::ticks().saturating_sub(2 * DHT_SLOT.as_millis() as u64);
+        let has_failed = |one: &Meeting| !one.is_running || one.first_at < one.last_at;
+        let meetings = lock(&self.doorbell.meetings).clone().into_iter();
+        let failed = meetings.filter(|(_, one)| has_failed(one) && one.last_at >= since);
+        let latest = failed.max_by_key(|(_, one)| one.last_at).filter(|_| self.dht.is_isolated());
+        let Some((address, _)) = latest else { return Vec::new() };
+        let reachability = self.reachability();
+        let cause = match reachability.way {
+            _ if reachability.is_reachable == Some(true) => {
+                return vec![format!(
+                    "the node at {} does not answer, and may be off",
+                    address.ip()
+                )];
+            }
+            Way::SymmetricRouter => "this router needs a relay, and none is found",
+            _ => "its router needs a relay, and none is found",
+        };
+        vec![format!(
+            "the node at {} does not answer. It is off, or {cause}. If it is on, forward UDP port {} to this machine in \
+             your router",
+            address.ip(),
+            reachability.port
+        )]
+    }
+}
+
+/// The key that signs the introducers of the node at an address. Anyone can derive it, so the item is only a hint.
+fn signer_at(address: SocketAddrV4) -> SecretKey {
+    let (ip, port) = (address.ip().octets(), address.port().to_be_bytes());
+    SecretKey::from_seed(Id::hash(&[b"djdns/1/dht/via/", &ip, &port]).as_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// D8 refuses: more meetings than the limit, and a second meeting with one address.
+    #[test]
+    fn announced_addresses_leave_capacity_for_friends() {
+        let doorbell = Doorbell::default();
+        let at = |n: u32| SocketAddrV4::new((0xc000_0200 + n).into(), 31415);
+        let begun = (0..1000).filter(|n| doorbell.begin(at(*n), false, 0).is_some());
+        assert_eq!(begun.count(), MEETINGS_MAX);
+        assert_eq!(doorbell.begin(at(5000), true, 7), Some(7));
+        assert_eq!(doorbell.begin(at(5000), true, 8), None);
+        doorbell.end(at(5000), false);
+        assert_eq!(doorbell.begin(at(5000), true, 9), Some(7));
+        for n in 6000..7000 {
+            doorbell.begin(at(n), true, 10);
+            doorbell.end(at(n), false);
+        }
+        assert_eq!(lock(&doorbell.meetings).len(), MEETINGS_REMEMBERED_MAX);
+    }
+}

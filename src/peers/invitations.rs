@@ -1,0 +1,51 @@
+//! The part of invitations that concerns the network: hints for a new invitation, and meeting the node that invited (D8).
+
+use super::{Peers, doorbell::Callee};
+use crate::{
+    beacon::{Invitation, hints::Hints},
+    limits::{INVITATION_PATIENCE, JOIN_LOOKED_EVERY},
+    sync::{How, Input},
+};
+
+impl Peers {
+    /// The hints for an invitation. Waits a few seconds for the public address if the node is just entering the DHT.
+    pub(crate) fn invitation_hints(&self) -> Hints {
+        let shared = &self.shared;
+        while !shared.dht.is_joined() && shared.dht.is_entering(INVITATION_PATIENCE) {
+            shared.wait_for_change(JOIN_LOOKED_EVERY);
+        }
+        let needs_introducers = shared.reachability().is_reachable != Some(true);
+        let introducers = if needs_introducers { shared.introducers() } else { Vec::new() };
+        Hints { introducers, dht_nodes: shared.dht_nodes_to_hand_on() }
+    }
+
+    /// Polls the doorbell more often for a while, because an invitation was handed out.
+    pub(crate) fn expect_callers(&self) {
+        self.shared.doorbell.expect_callers();
+        self.shared.dht.wake();
+    }
+
+    /// Begins to meet the node that invited, in the background. False: the DHT cannot help with that.
+    pub(crate) fn accept_invitation(&self, invitation: &Invitation, hints: Hints) -> bool {
+        let shared = self.shared.clone();
+        let beacon = invitation.beacon.clone().filter(|beacon| beacon.key() != shared.node.key());
+        let inviter = beacon.as_ref().map(|beacon| beacon.key());
+        shared.dht.note_invitation(invitation.page, inviter, hints.dht_nodes);
+        let is_usable = shared.dht.is_usable();
+        // An expired beacon still names the key by which the DHT finds the present addresses.
+        let Some(beacon) = beacon else { return is_usable };
+        let callee = Callee::of(&beacon);
+        if is_usable {
+            shared.queue.push(Input::Found { beacon, how: How::Told });
+            shared.meet(callee.clone(), true);
+        }
+        let meet = async move { shared.meet_through(&hints.introducers, &callee).await };
+        self.shared.runtime.spawn(meet);
+        is_usable
+    }
+
+    /// Whether the DHT is joined, so that waiting for a page may be of use.
+    pub(crate) fn is_in_dht(&self) -> bool {
+        self.shared.dht.is_joined()
+    }
+}

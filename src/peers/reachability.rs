@@ -1,0 +1,451 @@
+//! Learns this node's public address from DHT nodes, and from peers whether it can be reached there (D9).
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV4},
+    sync::{Arc, Mutex, OnceLock},
+};
+
+use futures_util::future::join_all;
+use tokio::{
+    sync::Notify,
+    task::spawn_blocking,
+    time::{sleep, timeout},
+};
+
+use super::{Shared, ability::Family, lock};
+use crate::{
+    discovery::{
+        self,
+        dht::{
+            Dht, is_public,
+            krpc::{Message, Query},
+        },
+    },
+    key::PublicKey,
+    limits::*,
+    network::{Network, Peer},
+    page::codec::{self, tagged},
+    sync::{Group, introduction::Limits},
+    system,
+};
+
+tagged! {
+    /// The request for a probe. The answer is whether the probe was answered.
+    pub enum Request {
+        25 => Probe(u16),
+    }
+}
+
+/// What is known about this node as the internet sees it.
+#[derive(Default)]
+pub(super) struct Outside {
+    state: Mutex<State>,
+    /// The probes that this node sends for peers.
+    probes: Mutex<Limits>,
+    /// Notified when peers or addresses change.
+    changed: Notify,
+}
+
+#[derive(Default)]
+struct State {
+    seen: Option<Seen>,
+    /// The address that peers probed last, and whether they reached it.
+    tested: Option<(SocketAddr, bool)>,
+    /// When that test is repeated, in ticks.
+    tests_at: u64,
+    /// The TTL that passes this node's routers, once it is measured.
+    hops: Arc<OnceLock<u8>>,
+    /// Connected peers that were probed, with their address if they answered.
+    probed: BTreeMap<PublicKey, Option<SocketAddr>>,
+}
+
+/// The address of the socket for peers as DHT nodes see it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Seen {
+    ip: Ipv4Addr,
+    /// `None` if the router uses another port for each destination.
+    port: Option<u16>,
+}
+
+/// Whether other nodes can connect to this node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Reachability {
+    /// The public address.
+    pub address: Option<SocketAddr>,
+    /// `None` before a peer has tested it.
+    pub is_reachable: Option<bool>,
+    pub(super) way: Way,
+    /// The port on which this node listens.
+    pub(super) port: u16,
+}
+
+/// What lies between this node and the internet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Way {
+    /// The machine has the public address itself, or the user has configured it.
+    Open,
+    /// A router that has granted a port mapping.
+    Mapped,
+    Router,
+    SymmetricRouter,
+}
+
+impl Request {
+    /// Whether bytes begin like this request.
+    pub fn is_one(bytes: &[u8]) -> bool {
+        matches!(bytes, [0x92, 25, ..])
+    }
+}
+
+impl Reachability {
+    /// Whether the node was reached, or nothing is known to be in the way.
+    pub(super) fn is_expected(&self) -> bool {
+        let is_open = self.address.is_some() && matches!(self.way, Way::Open | Way::Mapped);
+        self.is_reachable.unwrap_or(is_open)
+    }
+
+    /// One line with the result and its reason.
+    pub fn words(&self) -> String {
+        let Some(address) = self.address else {
+            return "no public address is known yet".to_owned();
+        };
+        let (ip, port) = (address.ip(), self.port);
+        match (self.is_reachable, self.way) {
+            (Some(true), _) => format!("reachable at {address}"),
+            (_, Way::SymmetricRouter) => format!(
+                "not reachable at {ip}: the router uses another port for each peer, so friends behind routers need a relay"
+            ),
+            (None, Way::Mapped) => {
+                format!("the router forwards {address}; no peer has tested that yet")
+            }
+            (None, _) => {
+                format!("at {address}; no peer has tested yet whether it is reachable there")
+            }
+            (Some(false), Way::Router) => format!(
+                "not reachable at {address}: the router lets no connection in, so this node calls friends back"
+            ),
+            (Some(false), Way::Open | Way::Mapped) => format!(
+                "not reachable at {address}: a firewall or another router blocks UDP port {port}, so this node calls \
+                 friends back"
+            ),
+        }
+    }
+}
+
+impl Outside {
+    /// Notes that a peer has joined or that an address has changed.
+    pub fn wake(&self) {
+        self.changed.notify_one();
+    }
+
+    /// Forgets a peer whose connection has ended.
+    pub fn forget(&self, peer: &PublicKey) {
+        lock(&self.state).probed.remove(peer);
+        self.wake();
+    }
+}
+
+impl Shared {
+    pub(super) fn reachability(&self) -> Reachability {
+        let (seen, tested) = {
+            let state = lock(&self.outside.state);
+            (state.seen, state.tested)
+        };
+        let beacon = self.own_beacon();
+        let public = beacon.iter().flat_map(|own| own.addresses()).filter(|at| is_global(at));
+        let address = public.min_by_key(|address| address.is_ipv6()).copied();
+        let listening = self.network().map(Network::addresses).unwrap_or_default();
+        let way = match address {
+            Some(address) if discovery::own_addresses(&listening).contains(&address) => Way::Open,
+            Some(address) if self.mapped_address() == Some(address) => Way::Mapped,
+            _ if seen.is_some_and(|seen| seen.port.is_none()) => Way::SymmetricRouter,
+            _ => Way::Router,
+        };
+        let is_reachable = tested.filter(|(at, _)| Some(*at) == address).map(|(_, result)| result);
+        Reachability { address, is_reachable, way, port: self.listening_port() }
+    }
+
+    /// The public address that DHT nodes see. Behind a symmetric router it has the listening port, which may be forwarded.
+    pub(super) fn seen_address(&self) -> Option<SocketAddr> {
+        let Seen { ip, port } = lock(&self.outside.state).seen?;
+        Some(SocketAddr::new(ip.into(), port.unwrap_or_else(|| self.listening_port())))
+    }
+
+    /// The port that this node announces in the DHT.
+    pub(super) fn public_port(&self) -> u16 {
+        let beacon = self.own_beacon();
+        let mut addresses = beacon.iter().flat_map(|own| own.addresses());
+        let public = addresses.find_map(|address| public_v4(*address));
+        public.map_or_else(|| self.listening_port(), |address| address.port())
+    }
+
+    fn listening_port(&self) -> u16 {
+        let listening = self.network().map(Network::addresses).unwrap_or_default();
+        listening.first().map_or(PEERS_PORT, SocketAddr::port)
+    }
+
+    /// Takes the public address of the last run, which DHT nodes confirm or correct soon.
+    pub(super) fn recall_address(&self) {
+        let memory = self.node.dht_memory();
+        let Some(address) = memory.address else { return };
+        let mut state = lock(&self.outside.state);
+        state.seen = Some(Seen { ip: *address.ip(), port: Some(address.port()) });
+        state.tested = memory.is_reachable.map(|result| (address.into(), result));
+    }
+
+    /// Checks the public address at intervals. Returns when no node of the DHT responds.
+    pub(super) async fn watch_address(self: &Arc<Self>, dht: &Dht) {
+        let mut checks_at = system::now() + ADDRESS_CHECK_EVERY.as_secs();
+        let mut addresses = self.own_beacon().map(|own| own.addresses().to_vec());
+        for turn in 0.. {
+            let before = system::now();
+            sleep(ADDRESS_TIMEOUT).await;
+            // The monotonic clock stops while the machine sleeps.
+            let now = system::now();
+            let has_slept = now.abs_diff(before) > ADDRESS_CHECK_EVERY.as_secs();
+            let current = self.own_beacon().map(|own| own.addresses().to_vec());
+            let has_moved = std::mem::replace(&mut addresses, current.clone()) != current;
+            if now < checks_at && !has_slept && !has_moved {
+                continue;
+            }
+            checks_at = now + ADDRESS_CHECK_EVERY.as_secs();
+            let nodes = dht.nodes().await;
+            let witness = nodes.get(turn % nodes.len().clamp(1, ADDRESS_WITNESSES));
+            let reported = self.ask_for_address(witness.copied()).await;
+            let seen = lock(&self.outside.state).seen;
+            let is_same = |(seen, at): (Seen, SocketAddrV4)| {
+                seen.ip == *at.ip() && seen.port.is_none_or(|port| port == at.port())
+            };
+            if (has_moved || !seen.zip(reported).is_some_and(is_same))
+                && !self.check_address(dht).await
+                && !dht.has_joined().await
+            {
+                return;
+            }
+            if has_slept {
+                self.dht.restart();
+                self.doorbell.expect_callers();
+            }
+        }
+    }
+
+    /// Asks several DHT nodes for this node's address, and takes the result. False: no node has responded.
+    pub(super) async fn check_address(self: &Arc<Self>, dht: &Dht) -> bool {
+        let (mut nodes, mut ips) = (dht.nodes().await, BTreeSet::new());
+        nodes.retain(|node| ips.insert(*node.ip()));
+        nodes.truncate(ADDRESS_WITNESSES);
+        let asked = nodes.iter().map(|node| self.ask_for_address(Some(*node)));
+        let reported: Vec<SocketAddrV4> = join_all(asked).await.into_iter().flatten().collect();
+        let Some(seen) = agree(&reported, nodes.len()) else { return !reported.is_empty() };
+        let before = lock(&self.outside.state).seen.replace(seen);
+        if before != Some(seen) {
+            tracing::info!(ip = %seen.ip, port = seen.port, "DHT nodes report a new public address");
+            lock(&self.outside.state).hops = Arc::default();
+            let shared = self.clone();
+            let _ = spawn_blocking(move || shared.renew_beacon()).await;
+            self.remember_address();
+            self.dht.restart();
+            self.doorbell.expect_callers();
+        }
+        true
+    }
+
+    /// Pings a DHT node from the socket for peers. The response names the source address (BEP 42).
+    async fn ask_for_address(&self, node: Option<SocketAddrV4>) -> Option<SocketAddrV4> {
+        let transaction: [u8; 4] = system::random();
+        let ping = Query::Ping.encode(&transaction, system::random(), true);
+        let response = self.network()?.query_dht_node(node?, &ping, ADDRESS_TIMEOUT).await?;
+        Message::decode(&response).filter(|message| message.t == transaction)?.seen_as()
+    }
+
+    fn remember_address(&self) {
+        let (address, reachability) = (self.seen_address(), self.reachability());
+        let is_reachable = reachability.is_reachable.filter(|_| reachability.address == address);
+        let address = address.and_then(public_v4);
+        self.remember_dht(|memory| (memory.address, memory.is_reachable) = (address, is_reachable));
+    }
+
+    /// Whether packets to an address leave this machine with a private source address.
+    pub(super) fn is_behind_router(&self, towards: SocketAddrV4) -> bool {
+        let source = self.network().and_then(|network| network.source_towards(towards.into()));
+        matches!(source, Some(IpAddr::V4(source)) if !is_public(source))
+    }
+
+    /// Sends a packet that passes this node's routers and little more. False: there is no router on the way.
+    pub(super) async fn open_router(&self, towards: SocketAddrV4) -> bool {
+        let Some(network) = self.network().filter(|_| self.is_behind_router(towards)) else {
+            return false;
+        };
+        network.punch(towards, self.hops_to_internet(network.clone(), towards).await);
+        true
+    }
+
+    /// Measures the TTL once for each public address. Routers limit their ICMP messages, so concurrent calls share it.
+    async fn hops_to_internet(&self, network: Network, towards: SocketAddrV4) -> u8 {
+        let hops = lock(&self.outside.state).hops.clone();
+        let measure = move || *hops.get_or_init(|| network.hops_to_internet(towards, is_public));
+        spawn_blocking(measure).await.unwrap_or(PRIVATE_HOPS_MAX)
+    }
+
+    /// The addresses of reachable peers, from different address groups.
+    pub(super) fn introducers(&self) -> Vec<SocketAddr> {
+        lock(&self.outside.state).probed.values().flatten().copied().collect()
+    }
+
+    /// Finds out which peers can be reached, and lets them test this node.
+    pub(super) async fn test_reachability(self: Arc<Self>) {
+        loop {
+            let _ = timeout(REACHABILITY_CHECK_EVERY, self.outside.changed.notified()).await;
+            self.find_introducers().await;
+            self.ask_for_probes().await;
+            sleep(DHT_LOOK_LEAST).await;
+        }
+    }
+
+    async fn find_introducers(&self) {
+        let Some(network) = self.network() else { return };
+        let mut peers = self.public_peers();
+        {
+            let probed = &mut lock(&self.outside.state).probed;
+            probed.retain(|key, _| peers.iter().any(|peer| peer.key == *key));
+            peers.retain(|peer| !probed.contains_key(&peer.key));
+        }
+        for some in peers.chunks(OUTBOUND_WANTED) {
+            if self.introducers().len() >= INTRODUCERS_WANTED {
+                return;
+            }
+            let probes = some.iter().map(|peer| network.probe(peer.address, system::random()));
+            for (peer, has_answered) in some.iter().zip(join_all(probes).await) {
+                let groups: Vec<Group> = self.introducers().iter().map(Group::of).collect();
+                let is_wanted = groups.len() < INTRODUCERS_WANTED
+                    && !groups.contains(&Group::of(&peer.address));
+                // A reachable peer that is not needed now is probed again later.
+                if is_wanted || !has_answered {
+                    let address = has_answered.then_some(peer.address);
+                    lock(&self.outside.state).probed.insert(peer.key, address);
+                }
+            }
+            self.dht.wake();
+        }
+    }
+
+    async fn ask_for_probes(&self) {
+        let Reachability { address: Some(address), is_reachable, .. } = self.reachability() else {
+            return;
+        };
+        if is_reachable.is_some() && system::ticks() < lock(&self.outside.state).tests_at {
+            return;
+        }
+        let able = self.able_peers(Family::Probes);
+        let peers = self.public_peers().into_iter();
+        let peers = peers.filter(|peer| peer.address.is_ipv4() == address.is_ipv4());
+        let ask = |peer: Peer| async move {
+            let request = codec::encode(&Request::Probe(address.port()));
+            let answer =
+                self.ask_newer(&peer.key, Family::Probes, request, 8, ASK_PATIENCE).await?;
+            codec::decode::<Vec<u8>>(&answer, 8).ok()?.first().map(|flag| *flag == 1)
+        };
+        let asked = peers.filter(|peer| able.contains(&peer.key)).take(INTRODUCERS_WANTED).map(ask);
+        let Some(result) = join_all(asked).await.into_iter().flatten().max() else { return };
+        {
+            let mut state = lock(&self.outside.state);
+            state.tested = Some((address, result));
+            state.tests_at = system::ticks() + REACHABILITY_CHECK_EVERY.as_millis() as u64;
+        }
+        self.remember_address();
+        self.dht.wake();
+    }
+
+    /// The peers that are connected directly, across the internet.
+    fn public_peers(&self) -> Vec<Peer> {
+        let looks = self.network().map(Network::peers).unwrap_or_default().into_iter();
+        let public = looks.filter(|look| is_global(&look.address));
+        public
+            .map(|look| Peer { key: look.key, address: look.address, outbound: look.outbound })
+            .collect()
+    }
+
+    /// Probes a port at the IP address of the peer that asks. `None` if the request is malformed.
+    pub(super) fn serve_probe(&self, peer: &PublicKey, request: &[u8]) -> Option<Vec<u8>> {
+        let Request::Probe(port) = codec::decode(request, request.len()).ok()?;
+        let asking = self.public_peers().into_iter().find(|known| known.key == *peer);
+        let may_probe = port >= INTRODUCTION_PORT_MIN
+            && lock(&self.outside.probes).take(peer, 0, system::ticks());
+        let probe = |(network, asking): (&Network, Peer)| {
+            let address = SocketAddr::new(asking.address.ip(), port);
+            u8::from(self.runtime.block_on(network.probe(address, system::random())))
+        };
+        let result = self.network().zip(asking).filter(|_| may_probe).map(probe);
+        Some(codec::encode(&Vec::from_iter(result)))
+    }
+}
+
+/// The public address on which most DHT nodes agree. One report counts only if one node was asked.
+fn agree(reported: &[SocketAddrV4], asked: usize) -> Option<Seen> {
+    let ip = majority(&reported.iter().map(|address| *address.ip()).collect::<Vec<_>>())?;
+    let at_ip = reported.iter().filter(|address| *address.ip() == ip);
+    let ports: Vec<u16> = at_ip.map(SocketAddrV4::port).collect();
+    (is_public(ip) && ports.len() >= asked.min(2)).then(|| Seen { ip, port: majority(&ports) })
+}
+
+fn majority<T: Copy + PartialEq>(values: &[T]) -> Option<T> {
+    let count = |value: &T| values.iter().filter(|other| *other == value).count();
+    values.iter().copied().find(|value| 2 * count(value) > values.len())
+}
+
+/// The address, if it is a public IPv4 address.
+pub(super) fn public_v4(address: SocketAddr) -> Option<SocketAddrV4> {
+    match address {
+        SocketAddr::V4(address) if is_public(*address.ip()) => Some(address),
+        _ => None,
+    }
+}
+
+/// Whether an address is routed on the internet (for IPv6: RFC 4291 section 2.4, and IANA's 2000::/3).
+pub(super) fn is_global(address: &SocketAddr) -> bool {
+    match address.ip() {
+        IpAddr::V4(ip) => is_public(ip),
+        IpAddr::V6(ip) => ip.segments()[0] >> 13 == 1,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// D9 accepts: the address that most nodes report, although one of them lies.
+    /// D9 refuses: a single report, a tie, and a private address.
+    #[test]
+    fn the_address_is_that_of_most_reports() {
+        let check = |reported: &[&str], asked, expect: Option<Option<u16>>| {
+            let reported: Vec<SocketAddrV4> =
+                reported.iter().map(|at| at.parse().unwrap()).collect();
+            let expect = expect.map(|port| Seen { ip: Ipv4Addr::new(192, 0, 2, 1), port });
+            assert_eq!(agree(&reported, asked), expect, "{reported:?}");
+        };
+        check(&["192.0.2.1:7", "192.0.2.9:7", "192.0.2.1:7"], 5, Some(Some(7)));
+        check(&["192.0.2.1:7", "192.0.2.1:8", "192.0.2.1:7"], 5, Some(Some(7)));
+        check(&["192.0.2.1:7", "192.0.2.1:8", "192.0.2.1:9"], 5, Some(None));
+        check(&["192.0.2.1:7"], 1, Some(Some(7)));
+        check(&["192.0.2.1:7"], 5, None);
+        check(&["192.0.2.1:7", "192.0.2.9:7"], 2, None);
+        check(&["10.0.0.1:7", "10.0.0.1:7"], 2, None);
+    }
+
+    #[test]
+    fn only_a_tested_address_is_called_reachable() {
+        let address = "192.0.2.1:31415".parse().ok();
+        for way in [Way::Open, Way::Mapped, Way::Router, Way::SymmetricRouter] {
+            for is_reachable in [None, Some(false), Some(true)] {
+                let words = Reachability { address, is_reachable, way, port: 31415 }.words();
+                assert_eq!(
+                    words.starts_with("reachable at"),
+                    is_reachable == Some(true),
+                    "{words}"
+                );
+                assert!(words.contains("192.0.2.1"), "{words}");
+            }
+        }
+    }
+}
