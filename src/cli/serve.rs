@@ -71,7 +71,7 @@ pub struct Serve {
     /// else 0.0.0.0:31417]
     #[arg(long, value_name = "ADDR")]
     dht: Option<DhtDoor>,
-    /// Also join the DHT by this node of it; may be repeated
+    /// Join the DHT through this node instead of the public entries; may be repeated
     #[arg(long, value_name = "ADDR")]
     dht_bootstrap: Vec<DhtNode>,
 }

@@ -275,6 +275,7 @@ pub fn is_public(ip: Ipv4Addr) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::limits::BEACON_LIFE_MAX;
 
     fn options(nodes: Vec<SocketAddrV4>) -> DhtOptions {
         let address = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0);

@@ -84,6 +84,10 @@ pub(crate) const DHT_QUERY_EVERY: Duration = Duration::from_millis(500);
 pub(crate) const DHT_CACHED_MAX: usize = 1024;
 /// Interval at which a node in a DHT of fewer than [`DHT_BUCKET`] nodes looks for more (choice).
 pub(crate) const DHT_REJOIN_EVERY: Duration = Duration::from_secs(300);
+/// Interval at which a page is looked up that is not announced and lacks peers, and the number of such pages (choice: a
+/// member that comes online is met within a minute, for 10 MB a day and page).
+pub(crate) const DHT_WATCH_EVERY: Duration = Duration::from_secs(30);
+pub(crate) const DHT_WATCHED_PAGES_MAX: usize = 4;
 /// Pause before a failed announcement is repeated (choice).
 pub(crate) const DHT_RETRY: Duration = Duration::from_secs(20);
 /// How long a silent address from a slot is not probed again (choice).

@@ -1,7 +1,7 @@
 //! The pages that this node announces in the DHT (D3).
 //!
 //! Announcing tells strangers that a page is here. So a node announces the pages that it hosts for a participant, pages
-//! for which its user has made or accepted an invitation, and pages for which the user said so.
+//! that its user has joined as a participant or shared by an invitation, and pages for which the user said so.
 
 use std::{
     collections::BTreeMap,
@@ -48,6 +48,20 @@ impl Node {
                 "{WISHES_MAX} pages have such a setting already, which is the limit"
             )));
         }
+        self.store_announced(changed)
+    }
+
+    /// Stops announcing a page that is no longer trusted, so that a DNS query that fetches it again does not announce it.
+    pub(crate) fn stop_announcing(&self, page: &Id) -> Result<(), Failure> {
+        if self.is_told_to_announce(page) != Some(true) {
+            return Ok(());
+        }
+        let mut changed = self.with_announced(Clone::clone)?;
+        changed.remove(page);
+        self.store_announced(changed)
+    }
+
+    fn store_announced(&self, changed: BTreeMap<Id, bool>) -> Result<(), Failure> {
         self.store.set_note(StateFile::Announced, &write(&changed)).map_err(sentence)?;
         *self.announced.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(changed);
         Ok(())

@@ -407,7 +407,7 @@ fn role(settings: &DhtSettings) -> Role {
     let is_public = || entry::own_addresses(settings.address).into_iter().any(is_public);
     match settings.address.ip().is_unspecified() {
         true if !is_public() => Role::Client,
-        true if !settings.is_chosen => Role::ServerForDjdns,
+        true if settings.address == config::dht::USUAL => Role::ServerForDjdns,
         _ => Role::Server,
     }
 }

@@ -9,8 +9,10 @@ use crate::{
         args,
         attestations::percent as share,
         context::{Context, ask},
+        dht_entry,
         fault::{Fault, Outcome},
         output::{self, Paint, clean},
+        participant,
         presence::percent,
         resolve::short,
         signing::Acquaintances,
@@ -347,6 +349,11 @@ impl Join {
         let page = held::meant(context, &page)?.id;
         let anchor = NewAnchor { name: &name, page, replaces: replace };
         let trusted = anchor.trust(context)?;
+        // The other participants look for the page before any of them can host it.
+        let members = participant::members(context, &page.to_string());
+        if members.is_ok_and(|own_keys| !own_keys.is_empty()) {
+            dht_entry::permit(context, Some(page), true);
+        }
         if context.json {
             let (name, page_id) = (name.to_string(), page.to_string());
             let replaced = trusted.replaced.map(|before| before.to_string());

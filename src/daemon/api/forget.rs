@@ -71,6 +71,7 @@ fn remove_anchors(
     let mut taken_back = None;
     for (name, page) in meant {
         node.set_anchor(&name, None)?;
+        node.stop_announcing(&page)?;
         if let Some(peers) = node.running().and_then(DaemonHandle::peers) {
             peers.cancel_fetch(&page);
         }

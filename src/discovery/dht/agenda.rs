@@ -74,6 +74,8 @@ struct Search {
     rounds: u32,
     /// When it is repeated, in ticks.
     next: u64,
+    /// When only the page's own key is looked up again, if that is earlier.
+    checks_at: u64,
 }
 
 impl Agenda {
@@ -147,7 +149,7 @@ impl Agenda {
     pub fn wait(&self, now: Moment) -> Duration {
         let slot = DHT_SLOT.as_secs();
         let to_phase = Duration::from_secs(slot - (now.unix + slot - self.phase) % slot);
-        let searches = self.searches.values().map(|search| search.next);
+        let searches = self.searches.values().map(|search| search.next.min(search.checks_at));
         let appears = Some(self.appears_at).filter(|at| *at > now.ticks);
         let next = searches.chain(self.retries.iter().map(|(_, at)| *at)).chain(appears).min();
         let until = |at: u64| Duration::from_millis(at.saturating_sub(now.ticks));
@@ -182,10 +184,22 @@ impl Agenda {
             wanted.insert(Sought::Peers, &[]);
         }
         self.searches.retain(|sought, _| wanted.contains_key(sought));
+        // A member that comes online finds this node only if it is announced. Otherwise this node has to keep looking.
+        let hidden = facts.pages.iter().filter(|page| page.lacks_peers && !page.is_announced);
+        let watched: Vec<Sought> =
+            hidden.take(DHT_WATCHED_PAGES_MAX).map(|page| Sought::Page(page.page)).collect();
         let mut tasks = Vec::new();
         for (sought, nodes) in wanted {
             let search = self.searches.entry(sought).or_default();
-            if search.next > now.ticks || tasks.len() >= room {
+            if search.next.min(search.checks_at) > now.ticks || tasks.len() >= room {
+                continue;
+            }
+            search.checks_at = match watched.contains(&sought) {
+                true => now.ticks + DHT_WATCH_EVERY.as_millis() as u64,
+                false => u64::MAX,
+            };
+            if let (true, Sought::Page(page)) = (search.next > now.ticks, sought) {
+                tasks.push(Task::Find(Topic::Page(page)));
                 continue;
             }
             let slot = now.unix / DHT_SLOT.as_secs();
@@ -309,7 +323,7 @@ mod tests {
         let mut agenda = agenda(1);
         let nodes: Vec<PublicKey> = (1..=12).map(key).collect();
         let page = Id::hash(&[b"page"]);
-        let one = PageFacts { page, is_announced: false, lacks_peers: true, nodes };
+        let one = PageFacts { page, is_announced: true, lacks_peers: true, nodes };
         let mut facts = Facts { pages: vec![one], ..Facts::default() };
         let mut times = Vec::new();
         let mut asked = std::collections::BTreeSet::new();
@@ -329,6 +343,14 @@ mod tests {
         assert!(times.len() < 14 && asked.len() == 12, "{times:?}");
         agenda.hurry(&page);
         assert!(agenda.next(at(3600), &facts, 100).contains(&Task::Find(Topic::Page(page))));
+        facts.pages[0].is_announced = false;
+        let mut is_sought =
+            |now| agenda.next(at(now), &facts, 100).contains(&Task::Find(Topic::Page(page)));
+        let times: Vec<u64> = (3601..8000).filter(|now| is_sought(*now)).collect();
+        assert!(
+            times.windows(2).all(|two| two[1] - two[0] <= DHT_WATCH_EVERY.as_secs()),
+            "{times:?}"
+        );
         facts.pages[0].lacks_peers = false;
         assert!(
             agenda.next(at(9000), &facts, 100).iter().all(|task| !matches!(task, Task::Find(_)))

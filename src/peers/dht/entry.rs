@@ -11,7 +11,7 @@ use tokio::{net::lookup_host, runtime::Handle, time::timeout};
 
 use super::DhtSettings;
 use crate::{
-    config::dht::DhtNode,
+    config::dht::{DhtNode, USUAL},
     control::request::Failure,
     discovery::{
         self,
@@ -80,8 +80,9 @@ impl Shared {
     /// Whether this node may send queries to DHT nodes that it is told of or remembers.
     pub(super) fn may_use_dht(&self, settings: &DhtSettings) -> bool {
         let memory = self.node.dht_memory();
-        let is_configured =
-            settings.is_chosen || !settings.nodes.is_empty() || !lock(&self.contacts).is_empty();
+        let is_configured = settings.address != USUAL
+            || !settings.nodes.is_empty()
+            || !lock(&self.contacts).is_empty();
         is_configured || memory.permission != Permission::None || !memory.nodes.is_empty()
     }
 
