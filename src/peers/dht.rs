@@ -39,6 +39,8 @@ use crate::{
 
 mod entry;
 mod tasks;
+#[cfg(test)]
+mod tests;
 
 pub(crate) use entry::Upstreams;
 
@@ -409,19 +411,5 @@ fn role(settings: &DhtSettings) -> Role {
         true if !is_public() => Role::Client,
         true if settings.address == config::dht::USUAL => Role::ServerForDjdns,
         _ => Role::Server,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn private_addresses_are_not_served() {
-        let role_at = |address, is_chosen| role(&DhtSettings { address, is_chosen, nodes: vec![] });
-        assert_eq!(role_at("127.0.0.1:0".parse().unwrap(), true), Role::Server);
-        let is_public = entry::own_addresses(config::dht::USUAL).into_iter().any(is_public);
-        let expect = if is_public { Role::ServerForDjdns } else { Role::Client };
-        assert_eq!(role_at(config::dht::USUAL, false), expect);
     }
 }

@@ -174,18 +174,17 @@ impl Shared {
             // A reachable node has answered by then.
             sleep(PROBE_TIMEOUT).await;
             self.open_router(address).await;
-            let dht = loop {
+            let dht = &loop {
                 match self.dht.joined() {
                     Some(dht) => break dht,
                     None => sleep(DHT_LOOK_LEAST).await,
                 }
             };
-            let ring = async {
-                for key in doorbell::keys_to_ring(*address.ip(), system::now()) {
-                    let rung = dht.announce_at(key, self.public_port(), Priority::Urgent).await;
-                    tracing::debug!(%address, ?rung, "rang a doorbell");
-                }
-            };
+            let keys = doorbell::keys_to_ring(*address.ip(), system::now()).into_iter();
+            let ring = join_all(keys.map(|key| async move {
+                let rung = dht.announce_at(key, self.public_port(), Priority::Urgent).await;
+                tracing::debug!(%address, ?rung, "rang a doorbell");
+            }));
             let ask_around = async {
                 let signer = callee.key.unwrap_or_else(|| signer_at(address).public());
                 let item = dht.get(&signer, INTRODUCERS_SALT).await.unwrap_or_default();

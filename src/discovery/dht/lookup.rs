@@ -95,15 +95,18 @@ impl Lookup {
         self.candidate(address).into_iter().for_each(|known| known.state = State::Failed);
     }
 
-    /// Whether the closest nodes have responded. Overdue responses are awaited only while too few nodes have.
+    /// Whether the closest nodes have responded. Overdue responses are awaited only while few nodes have.
     pub fn is_done(&self, now: u64) -> bool {
         let front = || self.candidates.iter().filter(|known| known.counts(now)).take(DHT_BUCKET);
         let has_responded = |known: &Candidate| matches!(known.state, State::Responded(_));
-        let is_complete = front().count() == DHT_BUCKET && front().all(has_responded);
+        let responded = front().filter(|known| has_responded(known)).count();
         let can_query =
             self.queries < DHT_LOOKUP_QUERIES_MAX && front().any(|known| known.state == State::New);
-        let is_waiting = self.candidates.iter().any(|one| matches!(one.state, State::Queried(_)));
-        is_complete || !can_query && !is_waiting
+        let is_awaited = |known: &Candidate| match known.state {
+            State::Queried(overdue_at) => overdue_at > now || responded < DHT_BUCKET / 2,
+            _ => false,
+        };
+        responded == DHT_BUCKET || !can_query && !self.candidates.iter().any(is_awaited)
     }
 
     /// The closest nodes that have responded.
@@ -163,7 +166,7 @@ mod tests {
         }
         let closest: Vec<u32> = lookup.closest().iter().map(|(c, _)| number(c.address)).collect();
         assert_eq!(closest, [2, 4, 6, 8, 10, 12, 14, 16]);
-        assert!(now < 2000, "{now}");
+        assert!(now < crate::limits::DHT_QUERY_TIMEOUT.as_millis() as u64, "{now}");
     }
 
     #[test]

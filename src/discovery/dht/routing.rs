@@ -62,12 +62,14 @@ impl RoutingTable {
     /// Whether a node is unknown, and would be added if it responded.
     pub fn wants(&self, contact: &Contact) -> bool {
         let bucket = self.bucket(&contact.id);
-        let in_bucket = self.working().filter(|known| self.bucket(&known.id) == bucket);
-        let at_ip = self.working().filter(|known| known.address.ip() == contact.address.ip());
+        // A node that has changed its id replaces its own row.
+        let rest = || self.working().filter(|known| known.address != contact.address);
+        let in_bucket = rest().filter(|known| self.bucket(&known.id) == bucket);
+        let at_ip = rest().filter(|known| known.address.ip() == contact.address.ip());
         contact.id != self.own
             && in_bucket.count() < DHT_BUCKET
             && (at_ip.count() < DHT_NODES_PER_IP || contact.address.ip().is_loopback())
-            && self.working().all(|known| known.address != contact.address)
+            && self.working().all(|known| known != contact)
     }
 
     /// Records a response.

@@ -3,7 +3,10 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     net::SocketAddr,
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
 };
 
 use futures_util::future::join_all;
@@ -131,9 +134,13 @@ impl Shared {
         })
         .await;
         let Some(network) = self.network() else { return };
+        let answered = &AtomicUsize::new(0);
         let try_one = |address| async move {
             if network.probe(address, system::random()).await {
-                self.try_address(address);
+                // Each connection costs keep-alives, so a few are enough.
+                if answered.fetch_add(1, Ordering::Relaxed) < INTRODUCERS_WANTED {
+                    self.try_address(address);
+                }
             } else {
                 lock(&self.dht.silent).put(address, now + DHT_SILENT_REMEMBERED.as_millis() as u64);
             }

@@ -13,15 +13,19 @@ struct World {
 }
 
 fn address(n: usize) -> SocketAddrV4 {
-    SocketAddrV4::new((0x0b00_0000 + n as u32 * 0x0101).into(), 6881)
+    SocketAddrV4::new((0x0b00_0000 + n as u32 * 0x0101).into(), DHT_PORT)
 }
 
 impl World {
     /// So many servers that have joined, and then one client.
     fn new(servers: usize) -> World {
+        World::of(servers, Role::ServerForDjdns)
+    }
+
+    fn of(servers: usize, role: Role) -> World {
         let mut world = World { engines: Vec::new(), now: 0, sent: Vec::new() };
         for n in 0..=servers {
-            let role = if n < servers { Role::Server } else { Role::Client };
+            let role = if n < servers { role } else { Role::Client };
             let mut engine = Engine::new(role, Id::hash(&[&n.to_be_bytes()]), world.now);
             engine.set_entries((n > 0).then(|| address(n / 2)).into_iter().collect());
             world.engines.push(engine);
@@ -79,7 +83,7 @@ impl World {
 }
 
 fn announce(token: Vec<u8>) -> Query {
-    Query::Announce { key: KEY, port: 6881, token }
+    Query::Announce { key: KEY, port: DHT_PORT, token }
 }
 
 #[test]
@@ -102,7 +106,7 @@ fn a_repeated_lookup_queries_only_the_closest() {
 
 #[test]
 fn servers_take_bep_42_ids_and_list_no_client() {
-    let world = World::new(30);
+    let world = World::of(30, Role::Server);
     let last = world.engines[29].table();
     assert_eq!(id_for(*address(29).ip(), last.own_id()), last.own_id());
     assert!(last.working().count() >= DHT_BUCKET);
