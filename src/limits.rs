@@ -11,6 +11,7 @@ mod dht;
 mod meeting;
 mod network;
 mod nodes;
+mod places;
 
 pub use agents::*;
 pub use backup::*;
@@ -19,6 +20,7 @@ pub use dht::*;
 pub(crate) use meeting::*;
 pub use network::*;
 pub use nodes::*;
+pub(crate) use places::*;
 
 const KIB: usize = 1024;
 const MIB: usize = 1024 * KIB;

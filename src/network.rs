@@ -11,7 +11,7 @@
 //! ```
 
 use std::{
-    net::{SocketAddr, UdpSocket},
+    net::{IpAddr, SocketAddr, UdpSocket},
     sync::{Arc, atomic::AtomicU64},
     time::Duration,
 };
@@ -76,6 +76,15 @@ pub struct Peer {
 pub trait ConnectionHandler: Send + Sync + 'static {
     /// Decides whether a node may connect.
     fn admits(&self, key: &PublicKey, from: SocketAddr) -> bool;
+    /// Whether a node may use the reserved places, which strangers cannot take (N7). The key of a node that is being
+    /// called may be unknown.
+    fn prefers(&self, _key: Option<&PublicKey>, _address: SocketAddr) -> bool {
+        false
+    }
+    /// Whether a preferred node is likely to call from this IP address. Its handshakes pass a flood of other handshakes.
+    fn expects(&self, _ip: IpAddr) -> bool {
+        false
+    }
     /// A peer is connected.
     fn joined(&self, peer: &Peer);
     /// The connection with a peer has ended.

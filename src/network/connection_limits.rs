@@ -1,6 +1,7 @@
 //! Limits on connections and inbound handshakes, in total and per address (N6).
 //!
-//! They only count, and know neither connections nor keys. The caller supplies the time.
+//! They only count, and know neither connections nor keys. The caller supplies the time, and decides who may use the
+//! reserved places (N7).
 
 use std::{
     collections::HashMap,
@@ -17,7 +18,8 @@ use super::{
 };
 use crate::limits::{
     NETWORK_ADDRESS_HANDSHAKE_BURST, NETWORK_ADDRESS_HANDSHAKE_RATE, NETWORK_ADDRESSES_COUNTED_MAX,
-    NETWORK_HANDSHAKE_BURST, NETWORK_HANDSHAKE_RATE,
+    NETWORK_HANDSHAKE_BURST, NETWORK_HANDSHAKE_RATE, NETWORK_RESERVED_HALF_OPEN,
+    NETWORK_RESERVED_PLACES,
 };
 
 /// The unit that limits per address count: an IPv4 address or an IPv6 /64. None: this machine.
@@ -40,8 +42,6 @@ pub(super) enum Verdict {
     Welcome,
     /// Send a Retry packet, so that the client validates its address (RFC 9000 section 8.1.2).
     ShowAddress,
-    /// Refuse it: there are too many connections.
-    Full,
     /// Drop it without an answer: there are too many handshakes.
     Ignore,
 }
@@ -58,8 +58,11 @@ struct Inner {
 struct Taken {
     inbound: usize,
     outbound: usize,
+    /// Reserved places in use: inbound, outbound.
+    reserved: [usize; 2],
     half_open: usize,
     by_neighbourhood: HashMap<IpAddr, usize>,
+    half_open_of: HashMap<IpAddr, usize>,
     handshakes: Allowance,
     handshakes_of: LruCache<IpAddr, Allowance>,
 }
@@ -68,11 +71,12 @@ struct Taken {
 pub(super) struct Place {
     places: Places,
     outbound: bool,
+    is_reserved: bool,
     neighbourhood: Neighbourhood,
 }
 
 /// The slot of one inbound handshake, free again when dropped.
-pub(super) struct HalfOpen(Places);
+pub(super) struct HalfOpen(Places, Neighbourhood);
 
 const HANDSHAKES: Rate =
     Rate { burst: NETWORK_HANDSHAKE_BURST, per_second: NETWORK_HANDSHAKE_RATE };
@@ -85,8 +89,10 @@ impl Places {
         let taken = Taken {
             inbound: 0,
             outbound: 0,
+            reserved: [0; 2],
             half_open: 0,
             by_neighbourhood: HashMap::new(),
+            half_open_of: HashMap::new(),
             handshakes: Allowance::new(HANDSHAKES, ticks),
             handshakes_of: LruCache::new(counted),
         };
@@ -108,17 +114,35 @@ impl Places {
         if taken.half_open >= bounds.half_open {
             return Verdict::Ignore;
         }
-        if shown && let Some(from) = from {
-            let fresh = || Allowance::new(HANDSHAKES_OF_ONE, ticks);
-            if !taken.handshakes_of.get_or_insert_mut(from, fresh).take(ticks) {
-                return Verdict::Ignore;
-            }
+        let is_allowed = (!shown || taken.take_handshake_of(from, bounds.per_address, ticks))
+            && taken.handshakes.take(ticks);
+        if is_allowed { Verdict::Welcome } else { Verdict::Ignore }
+    }
+
+    /// Judges an Initial packet from a validated address at which a preferred node is expected. Handshakes from other
+    /// addresses cannot use up its limits.
+    pub(super) fn judge_expected(&self, from: IpAddr, ticks: u64) -> Verdict {
+        let bounds = &self.0.bounds;
+        let mut taken = self.taken();
+        let is_allowed = taken.half_open < bounds.half_open + NETWORK_RESERVED_HALF_OPEN
+            && match neighbourhood(from) {
+                // This machine has no limit of its own.
+                None => taken.handshakes.take(ticks),
+                from => taken.take_handshake_of(from, bounds.per_address, ticks),
+            };
+        if is_allowed { Verdict::Welcome } else { Verdict::Ignore }
+    }
+
+    /// Takes a reserved slot for a connection, which counts for no other limit; none: all are taken.
+    pub(super) fn reserve(&self, outbound: bool) -> Option<Place> {
+        let mut taken = self.taken();
+        let count = taken.count(outbound, true);
+        if *count >= NETWORK_RESERVED_PLACES {
+            return None;
         }
-        if !taken.handshakes.take(ticks) {
-            return Verdict::Ignore;
-        }
-        let room = taken.inbound < bounds.inbound && taken.room_for(from, bounds.per_address);
-        if room { Verdict::Welcome } else { Verdict::Full }
+        *count += 1;
+        drop(taken);
+        Some(Place { places: self.clone(), outbound, is_reserved: true, neighbourhood: None })
     }
 
     /// Takes a slot for a connection; none: there are too many.
@@ -134,24 +158,29 @@ impl Places {
         if count >= most || !taken.room_for(neighbourhood, bounds.per_address) {
             return None;
         }
-        *taken.count(outbound) += 1;
+        *taken.count(outbound, false) += 1;
         if let Some(ip) = neighbourhood {
             *taken.by_neighbourhood.entry(ip).or_default() += 1;
         }
         drop(taken);
-        Some(Place { places: self.clone(), outbound, neighbourhood })
+        Some(Place { places: self.clone(), outbound, is_reserved: false, neighbourhood })
     }
 
-    pub(super) fn begin_handshake(&self) -> HalfOpen {
-        self.taken().half_open += 1;
-        HalfOpen(self.clone())
+    /// Takes a slot for a handshake. `from`: its address, if that is validated.
+    pub(super) fn begin_handshake(&self, from: Option<IpAddr>) -> HalfOpen {
+        let from = from.and_then(neighbourhood);
+        let mut taken = self.taken();
+        taken.half_open += 1;
+        from.into_iter().for_each(|ip| *taken.half_open_of.entry(ip).or_default() += 1);
+        drop(taken);
+        HalfOpen(self.clone(), from)
     }
 
     /// The number of connections and handshakes.
     #[cfg(test)]
     pub(super) fn in_use(&self) -> usize {
         let taken = self.taken();
-        taken.inbound + taken.outbound + taken.half_open
+        taken.inbound + taken.outbound + taken.reserved.iter().sum::<usize>() + taken.half_open
     }
 
     fn taken(&self) -> MutexGuard<'_, Taken> {
@@ -164,28 +193,46 @@ impl Taken {
         neighbourhood.is_none_or(|ip| self.by_neighbourhood.get(&ip).is_none_or(|n| *n < most))
     }
 
-    fn count(&mut self, outbound: bool) -> &mut usize {
-        if outbound { &mut self.outbound } else { &mut self.inbound }
+    /// Counts a handshake of an address, unless it has `most` unfinished handshakes or exceeds its rate.
+    fn take_handshake_of(&mut self, from: Neighbourhood, most: usize, ticks: u64) -> bool {
+        let Some(from) = from else { return true };
+        let fresh = || Allowance::new(HANDSHAKES_OF_ONE, ticks);
+        self.half_open_of.get(&from).is_none_or(|count| *count < most)
+            && self.handshakes_of.get_or_insert_mut(from, fresh).take(ticks)
+    }
+
+    fn count(&mut self, outbound: bool, is_reserved: bool) -> &mut usize {
+        match (is_reserved, outbound) {
+            (true, _) => &mut self.reserved[usize::from(outbound)],
+            (false, true) => &mut self.outbound,
+            (false, false) => &mut self.inbound,
+        }
     }
 }
 
 impl Drop for Place {
     fn drop(&mut self) {
         let mut taken = self.places.taken();
-        *taken.count(self.outbound) -= 1;
-        let Some(ip) = self.neighbourhood else { return };
-        if let Some(count) = taken.by_neighbourhood.get_mut(&ip) {
-            *count -= 1;
-            if *count == 0 {
-                taken.by_neighbourhood.remove(&ip);
-            }
-        }
+        *taken.count(self.outbound, self.is_reserved) -= 1;
+        count_down(&mut taken.by_neighbourhood, self.neighbourhood);
     }
 }
 
 impl Drop for HalfOpen {
     fn drop(&mut self) {
-        self.0.taken().half_open -= 1;
+        let mut taken = self.0.taken();
+        taken.half_open -= 1;
+        count_down(&mut taken.half_open_of, self.1);
+    }
+}
+
+fn count_down(counts: &mut HashMap<IpAddr, usize>, of: Neighbourhood) {
+    let Some(ip) = of else { return };
+    if let Some(count) = counts.get_mut(&ip) {
+        *count -= 1;
+        if *count == 0 {
+            counts.remove(&ip);
+        }
     }
 }
 
@@ -224,7 +271,6 @@ mod tests {
         let here = [enter("192.0.2.1"), enter("192.0.2.1")];
         assert!(here.iter().all(Option::is_some));
         assert!(enter("192.0.2.1").is_none(), "a third of one address");
-        assert_eq!(places.judge(ip("192.0.2.1"), true, 0), Verdict::Full);
         let third = enter("192.0.2.2");
         assert!(third.is_some());
         assert!(enter("192.0.2.3").is_none(), "a fourth in all");
@@ -244,11 +290,11 @@ mod tests {
         let places = places(100, 100);
         assert_eq!(places.judge(ip("192.0.2.1"), false, 0), Verdict::Welcome);
         let easy = Bounds::default().half_open_easy;
-        let busy: Vec<HalfOpen> = (0..easy).map(|_| places.begin_handshake()).collect();
+        let busy: Vec<HalfOpen> = (0..easy).map(|_| places.begin_handshake(None)).collect();
         assert_eq!(places.judge(ip("192.0.2.1"), false, 0), Verdict::ShowAddress);
         assert_eq!(places.judge(ip("192.0.2.1"), true, 0), Verdict::Welcome);
         let most = Bounds::default().half_open;
-        let more: Vec<HalfOpen> = (easy..most).map(|_| places.begin_handshake()).collect();
+        let more: Vec<HalfOpen> = (easy..most).map(|_| places.begin_handshake(None)).collect();
         assert_eq!(places.judge(ip("192.0.2.1"), true, 0), Verdict::Ignore);
         drop((busy, more));
         assert_eq!(places.judge(ip("192.0.2.1"), false, 0), Verdict::Welcome);
@@ -262,6 +308,46 @@ mod tests {
         assert_eq!(welcome, NETWORK_ADDRESS_HANDSHAKE_BURST as usize);
         assert_eq!(places.judge(ip("192.0.2.2"), true, 0), Verdict::Welcome);
         assert_eq!(places.judge(ip("192.0.2.1"), true, 1000), Verdict::Welcome);
+    }
+
+    /// N7 accepts: a handshake from an expected address, during a flood from a thousand addresses.
+    /// N7 refuses: a flood from the expected address.
+    #[test]
+    fn expected_addresses_pass_a_flood() {
+        let places = places(100, 100);
+        let mut stalled = Vec::new();
+        for n in 0..1000u32 {
+            let stranger = std::net::Ipv4Addr::from_bits(n + 0x0a00_0000).into();
+            if places.judge(stranger, true, 0) == Verdict::Welcome {
+                stalled.push(places.begin_handshake(None));
+            }
+        }
+        let friend = ip("192.0.2.1");
+        assert_eq!(places.judge(friend, false, 0), Verdict::ShowAddress);
+        assert_eq!(places.judge(friend, true, 0), Verdict::Ignore);
+        let calls = (0..1000).filter(|_| places.judge_expected(friend, 0) == Verdict::Welcome);
+        assert_eq!(calls.count(), NETWORK_ADDRESS_HANDSHAKE_BURST as usize);
+    }
+
+    #[test]
+    fn unfinished_handshakes_are_limited_per_address() {
+        let (places, from) = (places(100, 2), ip("192.0.2.1"));
+        let stalled = [0; 2].map(|_| places.begin_handshake(Some(from)));
+        assert_eq!(places.judge(from, true, 0), Verdict::Ignore);
+        assert_eq!(places.judge_expected(from, 0), Verdict::Ignore);
+        drop(stalled);
+        assert_eq!(places.judge(from, true, 0), Verdict::Welcome);
+        assert!(places.taken().half_open_of.is_empty());
+    }
+
+    #[test]
+    fn reserved_places_are_limited_and_freed() {
+        let places = places(0, 0);
+        let reserved: Vec<Place> = (0..1000).map_while(|_| places.reserve(false)).collect();
+        assert_eq!(reserved.len(), NETWORK_RESERVED_PLACES);
+        assert!(places.reserve(true).is_some(), "each direction has its own");
+        drop(reserved);
+        assert_eq!(places.in_use(), 0);
     }
 
     #[test]

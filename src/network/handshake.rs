@@ -15,7 +15,7 @@ use tokio::{
 use super::{
     Peer, Shared, canonical,
     connection::{Live, Notices},
-    connection_limits::{Place, Verdict},
+    connection_limits::{HalfOpen, Place, Verdict},
     fault::{CloseReason, Code, ConnectError, Misbehaviour, close, connect_error, is_closed_for},
     sockets,
     table::News,
@@ -31,23 +31,37 @@ pub(super) async fn receive(shared: Arc<Shared>, endpoint: Endpoint) {
     while let Some(incoming) = endpoint.accept().await {
         let from = canonical(incoming.remote_address());
         let shown = incoming.remote_address_validated();
-        match shared.places.judge(from.ip(), shown, (shared.ticks)()) {
+        let is_expected = shown && shared.door.expects(from.ip());
+        let verdict = match is_expected {
+            true => shared.places.judge_expected(from.ip(), (shared.ticks)()),
+            false => shared.places.judge(from.ip(), shown, (shared.ticks)()),
+        };
+        match verdict {
             Verdict::Ignore => incoming.ignore(),
-            Verdict::Full => incoming.refuse(),
             // This fails only if the address is validated already, which `judge` has ruled out.
             Verdict::ShowAddress => drop(incoming.retry()),
-            Verdict::Welcome => match shared.places.enter(from.ip(), false) {
-                Some(place) => drop(tokio::spawn(welcome(shared.clone(), incoming, place))),
-                None => incoming.refuse(),
-            },
+            Verdict::Welcome => {
+                let half_open = shared.places.begin_handshake(shown.then_some(from.ip()));
+                drop(tokio::spawn(welcome(shared.clone(), incoming, half_open)));
+            }
         }
     }
 }
 
-/// Handles one inbound connection.
-async fn welcome(shared: Arc<Shared>, incoming: Incoming, place: Place) {
+/// Takes a place for a connection. A preferred node gets a reserved place if there is no other (N7).
+fn take_place(
+    shared: &Shared,
+    key: Option<&PublicKey>,
+    address: SocketAddr,
+    outbound: bool,
+) -> Option<Place> {
+    let reserved = || shared.door.prefers(key, address).then(|| shared.places.reserve(outbound))?;
+    shared.places.enter(address.ip(), outbound).or_else(reserved)
+}
+
+/// Handles one inbound connection. It gets a place only after the handshake, because that depends on the key.
+async fn welcome(shared: Arc<Shared>, incoming: Incoming, half_open: HalfOpen) {
     let begun = (shared.ticks)();
-    let half_open = shared.places.begin_handshake();
     let Ok(connecting) = incoming.accept() else { return };
     let time = shared.bounds.handshake_time;
     let Ok(Ok(connection)) = timeout(time, connecting).await else { return };
@@ -60,6 +74,9 @@ async fn welcome(shared: Arc<Shared>, incoming: Incoming, place: Place) {
     if !shared.door.admits(&key, from) {
         return close(&connection, Code::NotAdmitted, "this node wants no connection with yours");
     }
+    let Some(place) = take_place(&shared, Some(&key), from, false) else {
+        return close(&connection, Code::NotAdmitted, "it accepts no more connections now");
+    };
     let receive = match timeout(time, opened(&connection)).await {
         Ok(Ok(stream)) => stream,
         Ok(Err(NotOpened::Lost(_))) => return,
@@ -105,10 +122,10 @@ pub(super) async fn connect(
         return Ok(live.peer.clone());
     }
     let full = || ConnectError::Full(shared.bounds.outbound);
-    let mut place = shared.places.enter(first.ip(), true).ok_or_else(full)?;
+    let mut place = take_place(shared, expected.as_ref(), first, true).ok_or_else(full)?;
     let (address, connection) = call(shared, addresses).await?;
     if address.ip() != first.ip() {
-        place = shared.places.enter(address.ip(), true).ok_or_else(full)?;
+        place = take_place(shared, expected.as_ref(), address, true).ok_or_else(full)?;
     }
     let why = |why: tls::IdentityRefusal| ConnectError::NoNode { address, why: why.to_string() };
     let found = tls::peer_of(&connection).map_err(why)?;
@@ -120,7 +137,14 @@ pub(super) async fn connect(
         close(&connection, Code::OtherNode, "another node was expected at this address");
         return Err(ConnectError::OtherNode { address, found, expected });
     }
-    agree(shared, connection, Peer { key: found, address, outbound: true }, place).await
+    match agree(shared, connection, Peer { key: found, address, outbound: true }, place).await {
+        // A full node refuses only after the handshake, and another address may be that of another node.
+        Err(refused @ ConnectError::Refused { .. }) if expected.is_none() => {
+            let rest: Vec<_> = addresses.iter().copied().filter(|at| *at != address).collect();
+            Box::pin(connect(shared, &rest, None)).await.map_err(|_| refused)
+        }
+        done => done,
+    }
 }
 
 /// Completes an outbound connection, or returns the one that the peer prefers.

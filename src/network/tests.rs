@@ -1,6 +1,7 @@
 //! Tests of connections between nodes on loopback.
 
 mod hostile;
+mod reserved;
 
 use std::{
     net::SocketAddr,
@@ -39,11 +40,16 @@ struct Witness {
     events: UnboundedSender<Event>,
     gate: Arc<(Mutex<bool>, Condvar)>,
     unwanted: Option<PublicKey>,
+    preferred: Option<PublicKey>,
 }
 
 impl ConnectionHandler for Witness {
     fn admits(&self, key: &PublicKey, _from: SocketAddr) -> bool {
         self.unwanted != Some(*key)
+    }
+
+    fn prefers(&self, key: Option<&PublicKey>, _address: SocketAddr) -> bool {
+        key.is_some() && key == self.preferred.as_ref()
     }
 
     fn joined(&self, peer: &Peer) {
@@ -97,6 +103,7 @@ struct Node {
 struct How {
     bounds: Bounds,
     unwanted: Option<PublicKey>,
+    preferred: Option<PublicKey>,
     listen: Option<&'static str>,
 }
 
@@ -111,7 +118,12 @@ fn node(n: u8) -> Node {
 fn node_with(n: u8, how: How) -> Node {
     let (sender, events) = unbounded_channel();
     let gate = Arc::new((Mutex::new(false), Condvar::new()));
-    let door = Witness { events: sender, gate: gate.clone(), unwanted: how.unwanted };
+    let door = Witness {
+        events: sender,
+        gate: gate.clone(),
+        unwanted: how.unwanted,
+        preferred: how.preferred,
+    };
     let listen = how.listen.unwrap_or("127.0.0.1:0").parse().unwrap();
     let mut options = Options::new(secret(n), vec![listen], ticks);
     options.bounds = how.bounds;

@@ -1,7 +1,7 @@
 //! Passes network events to the sync engine, and answers requests of peers directly.
 
 use std::{
-    net::SocketAddr,
+    net::{IpAddr, SocketAddr},
     sync::{Arc, atomic::Ordering},
 };
 
@@ -23,6 +23,14 @@ impl ConnectionHandler for PeerConnections {
     /// Refuses peers that lied. The sync engine closes other unwanted connections.
     fn admits(&self, key: &PublicKey, _from: SocketAddr) -> bool {
         !lock(&self.0.liars).contains(key)
+    }
+
+    fn prefers(&self, key: Option<&PublicKey>, address: SocketAddr) -> bool {
+        self.0.handed.load().named().named_by(key, &address).is_some()
+    }
+
+    fn expects(&self, ip: IpAddr) -> bool {
+        self.0.handed.load().named().expects(ip)
     }
 
     fn joined(&self, peer: &Peer) {

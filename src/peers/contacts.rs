@@ -54,6 +54,7 @@ impl Peers {
         let shared = &self.shared;
         let mut refusals = Vec::new();
         for target in targets {
+            shared.handed.load().named().add_user_node(target.key, &target.addresses);
             match shared.runtime.block_on(shared.reach_or_ring(&target)) {
                 Ok(peer) => {
                     let before = before.contains(&peer.key);

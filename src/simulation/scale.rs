@@ -11,6 +11,8 @@ mod attacks;
 mod figures;
 mod network;
 mod page;
+#[cfg(test)]
+mod tests;
 
 pub use attacks::{Eclipse, Sybil, eclipse, sybil};
 pub use figures::{Flood, Spread};

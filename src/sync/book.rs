@@ -199,14 +199,17 @@ impl Book {
 
     /// Adds an address of a node with an unknown key. If there are too many, one that no person named gives way.
     pub fn hear_place(&mut self, address: SocketAddr, how: How) {
+        if let Some(place) = self.places.get_mut(&address) {
+            place.how = if how == How::Told { how } else { place.how };
+            return;
+        }
         if self.places.len() >= BOOK_PLACES_MAX {
             let others = self.places.iter().filter(|(_, place)| place.how != How::Told);
             let worst = others.max_by_key(|(_, place)| place.tries.failures).map(|(at, _)| *at);
             worst.and_then(|worst| self.places.remove(&worst));
         }
         if self.places.len() < BOOK_PLACES_MAX {
-            let place = Place { how, key: None, tries: Tries::default() };
-            self.places.entry(address).or_insert(place);
+            self.places.insert(address, Place { how, key: None, tries: Tries::default() });
         }
     }
 
@@ -330,12 +333,23 @@ impl Book {
     /// Chooses up to `count` nodes to connect to. Together with `links` they are spread over discovery methods and
     /// networks.
     pub fn candidates(&mut self, links: &[Link], count: usize, now: Moment) -> Vec<Candidate> {
+        self.candidates_among(links, count, now, |_, _| true)
+    }
+
+    /// [`Book::candidates`] among the nodes that are wanted, by their key and an address.
+    pub(crate) fn candidates_among(
+        &mut self,
+        links: &[Link],
+        count: usize,
+        now: Moment,
+        is_wanted: impl Fn(Option<&PublicKey>, &SocketAddr) -> bool,
+    ) -> Vec<Candidate> {
         self.turns += 1;
         let outbound: Vec<&Link> = links.iter().filter(|link| link.outbound).collect();
         let mut spread = Spread::default();
         outbound.iter().for_each(|link| self.count_link(link, &mut spread));
         let mut chosen = Vec::new();
-        let mut rows = self.rows(links, now);
+        let mut rows = self.rows(links, now, is_wanted);
         while chosen.len() < count && !rows.is_empty() {
             let best = (0..rows.len()).min_by_key(|at| spread.rank(&rows[*at]));
             let Some(row) = best.map(|best| rows.swap_remove(best)) else { break };
@@ -347,9 +361,22 @@ impl Book {
 
     /// When the next node may be tried again, in ticks; `None`: no node has to wait.
     pub fn next_try(&self, links: &[Link], now: Moment) -> Option<u64> {
+        self.next_try_among(links, now, |_, _| true)
+    }
+
+    /// [`Book::next_try`] among the nodes that are wanted, by their key and an address.
+    pub(crate) fn next_try_among(
+        &self,
+        links: &[Link],
+        now: Moment,
+        is_wanted: impl Fn(Option<&PublicKey>, &SocketAddr) -> bool,
+    ) -> Option<u64> {
         let linked = |key: &PublicKey| links.iter().any(|link| link.key == Some(*key));
-        let nodes = self.nodes().filter(|(key, known)| !linked(key) && !known.is_nowhere());
-        let places = self.places.iter().filter(|(at, place)| {
+        let nodes = self.nodes().filter(|(key, known)| {
+            known.any_address().is_some_and(|at| is_wanted(Some(key), at)) && !linked(key)
+        });
+        let places = self.places.iter().filter(|(at, _)| is_wanted(None, at));
+        let places = places.filter(|(at, place)| {
             !place.key.is_some_and(|key| linked(&key)) && links.iter().all(|l| l.address != **at)
         });
         let tries = nodes.map(|(_, known)| known.tries).chain(places.map(|(_, place)| place.tries));
@@ -375,11 +402,19 @@ impl Book {
     }
 
     /// The nodes that can be tried now.
-    fn rows(&self, links: &[Link], now: Moment) -> Vec<Row> {
+    fn rows(
+        &self,
+        links: &[Link],
+        now: Moment,
+        is_wanted: impl Fn(Option<&PublicKey>, &SocketAddr) -> bool,
+    ) -> Vec<Row> {
         let linked: BTreeSet<PublicKey> = links.iter().filter_map(|link| link.key).collect();
         let mut rows = Vec::new();
         for (key, known) in self.nodes() {
-            if !linked.contains(key) && known.tries.next <= now.ticks && !known.is_nowhere() {
+            if !linked.contains(key)
+                && known.tries.next <= now.ticks
+                && known.any_address().is_some_and(|at| is_wanted(Some(key), at))
+            {
                 let expired = known.beacon.as_ref().is_none_or(|one| one.is_expired(now.unix));
                 let addresses = known.addresses_to_try();
                 rows.push(Row {
@@ -400,7 +435,7 @@ impl Book {
             let is_shut = |key: PublicKey| linked.contains(&key) || self.liars.contains_key(&key);
             let is_linked =
                 place.key.is_some_and(is_shut) || links.iter().any(|link| link.address == *address);
-            (!is_linked && place.tries.next <= now.ticks).then(|| Row {
+            (!is_linked && place.tries.next <= now.ticks && is_wanted(None, address)).then(|| Row {
                 key: None,
                 how: place.how,
                 group: Some(Group::of(address)),
@@ -501,8 +536,8 @@ impl Known {
         self.tries.failures
     }
 
-    fn is_nowhere(&self) -> bool {
-        self.beacon.is_none() && self.hints.is_empty()
+    fn any_address(&self) -> Option<&SocketAddr> {
+        self.hints.first().or_else(|| self.beacon.as_ref()?.addresses().first())
     }
 
     fn group(&self) -> Option<Group> {

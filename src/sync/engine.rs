@@ -9,12 +9,13 @@ use std::{
 use super::{
     AskFailed, AskId, Event, How, Input, Moment, Output, Pace, PeerReport, Progress, Replica, Want,
     Wish,
-    book::{Book, Source},
+    book::{Book, Heard, Source},
     context::{NEVER, PageContext},
     delta_codec::Common,
     message::{Follow, Hello, News, Notice, Request, Standing},
     page::Page,
     page_lookup::PageLookup,
+    peer_exchange::Tokens,
     peer_manager::{Asked, Charge, PeerManager},
     rounds, seal_delta,
     serve::Handed,
@@ -42,8 +43,10 @@ pub struct SyncEngine {
     /// Connection attempts, by their first address, with their timeouts.
     pub(super) connecting: BTreeMap<SocketAddr, (Option<PublicKey>, u64)>,
     pub(super) connect_at: u64,
-    /// A token bucket for attempts to connect to nodes that were never reached: tokens, and the last refill, in ticks.
-    pub(super) trials: (u64, u64),
+    /// Limits the attempts to connect to nodes that were never reached.
+    pub(super) trials: Tokens,
+    /// Limits the calls of nodes with seats and of the nodes that they recommend.
+    pub(super) seat_tokens: Tokens,
     /// Whether a connection was attempted since the start.
     pub(super) has_called: bool,
     /// The last reported clock offset of most peers, and that of most trusted ones; none: no offset.
@@ -66,16 +69,23 @@ impl SyncEngine {
 
     /// An engine with an existing address book.
     pub fn with_book(me: PublicKey, seed: u64, beacon: Option<Beacon>, book: Book) -> SyncEngine {
+        let handed = Handed::default();
+        for (key, known) in book.nodes().filter(|(_, known)| known.hows.contains(&How::Told)) {
+            handed.named().add_user_node(Some(*key), &known.addresses());
+        }
+        let mut manager = PeerManager::new(me, seed, book);
+        manager.named = handed.named().clone();
         SyncEngine {
-            manager: PeerManager::new(me, seed, book),
+            manager,
             beacon,
             pages: BTreeMap::new(),
             dirty: BTreeSet::new(),
             timers: Timers::default(),
-            handed: Handed::default(),
+            handed,
             connecting: BTreeMap::new(),
             connect_at: 0,
-            trials: (TRIALS_AT_ONCE, 0),
+            trials: Tokens::new(TRIALS_AT_ONCE, TRIAL_EVERY),
+            seat_tokens: Tokens::new(SEAT_CALLS_BURST, SEAT_CALLS_EVERY),
             has_called: false,
             clock_off: [None; 2],
             clock: 0,
@@ -162,6 +172,7 @@ impl SyncEngine {
             Input::Unwant { page } => {
                 if self.pages.get(&page).is_some_and(|page| page.context.local.is_none()) {
                     self.pages.remove(&page);
+                    self.manager.forget_names(&page);
                     self.dirty.remove(&page);
                     self.schedule(page);
                 }
@@ -175,6 +186,7 @@ impl SyncEngine {
             Input::ConnectFailed { key, addresses, .. } => {
                 self.connecting.retain(|address, _| !addresses.contains(address));
                 key.iter().for_each(|key| self.note_need(key, replica));
+                key.iter().for_each(|key| self.wake_seat_calls(key));
                 let now = self.manager.now;
                 self.manager.book.failed(key.as_ref(), &addresses, now);
                 self.connect_at = self.connect_at.min(now.ticks + 1);
@@ -184,7 +196,7 @@ impl SyncEngine {
     }
 
     fn joined(&mut self, key: PublicKey, address: SocketAddr, outbound: bool) {
-        self.connecting.retain(|at, (other, _)| *other != Some(key) && *at != address);
+        self.end_attempts(&key, address, outbound);
         if !self.manager.joined(key, address, outbound) {
             let now = self.manager.now;
             self.manager.book.failed(Some(&key), &[], now);
@@ -192,7 +204,9 @@ impl SyncEngine {
         }
         if outbound {
             self.replaced_by(&key);
+            self.limit_strangers(&key);
         }
+        self.wake_seat_calls(&key);
         self.greet(&key, address, true);
         self.tell_standings(&key);
         let wanted = self.pages.iter().filter(|(_, page)| page.context.local.is_none());
@@ -223,6 +237,7 @@ impl SyncEngine {
         if let Some(peer) = self.manager.peers.get(key) {
             let lasted = now.ticks.saturating_sub(peer.since.ticks);
             match peer.outbound {
+                true if self.backs_off(key, lasted) => self.manager.book.parted(key, 0, now),
                 true => self.manager.book.parted(key, lasted, now),
                 false => self.manager.book.parted_inbound(key),
             }
@@ -425,6 +440,8 @@ impl SyncEngine {
                     format!("{WANTS_MAX} other pages are being searched for. Try again later");
                 return self.manager.event(Event::GaveUp { page: id, why });
             }
+            self.manager.named.set_beacons(id, &beacons);
+            self.manager.update_names(&id);
             let lookup = PageLookup::new(name, why, beacons, &mut self.manager);
             self.pages.entry(id).or_insert_with(|| Page::new(id)).context.lookup = Some(lookup);
         }
@@ -476,6 +493,7 @@ impl SyncEngine {
                     self.dirty.insert(id);
                 }
                 self.connect_at = self.connect_at.min(self.manager.now.ticks + 1);
+                self.wake_seat_calls(&gone);
                 self.compare_clocks();
             }
             for asked in std::mem::take(&mut self.manager.orphaned) {
@@ -487,6 +505,7 @@ impl SyncEngine {
             }
             for id in dirty {
                 self.look(&id, replica);
+                self.note_seats(&id, replica);
                 self.schedule(id);
             }
         }
@@ -521,6 +540,7 @@ impl SyncEngine {
         }
         if page.local.is_none() && page.lookup.is_none() && !has_wish {
             self.pages.remove(id);
+            self.manager.forget_names(id);
             self.handed.set(*id, Vec::new());
         }
     }
@@ -553,6 +573,9 @@ impl SyncEngine {
     fn found(&mut self, beacon: &Beacon, how: How) {
         self.hear(beacon, how, None);
         let key = beacon.key();
+        if how == How::Told {
+            self.manager.name_by_user(Some(key), beacon.addresses());
+        }
         let is_there = self.manager.peers.contains_key(&key);
         if self.is_sought(how, Some(&key), beacon.addresses())
             && !is_there
@@ -567,11 +590,16 @@ impl SyncEngine {
     fn is_sought(&self, how: How, key: Option<&PublicKey>, addresses: &[SocketAddr]) -> bool {
         let rests = |address| self.manager.book.rests(key, address, self.manager.now);
         how == How::Told
-            || how == How::Dht && self.has_room_for_found() && !addresses.iter().all(rests)
+            || how == How::Dht
+                && self.has_room_for_found(key, addresses)
+                && !addresses.iter().all(rests)
     }
 
     fn found_at(&mut self, address: SocketAddr, how: How) {
         self.manager.book.hear_place(address, how);
+        if how == How::Told {
+            self.manager.name_by_user(None, &[address]);
+        }
         self.connect_at = self.connect_at.min(self.manager.now.ticks + 1);
         let is_there = self.manager.peers.values().any(|peer| peer.address == address);
         if self.is_sought(how, None, &[address]) && !is_there {
@@ -582,7 +610,10 @@ impl SyncEngine {
     /// Adds a beacon to the address book.
     pub(crate) fn hear(&mut self, beacon: &Beacon, how: How, teller: Option<PublicKey>) {
         let now = self.manager.now;
-        self.manager.book.hear(beacon, Source { how, teller }, now);
+        let heard = self.manager.book.hear(beacon, Source { how, teller }, now);
+        if matches!(heard, Heard::New | Heard::Newer) {
+            self.wake_seat_calls(&beacon.key());
+        }
         self.connect_at = self.connect_at.min(now.ticks + 1);
     }
 

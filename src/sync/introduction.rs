@@ -168,6 +168,11 @@ impl Request {
     }
 }
 
+/// Whether an address is on the internet.
+pub(super) fn is_public(ip: IpAddr) -> bool {
+    reach(ip) == Some(2)
+}
+
 /// From how far an address is reached: this machine, a private network, or the internet. `None`: no node has it.
 fn reach(ip: IpAddr) -> Option<u8> {
     let ip = ip.to_canonical();

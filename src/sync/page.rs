@@ -15,6 +15,7 @@ use super::{
     peer_state::{LocalState, PeerState},
     reconcile::Reconciliation,
     rounds,
+    seat_calls::SeatCalls,
     snapshot::SnapshotSync,
     want_list::WantList,
 };
@@ -44,8 +45,7 @@ pub struct Page {
     /// When more peers that hold the page are looked for, in ticks, and how often that was done in a row.
     pub meet_at: u64,
     pub meetings: u32,
-    /// When the beacons in the page are read again, in ticks.
-    pub read_at: u64,
+    pub seat_calls: SeatCalls,
 }
 
 impl Page {
@@ -63,13 +63,13 @@ impl Page {
             too_large: None,
             meet_at: 0,
             meetings: 0,
-            read_at: 0,
+            seat_calls: SeatCalls::new(),
         }
     }
 
     /// When the next timer of the page is due, in ticks.
     pub fn wake_at(&self) -> u64 {
-        self.context.look_at.min(self.meet_at)
+        self.context.look_at.min(self.meet_at).min(self.seat_calls.at)
     }
 
     /// Whether the operator chose how the page is followed.
@@ -292,6 +292,9 @@ impl Page {
         // After a decision of the operator, peers that were of no use may be of use (T4).
         if !local.forks.decisions().eq(before.forks.decisions()) {
             page.peers.values_mut().for_each(PeerState::reset);
+        }
+        if giver.is_none() {
+            self.seat_calls.hurry(manager.now.ticks);
         }
         announce::announce((was.seal, &before.open), held, giver, page, manager);
     }

@@ -1,15 +1,41 @@
 //! Greetings, clock comparison, outbound connections and peer exchange (D5, D6, N7).
 
-use std::net::SocketAddr;
+use std::{net::SocketAddr, time::Duration};
 
 use super::{
     Event, How, Output, Replica,
-    book::Link,
+    book::{Candidate, Link},
     context::NEVER,
     engine::SyncEngine,
     message::{Hello, Request},
 };
 use crate::{beacon::Beacon, id::Id, key::PublicKey, limits::*};
+
+/// A token bucket.
+pub struct Tokens {
+    burst: u64,
+    /// Milliseconds for each new token.
+    every: u64,
+    left: u64,
+    /// The last refill, in ticks.
+    since: u64,
+}
+
+impl Tokens {
+    pub fn new(burst: u64, every: Duration) -> Tokens {
+        Tokens { burst, every: every.as_millis() as u64, left: burst, since: 0 }
+    }
+
+    /// Takes a token if more than `reserved` are left.
+    pub fn take(&mut self, reserved: u64, now: u64) -> bool {
+        let more = now.saturating_sub(self.since) / self.every;
+        self.since += more * self.every;
+        self.left = (self.left + more).min(self.burst);
+        let has_token = self.left > reserved;
+        self.left -= u64::from(has_token);
+        has_token
+    }
+}
 
 impl SyncEngine {
     /// Handles the greeting of a peer.
@@ -125,9 +151,10 @@ impl SyncEngine {
         let lacking = OUTBOUND_WANTED.saturating_sub(outbound).min(at_once);
         if lacking == 0 {
             self.connect_at = self.manager.after(CONNECT_REST);
-            return self.turn_over(&links);
+            self.turn_over(&links);
+            return self.call_user_nodes();
         }
-        let chosen = self.manager.book.candidates(&links, lacking, now);
+        let chosen = self.candidates(&links, lacking);
         let waits = self.manager.book.next_try(&links, now).unwrap_or(NEVER);
         let rest = self.manager.after(CONNECT_REST);
         let soon = self.manager.after(CONNECT_PAUSE);
@@ -137,24 +164,42 @@ impl SyncEngine {
             let known = candidate.key.and_then(|key| self.manager.book.get(&key));
             let is_trial =
                 known.is_some_and(|known| known.met == 0 && known.source.how != How::Told);
-            if !is_trial || self.may_try() {
+            if !is_trial || self.trials.take(0, now.ticks) {
                 self.try_connect(candidate.key, candidate.addresses);
             }
         }
     }
 
-    /// Takes a token for an attempt to connect to a node that was never reached.
-    fn may_try(&mut self) -> bool {
-        let (left, since) = self.trials;
-        let every = TRIAL_EVERY.as_millis() as u64;
-        let more = self.manager.now.ticks.saturating_sub(since) / every;
-        let left = (left + more).min(TRIALS_AT_ONCE);
-        self.trials = (left.saturating_sub(1), since + more * every);
-        left > 0
+    /// Chooses nodes for the default outbound places.
+    pub(super) fn candidates(&mut self, links: &[Link], count: usize) -> Vec<Candidate> {
+        let (now, visited) = (self.manager.now, self.only_visited());
+        let is_wanted =
+            |key: Option<&PublicKey>, _: &_| key.is_none_or(|key| !visited.contains(key));
+        self.manager.book.candidates_among(links, count, now, is_wanted)
+    }
+
+    /// Calls nodes that the user named, although all outbound places are taken.
+    fn call_user_nodes(&mut self) {
+        let (now, named) = (self.manager.now, self.manager.named.clone());
+        if !named.has_user_nodes() {
+            return;
+        }
+        let is_wanted = |key: Option<&PublicKey>, at: &SocketAddr| named.is_named_by_user(key, at);
+        let links = self.links();
+        let is_called = |link: &&Link| link.outbound && is_wanted(link.key.as_ref(), &link.address);
+        let missing = USER_PEERS_WANTED.saturating_sub(links.iter().filter(is_called).count());
+        if missing == 0 {
+            return;
+        }
+        for candidate in self.manager.book.candidates_among(&links, missing, now, is_wanted) {
+            self.try_connect(candidate.key, candidate.addresses);
+        }
+        let next = self.manager.book.next_try_among(&links, now, is_wanted);
+        self.connect_at = self.connect_at.min(next.unwrap_or(NEVER));
     }
 
     /// The existing connections, and the attempts.
-    fn links(&self) -> Vec<Link> {
+    pub(super) fn links(&self) -> Vec<Link> {
         let peers = self.manager.peers.iter().map(|(key, peer)| Link {
             key: Some(*key),
             address: peer.address,
@@ -170,10 +215,16 @@ impl SyncEngine {
 
     pub(super) fn try_connect(&mut self, key: Option<PublicKey>, addresses: Vec<SocketAddr>) {
         let Some(first) = addresses.first().copied() else { return };
-        let is_tried = self.connecting.contains_key(&first)
+        let is_reserved = self.is_reserved(key.as_ref(), &first);
+        // Any beacon can claim the address of a named node, so an attempt for a stranger does not block it.
+        let blocks = |(other, _): &(Option<PublicKey>, u64)| {
+            !is_reserved || self.is_reserved(other.as_ref(), &first)
+        };
+        let is_tried = self.connecting.get(&first).is_some_and(blocks)
             || key
                 .is_some_and(|key| self.connecting.values().any(|(other, _)| *other == Some(key)));
-        if is_tried || self.connecting.len() >= CONNECTING_MAX {
+        let most = CONNECTING_MAX + if is_reserved { CONNECTING_RESERVED } else { 0 };
+        if is_tried || self.connecting.len() >= most {
             return;
         }
         let until = self.manager.now.ticks + CONNECT_PATIENCE.as_millis() as u64;
@@ -181,11 +232,32 @@ impl SyncEngine {
         self.manager.push(Output::Connect { addresses, key });
     }
 
+    /// Whether a node may use the reserved attempts: it is named or recommended.
+    fn is_reserved(&self, key: Option<&PublicKey>, address: &SocketAddr) -> bool {
+        self.manager.named.named_by(key, address).is_some()
+            || self.recommended().any(|other| Some(other) == key)
+    }
+
+    /// Removes the attempts to connect to a node that is connected now.
+    pub(super) fn end_attempts(&mut self, key: &PublicKey, address: SocketAddr, outbound: bool) {
+        let count = self.connecting.len();
+        self.connecting.retain(|at, (other, _)| *other != Some(*key) && *at != address);
+        // The address book may have evicted a stranger during the attempt. It takes an unknown node for the user's choice.
+        if outbound
+            && self.connecting.len() < count
+            && self.manager.book.get(key).is_none()
+            && !self.manager.named.is_named_by_user(Some(key), &address)
+        {
+            self.manager.book.hear_place(address, How::Dht);
+        }
+    }
+
     /// Looks for more peers that hold a page. If there are few, they are asked for others. If there are none, the nodes
     /// that the page itself names are tried (D6).
     pub(super) fn meet(&mut self, replica: &dyn Replica) {
         let now = self.manager.now.ticks;
         for id in self.timers.due(now) {
+            self.call_seats(&id, replica);
             let Some(page) = self.pages.get_mut(&id).filter(|page| page.meet_at <= now) else {
                 continue;
             };
@@ -198,12 +270,6 @@ impl SyncEngine {
             if peers.is_empty() {
                 self.try_known(&id, replica);
                 continue;
-            }
-            // The nodes that a page names are known even if strangers have taken all places (N7).
-            if page.read_at <= now {
-                page.read_at = self.manager.after(MEET_INTERVAL_MAX);
-                let beacons = replica.beacons(&id);
-                beacons.iter().for_each(|beacon| self.hear(beacon, How::Page, None));
             }
             if peers.len() < PAGE_SOURCES_WANTED
                 && let Some(peer) = self.manager.best(peers)
@@ -222,6 +288,9 @@ impl SyncEngine {
             Some(lookup) => lookup.beacons.clone(),
             None => replica.beacons(id),
         };
+        if page.context.local.is_some() || page.context.lookup.is_some() {
+            self.manager.named.set_beacons(*id, &beacons);
+        }
         let mut tried = 0;
         for beacon in beacons {
             let key = beacon.key();
@@ -242,14 +311,21 @@ impl SyncEngine {
             Ok(items) => items,
             Err(why) => return self.manager.lied(peer, format!("an answer: {why}")),
         };
+        let mut beacons = Vec::new();
         for item in items {
             match Beacon::admit(&item.0) {
                 Ok(beacon) if beacon.is_expired(self.manager.now.unix) => {}
-                Ok(beacon) => self.hear(&beacon, How::Exchange, Some(*peer)),
+                Ok(beacon) => {
+                    self.hear(&beacon, How::Exchange, Some(*peer));
+                    beacons.push(beacon);
+                }
                 Err(why) => {
                     return self.manager.lied(peer, format!("a beacon that it passed on: {why}"));
                 }
             }
+        }
+        if let Request::Peers(page) = request {
+            self.note_recommended(page, peer, beacons);
         }
     }
 }

@@ -13,6 +13,7 @@ use super::{
     AskFailed, AskId, Event, Moment, Output,
     book::{Book, Group},
     message::{Notice, Request},
+    named_nodes::{NamedBy, NamedNodes},
 };
 use crate::{beacon::Beacon, key::PublicKey, limits::*};
 
@@ -31,6 +32,8 @@ pub struct Peer {
     pub clock: Option<i64>,
     /// Whether a seat of a held page named it at its first greeting; none: there was no greeting so far.
     pub is_named: Option<bool>,
+    /// Who names it at present; none: it is a stranger (N7).
+    pub named_by: Option<NamedBy>,
     /// 0 to [`CREDIT_MAX`]. Peers with more are asked first, and one without any is disconnected.
     pub credit: u32,
     /// Its faults, with their counts.
@@ -101,6 +104,7 @@ pub struct PeerManager {
     pub now: Moment,
     pub peers: BTreeMap<PublicKey, Peer>,
     pub book: Book,
+    pub named: NamedNodes,
     chance: u64,
     asks: BTreeMap<AskId, Asked>,
     deadlines: BTreeSet<(u64, AskId)>,
@@ -188,6 +192,7 @@ impl PeerManager {
             now,
             peers: BTreeMap::new(),
             book,
+            named: NamedNodes::default(),
             chance: seed,
             asks: BTreeMap::new(),
             deadlines: BTreeSet::new(),
@@ -329,7 +334,9 @@ impl PeerManager {
 
     /// Adds a connected peer. False: it is refused.
     pub fn joined(&mut self, key: PublicKey, address: SocketAddr, outbound: bool) -> bool {
-        if let Some(why) = self.refuses(&key).or_else(|| self.make_room(&key, address, outbound)) {
+        let named_by = self.named.named_by(Some(&key), &address);
+        let refusal = self.refuses(&key);
+        if let Some(why) = refusal.or_else(|| self.make_room(&key, address, outbound, named_by)) {
             self.push(Output::Close { peer: key, why });
             return false;
         }
@@ -346,6 +353,7 @@ impl PeerManager {
             seen_as: None,
             clock: None,
             is_named: None,
+            named_by,
             credit: self.credit_of(&key),
             faults: BTreeMap::new(),
             in_flight: 0,
@@ -361,6 +369,11 @@ impl PeerManager {
             greet_again,
         };
         self.peers.insert(key, peer);
+        match named_by {
+            Some(NamedBy::User) => self.named.add_user_node(Some(key), &[address]),
+            Some(NamedBy::Page(_)) => self.named.note_seen(address.ip()),
+            None => {}
+        }
         self.book.joined(key, address, outbound, now);
         true
     }
@@ -371,12 +384,13 @@ impl PeerManager {
         key: &PublicKey,
         address: SocketAddr,
         outbound: bool,
+        named_by: Option<NamedBy>,
     ) -> Option<String> {
         if outbound || !self.is_full(key) {
             return None;
         }
         let why = format!("this node has reached its limit of {PEERS_MAX} inbound peers");
-        let Some(old) = self.gives_way(Group::of(&address)) else { return Some(why) };
+        let Some(old) = self.gives_way(Group::of(&address), named_by) else { return Some(why) };
         self.push(Output::Close { peer: old, why });
         self.left(&old);
         None

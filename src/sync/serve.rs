@@ -13,6 +13,7 @@ use super::{
     Held, Replica,
     delta_codec::{self, Common},
     message::{Above, At, Named, OpenAnswer, Parts, Request, Standing, write_items},
+    named_nodes::NamedNodes,
     seal_delta,
     seals::{kind_of, operations_of},
 };
@@ -25,11 +26,17 @@ use crate::{
     page::{codec, entry::Rdata, trie::Trie, trie_codec},
 };
 
-/// The beacons of connected peers, by the pages that they hold. The engine updates them. A clone shares them.
+/// The beacons of connected peers, by the pages that they hold, and the named nodes. The engine updates them. A clone
+/// shares them.
 #[derive(Clone, Default)]
-pub struct Handed(Arc<RwLock<BTreeMap<Id, Vec<Beacon>>>>);
+pub struct Handed(Arc<RwLock<BTreeMap<Id, Vec<Beacon>>>>, NamedNodes);
 
 impl Handed {
+    /// The nodes that a page or the user names (N7).
+    pub(crate) fn named(&self) -> &NamedNodes {
+        &self.1
+    }
+
     /// Replaces the beacons for a page. At most [`PEERS_ANSWER_MAX`] are kept.
     pub(crate) fn set(&self, page: Id, mut beacons: Vec<Beacon>) {
         beacons.truncate(PEERS_ANSWER_MAX);

@@ -4,6 +4,7 @@ mod bounds;
 mod early;
 mod liars;
 mod people;
+mod places;
 mod reaching;
 mod shelf;
 mod stories;

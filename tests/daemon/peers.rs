@@ -15,6 +15,7 @@ use djdns::{
     system,
 };
 
+mod crowded;
 mod hostile;
 mod joining;
 mod messages;

@@ -122,6 +122,16 @@ fn attack(network: &mut Network, victim: usize, first: usize) {
 /// # Errors
 /// Why the network could not be made, as a sentence.
 pub fn sybil(nodes: usize, seed: u64) -> Result<Sybil, String> {
+    withhold(nodes, seed, SYBIL_BEFORE, Network::run)
+}
+
+/// [`sybil`] with a change after `before` ms. `run` advances the network to a time.
+pub(super) fn withhold(
+    nodes: usize,
+    seed: u64,
+    before: u64,
+    run: impl Fn(&mut Network, u64),
+) -> Result<Sybil, String> {
     let honest = (nodes / 10).max(2 * HOSTS);
     let withholding = honest * SYBILS_OF_TEN;
     let mut network = Network::new(honest, seed)?;
@@ -139,12 +149,13 @@ pub fn sybil(nodes: usize, seed: u64) -> Result<Sybil, String> {
         }
     }
     network.start();
-    network.run(STARTS + SYBIL_BEFORE);
+    run(&mut network, STARTS + before);
     let begin = network.now;
     let author = network.chance.below(honest as u64) as usize;
     network.change(author, Stage::Voted);
     while network.now < begin + SYBIL_PATIENCE && !figures::is_everywhere(&network) {
-        network.run(network.now + 1000);
+        let end = network.now + 1000;
+        run(&mut network, end);
     }
     let spread = figures::of_change(&network, author, begin);
     Ok(Sybil {

@@ -1,0 +1,305 @@
+//! The places and attempts that strangers cannot take (N7).
+
+use std::net::SocketAddr;
+
+use super::{
+    people::*,
+    town::*,
+    turnover::{Lone, closed},
+};
+use crate::{
+    beacon::Beacon,
+    governance::{
+        presence::Presence,
+        statement::{Body, Statement},
+    },
+    id::Id,
+    key::{PublicKey, SecretKey},
+    limits::*,
+    sync::{
+        How, Input, Output, Replica, Want,
+        message::{Follow, Notice, Request, Standing, write_items},
+    },
+};
+
+const MINUTE: u64 = 60_000;
+
+/// A node on the internet, in a network of its own.
+fn remote(n: usize) -> Beacon {
+    let key = SecretKey::from_seed(Id::hash(&[&n.to_be_bytes()]).as_bytes());
+    let address = SocketAddr::from(([20 + (n / 256) as u8, n as u8, 0, 1], PEERS_PORT));
+    Beacon::sign(&key, &[address], BEGIN + 86_400).unwrap()
+}
+
+fn called(output: &Output) -> Option<PublicKey> {
+    match output {
+        Output::Connect { key, .. } => *key,
+        _ => None,
+    }
+}
+
+fn calls(node: &Beacon) -> impl Fn(&Output) -> Option<()> {
+    |output| (called(output) == Some(node.key())).then_some(())
+}
+
+impl Lone {
+    fn page(&self) -> Id {
+        self.house.shelf.pages()[0]
+    }
+
+    /// Gives a node the seat of a participant.
+    fn seat(&mut self, participant: u8, node: &Beacon) {
+        let (page, author) = (self.page(), person(participant));
+        let mut presence = Presence::new(author.public().raw(), 1);
+        (presence.node, presence.beacons) = (vec![node.key().raw()], vec![node.to_string()]);
+        self.house.shelf.say(&Statement::sign(&page, Body::Presence(presence), &author).unwrap());
+        self.input(Input::Changed { page });
+    }
+
+    /// Connects a node. Returns the peer that is disconnected for it, or the node itself if it is refused.
+    fn connect(&mut self, node: &Beacon, outbound: bool) -> Option<PublicKey> {
+        let (peer, address) = (node.key(), node.addresses()[0]);
+        self.input(Input::Joined { peer, address, outbound }).iter().find_map(closed)
+    }
+
+    fn follow(&mut self, node: &Beacon) {
+        let standings = vec![Standing::of(&self.house.shelf.held(&self.page()).unwrap())];
+        let notice = Notice::Follow(Follow { live: true, standings }).encode();
+        self.input(Input::Told { peer: node.key(), notice });
+    }
+
+    /// Fills the outbound places with strangers from the DHT that claim to hold the page.
+    fn surround(&mut self) {
+        for node in (0..OUTBOUND_WANTED).map(remote) {
+            self.input(Input::Found { beacon: node.clone(), how: How::Dht });
+            self.connect(&node, true);
+            self.follow(&node);
+        }
+    }
+
+    fn has_peer(&self, node: &Beacon) -> bool {
+        self.house.sync.manager.peers.contains_key(&node.key())
+    }
+
+    fn fail(&mut self, node: &Beacon) {
+        let (key, addresses) = (Some(node.key()), node.addresses().to_vec());
+        self.input(Input::ConnectFailed { key, addresses, why: String::new() });
+    }
+}
+
+/// N7 accepts: a node that a seat, a link or the user names, while strangers hold all inbound places.
+/// N7 refuses: a thousand strangers that want the places of these nodes.
+#[test]
+fn named_nodes_get_in_among_strangers() {
+    let mut lone = Lone::new();
+    for node in (0..PEERS_MAX).map(remote) {
+        assert_eq!(lone.connect(&node, false), None);
+        lone.house.sync.manager.gave_news(&node.key());
+    }
+    // The first node is named after it has connected.
+    let named = [0, 2000, 2001, 2002, 2003].map(remote);
+    assert_eq!(lone.connect(&named[1], false), Some(named[1].key()));
+    lone.seat(0, &named[0]);
+    lone.seat(1, &named[1]);
+    let beacons = vec![named[2].clone()];
+    lone.input(Input::Want { page: Id::ZERO, name: name(), beacons, why: Want::Anchor });
+    lone.input(Input::Found { beacon: named[3].clone(), how: How::Told });
+    lone.input(Input::FoundAt { address: named[4].addresses()[0], how: How::Told });
+    for node in &named[1..] {
+        assert!(lone.connect(node, false).is_some_and(|old| old != node.key()));
+    }
+    for n in PEERS_MAX..PEERS_MAX + 1000 {
+        lone.ticks += 2000;
+        lone.connect(&remote(n), false);
+    }
+    assert!(named.iter().all(|node| lone.has_peer(node)));
+    assert_eq!(lone.house.sync.peers().len(), PEERS_MAX);
+}
+
+/// N7 accepts: a node of one page, while the nodes of another page hold all inbound places.
+/// N7 refuses: one more node of that other page.
+#[test]
+fn one_page_cannot_keep_all_inbound_places() {
+    let mut lone = Lone::new();
+    let crowd: Vec<Beacon> = (0..=PEERS_MAX).map(remote).collect();
+    let beacons = crowd.clone();
+    lone.input(Input::Want { page: Id::ZERO, name: name(), beacons, why: Want::Resolve });
+    let refused: Vec<PublicKey> = crowd.iter().filter_map(|one| lone.connect(one, false)).collect();
+    assert_eq!(refused, [crowd[PEERS_MAX].key()]);
+    let friend = remote(2000);
+    lone.seat(0, &friend);
+    lone.connect(&friend, false);
+    assert!(lone.has_peer(&friend));
+    lone.input(Input::Unwant { page: Id::ZERO });
+    let named = lone.house.sync.manager.peers.values().filter(|peer| peer.named_by.is_some());
+    assert_eq!(named.count(), 1, "the nodes of a page that is gone are strangers");
+}
+
+/// N7 accepts: newcomers, in place of the oldest newcomer, although all peers gave news.
+/// N7 refuses: a newcomer before another one has had its time, and a second newcomer of one network.
+#[test]
+fn some_inbound_places_rotate_among_newcomers() {
+    let mut lone = Lone::new();
+    for node in (0..PEERS_MAX).map(remote) {
+        lone.ticks += 1;
+        lone.connect(&node, false);
+        lone.house.sync.manager.gave_news(&node.key());
+    }
+    for round in 0..2 {
+        let first = PEERS_MAX + round * NEWCOMER_PLACES;
+        assert_eq!(lone.connect(&remote(2000), false), Some(remote(2000).key()));
+        lone.ticks += NEWCOMER_TIME.as_millis() as u64;
+        let neighbour = lone.join(1, remote(first - 1).addresses()[0], false);
+        assert_eq!(neighbour.iter().find_map(closed), Some(node_key(1).public()));
+        for n in first..first + NEWCOMER_PLACES {
+            lone.ticks += 1;
+            assert_eq!(lone.connect(&remote(n), false), Some(remote(n - NEWCOMER_PLACES).key()));
+        }
+    }
+    assert!((0..PEERS_MAX - NEWCOMER_PLACES).all(|n| lone.has_peer(&remote(n))));
+}
+
+/// N7 accepts: calls to a node with a seat, while strangers from the DHT hold all outbound places and attempts, and one of
+/// them claims its address.
+#[test]
+fn nodes_with_seats_are_called_among_strangers() {
+    for has_seat in [true, false] {
+        let (mut lone, friend) = (Lone::new(), remote(2000));
+        if has_seat {
+            lone.seat(0, &beacon(0));
+        }
+        lone.until(MINUTE, |_| None::<()>);
+        for node in (0..OUTBOUND_WANTED).map(remote) {
+            lone.input(Input::Found { beacon: node.clone(), how: How::Dht });
+            lone.connect(&node, true);
+        }
+        let impostor = Beacon::sign(&node_key(1), friend.addresses(), BEGIN + 86_400).unwrap();
+        lone.seat(1, &friend);
+        lone.ticks += BEACONS_READ_AFTER.as_millis() as u64 - 1;
+        for beacon in [impostor].into_iter().chain((100..1100).map(remote)) {
+            lone.input(Input::Found { beacon, how: How::Dht });
+        }
+        assert_eq!(lone.house.sync.connecting.len(), CONNECTING_MAX);
+        for _ in 0..2 {
+            assert_eq!(lone.until(25_000, calls(&friend)), Some(()), "{has_seat}");
+            lone.fail(&friend);
+        }
+    }
+}
+
+/// N7 accepts: calls to a node that the user named, after strangers have taken its outbound place.
+#[test]
+fn a_node_that_the_user_named_is_called_again() {
+    let (mut lone, friend) = (Lone::new(), remote(2000));
+    lone.surround();
+    lone.input(Input::Found { beacon: friend.clone(), how: How::Told });
+    lone.fail(&friend);
+    assert_eq!(lone.until(5000, calls(&friend)), Some(()));
+}
+
+/// N7 accepts: a possible source of a page from the DHT, in place of a stranger without a common page.
+#[test]
+fn strangers_without_a_common_page_give_way() {
+    let mut lone = Lone::new();
+    for node in (0..OUTBOUND_STRANGERS_MAX).map(remote) {
+        lone.input(Input::Found { beacon: node.clone(), how: How::Dht });
+        lone.ticks += 1;
+        assert_eq!(lone.connect(&node, true), None);
+    }
+    lone.ticks += NEWCOMER_TIME.as_millis() as u64;
+    let source = remote(2000);
+    let outputs = lone.input(Input::Found { beacon: source.clone(), how: How::Dht });
+    assert_eq!(outputs.iter().find_map(called), Some(source.key()));
+    assert_eq!(lone.connect(&source, true), Some(remote(HELPERS_KEPT).key()));
+}
+
+/// N7 accepts: three strangers in different networks for hours, although they give no news.
+/// N7 refuses: to keep a second stranger of one network for that reason.
+#[test]
+fn three_strangers_stay_as_helpers() {
+    let mut lone = Lone::new();
+    let twin = SocketAddr::new(remote(0).addresses()[0].ip(), 7000);
+    let twin = Beacon::sign(&node_key(1), &[twin], BEGIN + 86_400).unwrap();
+    let mut nodes: Vec<Beacon> = (0..60).map(remote).collect();
+    nodes.insert(1, twin);
+    for node in &nodes[..OUTBOUND_WANTED] {
+        lone.input(Input::Found { beacon: node.clone(), how: How::Dht });
+        lone.ticks += 1;
+        lone.connect(node, true);
+    }
+    for node in &nodes[OUTBOUND_WANTED..] {
+        lone.input(Input::Found { beacon: node.clone(), how: How::Exchange });
+    }
+    let mut replaced = Vec::new();
+    for _ in 0..40 {
+        let key = lone.until(60 * MINUTE, called).expect("peers are replaced");
+        replaced.extend(lone.connect(nodes.iter().find(|node| node.key() == key).unwrap(), true));
+    }
+    assert!(replaced.contains(&nodes[1].key()));
+    assert!((0..HELPERS_KEPT).all(|n| !replaced.contains(&remote(n).key())));
+}
+
+/// N7 accepts: helpers from the DHT, while named nodes hold all outbound places.
+/// N7 refuses: more than three.
+#[test]
+fn helpers_are_called_beyond_the_default_places() {
+    let mut lone = Lone::new();
+    for node in (0..OUTBOUND_WANTED).map(remote) {
+        lone.input(Input::Found { beacon: node.clone(), how: How::Told });
+        lone.connect(&node, true);
+        lone.follow(&node);
+    }
+    let found = (100..200).map(|n| Input::Found { beacon: remote(n), how: How::Dht });
+    let outputs: Vec<Output> = found.flat_map(|found| lone.input(found)).collect();
+    assert_eq!(outputs.iter().filter_map(called).count(), HELPERS_KEPT);
+}
+
+/// N7 accepts: peers that a node with a seat recommends during a visit.
+/// N7 refuses: recommendations of a stranger.
+#[test]
+fn a_follower_calls_recommended_peers() {
+    let (mut lone, host) = (Lone::new(), remote(2000));
+    lone.surround();
+    lone.seat(0, &host);
+    let (page, others) = (lone.page(), (100..116).map(remote).collect::<Vec<Beacon>>());
+    lone.house.sync.note_recommended(&page, &remote(0).key(), others.clone());
+    assert_eq!(lone.until(2 * MINUTE, called), Some(host.key()));
+    lone.connect(&host, true);
+    let asks_host = |output: &Output| match output {
+        Output::Ask { ask, peer, request, .. } if *peer == host.key() => {
+            matches!(Request::decode(request), Ok(Request::Peers(_))).then_some(*ask)
+        }
+        _ => None,
+    };
+    let ask = lone.until(5000, asks_host).expect("the host is asked for peers");
+    let answer = write_items(others.iter().map(|node| node.bytes().to_vec()), usize::MAX);
+    lone.input(Input::Answered { ask, answer: Ok(answer) });
+    lone.ticks += 1;
+    let keys: Vec<PublicKey> = lone.input(Input::Wake).iter().filter_map(called).collect();
+    let chosen: Vec<&Beacon> = others.iter().filter(|node| keys.contains(&node.key())).collect();
+    assert_eq!(chosen.len(), RECOMMENDED_WANTED);
+    lone.fail(chosen[0]);
+    let next = lone.until(1000, called).expect("another one is called");
+    assert!(!keys.contains(&next) && others.iter().any(|node| node.key() == next));
+}
+
+/// N7 accepts: a visit right after a local change.
+/// N7 refuses: frequent visits to a node with a seat that has no place to spare.
+#[test]
+fn visits_back_off_until_a_local_change() {
+    let (mut lone, host) = (Lone::new(), remote(2000));
+    lone.surround();
+    lone.seat(0, &host);
+    let mut visits = Vec::new();
+    while visits.len() < 12 {
+        lone.until(30 * MINUTE, calls(&host)).expect("visits continue");
+        visits.push(lone.ticks);
+        lone.connect(&host, true);
+        lone.ticks += NEWCOMER_TIME.as_millis() as u64;
+        lone.input(Input::Left { peer: host.key() });
+    }
+    assert!(visits[11] - visits[10] > 10 * MINUTE, "{visits:?}");
+    lone.house.shelf.say(&proposal(&page(3), 0, 0, "brick", 1));
+    lone.input(Input::Changed { page: lone.page() });
+    assert_eq!(lone.until(1000, calls(&host)), Some(()));
+}
