@@ -72,7 +72,7 @@
 //! | N4 | `sync::announce`, `sync::want_list`, `sync::seal_delta` | built |
 //! | N5 | [`page::trie`], [`governance::snapshot`], `sync::snapshot`, `node::install_snapshot` | built |
 //! | N6 | [`network`], [`network::wire`], [`sync`], [`sync::message`], `sync::peer_manager` | built |
-//! | N7 | `sync::book`, `sync::book::group`, `sync::turnover` | built |
+//! | N7 | `sync::book`, `sync::book::group`, `sync::turnover`, `sync::named_nodes`, `sync::seat_calls`, `network::connection_limits` | built |
 //! | N8 | `node::follow_policy`, `node::import`, `cli::page::carry`, `cli::page::follow`, [`sync`] | built |
 //! | N9 | `sync::introduction`, `peers::introductions`, `peers::symmetric_router` | built |
 //! | N10 | `sync::membership`, `peers::memberships` | built |

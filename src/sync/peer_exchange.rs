@@ -7,6 +7,7 @@ use super::{
     book::{Candidate, Link},
     context::NEVER,
     engine::SyncEngine,
+    introduction::is_public,
     message::{Hello, Request},
 };
 use crate::{beacon::Beacon, id::Id, key::PublicKey, limits::*};
@@ -242,9 +243,10 @@ impl SyncEngine {
     pub(super) fn end_attempts(&mut self, key: &PublicKey, address: SocketAddr, outbound: bool) {
         let count = self.connecting.len();
         self.connecting.retain(|at, (other, _)| *other != Some(*key) && *at != address);
-        // The address book may have evicted a stranger during the attempt. It takes an unknown node for the user's choice.
+        // The address book takes an unknown node for the user's choice. But it may have evicted a stranger during the
+        // attempt, and discovery also calls strangers on the internet without the engine.
         if outbound
-            && self.connecting.len() < count
+            && (self.connecting.len() < count || is_public(address.ip()))
             && self.manager.book.get(key).is_none()
             && !self.manager.named.is_named_by_user(Some(key), &address)
         {

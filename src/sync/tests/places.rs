@@ -197,6 +197,14 @@ fn a_node_that_the_user_named_is_called_again() {
     assert_eq!(lone.until(5000, calls(&friend)), Some(()));
 }
 
+/// N7 refuses: to treat a stranger that discovery has called as a node that the user named.
+#[test]
+fn a_called_stranger_stays_a_stranger() {
+    let mut lone = Lone::new();
+    lone.connect(&remote(0), true);
+    assert_eq!(lone.house.sync.peers()[0].how, How::Dht);
+}
+
 /// N7 accepts: a possible source of a page from the DHT, in place of a stranger without a common page.
 #[test]
 fn strangers_without_a_common_page_give_way() {

@@ -47,8 +47,13 @@ fn a_host_gets_into_a_node_full_of_strangers() {
     let full = Node::start(&[]);
     let mut host = Node::start(&[&full.reached_at]);
     let page = host.founds("club", ZONE);
+    for participant in ["demo:alice", "demo:bob"] {
+        host.types(&["host", "club", "--as", participant]);
+    }
     full.types(&["page", "join", "club", &page]);
     full.answers("www.club.", "192.0.2.80");
+    let operation = host.proposes("club", &["set", "old", "A", "192.0.2.79"]);
+    full.hears_of("club", &operation);
     host.end();
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let address = full.reached_at.parse().unwrap();
