@@ -19,7 +19,7 @@ pub struct Internet {
 
 /// Machines behind one router.
 pub struct Home {
-    router: Machine,
+    pub router: Machine,
     /// From `192.168.1.1`.
     pub machines: Vec<Machine>,
 }

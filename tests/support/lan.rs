@@ -158,6 +158,11 @@ impl Machine {
         self.namespace.spawn(work)
     }
 
+    /// Runs `ip` with these arguments on this machine.
+    pub fn ip(&self, words: &str) {
+        self.namespace.ip(words);
+    }
+
     /// Unplugs its cable.
     pub fn unplug(&self) {
         ip(&["-n", &self.hub, "link", "set", &self.port, "down"]);

@@ -9,6 +9,7 @@ pub mod grown;
 pub mod homes;
 pub mod lan;
 pub mod message;
+pub mod miniupnpd;
 pub mod people;
 pub mod random;
 pub mod relay;
