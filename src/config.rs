@@ -20,6 +20,7 @@ pub mod errors;
 pub mod file;
 pub mod hosts;
 pub mod peers;
+pub(crate) mod public_address;
 pub mod resolv_conf;
 pub mod resolved_conf;
 pub mod settings;
@@ -41,6 +42,7 @@ use crate::{
 };
 use door::HttpDoor;
 use peers::Peers;
+use public_address::PublicAddress;
 use settings::Origin;
 use system_dns::Reason;
 use tls::CertificateFiles;
@@ -216,7 +218,10 @@ impl Config {
         if let Some(found) = places.faulty_name() {
             return fault(found);
         }
-        let config: Config = toml::from_str(text).map_err(refused)?;
+        let mut table = toml::de::DeTable::parse(text).map_err(refused)?;
+        PublicAddress::remove_from(&mut table);
+        let config = Config::deserialize(toml::Deserializer::from(table)).map_err(refused)?;
+        PublicAddress::in_text(text).map_err(refused)?;
         config.contradiction(&places).map_or(Ok(config), fault)
     }
 

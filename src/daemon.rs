@@ -19,6 +19,7 @@ use crate::{
         content::Content,
         door::HttpDoor,
         peers::{Contact, PeerDoor},
+        public_address::{PublicAddress, PublicAddressSetting},
     },
     control::{
         report::Status,
@@ -172,8 +173,20 @@ impl Startup {
 /// When the sockets cannot be served, or the control socket cannot be made.
 pub fn serve(
     node: &Arc<Node>,
+    doors: BoundSockets,
+    options: &ServeOptions,
+    startup: Startup,
+) -> anyhow::Result<()> {
+    let configured = PublicAddress::load(&options.config)?;
+    serve_with(node, doors, options, PublicAddressSetting { argument: None, configured }, startup)
+}
+
+/// [`serve`] with the setting for which the released [`ServeOptions`] has no field.
+pub(crate) fn serve_with(
+    node: &Arc<Node>,
     mut doors: BoundSockets,
     options: &ServeOptions,
+    public_address: PublicAddressSetting,
     Startup { runtime, hangup }: Startup,
 ) -> anyhow::Result<()> {
     node.set_content_max(options.config.content.bytes_max());
@@ -183,7 +196,7 @@ pub fn serve(
         let path = crate::control::socket_path(node.data_dir());
         format!("making the control socket {}", path.display())
     })?;
-    let mut setup = PeerSetup::of(node, &mut doors, options);
+    let mut setup = PeerSetup::of(node, &mut doors, options, public_address.get());
     let may_fetch = setup.is_some();
     if setup.as_ref().is_some_and(PeerSetup::has_known_peers) {
         node.delay_seals();
@@ -201,6 +214,7 @@ pub fn serve(
             add_certificate(node, doors.listeners, doors.encrypted, options)?;
         let (addresses, doors) = (listeners.addresses(), listeners.doors());
         let config = Arc::new(LiveConfig::begin(node, options, &doors, certificate.clone())?);
+        config.set_public_address(public_address);
         let forward = config.forward.clone();
         let (resolver, runtime) = (Arc::new(forward.clone()), runtime.handle().clone());
         started_peers.set_upstreams(peers::dht::Upstreams { resolver, runtime });
@@ -332,12 +346,18 @@ struct PeerSetup {
     /// Peers known from earlier runs.
     known: Book,
     options: peers::Options,
+    public_address: Option<PublicAddress>,
     content: Content,
 }
 
 impl PeerSetup {
     /// Returns `None` if there is no socket for peers.
-    fn of(node: &Node, doors: &mut BoundSockets, options: &ServeOptions) -> Option<PeerSetup> {
+    fn of(
+        node: &Node,
+        doors: &mut BoundSockets,
+        options: &ServeOptions,
+        public_address: Option<PublicAddress>,
+    ) -> Option<PeerSetup> {
         let sockets = std::mem::take(&mut doors.peers);
         if sockets.is_empty() {
             return None;
@@ -354,7 +374,13 @@ impl PeerSetup {
             asked_max: retention::USUAL_BOUNDS,
             dht: peers::dht::DhtSettings::of(chosen),
         };
-        Some(PeerSetup { sockets, known: peers::remembered(node), options, content })
+        Some(PeerSetup {
+            sockets,
+            known: peers::remembered(node),
+            options,
+            public_address,
+            content,
+        })
     }
 
     /// Whether there are peers to sync with before this node seals (S5).
@@ -365,8 +391,9 @@ impl PeerSetup {
 
 /// Starts the peers, if there are sockets for them. Returns a notice if that fails.
 fn start_peers(node: &Arc<Node>, setup: Option<PeerSetup>, peers: &PeersHandle) -> Option<String> {
-    let start = |PeerSetup { sockets, known, options, content }| {
+    let start = |PeerSetup { sockets, known, options, public_address, content }| {
         let peers = Peers::start(node, sockets, known, options)?;
+        peers.set_public_address(public_address);
         peers.transfers().set_rates(content.rates());
         Ok::<_, NetworkError>(peers)
     };

@@ -82,6 +82,7 @@
 //! | D4 | [`discovery::dht::agenda`], [`discovery::dht::topic`] | built |
 //! | D5 | [`sync`], `sync::peer_exchange` | built |
 //! | D6 | `beacon::pages` | built |
+//! | D7 | `discovery::interfaces`, [`network::upnp`], `peers::local_beacon`, `peers::port_mapping`, `peers::public_address` | built |
 //! | D8 | `discovery::dht::doorbell`, `peers::doorbell`, `peers::calling`, `network::punch`, `beacon::hints` | built |
 //! | D9 | `peers::reachability`, `network::shared_socket` | built |
 //! | C1 | [`content::tree`], [`content::shelf`], `page::rdata::album` | built |

@@ -12,6 +12,7 @@ mod meeting;
 mod network;
 mod nodes;
 mod places;
+mod routers;
 
 pub use agents::*;
 pub use backup::*;
@@ -21,6 +22,7 @@ pub(crate) use meeting::*;
 pub use network::*;
 pub use nodes::*;
 pub(crate) use places::*;
+pub(crate) use routers::*;
 
 const KIB: usize = 1024;
 const MIB: usize = 1024 * KIB;

@@ -26,10 +26,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::*,
-    network::{
-        self, Bounds, Network, NetworkError,
-        upnp::{Mapping, Routers},
-    },
+    network::{self, Bounds, Network, NetworkError, upnp::Routers},
     node::{Node, retention::policy},
     sync::{Book, Event, Handed, Input, Moment, SyncEngine, Want},
     system,
@@ -60,6 +57,7 @@ mod page_beacons;
 mod partings;
 mod petition_delivery;
 mod port_mapping;
+mod public_address;
 mod queue;
 mod reachability;
 mod report;
@@ -109,7 +107,10 @@ struct Shared {
     network: OnceLock<Network>,
     discovery: Mutex<Option<crate::discovery::Discovery>>,
     /// The port mapping on the router.
-    mapping: Mutex<Option<Mapping>>,
+    mapping: Mutex<Option<port_mapping::PortMapping>>,
+    public_address: public_address::ConfiguredAddress,
+    /// Notified when the addresses for the beacon may have changed.
+    beacon_due: Notify,
     /// This node's own beacon.
     beacon: ArcSwapOption<Beacon>,
     missing: Mutex<MissingPages>,
@@ -179,6 +180,8 @@ impl Peers {
             network: OnceLock::new(),
             discovery: Mutex::default(),
             mapping: Mutex::default(),
+            public_address: public_address::ConfiguredAddress::default(),
+            beacon_due: Notify::new(),
             beacon: ArcSwapOption::empty(),
             missing: Mutex::default(),
             candidates: Mutex::default(),
@@ -245,8 +248,8 @@ impl Peers {
         }
         let Some(runtime) = lock(&self.runtime).take() else { return };
         let mapping = lock(&shared.mapping).take();
-        if let Some(mapping) = mapping {
-            runtime.block_on(mapping.give_back());
+        if let Some(running) = mapping {
+            runtime.block_on(running.mapping.give_back());
         }
         if let Some(network) = shared.network.get() {
             runtime.block_on(network.shutdown());
@@ -270,13 +273,15 @@ impl Shared {
     /// Starts all background tasks besides the sync engine.
     fn begin(self: Arc<Self>, options: Options) {
         self.set_contacts(options.contacts);
+        let network = self.watch_network();
         self.clone().discover(options.lan);
         self.ask_router(options.port_mapping);
         let (renewing, calling, evicting) = (self.clone(), self.clone(), self.clone());
         let keeping = self.clone();
         self.runtime.spawn(async move { keeping.keep_copies().await });
         self.runtime.spawn(self.clone().test_reachability());
-        self.runtime.spawn(async move { renewing.maintain_beacon().await });
+        self.runtime.spawn(async move { renewing.maintain_beacon(network, options.lan).await });
+        self.runtime.spawn(self.clone().resolve_public_address());
         self.runtime.spawn(async move { calling.refresh_contacts().await });
         self.runtime.spawn(async move { evicting.limit_pages(options.asked_max).await });
         let runtime = self.runtime.clone();

@@ -20,6 +20,7 @@ use crate::{
         self, content,
         dht::{self, DhtDoor},
         door::HttpDoor,
+        public_address::PublicAddress,
         settings::{HOSTS_FILE, Origin, Settings},
         size::{Size, size_words},
         transfer::KeyName,
@@ -179,6 +180,8 @@ fn report(config: &config::Config, (data_dir, data_from): (&Path, &str), root: &
     row("peers.dht", vec![dht], &said(peers.dht.is_some()));
     let first = &peers.dht_bootstrap;
     row("peers.dht-bootstrap", texts(first), &said(!first.is_empty()));
+    let public = PublicAddress::load(config).ok().flatten();
+    row("peers.public-address", texts(public.as_slice()), &said(public.is_some()));
     let content = &config.content;
     let listen = content.listen.unwrap_or(HttpDoor::At(content::USUAL)).to_string();
     row("content.listen", vec![listen], &said(content.listen.is_some()));

@@ -14,6 +14,7 @@ use crate::{
         door::HttpDoor,
         errors,
         peers::{Contact, Listen, PeerDoor},
+        public_address::{PublicAddress, PublicAddressSetting},
     },
     control::{
         client::Client,
@@ -67,6 +68,10 @@ pub struct Serve {
     /// Also connect to this peer: its address, name or beacon; may be repeated
     #[arg(long = "peer", value_name = "ADDR")]
     peers: Vec<Contact>,
+    /// Address or host name at which peers on the internet reach this node, with an optional port [else
+    /// the configuration, else found automatically]
+    #[arg(long, value_name = "ADDR")]
+    public_address: Option<PublicAddress>,
     /// Address for the DHT, by which nodes of other networks are found, or `off` [else the configuration,
     /// else 0.0.0.0:31417]
     #[arg(long, value_name = "ADDR")]
@@ -107,6 +112,8 @@ impl Serve {
         let mut config = context.config()?;
         config.content.argument = self.content;
         config.peers.dht_arguments = DhtArguments { door: self.dht, nodes: self.dht_bootstrap };
+        let configured = PublicAddress::load(&config).map_err(Fault::refused)?;
+        let public_address = PublicAddressSetting { argument: self.public_address, configured };
         let dns = if self.dns.is_empty() { config.dns.clone() } else { self.dns };
         let or = |said: Vec<SocketAddr>, configured: &[SocketAddr]| match said.is_empty() {
             true => configured.to_vec(),
@@ -147,6 +154,6 @@ impl Serve {
         for notice in node.notices() {
             tracing::warn!("{notice}");
         }
-        Ok(daemon::serve(&node, doors, &options, ground)?)
+        Ok(daemon::serve_with(&node, doors, &options, public_address, ground)?)
     }
 }

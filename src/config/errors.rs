@@ -28,7 +28,8 @@ const SETTINGS: [&str; 14] = [
 const SECTIONS: [&str; 6] = ["peers", "content", "transfer", "public", "rules", "overrides"];
 
 /// The settings of `[peers]`.
-const PEERS: [&str; 6] = ["listen", "contact", "lan", "port-mapping", "dht", "dht-bootstrap"];
+const PEERS: [&str; 7] =
+    ["listen", "contact", "lan", "port-mapping", "public-address", "dht", "dht-bootstrap"];
 
 /// The settings of `[transfer]`.
 const TRANSFER: [&str; 5] = ["key", "algorithm", "secret-file", "allow", "notify"];

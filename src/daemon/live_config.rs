@@ -25,6 +25,7 @@ use crate::{
         Config, ConfigError,
         content::Content,
         peers::{Contact, Peers},
+        public_address::{PublicAddress, PublicAddressSetting},
         settings::Settings,
         transfer::TransferError,
         watch::{self, Watch},
@@ -59,6 +60,7 @@ pub struct LiveConfig {
 struct State {
     config: Config,
     settings: Settings,
+    public_address: PublicAddressSetting,
 }
 
 /// Why a configuration was rejected.
@@ -127,8 +129,17 @@ impl LiveConfig {
             access: Arc::new(ArcSwap::from_pointee(access)),
             forward: Forward::new(self::rules(&settings), ambient),
             transfers,
-            state: Mutex::new(State { config, settings }),
+            state: Mutex::new(State {
+                config,
+                settings,
+                public_address: PublicAddressSetting::default(),
+            }),
         })
+    }
+
+    /// Records the `public-address` with which the peers were started.
+    pub(crate) fn set_public_address(&self, setting: PublicAddressSetting) {
+        self.state().public_address = setting;
     }
 
     /// Loads the configuration file again and applies it.
@@ -139,6 +150,7 @@ impl LiveConfig {
         let file = self.state().config.file.clone();
         // The file may be slow, so it is read before the lock is taken.
         let config = Config::load(file.as_deref(), &|name| env::var_os(name))?;
+        let public_address = PublicAddress::load(&config)?;
         let mut state = self.state();
         let settings = self.read(&config);
         let access = check(&config, &self.doors)?;
@@ -167,6 +179,13 @@ impl LiveConfig {
             && let Some(peers) = self.node.running().and_then(DaemonHandle::peers)
         {
             peers.set_contacts(contacts(&self.peers, &config));
+        }
+        if public_address != state.public_address.configured {
+            reloaded.changed.push("peers.public-address");
+            state.public_address.configured = public_address;
+            if let Some(peers) = self.node.running().and_then(DaemonHandle::peers) {
+                peers.set_public_address(state.public_address.get());
+            }
         }
         self.node.set_content_max(config.content.bytes_max());
         if let Some(peers) = self.node.running().and_then(DaemonHandle::peers) {

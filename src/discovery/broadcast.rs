@@ -148,7 +148,7 @@ impl Driver {
         let bytes = buffer.get(..length).unwrap_or_default();
         if let Some(beacon) = self.talk.hear(bytes, from.ip(), now, ticks) {
             let mut hint = from;
-            hint.set_port(beacon.short().port());
+            hint.set_port(interfaces::lan_port(&beacon));
             (self.found)(Sighting { beacon, how: How::Broadcast, hints: vec![hint] });
         }
     }

@@ -1,42 +1,191 @@
-//! Addresses of this machine's network interfaces, for beacons and broadcasts.
+//! Addresses of this machine's network interfaces, for beacons (D7) and broadcasts.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use if_addrs::{IfAddr, Interface};
 
-use crate::limits::BEACON_ADDRESSES_MAX;
+use super::netlink;
+use crate::{
+    beacon::Beacon,
+    limits::{BEACON_ADDRESSES_MAX, BEACON_ADDRESSES_SURE},
+};
 
-/// The addresses for this node's beacon: those of active interfaces on which it listens, public ones first.
+/// The addresses for this node's beacon: those of active interfaces on which it listens, the most useful first.
 ///
-/// IPv6 link-local addresses are used only if there are no others. They are of use only to nodes on the same link,
-/// which learn the interface from the beacon's arrival. Loopback addresses are the last resort. At most
-/// [`BEACON_ADDRESSES_MAX`].
+/// Public addresses come first, then private ones of the default route, of other networks, and of VPNs. Addresses of
+/// bridges for containers, and temporary or deprecated IPv6 addresses, are used only if there are no others. So are
+/// IPv6 link-local addresses: they are of use only to nodes on the same link, which learn the interface from the
+/// beacon's arrival. Loopback addresses are the last resort. At most [`BEACON_ADDRESSES_MAX`].
 pub fn own_addresses(listening: &[SocketAddr]) -> Vec<SocketAddr> {
-    let interfaces: Vec<IpAddr> = up().iter().map(Interface::ip).collect();
-    choose(listening, &interfaces)
+    beacon_addresses(&[], &[], listening)
 }
 
-fn choose(listening: &[SocketAddr], interfaces: &[IpAddr]) -> Vec<SocketAddr> {
-    let mut addresses: Vec<SocketAddr> = Vec::new();
-    for listened in listening {
-        let at = |ip: &IpAddr| SocketAddr::new(*ip, listened.port());
-        if listened.ip().is_unspecified() {
-            // An IPv6 socket accepts IPv4 as well. If another socket has the port in IPv4, the duplicates are removed
-            // below.
-            let takes = |ip: &&IpAddr| listened.is_ipv6() || ip.is_ipv4();
-            addresses.extend(interfaces.iter().filter(takes).map(at));
-        } else {
-            addresses.push(at(&listened.ip()));
+/// [`own_addresses`] after the addresses that the operator or the router `stated`, and those that other machines
+/// `observed`.
+pub(crate) fn beacon_addresses(
+    stated: &[SocketAddr],
+    observed: &[SocketAddr],
+    listening: &[SocketAddr],
+) -> Vec<SocketAddr> {
+    arrange(stated, observed, listening, &local_addresses())
+}
+
+/// The best public IPv6 address of an interface on which this node listens.
+pub(crate) fn public_ipv6(listening: &[SocketAddr], interface: u32) -> Option<SocketAddr> {
+    let mut locals = local_addresses();
+    locals.retain(|local| local.interface == interface && local.ip.is_ipv6());
+    let is_there = |address: &SocketAddr| locals.iter().any(|local| local.ip == address.ip());
+    let mut addresses = choose(listening, &locals).into_iter();
+    addresses.find(|address| is_there(address) && is_public(&address.ip()))
+}
+
+/// An address of an interface.
+#[derive(Clone, Copy)]
+struct Local {
+    ip: IpAddr,
+    interface: u32,
+    link: Link,
+    age: Age,
+}
+
+/// The kind of an interface, the most useful first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Link {
+    DefaultRoute,
+    Other,
+    Vpn,
+    /// A bridge to containers or virtual machines. Many hosts have the same address on it.
+    Guests,
+}
+
+/// How long an IPv6 address will last, the longest first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Age {
+    Stable,
+    /// Replaced within a day (RFC 8981).
+    Temporary,
+    Deprecated,
+}
+
+/// The beginnings of the names that programs give their interfaces.
+const VPNS: [&str; 6] = ["tun", "tap", "wg", "tailscale", "zt", "nebula"];
+const GUESTS: [&str; 12] = [
+    "docker", "podman", "veth", "cni", "flannel", "cali", "virbr", "lxcbr", "lxdbr", "incusbr",
+    "vmnet", "vboxnet",
+];
+
+fn link(name: &str, is_point_to_point: bool, has_default_route: bool) -> Link {
+    let is_among = |names: &[&str]| names.iter().any(|start| name.starts_with(start));
+    let is_docker_network = name
+        .strip_prefix("br-")
+        .is_some_and(|id| id.len() == 12 && id.bytes().all(|byte| byte.is_ascii_hexdigit()));
+    if is_among(&VPNS) || (is_point_to_point && !name.starts_with("ppp")) {
+        Link::Vpn
+    } else if has_default_route {
+        Link::DefaultRoute
+    } else if is_among(&GUESTS) || is_docker_network {
+        Link::Guests
+    } else {
+        Link::Other
+    }
+}
+
+fn local_addresses() -> Vec<Local> {
+    let (routes, all_flags) = (netlink::default_routes(), netlink::ipv6_flags());
+    let local = |interface: &Interface| {
+        let (ip, index) = (interface.ip(), interface.index.unwrap_or_default());
+        let flags = all_flags.iter().find(|(other, _)| *other == ip).map_or(0, |(_, flags)| *flags);
+        let age = match flags {
+            // Duplicate address detection is under way, or has failed.
+            _ if flags & libc::IFA_F_TENTATIVE != 0 && rank(&ip) <= ELSEWHERE => return None,
+            _ if flags & libc::IFA_F_DEPRECATED != 0 => Age::Deprecated,
+            _ if flags & libc::IFA_F_TEMPORARY != 0 => Age::Temporary,
+            _ => Age::Stable,
+        };
+        let has_default_route = routes.iter().flatten().any(|route| route.interface == index);
+        let link = link(&interface.name, interface.is_p2p(), has_default_route);
+        Some(Local { ip, interface: index, link, age })
+    };
+    up().iter().filter_map(local).collect()
+}
+
+fn arrange(
+    stated: &[SocketAddr],
+    observed: &[SocketAddr],
+    listening: &[SocketAddr],
+    locals: &[Local],
+) -> Vec<SocketAddr> {
+    let own = choose(listening, locals);
+    // Peers also observe addresses that were left out on purpose, such as temporary ones.
+    let is_own = |address: &SocketAddr| {
+        locals.iter().any(|local| local.ip == address.ip())
+            && listening.iter().any(|socket| socket.port() == address.port())
+            && !(own.contains(address) && is_public(&address.ip()))
+    };
+    let observed = observed.iter().filter(|address| !is_own(address));
+    let (public, private): (Vec<_>, Vec<_>) = observed.partition(|seen| is_public(&seen.ip()));
+    let mut addresses = Vec::new();
+    for address in stated.iter().chain(public).chain(&own).chain(private) {
+        if !addresses.contains(address) {
+            addresses.push(*address);
         }
     }
-    addresses.retain(|address| !address.ip().is_unspecified() && !address.ip().is_multicast());
-    addresses.sort_by_key(|address| (rank(&address.ip()), *address));
-    addresses.dedup();
-    // Link-local and loopback addresses are left out if there are better ones.
-    let best = addresses.first().map_or(0, |address| rank(&address.ip()).max(ELSEWHERE));
-    addresses.retain(|address| rank(&address.ip()) <= best);
+    // A beacon that is too long loses its last addresses. The LAN address must not be among them: many routers do not
+    // forward their public address for machines inside.
+    let link_of = |address: &&SocketAddr| {
+        locals.iter().find(|local| local.ip == address.ip()).map(|local| local.link)
+    };
+    let lan = own.iter().min_by_key(|address| (link_of(address), address.is_ipv6()));
+    let at = addresses.iter().position(|address| Some(address) == lan).unwrap_or_default();
+    if at >= BEACON_ADDRESSES_SURE {
+        addresses[BEACON_ADDRESSES_SURE - 1..=at].rotate_right(1);
+    }
     addresses.truncate(BEACON_ADDRESSES_MAX);
     addresses
+}
+
+/// The addresses on which this node listens, the most useful first.
+fn choose(listening: &[SocketAddr], locals: &[Local]) -> Vec<SocketAddr> {
+    let mut found: Vec<(Local, u16)> = Vec::new();
+    for socket in listening {
+        if socket.ip().is_unspecified() {
+            // An IPv6 socket accepts IPv4 as well. If another socket has the port in IPv4, the duplicates are removed
+            // below.
+            let accepted = locals.iter().filter(|local| socket.is_ipv6() || local.ip.is_ipv4());
+            found.extend(accepted.map(|local| (*local, socket.port())));
+        } else {
+            // The operator chose this address, whatever its interface is.
+            let local =
+                Local { ip: socket.ip(), interface: 0, link: Link::Other, age: Age::Stable };
+            found.push((local, socket.port()));
+        }
+    }
+    found.retain(|(local, _)| !local.ip.is_unspecified() && !local.ip.is_multicast());
+    // An IPv6 address gives way to a longer lasting one of the same interface and scope.
+    let is_outlasted = |local: &Local| {
+        let scope = |local: &Local| (local.interface, local.ip.is_ipv6(), rank(&local.ip));
+        locals.iter().any(|other| scope(other) == scope(local) && other.age < local.age)
+    };
+    found.retain(|(local, _)| !is_outlasted(local));
+    // Only the best tier is kept.
+    let tier = |local: &Local| match rank(&local.ip) {
+        ..=ELSEWHERE => u8::from(local.link == Link::Guests || local.age == Age::Deprecated),
+        rank => rank,
+    };
+    let best = found.iter().map(|(local, _)| tier(local)).min();
+    found.retain(|(local, _)| Some(tier(local)) == best);
+    found.sort_by_key(|(local, port)| {
+        let rank = rank(&local.ip);
+        (rank == ELSEWHERE, local.link >= Link::Vpn, rank, local.link, local.ip, *port)
+    });
+    let mut addresses: Vec<_> =
+        found.iter().map(|(local, port)| (local.ip, *port).into()).collect();
+    addresses.dedup();
+    addresses
+}
+
+fn is_public(ip: &IpAddr) -> bool {
+    rank(ip) == 0
 }
 
 /// Up to this rank an address is of use to nodes on other links, or without knowledge of the interface.
@@ -48,9 +197,15 @@ fn rank(ip: &IpAddr) -> u8 {
         ip if ip.is_loopback() => 4,
         IpAddr::V6(ip) if ip.is_unicast_link_local() => 3,
         IpAddr::V4(ip) if ip.is_link_local() => 2,
-        IpAddr::V4(ip) => u8::from(ip.is_private()),
+        IpAddr::V4(ip) => u8::from(!super::dht::is_public(*ip)),
         IpAddr::V6(ip) => u8::from(ip.is_unique_local()),
     }
+}
+
+/// The port at which a node listens on the local network. The port of its first address may be the router's.
+pub(super) fn lan_port(beacon: &Beacon) -> u16 {
+    let private = beacon.addresses().iter().find(|address| !is_public(&address.ip()));
+    private.or(beacon.addresses().last()).map_or(beacon.short().port(), SocketAddr::port)
 }
 
 /// The IPv4 broadcast addresses of the active interfaces. They are computed, because not every interface has one
@@ -90,14 +245,79 @@ fn up() -> Vec<Interface> {
 mod tests {
     use super::*;
 
+    fn parse(addresses: &[&str]) -> Vec<SocketAddr> {
+        addresses.iter().map(|address| address.parse().unwrap()).collect()
+    }
+
+    /// Addresses, each optionally followed by its interface and age. `eth0` has the default route.
+    fn locals(lines: &[impl AsRef<str>]) -> Vec<Local> {
+        let local = |line: &str| {
+            let mut words = line.split(' ');
+            let (ip, name) =
+                (words.next().unwrap().parse().unwrap(), words.next().unwrap_or("eth0"));
+            let age = match words.next() {
+                Some("temporary") => Age::Temporary,
+                Some(_) => Age::Deprecated,
+                None => Age::Stable,
+            };
+            let interface = name.bytes().map(u32::from).sum();
+            Local { ip, interface, link: link(name, false, name == "eth0"), age }
+        };
+        lines.iter().map(|line| local(line.as_ref())).collect()
+    }
+
     #[track_caller]
     fn check(listening: &[&str], interfaces: &[&str], expect: &[&str]) {
-        let listening: Vec<SocketAddr> =
-            listening.iter().map(|address| address.parse().unwrap()).collect();
-        let interfaces: Vec<IpAddr> = interfaces.iter().map(|ip| ip.parse().unwrap()).collect();
-        let chosen = choose(&listening, &interfaces);
-        let chosen: Vec<String> = chosen.iter().map(SocketAddr::to_string).collect();
-        assert_eq!(chosen, expect);
+        assert_eq!(arrange(&[], &[], &parse(listening), &locals(interfaces)), parse(expect));
+    }
+
+    /// D7 refuses: addresses of bridges for containers, and short-lived IPv6 addresses.
+    #[test]
+    fn useless_addresses_give_way() {
+        let all = [
+            "172.17.0.1 docker0",
+            "172.18.0.1 br-0123456789ab",
+            "100.64.0.9 tailscale0",
+            "2001:db8::1 eth0 deprecated",
+            "2001:db8::2 eth0 temporary",
+            "10.0.0.9 br-lan",
+            "192.168.0.9",
+            "2001:db8::3",
+        ];
+        let best = ["[2001:db8::3]:9", "192.168.0.9:9", "10.0.0.9:9", "100.64.0.9:9"];
+        check(&["[::]:9"], &all, &best);
+        check(&["[::]:9"], &all[3..5], &["[2001:db8::2]:9"]);
+        check(&["[::]:9"], &[all[3], all[6]], &["192.168.0.9:9"]);
+        check(&["[::]:9"], &[all[0], "127.0.0.1 lo"], &["172.17.0.1:9"]);
+        check(&["172.17.0.1:9", "192.168.0.9:9"], &all, &["172.17.0.1:9", "192.168.0.9:9"]);
+    }
+
+    /// D7 accepts: stated addresses first, then observed public addresses, then the interfaces.
+    #[test]
+    fn stated_and_observed_addresses_come_first() {
+        let locals = locals(&["192.168.0.9", "2001:db8::3", "2001:db8::2 eth0 temporary"]);
+        let observed = parse(&["10.1.1.1:7", "[2001:db8::2]:9", "192.168.0.9:9", "192.0.2.2:8"]);
+        let found = arrange(&parse(&["192.0.2.1:9"]), &observed, &parse(&["[::]:9"]), &locals);
+        let expect =
+            ["192.0.2.1:9", "192.0.2.2:8", "[2001:db8::3]:9", "192.168.0.9:9", "10.1.1.1:7"];
+        assert_eq!(found, parse(&expect));
+    }
+
+    #[test]
+    fn the_lan_address_survives_a_full_beacon() {
+        let mut lines: Vec<String> = (1..20).map(|n| format!("2001:db8::{n}")).collect();
+        lines.extend(["10.0.0.1 wg0", "10.0.1.1 eth1", "192.168.0.9"].map(String::from));
+        let stated = parse(&["[2001:db8:1::1]:9", "[2001:db8:1::2]:9"]);
+        let mut found = arrange(&stated, &[], &parse(&["[::]:9"]), &locals(&lines));
+        let signed = |addresses: &[SocketAddr]| {
+            let key = crate::key::SecretKey::from_seed(&[1; 32]);
+            let letters = crate::limits::PRESENCE_BEACON_BYTES_MAX;
+            Beacon::sign_within(&key, addresses, 4_000_000_000, letters).unwrap()
+        };
+        assert_eq!(signed(&found).addresses()[..2], stated);
+        assert!(signed(&found).addresses().contains(&"192.168.0.9:9".parse().unwrap()));
+        found.retain(SocketAddr::is_ipv6);
+        assert!(signed(&found).addresses().len() >= BEACON_ADDRESSES_SURE);
     }
 
     #[test]
@@ -118,8 +338,8 @@ mod tests {
     #[test]
     fn addresses_of_a_beacon_are_limited() {
         let count = |n: u8| {
-            let interfaces: Vec<IpAddr> = (0..n).map(|n| IpAddr::from([10, 0, 0, n])).collect();
-            choose(&["[::]:9".parse().unwrap()], &interfaces).len()
+            let interfaces: Vec<String> = (0..n).map(|n| format!("10.0.0.{n}")).collect();
+            arrange(&[], &[], &parse(&["[::]:9"]), &locals(&interfaces)).len()
         };
         let most = BEACON_ADDRESSES_MAX;
         assert_eq!(count(most as u8 - 1), most - 1);

@@ -18,6 +18,7 @@ use mdns_sd::{
 use super::{
     DiscoveryError, Found, Options, Sighting,
     intake::{Intake, Taken},
+    interfaces::lan_port,
 };
 use crate::{beacon::Beacon, limits::*, sync::How};
 
@@ -166,7 +167,7 @@ impl Browser {
             Taken::Known(None) | Taken::Own(_) | Taken::Refused => return,
         };
         let addresses = service.get_addresses().iter();
-        let hints = addresses.filter_map(|ip| hint(ip, beacon.short().port()));
+        let hints = addresses.filter_map(|ip| hint(ip, lan_port(&beacon)));
         let hints = hints.take(BEACON_ADDRESSES_MAX).collect();
         (self.found)(Sighting { beacon, how: How::Lan, hints });
     }
@@ -199,7 +200,7 @@ fn info(beacon: &Beacon) -> Result<ServiceInfo, mdns_sd::Error> {
     // Each name has its own host name: the goodbye of an old name would remove the addresses of the new one as well.
     let host = format!("djdns-{id}-{}.local.", short.port());
     let text: Vec<TxtProperty> = strings(beacon.bytes()).map(TxtProperty::from).collect();
-    let info = ServiceInfo::new(SERVICE, &name, &host, (), short.port(), text)?;
+    let info = ServiceInfo::new(SERVICE, &name, &host, (), lan_port(beacon), text)?;
     let mut info = info.enable_addr_auto();
     info.set_requires_probe(false);
     Ok(info)

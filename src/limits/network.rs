@@ -121,13 +121,13 @@ pub const NETWORK_UDP_BUFFER_BYTES: usize = 2 * MIB;
 pub const MAPPING_LEASE: Duration = Duration::from_secs(3600);
 /// Interval at which it is renewed (RFC 6886 section 3.3: half of the lifetime).
 pub const MAPPING_RENEWED_AFTER: Duration = Duration::from_secs(1800);
-/// Pause after a failed request for a mapping (choice: routers are restarted, and replaced).
+/// The longest pause after a failed request for a mapping (choice: routers are restarted, and replaced).
 pub const MAPPING_RETRY: Duration = Duration::from_secs(900);
 /// The longest time for each step with a router (choice: it may answer a search after 3 s).
 pub const MAPPING_STEP_TIME: Duration = Duration::from_secs(10);
 /// The longest time to remove the mapping when the program ends (choice).
 pub const MAPPING_FAREWELL: Duration = Duration::from_secs(1);
-/// Pause between two looks whether this machine has another address, and so perhaps another router (choice).
+/// The shortest pause between two regular requests for a mapping (choice).
 pub const MAPPING_LOOK: Duration = Duration::from_secs(10);
 
 /// Pauses before a page with few or no peers looks for more: after a new peer, then, and at most

@@ -44,8 +44,8 @@ pub const PEERS_FACTS_MAX: usize = 256;
 pub const BOOK_SAVED_EVERY: Duration = Duration::from_secs(10);
 /// The longest time for the engine to stop (choice: a second or two of work on a large page).
 pub const PEERS_FAREWELL: Duration = Duration::from_secs(3);
-/// Interval at which this node's own addresses are checked (choice: a new network is noticed within
-/// a minute).
+/// Interval at which this node's own addresses are checked, besides when the kernel reports a change
+/// (choice).
 pub const BEACON_LOOKED_EVERY: Duration = Duration::from_secs(30);
 /// How long the network is searched for a short beacon (choice: both methods of D2 answer within a
 /// second or two).

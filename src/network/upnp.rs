@@ -1,31 +1,29 @@
-//! Port mapping on the router by UPnP IGD: created, renewed, and deleted at shutdown.
+//! Port mapping on the router by PCP, NAT-PMP or UPnP: created, renewed, and deleted at shutdown (D7).
 //!
 //! The node works without it. A router that is absent, slow or hostile costs a few attempts per hour, each with a
 //! timeout and an answer of limited length. The external address is only a hint for peers, which authenticate the node
 //! by its key.
 
 use std::{
-    net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket},
+    net::{IpAddr, Ipv4Addr, SocketAddr},
     time::Duration,
 };
 
-use igd_next::{
-    AddPortError, PortMappingProtocol, SearchOptions,
-    aio::{
-        Gateway,
-        tokio::{Tokio, search_gateway},
-    },
-};
 use tokio::{
     sync::{oneshot, watch},
     task::JoinHandle,
     time::timeout,
 };
 
-use crate::limits::{
-    MAPPING_FAREWELL, MAPPING_LEASE, MAPPING_LOOK, MAPPING_RENEWED_AFTER, MAPPING_RETRY,
-    MAPPING_STEP_TIME, NETWORK_REASON_BYTES_MAX,
-};
+use crate::limits::{MAPPING_FAREWELL, MAPPING_RENEWED_AFTER, MAPPING_RETRY, MAPPING_STEP_TIME};
+
+mod announcements;
+mod igd;
+mod keeper;
+mod pcp;
+mod pinhole;
+
+pub(crate) use pcp::SERVER_PORT;
 
 /// The settings of the search for a router.
 #[derive(Clone, Debug)]
@@ -36,9 +34,9 @@ pub struct Routers {
     pub trusted: Vec<IpAddr>,
     /// Timeout of each request.
     pub step_time: Duration,
-    /// Time from a success to the renewal.
+    /// The longest time from a success to the renewal.
     pub renewed_after: Duration,
-    /// Time from a failure to the next attempt.
+    /// The longest time from a failure to the next attempt.
     pub retry: Duration,
 }
 
@@ -57,13 +55,46 @@ impl Default for Routers {
 /// The group and port of SSDP (UPnP Device Architecture 2.0 section 1.2).
 const SSDP: Ipv4Addr = Ipv4Addr::new(239, 255, 255, 250);
 const SSDP_PORT: u16 = 1900;
-/// The description that the router shows in its list of mappings.
-const DESCRIPTION: &str = "djdns";
+
+/// What stays the same while a [`Mapping`] runs.
+pub(crate) struct Settings {
+    pub routers: Routers,
+    /// The external port of an earlier run. It is requested first.
+    pub port: Option<u16>,
+    /// Identifies the mapping to a PCP server. It has to be the same in each run, or the server refuses to renew a
+    /// mapping that a crash left behind.
+    pub nonce: [u8; 12],
+    /// A monotonic clock, in milliseconds.
+    pub ticks: fn() -> u64,
+}
+
+/// What to map in the machine's current network.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Targets {
+    pub v4: Option<Target>,
+    /// A public address that needs a pinhole in the router's firewall.
+    pub v6: Option<Target>,
+}
+
+/// A socket of this machine, and its router.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Target {
+    /// The address may be unspecified if there is no `router`.
+    pub inside: SocketAddr,
+    /// The default gateway, with [`SERVER_PORT`]. Without it only UPnP is tried.
+    pub router: Option<SocketAddr>,
+}
+
+impl Target {
+    fn is_pinhole(&self) -> bool {
+        self.router.is_some_and(|router| router.is_ipv6())
+    }
+}
 
 /// The state of the mapping.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum State {
-    /// The first attempt is under way.
+    /// The first attempt in this network is under way, or the router has stopped responding.
     Asking,
     /// The external address of this node, as reported by the router.
     At(SocketAddr),
@@ -74,9 +105,10 @@ pub enum State {
 /// Why there is no mapping.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NoMapping {
-    #[error("no router answers to UPnP")]
+    #[error("no router answers to UPnP, NAT-PMP or PCP")]
     NoRouter,
-    #[error("the router has the private address {0}, so another router is in front of it")]
+    /// The address is unspecified if the router names none.
+    #[error("{}", not_outside(.0))]
     NotOutside(IpAddr),
     #[error("the router refuses: {0}")]
     Refused(String),
@@ -86,21 +118,79 @@ pub enum NoMapping {
     NoAddress,
 }
 
+impl NoMapping {
+    fn unnamed() -> NoMapping {
+        NoMapping::NotOutside(Ipv4Addr::UNSPECIFIED.into())
+    }
+
+    fn forbidden() -> NoMapping {
+        NoMapping::Refused("its settings do not let this machine open ports".to_owned())
+    }
+
+    fn exhausted() -> NoMapping {
+        NoMapping::Refused("it has no free port for this machine".to_owned())
+    }
+
+    fn unreadable() -> NoMapping {
+        NoMapping::Refused("its response cannot be read".to_owned())
+    }
+}
+
+fn not_outside(ip: &IpAddr) -> String {
+    match ip {
+        ip if ip.is_unspecified() => "the router has no public address. It is offline, or behind \
+                                      the provider's NAT or another router"
+            .to_owned(),
+        IpAddr::V4(ip) if is_shared(*ip) => format!(
+            "the router has the address {ip}, so it is behind the provider's NAT, which shares \
+             one public address among customers"
+        ),
+        ip => format!(
+            "the router has the private address {ip}, so it is behind another router or the \
+             provider's NAT"
+        ),
+    }
+}
+
 /// Keeps a port mapping alive until it is given back or dropped.
 pub struct Mapping {
     state: watch::Receiver<State>,
+    pinhole: watch::Receiver<State>,
+    targets: watch::Sender<Targets>,
     enough: Option<oneshot::Sender<()>>,
     task: JoinHandle<()>,
 }
 
 impl Mapping {
-    /// Maps a UDP socket of this machine, in a task of the current tokio runtime. IPv4 only. For a socket on the
-    /// unspecified address, the address towards the router is used.
+    /// Maps a UDP socket of this machine by UPnP, in a task of the current tokio runtime. IPv4 only. For a socket on
+    /// the unspecified address, the address towards the router is used.
     pub fn keep(socket: SocketAddr, routers: Routers) -> Mapping {
-        let (tell, state) = watch::channel(State::Asking);
-        let (enough, ends) = oneshot::channel();
-        let task = tokio::spawn(keep(socket, routers, tell, ends));
-        Mapping { state, enough: Some(enough), task }
+        // Only a target with a router needs the nonce and the clock.
+        let settings = Settings { routers, port: None, nonce: [0; 12], ticks: || 0 };
+        let v4 = Some(Target { inside: socket, router: None });
+        Mapping::start(settings, Targets { v4, v6: None })
+    }
+
+    /// Maps the targets by any protocol, in a task of the current tokio runtime.
+    pub(crate) fn start(settings: Settings, targets: Targets) -> Mapping {
+        let [(v4, state), (v6, pinhole)] = [(); 2].map(|()| watch::channel(State::Asking));
+        let (targets, current) = watch::channel(targets);
+        let (enough, stop) = oneshot::channel();
+        let task = tokio::spawn(keeper::run(settings, current, [v4, v6], stop));
+        Mapping { state, pinhole, targets, enough: Some(enough), task }
+    }
+
+    /// Asks the router again immediately, for these targets.
+    pub(crate) fn retarget(&self, targets: Targets) {
+        self.targets.send_replace(targets);
+    }
+
+    /// The address for which the router's IPv6 firewall is open.
+    pub(crate) fn pinhole(&self) -> Option<SocketAddr> {
+        match *self.pinhole.borrow() {
+            State::At(address) => Some(address),
+            State::Asking | State::None(_) => None,
+        }
     }
 
     pub fn state(&self) -> State {
@@ -135,150 +225,22 @@ impl Drop for Mapping {
     }
 }
 
-/// A mapping on a router.
-struct Given {
-    gateway: Gateway<Tokio>,
-    outside: SocketAddr,
+/// Checks the external address that a router names.
+fn check_outside(ip: IpAddr) -> Result<(), NoMapping> {
+    let is_global = matches!(ip, IpAddr::V6(ip) if ip.segments()[0] & 0xe000 == 0x2000);
+    if is_global || is_outside(ip) { Ok(()) } else { Err(NoMapping::NotOutside(ip)) }
 }
 
-async fn keep(
-    socket: SocketAddr,
-    routers: Routers,
-    tell: watch::Sender<State>,
-    mut ends: oneshot::Receiver<()>,
-) {
-    let mut given: Option<Given> = None;
-    loop {
-        let before = given.take();
-        let asked = tokio::select! {
-            asked = ask(socket, &routers, before.as_ref()) => asked,
-            _ = &mut ends => return give_back(before).await,
-        };
-        let (state, pause) = match &asked {
-            Ok(given) => (State::At(given.outside), routers.renewed_after),
-            Err(why) => (State::None(why.clone()), routers.retry),
-        };
-        tell.send_if_modified(|told| {
-            let changed = *told != state;
-            *told = state;
-            changed
-        });
-        given = asked.ok();
-        // Another network has another router, which is asked as soon as the address has changed.
-        let own = own_address();
-        let looks = (pause.as_secs() / MAPPING_LOOK.as_secs()).max(1) as u32;
-        for _ in 0..looks {
-            if timeout(pause / looks, &mut ends).await.is_ok() {
-                return give_back(given).await;
-            }
-            if own_address() != own {
-                break;
-            }
-        }
-    }
-}
-
-/// This machine's address towards the internet. Connecting a UDP socket sends nothing.
-fn own_address() -> Option<IpAddr> {
-    let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).ok()?;
-    // An address for documentation (RFC 5737).
-    socket.connect((Ipv4Addr::new(192, 0, 2, 1), 9)).ok()?;
-    socket.local_addr().ok().map(|address| address.ip())
-}
-
-async fn give_back(given: Option<Given>) {
-    if let Some(Given { gateway, outside }) = given {
-        // After a failure the mapping expires by its lease.
-        let _ = gateway.remove_port(PortMappingProtocol::UDP, outside.port()).await;
-    }
-}
-
-/// Renews a mapping, or creates one.
-async fn ask(
-    socket: SocketAddr,
-    routers: &Routers,
-    before: Option<&Given>,
-) -> Result<Given, NoMapping> {
-    let step = routers.step_time;
-    let mut options = SearchOptions::default();
-    options.broadcast_address = routers.search_at;
-    options.timeout = Some(step);
-    options.single_search_timeout = Some(step);
-    options.allowed_gateway_ips = routers.trusted.clone();
-    let gateway = search_gateway(options).await.map_err(|_| NoMapping::NoRouter)?;
-    let inside = inside(socket, gateway.addr)?;
-    let ip = within(step, gateway.get_external_ip()).await?;
-    if !is_outside(ip) {
-        return Err(NoMapping::NotOutside(ip));
-    }
-    let same = before.map_or(socket.port(), |before| before.outside.port());
-    let port = port(&gateway, inside, same, step).await?;
-    Ok(Given { gateway, outside: SocketAddr::new(ip, port) })
-}
-
-/// Maps the port `same` on the router, or another one if that is taken. Returns the mapped port.
-async fn port(
-    gateway: &Gateway<Tokio>,
-    inside: SocketAddr,
-    same: u16,
-    step: Duration,
-) -> Result<u16, NoMapping> {
-    let lease = MAPPING_LEASE.as_secs() as u32;
-    let udp = PortMappingProtocol::UDP;
-    match timeout(step, gateway.add_port(udp, same, inside, lease, DESCRIPTION)).await {
-        Err(_) => Err(NoMapping::Slow),
-        Ok(Ok(())) => Ok(same),
-        Ok(Err(AddPortError::PortInUse | AddPortError::RequestError(_))) => {
-            within(step, gateway.add_any_port(udp, inside, lease, DESCRIPTION)).await
-        }
-        Ok(Err(AddPortError::OnlyPermanentLeasesSupported)) => {
-            within(step, gateway.add_port(udp, same, inside, 0, DESCRIPTION)).await.map(|()| same)
-        }
-        Ok(Err(error)) => Err(refused(&error)),
-    }
-}
-
-async fn within<T, E: std::fmt::Display>(
-    step: Duration,
-    asked: impl Future<Output = Result<T, E>>,
-) -> Result<T, NoMapping> {
-    let answer = timeout(step, asked).await.map_err(|_| NoMapping::Slow)?;
-    answer.map_err(|error| refused(&error))
-}
-
-/// Makes the router's error text safe to show.
-fn refused(error: &impl std::fmt::Display) -> NoMapping {
-    let shown = |c: char| if c.is_control() { char::REPLACEMENT_CHARACTER } else { c };
-    NoMapping::Refused(
-        error.to_string().chars().take(NETWORK_REASON_BYTES_MAX).map(shown).collect(),
-    )
-}
-
-/// The address of the socket towards the router.
-fn inside(socket: SocketAddr, router: SocketAddr) -> Result<SocketAddr, NoMapping> {
-    if !socket.ip().is_unspecified() {
-        return Ok(socket);
-    }
-    let towards = || {
-        let any = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
-        any.connect(router)?;
-        any.local_addr()
-    };
-    let here = towards().map_err(|_| NoMapping::NoAddress)?;
-    Ok(SocketAddr::new(here.ip(), socket.port()))
-}
-
-/// Whether an address is public: not private (RFC 1918), shared (RFC 6598) or special.
+/// Whether an address is a public one of IPv4: not private (RFC 1918), shared or special.
 fn is_outside(ip: IpAddr) -> bool {
-    match ip {
-        IpAddr::V4(ip) => {
-            let [a, b, ..] = ip.octets();
-            let shared = a == 100 && (64..128).contains(&b);
-            let none = ip.is_unspecified() || ip.is_broadcast() || ip.is_multicast();
-            !(shared || none || ip.is_private() || ip.is_loopback() || ip.is_link_local())
-        }
-        IpAddr::V6(_) => false,
-    }
+    let IpAddr::V4(ip) = ip else { return false };
+    let none = ip.is_unspecified() || ip.is_broadcast() || ip.is_multicast();
+    !(is_shared(ip) || none || ip.is_private() || ip.is_loopback() || ip.is_link_local())
+}
+
+/// Whether an address is in the range for providers' NATs (RFC 6598).
+fn is_shared(ip: Ipv4Addr) -> bool {
+    matches!(ip.octets(), [100, 64..128, ..])
 }
 
 #[cfg(test)]

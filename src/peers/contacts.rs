@@ -241,7 +241,11 @@ impl Shared {
     }
 
     /// Resolves a name with the pages stored here, or else with this machine's resolver.
-    async fn addresses_of(&self, name: &Name, port: u16) -> Result<Vec<SocketAddr>, String> {
+    pub(super) async fn addresses_of(
+        &self,
+        name: &Name,
+        port: u16,
+    ) -> Result<Vec<SocketAddr>, String> {
         let outside = match self.node.addresses_at_name(name) {
             Ok(addresses) if addresses.is_empty() => {
                 return Err(format!(

@@ -1,19 +1,36 @@
-//! Maintains this node's own beacon, the signed list of addresses where peers reach it (D1).
+//! Maintains this node's own beacon, the signed list of addresses where peers reach it (D1, D7).
 //!
 //! A new beacon is signed before the old one expires, and when the addresses change.
 
-use std::{collections::BTreeMap, net::SocketAddr, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    net::{IpAddr, SocketAddr},
+    sync::Arc,
+    time::Duration,
+};
+
+use tokio::time::sleep;
 
 use super::{Shared, lock, port_mapping, sightings::Seen};
 use crate::{
     beacon::Beacon,
     config::peers::Lan,
-    discovery::{self, Discovery, Sighting},
+    discovery::{self, Discovery, NetworkChanges, Route, Sighting, dht::is_public},
     limits::*,
     network::Network,
     sync::Input,
     system,
 };
+
+/// Notices that this machine is in another network.
+pub(super) struct NetworkWatch {
+    changes: NetworkChanges,
+    last: Attachment,
+}
+
+/// The useful addresses of this machine and its default routes. A container that starts changes neither.
+#[derive(PartialEq)]
+struct Attachment(Vec<SocketAddr>, [Option<Route>; 2]);
 
 impl Shared {
     /// The current beacon, if there is one.
@@ -68,21 +85,63 @@ impl Shared {
         let Some(warning) = warning else { return };
         tracing::warn!("{warning}");
         let expires = (now + BEACON_LIFE.as_secs()).max(beacon.expires() + 1);
-        if let Some(own) = self.own_beacon() {
-            self.sign_beacon(own.addresses(), expires);
+        if let Some(new) =
+            self.own_beacon().and_then(|own| self.sign_beacon(own.addresses(), expires))
+        {
+            self.set_beacon(new);
         }
     }
 
-    /// Renews the beacon at intervals, and when the port mapping changes.
-    pub(crate) async fn maintain_beacon(self: Arc<Self>) {
+    pub(super) fn watch_network(&self) -> NetworkWatch {
+        let _inside = self.runtime.enter();
+        NetworkWatch { changes: NetworkChanges::subscribe(), last: self.attachment() }
+    }
+
+    fn attachment(&self) -> Attachment {
+        let listening = self.network().map(Network::addresses).unwrap_or_default();
+        Attachment(discovery::own_addresses(&listening), discovery::default_routes())
+    }
+
+    /// Renews the beacon at intervals, and when the network, the port mapping or `public-address` changes.
+    pub(super) async fn maintain_beacon(self: Arc<Self>, mut network: NetworkWatch, lan: Lan) {
         let mut router = self.watch_router();
+        // The network may have changed since the first beacon.
+        self.beacon_due.notify_one();
         loop {
-            // Ends at whichever comes first.
-            let changed = port_mapping::changed(&mut router);
-            let _ = tokio::time::timeout(BEACON_LOOKED_EVERY, changed).await;
-            let again = self.clone();
-            // Listing the interfaces is a blocking system call.
-            let _ = tokio::task::spawn_blocking(move || again.renew_beacon()).await;
+            let before = system::now();
+            tokio::select! {
+                () = port_mapping::changed(&mut router) => self.public_address.due.notify_one(),
+                () = network.changes.next() => {}
+                () = self.beacon_due.notified() => {}
+                () = sleep(BEACON_LOOKED_EVERY) => {}
+            }
+            // The timer stands still while the machine sleeps, and the router's lease does not.
+            let has_slept =
+                system::now().saturating_sub(before) > 2 * BEACON_LOOKED_EVERY.as_secs();
+            let attachment = self.attachment();
+            if attachment != network.last || has_slept {
+                network.last = attachment;
+                self.ask_router_again();
+                self.public_address.due.notify_one();
+                self.dht.wake();
+                self.outside.wake();
+            }
+            // Of two beacons with the same expiry, peers keep the first.
+            let expires = system::now() + BEACON_LIFE.as_secs();
+            if self.own_beacon().is_some_and(|beacon| beacon.expires() == expires) {
+                sleep(Duration::from_millis(1000 - system::milliseconds() % 1000)).await;
+            }
+            let shared = self.clone();
+            // This waits for the sync engine and the disk.
+            let renew = move || {
+                let had_beacon = shared.own_beacon().is_some();
+                shared.remember_port();
+                shared.renew_beacon();
+                if !had_beacon {
+                    shared.discover(lan);
+                }
+            };
+            let _ = tokio::task::spawn_blocking(renew).await;
         }
     }
 
@@ -91,48 +150,56 @@ impl Shared {
         let peers =
             self.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers()).unwrap_or_default();
         let reported = peers.iter().filter_map(|peer| peer.seen_as);
-        self.renew_beacon_at(self.own_addresses(observed(reported)));
+        self.renew_beacon_at(&self.own_addresses(&observed(reported)));
     }
 
     /// Signs the first beacon, before any peer has reported an address of this node.
     pub(crate) fn init_beacon(&self) {
-        self.renew_beacon_at(self.own_addresses(Vec::new()));
+        self.renew_beacon_at(&self.own_addresses(&[]));
     }
 
-    fn renew_beacon_at(&self, addresses: Vec<SocketAddr>) {
-        let now = system::now();
-        let is_good = |beacon: &Beacon| {
-            let lasts = beacon.expires().saturating_sub(now);
-            let life = BEACON_LIFE.as_secs();
-            beacon.addresses() == addresses && (life / 2..=life).contains(&lasts)
+    fn renew_beacon_at(&self, addresses: &[SocketAddr]) {
+        let (now, life) = (system::now(), BEACON_LIFE.as_secs());
+        // Not all addresses may fit, so the old beacon is compared with a signed one.
+        let Some(new) = self.sign_beacon(addresses, now + life) else { return };
+        let is_good = |old: &Beacon| {
+            let lasts = old.expires().saturating_sub(now);
+            old.addresses() == new.addresses() && (life / 2..=life).contains(&lasts)
         };
-        if self.own_beacon().is_some_and(|beacon| is_good(&beacon)) {
+        if self.own_beacon().is_some_and(|old| is_good(&old)) {
             return;
         }
-        self.sign_beacon(&addresses, now + BEACON_LIFE.as_secs());
+        self.check_mapping(&new);
+        self.set_beacon(new);
     }
 
-    fn sign_beacon(&self, addresses: &[SocketAddr], expires: u64) {
+    /// Asks the router again if a new beacon has a public address that the old one lacked. The provider may have
+    /// changed the router's address, which UPnP does not announce.
+    fn check_mapping(&self, new: &Beacon) {
+        let (Some(mapped), Some(old)) = (self.mapped_address(), self.own_beacon()) else { return };
+        let is_news = |address: &SocketAddr| {
+            matches!(address.ip(), IpAddr::V4(ip) if is_public(ip) && ip != mapped.ip())
+                && !old.addresses().contains(address)
+        };
+        if new.addresses().iter().any(is_news) {
+            self.ask_router_again();
+        }
+    }
+
+    fn sign_beacon(&self, addresses: &[SocketAddr], expires: u64) -> Option<Beacon> {
         let key = &self.node.key;
         let signed = Beacon::sign_within(key, addresses, expires, PRESENCE_BEACON_BYTES_MAX);
-        match signed {
-            Ok(beacon) => self.set_beacon(beacon),
-            Err(error) => tracing::debug!("this node has no beacon: {error}"),
-        }
+        signed.inspect_err(|error| tracing::debug!("this node has no beacon: {error}")).ok()
     }
 
-    /// The addresses of this machine's interfaces, then of the router, then those that several
-    /// peers see. Behind a router the last may be the ones that work.
-    fn own_addresses(&self, observed: Vec<SocketAddr>) -> Vec<SocketAddr> {
+    /// The addresses for the beacon: `public-address`, the router's mapping, the addresses that other machines
+    /// observed, and those of this machine's interfaces.
+    fn own_addresses(&self, observed: &[SocketAddr]) -> Vec<SocketAddr> {
         let listening = self.network().map(Network::addresses).unwrap_or_default();
-        let mut addresses = Vec::new();
-        let public = self.mapped_address().into_iter().chain(self.seen_address()).chain(observed);
-        for address in public.chain(discovery::own_addresses(&listening)) {
-            if !addresses.contains(&address) && addresses.len() < BEACON_ADDRESSES_MAX {
-                addresses.push(address);
-            }
-        }
-        addresses
+        let mut stated = self.configured_addresses();
+        stated.extend(self.mapped_address());
+        let observed = [self.seen_address().as_slice(), observed].concat();
+        discovery::beacon_addresses(&stated, &observed, &listening)
     }
 
     /// Warnings about duplicate keys.

@@ -1,9 +1,9 @@
-//! Opens a port on this machine's router by UPnP, if that is wanted.
+//! Opens a port on this machine's router, if that is wanted, and remembers the port (D7).
 //!
 //! The external address goes into the beacon, and `djdns peers` reports the result.
 
 use std::{
-    net::{IpAddr, SocketAddr},
+    net::{IpAddr, SocketAddr, SocketAddrV6},
     sync::Arc,
 };
 
@@ -11,26 +11,73 @@ use tokio::sync::watch;
 
 use super::{Shared, lock};
 use crate::{
-    discovery::dht::is_public,
+    discovery::{self, Route, dht::is_public},
+    id::Id,
     network::{
         Network,
-        upnp::{Mapping, Routers, State},
+        upnp::{Mapping, Routers, SERVER_PORT, Settings, State, Target, Targets},
     },
+    system,
 };
+
+/// A running port mapping, and the sockets that it is for.
+pub(super) struct PortMapping {
+    pub mapping: Mapping,
+    listening: Vec<SocketAddr>,
+    routers: Routers,
+}
 
 impl Shared {
     /// Requests a port mapping, if one is wanted and a socket can use it.
     pub(crate) fn ask_router(self: &Arc<Self>, routers: Option<Routers>) {
+        let Some(routers) = routers else { return };
         let listening = self.network().map(Network::addresses).unwrap_or_default();
-        let socket = listening.into_iter().find(|address| is_for_routers(address, &routers));
-        let (Some(routers), Some(socket)) = (routers, socket) else { return };
+        let socket = ipv4_socket(&listening, &routers);
+        let has_ipv6 = listening.iter().any(|at| at.is_ipv6() && !at.ip().is_loopback());
+        if socket.is_none() && !has_ipv6 {
+            return;
+        }
+        let mut nonce = [0; 12];
+        let hash = Id::hash(&[b"djdns/1/pcp/", self.node.key().as_bytes()]);
+        nonce.copy_from_slice(&hash.as_bytes()[..12]);
+        let port = socket.and_then(|socket| self.remembered_port(socket.port()));
+        let settings = Settings { routers: routers.clone(), port, nonce, ticks: system::ticks };
         let _inside = self.runtime.enter();
-        *lock(&self.mapping) = Some(Mapping::keep(socket, routers));
+        let mapping = Mapping::start(settings, targets(&listening, &routers));
+        *lock(&self.mapping) = Some(PortMapping { mapping, listening, routers });
+    }
+
+    /// Asks the router again now, because the network or the public address may have changed.
+    pub(crate) fn ask_router_again(&self) {
+        if let Some(PortMapping { mapping, listening, routers }) = &*lock(&self.mapping) {
+            mapping.retarget(targets(listening, routers));
+        }
+    }
+
+    /// The external port that was mapped to this internal port last. A damaged file counts as none.
+    fn remembered_port(&self, inside: u16) -> Option<u16> {
+        let [a, b, c, d] = self.node.store.mapped_port().ok()?.try_into().ok()?;
+        (u16::from_be_bytes([a, b]) == inside).then_some(u16::from_be_bytes([c, d]))
+    }
+
+    /// Saves the external port, so that this node's beacons stay valid after a restart.
+    pub(super) fn remember_port(&self) {
+        let socket = lock(&self.mapping)
+            .as_ref()
+            .and_then(|running| ipv4_socket(&running.listening, &running.routers));
+        let (Some(inside), Some(outside)) = (socket, self.mapped_address()) else { return };
+        if self.remembered_port(inside.port()).unwrap_or(inside.port()) == outside.port() {
+            return;
+        }
+        let ports = [inside.port(), outside.port()].map(u16::to_be_bytes);
+        if let Err(error) = self.node.store.set_mapped_port(ports.as_flattened()) {
+            tracing::warn!("cannot save the router's port: {:#}", anyhow::Error::from(error));
+        }
     }
 
     /// A receiver for changes of the mapping. `None` if none was requested.
     pub(crate) fn watch_router(&self) -> Option<watch::Receiver<State>> {
-        lock(&self.mapping).as_ref().map(Mapping::watch)
+        lock(&self.mapping).as_ref().map(|running| running.mapping.watch())
     }
 
     /// The external address of the mapping.
@@ -40,19 +87,26 @@ impl Shared {
 
     /// The state of the mapping, as a sentence.
     pub(crate) fn router_words(&self) -> Option<String> {
-        let own = self.own_beacon();
+        let listening = self.network().map(Network::addresses).unwrap_or_default();
         let is_public =
             |address: &SocketAddr| matches!(address.ip(), IpAddr::V4(ip) if is_public(ip));
-        // A machine with a public address needs no router.
-        let needs_none = own.is_some_and(|own| own.addresses().first().is_some_and(is_public));
-        match self.mapping_state()? {
-            State::None(_) | State::Asking if needs_none => None,
-            state => Some(words(&state)),
+        // A machine with a public address needs no router, and neither does a port that was forwarded by hand.
+        let needs_none = discovery::own_addresses(&listening).first().is_some_and(is_public)
+            || !self.configured_addresses().is_empty();
+        let pinhole = lock(&self.mapping).as_ref()?.mapping.pinhole();
+        let pinhole = pinhole.map(|address| format!("its IPv6 firewall is open for {address}"));
+        match (self.mapping_state()?, pinhole) {
+            (State::None(_) | State::Asking, None) if needs_none => None,
+            (State::None(_) | State::Asking, Some(pinhole)) => {
+                Some(format!("the router forwards no IPv4 port, but {pinhole}"))
+            }
+            (state, Some(pinhole)) => Some(format!("{}, and {pinhole}", words(&state))),
+            (state, None) => Some(words(&state)),
         }
     }
 
     fn mapping_state(&self) -> Option<State> {
-        lock(&self.mapping).as_ref().map(Mapping::state)
+        lock(&self.mapping).as_ref().map(|running| running.mapping.state())
     }
 }
 
@@ -67,11 +121,42 @@ pub(crate) async fn changed(watched: &mut Option<watch::Receiver<State>>) {
     }
 }
 
+/// What to map in this machine's current network.
+fn targets(listening: &[SocketAddr], routers: &Routers) -> Targets {
+    // A search at one address is for a router of a test, which is not the gateway.
+    let is_real = routers.search_at.ip().is_multicast();
+    let [v4, v6] = if is_real { discovery::default_routes() } else { [None; 2] };
+    let pinhole = |route: Route| {
+        let Some(IpAddr::V6(gateway)) = route.gateway else { return None };
+        let router = SocketAddrV6::new(gateway, SERVER_PORT, 0, route.interface);
+        let inside = discovery::public_ipv6(listening, route.interface)?;
+        Some(Target { inside, router: Some(router.into()) })
+    };
+    let socket = ipv4_socket(listening, routers);
+    Targets { v4: socket.map(|socket| ipv4_target(socket, v4)), v6: v6.and_then(pinhole) }
+}
+
+fn ipv4_target(mut inside: SocketAddr, route: Option<Route>) -> Target {
+    let Some(Route { source: Some(source), gateway, .. }) = route else {
+        return Target { inside, router: None };
+    };
+    if inside.ip().is_unspecified() {
+        inside.set_ip(source.into());
+    }
+    // The gateway of a machine with a public address translates nothing.
+    let gateway = gateway.filter(|_| !is_public(source));
+    Target { inside, router: gateway.map(|gateway| SocketAddr::new(gateway, SERVER_PORT)) }
+}
+
+fn ipv4_socket(listening: &[SocketAddr], routers: &Routers) -> Option<SocketAddr> {
+    listening.iter().copied().find(|address| is_for_routers(address, routers))
+}
+
 /// Whether a router can forward a port to this address. Only IPv4 has port mappings, and loopback
 /// is not reachable.
-fn is_for_routers(address: &SocketAddr, routers: &Option<Routers>) -> bool {
+fn is_for_routers(address: &SocketAddr, routers: &Routers) -> bool {
     // Tests use a router on loopback.
-    let is_near = routers.as_ref().is_some_and(|routers| routers.search_at.ip().is_loopback());
+    let is_near = routers.search_at.ip().is_loopback();
     let ip = address.ip();
     (ip.is_ipv4() || ip.is_unspecified()) && (!ip.is_loopback() || is_near)
 }
@@ -87,12 +172,7 @@ fn words(state: &State) -> String {
     match state {
         State::Asking => "asking the router to open a port".to_owned(),
         State::At(address) => format!("the router forwards {address} to this node"),
-        State::None(why) => {
-            format!(
-                "peers on the internet cannot connect to this node: {why}. This node can still \
-                 connect to them"
-            )
-        }
+        State::None(why) => format!("no port was opened on the router: {why}"),
     }
 }
 
@@ -169,7 +249,7 @@ mod tests {
 
     #[test]
     fn only_reachable_ipv4_sockets_are_mapped() {
-        let usual = Some(Routers::default());
+        let usual = Routers::default();
         let check = |address: &str, expect: bool| {
             assert_eq!(is_for_routers(&address.parse().unwrap(), &usual), expect, "{address}");
         };
@@ -184,6 +264,14 @@ mod tests {
     fn mapping_states_are_sentences() {
         let said = words(&State::None(NoMapping::NoRouter));
         assert!(said.contains("no router answers to UPnP"), "{said}");
+        for (ip, expect) in [
+            ([0, 0, 0, 0], "offline, or behind the provider's NAT"),
+            ([100, 64, 0, 1], "so it is behind the provider's NAT"),
+            ([10, 0, 0, 1], "behind another router or the provider's NAT"),
+        ] {
+            let said = words(&State::None(NoMapping::NotOutside(ip.into())));
+            assert!(said.contains(expect), "{said}");
+        }
         assert!(words(&State::Asking).contains("asking the router"));
     }
 }

@@ -100,6 +100,7 @@ impl Peers {
         remarks.extend(clock_words(&facts));
         remarks.extend(shared.node.contradicting_nodes());
         remarks.extend(facts.remarks);
+        remarks.extend(shared.public_address_failure());
         let beacon = shared.own_beacon();
         Ok(PeersReport {
             node: shared.node.key().to_string(),
@@ -132,6 +133,7 @@ impl Peers {
         troubles.extend(self.symmetric_router());
         troubles.extend(clock_words(&facts));
         troubles.extend(facts.remarks.iter().cloned());
+        troubles.extend(self.shared.public_address_failure());
         // The notices of the status report missing pages.
         let view = self.shared.view.load();
         let held = facts.stuck.iter().filter(|(page, _)| view.page(page).is_some());

@@ -17,6 +17,9 @@ use crate::limits::NOTE_BYTES_MAX;
 /// The file of the seal clock. [`StateFile`] is released, and gets no new variant.
 const CLOCK: &str = "clock";
 const CLOCK_MAGIC: Magic = *b"djdnscl1";
+/// The file of the port that the router mapped last.
+const PORT: &str = "port";
+const PORT_MAGIC: Magic = *b"djdnspo1";
 
 /// One of these files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -95,6 +98,16 @@ impl Store {
         self.read_state_file(CLOCK, &CLOCK_MAGIC, "the times that were believed last")
     }
 
+    /// [`Store::note`] for the mapped port.
+    pub(crate) fn mapped_port(&self) -> Result<Vec<u8>, StoreError> {
+        self.read_state_file(PORT, &PORT_MAGIC, "the port that the router forwarded last")
+    }
+
+    /// [`Store::set_note`] for the mapped port.
+    pub(crate) fn set_mapped_port(&self, content: &[u8]) -> Result<(), StoreError> {
+        self.write_state_file(PORT, &PORT_MAGIC, content)
+    }
+
     fn read_state_file(
         &self,
         name: &str,
@@ -143,7 +156,7 @@ impl Store {
 /// # Errors
 /// A disk error.
 pub fn tidy(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
-    for name in StateFile::ALL.map(StateFile::name).into_iter().chain([CLOCK]) {
+    for name in StateFile::ALL.map(StateFile::name).into_iter().chain([CLOCK, PORT]) {
         let new = dir.join(format!("{name}{NEW_SUFFIX}"));
         if disk.exists(&new).map_err(failed("look for", &new))? {
             disk.remove(&new).map_err(failed("remove", &new))?;

@@ -23,6 +23,8 @@ pub enum Offer {
     Upnp,
     /// PCP and NAT-PMP, which miniupnpd enables together.
     Pcp,
+    /// The router drops PCP requests.
+    NatPmp,
 }
 
 /// A running miniupnpd, killed when dropped.
@@ -50,13 +52,21 @@ impl<'h> Miniupnpd<'h> {
 
     fn launch(router: &'h Machine, offer: Offer, has_address: bool) -> Miniupnpd<'h> {
         add_chains(router);
+        if offer == Offer::Upnp {
+            // Over IPv6 miniupnpd serves PCP even if that is turned off.
+            nft(router, "insert rule inet home arriving udp dport 5351 reject");
+        }
+        if offer == Offer::NatPmp {
+            // The first byte after the UDP header is the version.
+            nft(router, "insert rule inet home arriving udp dport 5351 @th,64,8 2 drop");
+        }
         let (folder, stun) = (tempfile::tempdir().expect("a directory"), Arc::new(()));
         let yes = |yes: bool| if yes { "yes" } else { "no" };
         let mut config = format!(
             "ext_ifname=eth0\nlistening_ip=bridge\nenable_upnp={}\nenable_natpmp={}\n\
              secure_mode=yes\nsystem_uptime=no\nupnp_table_name=home\nupnp_nat_table_name=home\n\
              uuid=00000000-0000-4000-8000-000000000001\nminissdpdsocket={}\n",
-            yes(offer != Offer::Pcp),
+            yes(matches!(offer, Offer::All | Offer::Upnp)),
             yes(offer != Offer::Upnp),
             folder.path().join("no-socket").display(),
         );
@@ -91,6 +101,19 @@ impl<'h> Miniupnpd<'h> {
     /// Its mappings and pinholes, as rules of nftables.
     pub fn rules(&self) -> String {
         CHAINS.map(|chain| nft(self.router, &format!("list chain inet home {chain}"))).concat()
+    }
+
+    /// Drops the router's multicast announcements from now on, as a firewall on a machine may.
+    pub fn drop_announcements(&self) {
+        nft(
+            self.router,
+            "table inet home {
+                chain sending {
+                    type filter hook output priority filter
+                    udp dport { 1900, 5350 } drop
+                }
+            }",
+        );
     }
 
     pub fn log(&self) -> String {

@@ -1,6 +1,9 @@
 //! Tests of the port mapping against a scripted router on loopback, with SSDP and SOAP.
 
-use std::sync::{Arc, Mutex};
+use std::{
+    net::UdpSocket,
+    sync::{Arc, Mutex},
+};
 
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},

@@ -1,0 +1,182 @@
+//! The setting `public-address` of the section `[peers]`: where peers on the internet reach this node (D7).
+//!
+//! [`Peers`](super::peers::Peers) is released and gets no new field, so this setting is read separately.
+
+use std::{
+    fmt,
+    net::{IpAddr, SocketAddr},
+    str::FromStr,
+};
+
+use serde::Deserialize;
+use toml::{
+    Spanned,
+    de::{DeTable, DeValue},
+};
+
+use super::{Config, ConfigError, file, peers::Contact};
+use crate::page::name::Name;
+
+/// An address or a host name, with an optional port.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "String")]
+pub(crate) struct PublicAddress {
+    pub host: Host,
+    pub port: Option<u16>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Host {
+    Ip(IpAddr),
+    Name(Name),
+}
+
+/// The setting from both of its sources.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct PublicAddressSetting {
+    pub argument: Option<PublicAddress>,
+    pub configured: Option<PublicAddress>,
+}
+
+impl PublicAddressSetting {
+    /// The value in force.
+    pub fn get(&self) -> Option<PublicAddress> {
+        self.argument.clone().or_else(|| self.configured.clone())
+    }
+}
+
+impl PublicAddress {
+    /// Reads the setting from the file of a configuration.
+    ///
+    /// # Errors
+    /// A [`ConfigError`], if the file has changed since the configuration was read.
+    pub fn load(config: &Config) -> Result<Option<PublicAddress>, ConfigError> {
+        let Some(path) = &config.file else { return Ok(None) };
+        let text =
+            file::read_text(path).map_err(|error| ConfigError::Unreadable(path.clone(), error))?;
+        PublicAddress::in_text(&text).map_err(|error| ConfigError::Wrong {
+            file: path.clone(),
+            line: super::line(&text, error.span().map_or(0, |span| span.start)),
+            message: error.message().to_owned(),
+        })
+    }
+
+    /// Parses the setting in the text of a configuration, and ignores all other settings.
+    pub(super) fn in_text(text: &str) -> Result<Option<PublicAddress>, toml::de::Error> {
+        #[derive(Deserialize)]
+        struct File {
+            peers: Option<Section>,
+        }
+        #[derive(Deserialize)]
+        #[serde(rename_all = "kebab-case")]
+        struct Section {
+            public_address: Option<PublicAddress>,
+        }
+        Ok(toml::from_str::<File>(text)?.peers.and_then(|peers| peers.public_address))
+    }
+
+    /// Removes the setting from a parsed configuration.
+    pub(super) fn remove_from(table: &mut Spanned<DeTable<'_>>) {
+        if let Some(DeValue::Table(peers)) = table.get_mut().get_mut("peers").map(Spanned::get_mut)
+        {
+            peers.remove("public-address");
+        }
+    }
+}
+
+/// Whether other machines can use an address.
+pub(crate) fn is_remote(ip: IpAddr) -> bool {
+    let is_link_local = match ip {
+        IpAddr::V4(ip) => ip.is_link_local(),
+        IpAddr::V6(ip) => ip.is_unicast_link_local(),
+    };
+    !(is_link_local || ip.is_loopback() || ip.is_unspecified() || ip.is_multicast())
+}
+
+impl FromStr for PublicAddress {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<PublicAddress, String> {
+        let refused = || {
+            format!(
+                "`{text}` is not a public address. Write an address or a host name, with an optional \
+                 port, such as 192.0.2.7, [2001:db8::7]:31415 or home.example"
+            )
+        };
+        // A mistyped address, such as 192.0.2.300, is a valid name.
+        let is_mistyped = |name: &Name| {
+            name.to_string().bytes().all(|byte| byte == b'.' || byte.is_ascii_digit())
+        };
+        let (host, port, has_port) = match text.parse().map_err(|_| refused())? {
+            Contact::Address(address) if is_remote(address.ip().to_canonical()) => {
+                let has_port = text.parse::<SocketAddr>().is_ok();
+                (Host::Ip(address.ip().to_canonical()), address.port(), has_port)
+            }
+            Contact::Host(name, port) if !is_mistyped(&name) => {
+                (Host::Name(name), port, text.contains(':'))
+            }
+            _ => return Err(refused()),
+        };
+        Ok(PublicAddress { host, port: has_port.then_some(port) })
+    }
+}
+
+impl TryFrom<String> for PublicAddress {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<PublicAddress, String> {
+        text.parse()
+    }
+}
+
+impl fmt::Display for PublicAddress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (&self.host, self.port) {
+            (Host::Ip(ip), None) => ip.fmt(f),
+            (Host::Ip(ip), Some(port)) => SocketAddr::new(*ip, port).fmt(f),
+            (Host::Name(name), None) => name.fmt(f),
+            (Host::Name(name), Some(port)) => write!(f, "{name}:{port}"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn it_is_an_address_or_a_name_with_optional_port() {
+        for (text, shown) in [
+            ("192.0.2.7", "192.0.2.7"),
+            ("192.0.2.7:31415", "192.0.2.7:31415"),
+            ("::ffff:192.0.2.7", "192.0.2.7"),
+            ("[2001:db8::7]", "2001:db8::7"),
+            ("[2001:db8::7]:1", "[2001:db8::7]:1"),
+            ("Home.example", "home.example."),
+            ("home.example:1", "home.example.:1"),
+        ] {
+            let file = format!("[peers]\nlan = false\npublic-address = \"{text}\"");
+            assert!(Config::parse(&file).unwrap().peers.lan.is_some());
+            assert_eq!(PublicAddress::in_text(&file).unwrap().unwrap().to_string(), shown);
+        }
+    }
+
+    /// D7 refuses: a configured address that no other machine can use.
+    #[test]
+    fn an_unusable_address_is_refused_with_its_line() {
+        let refusal = |setting: &str| {
+            let (line, message) = Config::parse(&format!("[peers]\n\n{setting}\n")).unwrap_err();
+            assert_eq!(line, 3, "{setting}");
+            message
+        };
+        let local = ["0.0.0.0", "127.0.0.1", "fe80::1", "224.0.0.1", "192.0.2.7:0"];
+        let malformed =
+            ["", "192.0.2.300", "a b", "https://x", "x:99999", "DMCT:0.5428:1:a3f2c8b9"];
+        for text in local.into_iter().chain(malformed) {
+            let message = refusal(&format!("public-address = \"{text}\""));
+            assert!(message.contains("is not a public address"), "{text}: {message}");
+        }
+        assert!(refusal("public-address = 5").contains("expected a text in quotes"));
+        assert!(refusal("public-adress = \"x\"").contains("Did you mean `public-address`?"));
+    }
+}

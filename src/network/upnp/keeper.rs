@@ -1,0 +1,330 @@
+//! Keeps an IPv4 mapping and an IPv6 pinhole alive: chooses the protocol, renews, and retries (D7).
+
+use std::{
+    net::SocketAddr,
+    sync::atomic::{AtomicBool, Ordering},
+    time::Duration,
+};
+
+use tokio::{
+    sync::{Notify, oneshot, watch},
+    time::{sleep, timeout},
+};
+
+use super::{
+    NoMapping, Routers, Settings, State, Target, Targets, announcements,
+    igd::Gateway,
+    pcp::{Client, Grant, Protocol},
+    pinhole::Firewall,
+};
+use crate::limits::{
+    MAPPING_DOUBT, MAPPING_LOOK, MAPPING_POLL, MAPPING_QUICK_RETRIES, PINHOLE_RETRY,
+};
+
+/// Keeps both mappings until `stop` fires, and then deletes them. `states` are for IPv4 and IPv6.
+pub(super) async fn run(
+    settings: Settings,
+    mut targets: watch::Receiver<Targets>,
+    states: [watch::Sender<State>; 2],
+    mut stop: oneshot::Receiver<()>,
+) {
+    let [mut v4, mut v6] = states.map(Keeper::new);
+    v4.port = settings.port;
+    loop {
+        let current = *targets.borrow_and_update();
+        let signals = Signals::default();
+        let keep = async {
+            tokio::join!(
+                v4.keep(current.v4, &settings, &signals),
+                v6.keep(current.v6, &settings, &signals),
+                signals.listen(current.v4, &settings),
+            )
+        };
+        tokio::select! {
+            _ = Box::pin(keep) => {}
+            Ok(()) = targets.changed() => {}
+            _ = &mut stop => break,
+        }
+    }
+    tokio::join!(v4.delete(), v6.delete());
+}
+
+/// What the keepers of both families share.
+#[derive(Default)]
+struct Signals {
+    /// Each is notified when the router may have lost its mappings.
+    v4: Notify,
+    v6: Notify,
+    /// Whether the IPv4 mapping is polled. That shows a restart, so the pinhole needs no polling.
+    is_v4_polled: AtomicBool,
+}
+
+impl Signals {
+    /// Listens to the router's announcements. Never returns.
+    async fn listen(&self, target: Option<Target>, settings: &Settings) {
+        let Some(Target { inside: SocketAddr::V4(own), router: Some(router) }) = target else {
+            return std::future::pending().await;
+        };
+        let restarted = || [&self.v4, &self.v6].into_iter().for_each(Notify::notify_one);
+        announcements::listen(*own.ip(), router.ip(), settings.ticks, restarted).await;
+    }
+}
+
+/// A mapping on a router.
+enum Lease {
+    Pcp(Client, Protocol, Grant),
+    Upnp(Gateway, SocketAddr),
+    Pinhole(Firewall, u16, SocketAddr),
+}
+
+impl Lease {
+    fn outside(&self) -> SocketAddr {
+        match self {
+            Lease::Pcp(.., grant) => grant.outside,
+            Lease::Upnp(_, outside) | Lease::Pinhole(.., outside) => *outside,
+        }
+    }
+
+    fn grant(&self) -> Option<Grant> {
+        match self {
+            Lease::Pcp(.., grant) => Some(*grant),
+            Lease::Upnp(..) | Lease::Pinhole(..) => None,
+        }
+    }
+}
+
+/// Keeps the mapping of one address family.
+struct Keeper {
+    state: watch::Sender<State>,
+    target: Option<Target>,
+    lease: Option<Lease>,
+    /// The external port of the last mapping.
+    port: Option<u16>,
+    /// The router that the last search found. A search takes ten times the bytes of a request.
+    gateway: Option<Gateway>,
+}
+
+impl Keeper {
+    fn new(state: watch::Sender<State>) -> Keeper {
+        Keeper { state, target: None, lease: None, port: None, gateway: None }
+    }
+
+    /// Creates and renews the mapping. May be cancelled at any point.
+    async fn keep(&mut self, target: Option<Target>, settings: &Settings, signals: &Signals) {
+        if std::mem::replace(&mut self.target, target) != target {
+            // The machine is in another network. The old mapping expires by its lease.
+            (self.lease, self.gateway) = (None, None);
+            publish(&self.state, State::Asking);
+        }
+        let Some(target) = target else {
+            return publish(&self.state, State::None(NoMapping::NoAddress));
+        };
+        let (routers, is_v6) = (&settings.routers, target.is_pinhole());
+        let (restarted, retry_max) =
+            if is_v6 { (&signals.v6, PINHOLE_RETRY) } else { (&signals.v4, routers.retry) };
+        let mut backoff = Backoff::new(retry_max);
+        loop {
+            let before = self.lease.as_ref().and_then(Lease::grant);
+            self.attempt(target, settings).await;
+            let grant = self.lease.as_ref().and_then(Lease::grant);
+            if !is_v6 {
+                let was_polled = signals.is_v4_polled.swap(grant.is_some(), Ordering::Relaxed);
+                let epochs = before.zip(grant).map(|(before, now)| (before.epoch, now.epoch));
+                if was_polled != grant.is_some() || epochs.is_some_and(|(old, new)| new < old) {
+                    signals.v6.notify_one();
+                }
+            }
+            let pause = if self.lease.is_some() {
+                backoff.succeeded();
+                let is_covered = is_v6 && signals.is_v4_polled.load(Ordering::Relaxed);
+                renewal_pause(grant, is_covered, routers)
+            } else {
+                backoff.failed()
+            };
+            if timeout(pause, restarted.notified()).await.is_ok() {
+                backoff.reset();
+            }
+        }
+    }
+
+    /// Requests the mapping once, and publishes the result.
+    async fn attempt(&mut self, target: Target, settings: &Settings) {
+        let (state, had_lease) = (self.state.clone(), self.lease.is_some());
+        let result = {
+            let mut request = Box::pin(self.request(target, settings));
+            tokio::select! {
+                result = &mut request => result,
+                () = sleep(MAPPING_DOUBT), if had_lease => {
+                    publish(&state, State::Asking);
+                    request.await
+                }
+            }
+        };
+        let outside = result.as_ref().map(Lease::outside).map_err(NoMapping::clone);
+        self.lease = result.ok();
+        if let (Ok(outside), false) = (&outside, target.is_pinhole()) {
+            self.port = Some(outside.port());
+        }
+        publish(&state, outside.map_or_else(State::None, State::At));
+    }
+
+    /// Tries each protocol, beginning with the protocol of the current mapping.
+    async fn request(&mut self, target: Target, settings: &Settings) -> Result<Lease, NoMapping> {
+        // `None` is UPnP.
+        let mut protocols = vec![Some(Protocol::Pcp), Some(Protocol::NatPmp), None];
+        protocols.retain(|protocol| !target.is_pinhole() || *protocol != Some(Protocol::NatPmp));
+        match &self.lease {
+            Some(Lease::Pcp(_, current, _)) => protocols.sort_by_key(|p| *p != Some(*current)),
+            Some(_) => protocols.rotate_right(1),
+            None => {}
+        }
+        let port = self.port.unwrap_or(target.inside.port());
+        let mut failure = NoMapping::NoRouter;
+        for protocol in protocols {
+            let result = match (protocol, target.router) {
+                (Some(protocol), Some(server)) => {
+                    let client = Client { inside: target.inside, server, nonce: settings.nonce };
+                    let grant = client.map(protocol, port).await;
+                    grant.map(|grant| Lease::Pcp(client, protocol, grant))
+                }
+                (Some(_), None) => continue,
+                (None, _) if target.is_pinhole() => self.pinhole(target, &settings.routers).await,
+                (None, _) => self.map_by_upnp(target.inside, port, &settings.routers).await,
+            };
+            match result {
+                Ok(lease) => return Ok(lease),
+                Err(why) if detail(&why) >= detail(&failure) => failure = why,
+                Err(_) => {}
+            }
+        }
+        Err(failure)
+    }
+
+    async fn map_by_upnp(
+        &mut self,
+        inside: SocketAddr,
+        port: u16,
+        routers: &Routers,
+    ) -> Result<Lease, NoMapping> {
+        if let Some(gateway) = self.gateway.clone() {
+            match gateway.map(inside, port, routers.step_time).await {
+                Ok(outside) => return Ok(Lease::Upnp(gateway, outside)),
+                // After a restart the router may have other URLs.
+                Err(why) if detail(&why) < detail(&NoMapping::forbidden()) => self.gateway = None,
+                Err(why) => return Err(why),
+            }
+        }
+        let gateway = self.gateway.insert(Gateway::search(inside, routers).await?).clone();
+        let outside = gateway.map(inside, port, routers.step_time).await?;
+        Ok(Lease::Upnp(gateway, outside))
+    }
+
+    async fn pinhole(&self, target: Target, routers: &Routers) -> Result<Lease, NoMapping> {
+        if let Some(Lease::Pinhole(firewall, ..)) = &self.lease
+            && let Ok(id) = firewall.open(routers).await
+        {
+            return Ok(Lease::Pinhole(firewall.clone(), id, target.inside));
+        }
+        let (SocketAddr::V6(inside), Some(SocketAddr::V6(router))) = (target.inside, target.router)
+        else {
+            return Err(NoMapping::NoRouter);
+        };
+        let firewall = Firewall::search(inside, router, routers).await?;
+        let id = firewall.open(routers).await?;
+        Ok(Lease::Pinhole(firewall, id, target.inside))
+    }
+
+    async fn delete(&self) {
+        match &self.lease {
+            Some(Lease::Pcp(client, protocol, _)) => client.delete(*protocol).await,
+            Some(Lease::Upnp(gateway, outside)) => Box::pin(gateway.delete(outside.port())).await,
+            Some(Lease::Pinhole(firewall, id, _)) => Box::pin(firewall.close(*id)).await,
+            None => {}
+        }
+    }
+}
+
+fn publish(sender: &watch::Sender<State>, state: State) {
+    sender.send_if_modified(|old| std::mem::replace(old, state.clone()) != state);
+}
+
+/// How much a failure tells the user. The failure with the most detail is reported.
+fn detail(why: &NoMapping) -> u8 {
+    match why {
+        NoMapping::NoAddress => 0,
+        NoMapping::NoRouter => 1,
+        NoMapping::Slow => 2,
+        why if *why == NoMapping::unreadable() => 3,
+        NoMapping::Refused(_) => 4,
+        NoMapping::NotOutside(ip) => 5 + u8::from(!ip.is_unspecified()),
+    }
+}
+
+/// The time until a mapping is renewed. Only PCP and NAT-PMP, which have a grant, are cheap enough for polling.
+fn renewal_pause(grant: Option<Grant>, is_covered: bool, routers: &Routers) -> Duration {
+    let Some(grant) = grant else { return routers.renewed_after };
+    let poll = if is_covered { Duration::MAX } else { MAPPING_POLL };
+    (grant.lifetime / 2).max(MAPPING_LOOK).min(poll).min(routers.renewed_after)
+}
+
+/// The pauses after failures. They double, except for a while after a mapping was lost.
+struct Backoff {
+    pause: Duration,
+    max: Duration,
+    quick_retries: u32,
+}
+
+impl Backoff {
+    fn new(max: Duration) -> Backoff {
+        Backoff { pause: MAPPING_LOOK, max, quick_retries: 0 }
+    }
+
+    fn reset(&mut self) {
+        self.pause = MAPPING_LOOK;
+    }
+
+    fn succeeded(&mut self) {
+        self.reset();
+        self.quick_retries = MAPPING_QUICK_RETRIES;
+    }
+
+    fn failed(&mut self) -> Duration {
+        let pause = self.pause.min(self.max);
+        match self.quick_retries.checked_sub(1) {
+            Some(left) => self.quick_retries = left,
+            None => self.pause = pause * 2,
+        }
+        pause
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn retries_back_off_unless_a_mapping_was_just_lost() {
+        let mut backoff = Backoff::new(Duration::from_secs(100));
+        let seconds = |backoff: &mut Backoff, count| -> Vec<u64> {
+            (0..count).map(|_| backoff.failed().as_secs()).collect()
+        };
+        assert_eq!(seconds(&mut backoff, 6), [10, 20, 40, 80, 100, 100]);
+        backoff.succeeded();
+        assert_eq!(seconds(&mut backoff, 23), [&[10; 21][..], &[20, 40]].concat());
+    }
+
+    #[test]
+    fn only_cheap_renewals_are_frequent() {
+        let pause = |lifetime: Option<u64>, is_covered| {
+            let outside = "203.0.113.7:1".parse().unwrap();
+            let grant =
+                |seconds| Grant { outside, lifetime: Duration::from_secs(seconds), epoch: 0 };
+            renewal_pause(lifetime.map(grant), is_covered, &Routers::default()).as_secs()
+        };
+        assert_eq!(pause(None, false), 1800);
+        assert_eq!(pause(Some(3600), false), 45);
+        assert_eq!(pause(Some(3600), true), 1800);
+        assert_eq!(pause(Some(120), true), 60);
+        assert_eq!(pause(Some(1), false), 10);
+    }
+}

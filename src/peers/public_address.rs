@@ -1,0 +1,142 @@
+//! The addresses of the setting `public-address`. A host name is resolved regularly, for dynamic DNS (D7).
+
+use std::{
+    net::{IpAddr, SocketAddr},
+    sync::{Arc, Mutex},
+    time::Duration,
+};
+
+use tokio::{sync::Notify, time::timeout};
+
+use super::{Peers, Shared, lock};
+use crate::{
+    config::public_address::{Host, PublicAddress, is_remote},
+    limits::{CONTACTS_NAMED_EVERY, PEERS_PORT, PUBLIC_ADDRESS_RETRY},
+    network::Network,
+    page::name::Name,
+};
+
+/// The setting, and what it resolves to.
+#[derive(Default)]
+pub(super) struct ConfiguredAddress {
+    state: Mutex<State>,
+    /// Notified when the host name should be resolved now.
+    pub due: Notify,
+}
+
+#[derive(Default)]
+struct State {
+    setting: Option<PublicAddress>,
+    /// The result of the last lookup that succeeded.
+    ips: Vec<IpAddr>,
+    /// Why the last lookup failed, as a sentence.
+    failure: Option<String>,
+}
+
+impl Peers {
+    /// Replaces the setting `public-address`.
+    pub(crate) fn set_public_address(&self, setting: Option<PublicAddress>) {
+        let (shared, configured) = (&self.shared, &self.shared.public_address);
+        let mut state = lock(&configured.state);
+        if state.setting == setting {
+            return;
+        }
+        let ips = match &setting {
+            Some(PublicAddress { host: Host::Ip(ip), .. }) => vec![*ip],
+            _ => Vec::new(),
+        };
+        *state = State { setting, ips, failure: None };
+        drop(state);
+        configured.due.notify_one();
+        shared.beacon_due.notify_one();
+    }
+}
+
+impl Shared {
+    /// The addresses of `public-address`, at most one of each family.
+    ///
+    /// The default port is the one that the router forwards, or else the one on which this node listens.
+    pub(crate) fn configured_addresses(&self) -> Vec<SocketAddr> {
+        let listening = self.network().map(Network::addresses).unwrap_or_default();
+        let mapped = self.mapped_address();
+        let state = lock(&self.public_address.state);
+        let with_port = |ip: &IpAddr| {
+            let mut sockets = mapped.iter().chain(&listening);
+            let socket = sockets.find(|socket| socket.is_ipv4() == ip.is_ipv4());
+            let default = socket.or(listening.first()).map(SocketAddr::port);
+            Some(SocketAddr::new(*ip, state.setting.as_ref()?.port.or(default)?))
+        };
+        state.ips.iter().filter_map(with_port).collect()
+    }
+
+    /// Why the host name of `public-address` has no current address.
+    pub(super) fn public_address_failure(&self) -> Option<String> {
+        lock(&self.public_address.state).failure.clone()
+    }
+
+    /// Resolves the host name at intervals, and when the setting or the network changes.
+    pub(super) async fn resolve_public_address(self: Arc<Self>) {
+        let mut retry = Duration::from_secs(1);
+        loop {
+            let setting = lock(&self.public_address.state).setting.clone();
+            let mut pause = CONTACTS_NAMED_EVERY;
+            if let Some(PublicAddress { host: Host::Name(name), .. }) = &setting {
+                let found = self.addresses_of(name, PEERS_PORT).await.unwrap_or_default();
+                let mut state = lock(&self.public_address.state);
+                if state.setting == setting && !state.resolved(name, &found) {
+                    // The resolver may be this daemon, which starts to answer a moment later.
+                    pause = retry;
+                    retry = (retry * 2).min(PUBLIC_ADDRESS_RETRY);
+                }
+                self.beacon_due.notify_one();
+            }
+            if timeout(pause, self.public_address.due.notified()).await.is_ok() {
+                retry = Duration::from_secs(1);
+            }
+        }
+    }
+}
+
+impl State {
+    /// Records the result of a lookup. Returns whether it has a usable address.
+    fn resolved(&mut self, name: &Name, found: &[SocketAddr]) -> bool {
+        let usable =
+            || found.iter().map(|found| found.ip().to_canonical()).filter(|ip| is_remote(*ip));
+        // The lowest address, since resolvers rotate the records.
+        let lowest =
+            [usable().filter(IpAddr::is_ipv4).min(), usable().filter(IpAddr::is_ipv6).min()];
+        let ips: Vec<IpAddr> = lowest.into_iter().flatten().collect();
+        if !ips.is_empty() {
+            (self.ips, self.failure) = (ips, None);
+            return true;
+        }
+        let failure = format!(
+            "the name {name} of `public-address` does not resolve to a usable address. Check the name \
+             and its DNS records"
+        );
+        if self.failure.replace(failure.clone()).is_none() {
+            tracing::warn!("{failure}");
+        }
+        false
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_lookup_keeps_the_last_addresses() {
+        let (mut state, name) = (State::default(), Name::parse("home.example").unwrap());
+        let mut check = |found: &[&str], expect: &str, is_usable: bool| {
+            let found = found.iter().map(|ip| SocketAddr::new(ip.parse().unwrap(), 1));
+            assert_eq!(state.resolved(&name, &found.collect::<Vec<_>>()), is_usable);
+            assert_eq!(state.failure.is_none(), is_usable);
+            assert_eq!(format!("{:?}", state.ips), expect);
+        };
+        check(&["127.0.1.1"], "[]", false);
+        check(&["2001:db8::1", "192.0.2.9", "192.0.2.7"], "[192.0.2.7, 2001:db8::1]", true);
+        check(&[], "[192.0.2.7, 2001:db8::1]", false);
+        check(&["192.0.2.8"], "[192.0.2.8]", true);
+    }
+}
