@@ -105,6 +105,8 @@ impl Shared {
     /// Renews the beacon at intervals, and when the network, the port mapping or `public-address` changes.
     pub(super) async fn maintain_beacon(self: Arc<Self>, mut network: NetworkWatch, lan: Lan) {
         let mut router = self.watch_router();
+        // Discovery needs a beacon, and a machine without any address has none.
+        let mut is_discovering = lock(&self.discovery).is_some();
         // The network may have changed since the first beacon.
         self.beacon_due.notify_one();
         loop {
@@ -126,27 +128,27 @@ impl Shared {
                 self.dht.wake();
                 self.outside.wake();
             }
-            // Of two beacons with the same expiry, peers keep the first.
-            let expires = system::now() + BEACON_LIFE.as_secs();
-            if self.own_beacon().is_some_and(|beacon| beacon.expires() == expires) {
-                sleep(Duration::from_millis(1000 - system::milliseconds() % 1000)).await;
-            }
             let shared = self.clone();
             // This waits for the sync engine and the disk.
             let renew = move || {
-                let had_beacon = shared.own_beacon().is_some();
                 shared.remember_port();
                 shared.renew_beacon();
-                if !had_beacon {
-                    shared.discover(lan);
-                }
             };
             let _ = tokio::task::spawn_blocking(renew).await;
+            if !is_discovering && self.own_beacon().is_some() {
+                is_discovering = true;
+                self.clone().discover(lan);
+            }
         }
     }
 
     /// Signs a new beacon if there is none, the old one expires soon, or the addresses changed.
     pub(crate) fn renew_beacon(&self) {
+        // Of two beacons with the same expiry, peers keep the first. So this waits for the next second.
+        let expires = system::now() + BEACON_LIFE.as_secs();
+        if self.own_beacon().is_some_and(|beacon| beacon.expires() == expires) {
+            system::pause(Duration::from_millis(1000 - system::milliseconds() % 1000));
+        }
         let peers =
             self.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers()).unwrap_or_default();
         let reported = peers.iter().filter_map(|peer| peer.seen_as);
