@@ -11,7 +11,10 @@ use std::{
 };
 
 use serde::{Deserialize, de::IgnoredAny};
-use toml::Spanned;
+use toml::{
+    Spanned,
+    de::{DeTable, DeValue},
+};
 
 pub mod content;
 pub mod dht;
@@ -21,6 +24,7 @@ pub mod file;
 pub mod hosts;
 pub mod peers;
 pub(crate) mod public_address;
+pub(crate) mod relay;
 pub mod resolv_conf;
 pub mod resolved_conf;
 pub mod settings;
@@ -218,10 +222,15 @@ impl Config {
         if let Some(found) = places.faulty_name() {
             return fault(found);
         }
-        let mut table = toml::de::DeTable::parse(text).map_err(refused)?;
+        let mut table = DeTable::parse(text).map_err(refused)?;
         PublicAddress::remove_from(&mut table);
+        if let Some(DeValue::Table(peers)) = table.get_mut().get_mut("peers").map(Spanned::get_mut)
+        {
+            relay::NAMES.iter().for_each(|name| drop(peers.remove(*name)));
+        }
         let config = Config::deserialize(toml::Deserializer::from(table)).map_err(refused)?;
         PublicAddress::in_text(text).map_err(refused)?;
+        relay::RelaySettings::parse(text).map_err(refused)?;
         config.contradiction(&places).map_or(Ok(config), fault)
     }
 

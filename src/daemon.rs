@@ -20,6 +20,7 @@ use crate::{
         door::HttpDoor,
         peers::{Contact, PeerDoor},
         public_address::{PublicAddress, PublicAddressSetting},
+        relay::RelaySettings,
     },
     control::{
         report::Status,
@@ -27,7 +28,7 @@ use crate::{
     },
     dns::{Cookies, Encrypted, Listeners, Places, Service, Upstream},
     limits::DNS_CERTIFICATE_LOOK,
-    network::NetworkError,
+    network::{NetworkError, relay::RelayLimits},
     sync::Book,
     system,
     time::date,
@@ -348,6 +349,7 @@ struct PeerSetup {
     options: peers::Options,
     public_address: Option<PublicAddress>,
     content: Content,
+    relay: Option<RelayLimits>,
 }
 
 impl PeerSetup {
@@ -364,6 +366,8 @@ impl PeerSetup {
         }
         let Config { peers: chosen, content, .. } = &options.config;
         let content = content.clone();
+        // A file that has become invalid since it was read allows no relaying.
+        let relay = RelaySettings::load(&options.config).ok().and_then(|relay| relay.limits());
         let options = peers::Options {
             contacts: live_config::contacts(&options.peers, &options.config),
             lan: chosen.lan.unwrap_or_default(),
@@ -380,6 +384,7 @@ impl PeerSetup {
             options,
             public_address,
             content,
+            relay,
         })
     }
 
@@ -391,10 +396,11 @@ impl PeerSetup {
 
 /// Starts the peers, if there are sockets for them. Returns a notice if that fails.
 fn start_peers(node: &Arc<Node>, setup: Option<PeerSetup>, peers: &PeersHandle) -> Option<String> {
-    let start = |PeerSetup { sockets, known, options, public_address, content }| {
+    let start = |PeerSetup { sockets, known, options, public_address, content, relay }| {
         let peers = Peers::start(node, sockets, known, options)?;
         peers.set_public_address(public_address);
         peers.transfers().set_rates(content.rates());
+        peers.set_relay_limits(relay);
         Ok::<_, NetworkError>(peers)
     };
     let started = setup.map(start).transpose();

@@ -76,6 +76,7 @@
 //! | N8 | `node::follow_policy`, `node::import`, `cli::page::carry`, `cli::page::follow`, [`sync`] | built |
 //! | N9 | `sync::introduction`, `peers::introductions`, `peers::symmetric_router` | built |
 //! | N10 | `sync::membership`, `peers::memberships` | built |
+//! | N11 | `network::relay`, `network::relay::quota`, `network::relay::health`, `peers::relay`, `config::relay` | built |
 //! | D1 | [`beacon`], `beacon::code` | built |
 //! | D2 | [`discovery`], `discovery::broadcast`, `discovery::lan` | built |
 //! | D3 | [`discovery::dht`], [`discovery::dht::topic`], `peers::dht`, `node::announced`, `node::dht_memory` | built |

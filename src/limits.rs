@@ -12,6 +12,7 @@ mod meeting;
 mod network;
 mod nodes;
 mod places;
+mod relay;
 mod routers;
 
 pub use agents::*;
@@ -22,6 +23,7 @@ pub(crate) use meeting::*;
 pub use network::*;
 pub use nodes::*;
 pub(crate) use places::*;
+pub(crate) use relay::*;
 pub(crate) use routers::*;
 
 const KIB: usize = 1024;

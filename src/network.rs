@@ -33,8 +33,10 @@ use crate::{
         NETWORK_FAREWELL, NETWORK_KEEP_ALIVE, NETWORK_LONG_ANSWERS_MAX,
         NETWORK_STREAM_WINDOW_BYTES, NETWORK_STREAMS_MAX, NETWORK_UNACKNOWLEDGED_BYTES,
         NETWORK_WAITING_BYTES, NETWORK_WAITING_BYTES_ALL, NETWORK_WAITING_MAX,
-        NETWORK_WINDOW_BYTES, NETWORK_WORKED_ON_MAX,
+        NETWORK_WINDOW_BYTES, NETWORK_WORKED_ON_MAX, RELAY_RECEIVE_BUFFER_BYTES,
+        RELAY_SEND_BUFFER_BYTES,
     },
+    sync::introduction::is_relayed,
 };
 
 mod bounds;
@@ -43,6 +45,7 @@ mod connection_limits;
 mod fault;
 mod handshake;
 mod punch;
+pub(crate) mod relay;
 mod reset;
 mod shared_socket;
 mod slow_readers;
@@ -63,10 +66,17 @@ pub use self::{ConnectionHandler as Door, upnp as mapping};
 pub struct Peer {
     /// Its node key, proved by the TLS handshake.
     pub key: PublicKey,
-    /// Its address when the connection was made.
+    /// Its address when the connection was made. A relayed peer has the IP address of its relay, and the port 0 (N11).
     pub address: SocketAddr,
     /// Whether this node opened the connection.
     pub outbound: bool,
+}
+
+impl Peer {
+    /// Whether the connection goes through a relay (N11).
+    pub(crate) fn is_relayed(&self) -> bool {
+        is_relayed(self.address)
+    }
 }
 
 /// Handles connections, notices and requests of peers.
@@ -144,6 +154,13 @@ pub struct PeerLook {
     pub silent: Duration,
 }
 
+impl PeerLook {
+    /// Whether the connection goes through a relay (N11).
+    pub(crate) fn is_relayed(&self) -> bool {
+        is_relayed(self.address)
+    }
+}
+
 /// The connections of a node. A clone shares them.
 #[derive(Clone)]
 pub struct Network(Arc<Shared>);
@@ -158,6 +175,7 @@ struct Shared {
     sockets: Vec<Listening>,
     places: Places,
     table: Table,
+    relaying: relay::Relaying,
     /// Requests being handled.
     worked_on: Arc<Semaphore>,
     /// Bytes of answers being sent.
@@ -200,6 +218,7 @@ impl Network {
             door: door.clone(),
             places: Places::new(&bounds, ticks()),
             answers: Arc::new(Semaphore::new(bounds.answers_bytes)),
+            relaying: relay::Relaying::new(&key, &bounds, ticks)?,
             bounds,
             ticks,
             client,
@@ -213,6 +232,7 @@ impl Network {
         for listening in &shared.sockets {
             tokio::spawn(handshake::receive(shared.clone(), listening.endpoint.clone()));
         }
+        tokio::spawn(shared.clone().accept_relayed());
         Ok(Network(shared))
     }
 
@@ -222,7 +242,7 @@ impl Network {
     }
 
     /// Connects to a node at the first of its addresses that answers. At most eight are tried. Returns the existing
-    /// connection, if there is one.
+    /// connection, if there is a direct one. A relayed one is replaced (N11).
     ///
     /// # Errors
     /// [`ConnectError`], also if the node has another key than the `expected` one.
@@ -267,8 +287,13 @@ impl Network {
     /// All peers, ordered by key.
     pub fn peers(&self) -> Vec<PeerLook> {
         let ticks = (self.0.ticks)();
-        let mut peers: Vec<PeerLook> =
-            self.0.table.all().iter().map(|live| live.look(ticks)).collect();
+        let mut peers: Vec<PeerLook> = self
+            .0
+            .table
+            .all()
+            .iter()
+            .map(|live| live.look(self.0.address_of(live), ticks))
+            .collect();
         peers.sort_by_key(|peer| peer.key);
         peers
     }
@@ -276,6 +301,7 @@ impl Network {
     /// Closes all connections and accepts no more. Waits up to [`NETWORK_FAREWELL`] until the peers have been told.
     pub async fn shutdown(&self) {
         self.0.table.close();
+        self.0.close_relayed("the node shuts down").await;
         for live in self.0.table.all() {
             live.close(Code::Farewell, "the node shuts down");
         }
@@ -355,7 +381,9 @@ fn transport(bounds: &Bounds) -> TransportConfig {
         .stream_receive_window(VarInt::from_u32(NETWORK_STREAM_WINDOW_BYTES))
         .receive_window(VarInt::from_u32(NETWORK_WINDOW_BYTES))
         .send_window(NETWORK_UNACKNOWLEDGED_BYTES)
-        .datagram_receive_buffer_size(None)
+        // Datagrams carry relayed packets (N11).
+        .datagram_receive_buffer_size(Some(RELAY_RECEIVE_BUFFER_BYTES))
+        .datagram_send_buffer_size(RELAY_SEND_BUFFER_BYTES)
         .max_idle_timeout(Some(IdleTimeout::from(idle)))
         .keep_alive_interval(Some(NETWORK_KEEP_ALIVE.min(bounds.idle / 3)));
     transport

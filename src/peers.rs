@@ -46,6 +46,7 @@ mod driver;
 mod duplicate_key;
 mod fetch;
 pub(crate) mod handle;
+mod holders;
 mod introductions;
 mod invitations;
 mod known_peers;
@@ -60,6 +61,7 @@ mod port_mapping;
 mod public_address;
 mod queue;
 mod reachability;
+mod relay;
 mod report;
 mod retention;
 pub mod sightings;
@@ -286,6 +288,7 @@ impl Shared {
         self.runtime.spawn(async move { evicting.limit_pages(options.asked_max).await });
         let runtime = self.runtime.clone();
         runtime.spawn(self.clone().exchange_mail());
+        runtime.spawn(self.clone().maintain_relaying());
         runtime.spawn(async move { self.deliver_petitions().await });
     }
 

@@ -57,6 +57,7 @@ mod daemon {
         mod friends;
         mod homes;
         mod node;
+        mod relay;
         mod routers;
         mod sealing;
         mod soak;

@@ -21,6 +21,7 @@ use crate::{
         dht::{self, DhtDoor},
         door::HttpDoor,
         public_address::PublicAddress,
+        relay::RelaySettings,
         settings::{HOSTS_FILE, Origin, Settings},
         size::{Size, size_words},
         transfer::KeyName,
@@ -182,6 +183,12 @@ fn report(config: &config::Config, (data_dir, data_from): (&Path, &str), root: &
     row("peers.dht-bootstrap", texts(first), &said(!first.is_empty()));
     let public = PublicAddress::load(config).ok().flatten();
     row("peers.public-address", texts(public.as_slice()), &said(public.is_some()));
+    let relay = RelaySettings::load(config).unwrap_or_default();
+    row("peers.relay", vec![relay.relay.unwrap_or(true).to_string()], &said(relay.relay.is_some()));
+    for (name, bytes, is_set) in relay.sizes() {
+        let size = (bytes > 0).then(|| size_words(bytes));
+        row(&format!("peers.{name}"), size.into_iter().collect(), &said(is_set));
+    }
     let content = &config.content;
     let listen = content.listen.unwrap_or(HttpDoor::At(content::USUAL)).to_string();
     row("content.listen", vec![listen], &said(content.listen.is_some()));

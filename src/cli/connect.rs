@@ -50,6 +50,11 @@ impl Connect {
             return output::print_json(&met);
         }
         let how = if met.before { "was already connected" } else { "is connected" };
-        output::print(&format!("{} {how} at {}\n", met.key, met.address))
+        // A relayed peer has the address of its relay, with the port 0.
+        let place = match met.address.strip_suffix(":0") {
+            Some(relay) => format!("through a relay at {relay}"),
+            None => format!("at {}", met.address),
+        };
+        output::print(&format!("{} {how} {place}\n", met.key))
     }
 }

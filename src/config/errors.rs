@@ -155,7 +155,11 @@ pub fn plain(message: &str, text: &str, line: usize) -> String {
     }
     if let Some(unknown) = quoted(message, "unknown field ") {
         return match section {
-            Some("peers") => unknown_among(unknown, &PEERS, "setting of [peers]"),
+            Some("peers") => unknown_among(
+                unknown,
+                &[&PEERS[..], &super::relay::NAMES].concat(),
+                "setting of [peers]",
+            ),
             Some("transfer") => unknown_among(unknown, &TRANSFER, "setting of [transfer]"),
             _ => {
                 let all: Vec<&str> = SETTINGS.iter().chain(&SECTIONS).copied().collect();

@@ -86,7 +86,10 @@ fn bind_notice(address: SocketAddr, error: &io::Error) -> String {
 
 impl Shown for StatusSource {
     fn metrics(&self) -> Vec<Family> {
-        self.0.running().map_or_else(Vec::new, |running| families(&stats(&self.0, running)))
+        let Some(running) = self.0.running() else { return Vec::new() };
+        let mut families = families(&stats(&self.0, running));
+        families.extend(running.peers().into_iter().flat_map(relaying));
+        families
     }
 
     /// Fails only if page names do not resolve. A probe restarts a failing daemon, which does not
@@ -291,6 +294,21 @@ fn peers(peers: &PeerStats) -> Vec<Family> {
             "Bytes sent over the current connections.",
             peers.bytes_out,
         ),
+    ]
+}
+
+fn relaying(peers: &crate::peers::Peers) -> Vec<Family> {
+    let (relay, relayed) = peers.relay_stats();
+    let forwarded = [("own", relay.own_bytes), ("strangers", relay.stranger_bytes)];
+    vec![
+        Family::gauge("djdns_peers_relayed", "Peers that are connected through a relay.")
+            .is(relayed as f64),
+        Family::gauge("djdns_relay_pairs", "Pairs of nodes for which this node relays.")
+            .is(relay.pairs as f64),
+        Family::counter("djdns_relay_forwarded_bytes_total", "Bytes relayed for other nodes.")
+            .by("nodes", forwarded.map(|(nodes, bytes)| (nodes.to_owned(), bytes as f64))),
+        Family::counter("djdns_relay_dropped_bytes_total", "Bytes over the limits for relaying.")
+            .is(relay.dropped_bytes as f64),
     ]
 }
 

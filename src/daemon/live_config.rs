@@ -26,6 +26,7 @@ use crate::{
         content::Content,
         peers::{Contact, Peers},
         public_address::{PublicAddress, PublicAddressSetting},
+        relay::RelaySettings,
         settings::Settings,
         transfer::TransferError,
         watch::{self, Watch},
@@ -61,6 +62,7 @@ struct State {
     config: Config,
     settings: Settings,
     public_address: PublicAddressSetting,
+    relay: RelaySettings,
 }
 
 /// Why a configuration was rejected.
@@ -130,6 +132,7 @@ impl LiveConfig {
             forward: Forward::new(self::rules(&settings), ambient),
             transfers,
             state: Mutex::new(State {
+                relay: RelaySettings::load(&config)?,
                 config,
                 settings,
                 public_address: PublicAddressSetting::default(),
@@ -151,6 +154,7 @@ impl LiveConfig {
         // The file may be slow, so it is read before the lock is taken.
         let config = Config::load(file.as_deref(), &|name| env::var_os(name))?;
         let public_address = PublicAddress::load(&config)?;
+        let relay = RelaySettings::load(&config)?;
         let mut state = self.state();
         let settings = self.read(&config);
         let access = check(&config, &self.doors)?;
@@ -190,6 +194,10 @@ impl LiveConfig {
         self.node.set_content_max(config.content.bytes_max());
         if let Some(peers) = self.node.running().and_then(DaemonHandle::peers) {
             peers.transfers().set_rates(config.content.rates());
+            peers.set_relay_limits(relay.limits());
+        }
+        if std::mem::replace(&mut state.relay, relay).limits() != relay.limits() {
+            reloaded.changed.push("peers.relay");
         }
         state.config = config;
         Ok(reloaded)

@@ -3,6 +3,7 @@
 //! [`super::table`] decides which of two connections with one peer stays.
 
 use std::{
+    net::SocketAddr,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering},
@@ -20,7 +21,6 @@ use tokio::{
 use super::{
     Peer, PeerLook, Shared,
     bounds::ASKS,
-    canonical,
     connection_limits::Place,
     fault::{self, AskError, CANCELLED, CloseReason, Code, Misbehaviour, close, why_ended},
     slow_readers::Reading,
@@ -33,7 +33,7 @@ use crate::limits::{
     NETWORK_BUFFER_BYTES, NETWORK_CROSSING, NETWORK_HEARD_EVERY, NETWORK_NOT_UNDERSTOOD_MAX,
     NETWORK_NOTICE_BYTES_MAX, NETWORK_NOTICES_QUEUED_BYTES, NETWORK_NOTICES_QUEUED_MAX,
     NETWORK_NOTICES_TAKEN_BYTES, NETWORK_REQUEST_BYTES_MAX, NETWORK_REQUESTS_OVERDRAWN_MAX,
-    NETWORK_WORKED_ON_PER_PEER_MAX,
+    NETWORK_WORKED_ON_PER_PEER_MAX, RELAY_DRAIN,
 };
 
 /// A connection that both sides have accepted.
@@ -120,6 +120,7 @@ impl Live {
         tokio::spawn(self.clone().refuse_streams(shared.clone()));
         tokio::spawn(self.clone().take_requests(shared.clone()));
         tokio::spawn(self.clone().watch(shared.clone()));
+        shared.begin_relaying(self);
     }
 
     /// Compares the identity of two connections.
@@ -135,15 +136,26 @@ impl Live {
         close(&self.connection, code, why);
     }
 
+    /// Closes a relayed connection that a direct one has replaced, once its requests have had time to finish (N11).
+    pub(super) async fn drain(self: Arc<Live>, direct: Connection) {
+        let _ = timeout(RELAY_DRAIN, direct.closed()).await;
+        self.close(Code::Enough, fault::DIRECT);
+    }
+
+    /// Notes that the peer is not silent.
+    pub(super) fn note_heard(&self, ticks: u64) {
+        self.heard.store(ticks, Ordering::Relaxed);
+    }
+
     pub(super) fn take_place(&self) -> Option<Place> {
         lock(&self.place).take()
     }
 
-    pub(super) fn look(&self, ticks: u64) -> PeerLook {
+    pub(super) fn look(&self, address: SocketAddr, ticks: u64) -> PeerLook {
         let stats = self.connection.stats();
         PeerLook {
             key: self.peer.key,
-            address: canonical(self.connection.remote_address()),
+            address,
             outbound: self.peer.outbound,
             round_trip: self.connection.rtt(),
             bytes_in: stats.udp_rx.bytes,
@@ -261,7 +273,7 @@ impl Live {
         loop {
             let datagrams = self.connection.stats().udp_rx.datagrams;
             if std::mem::replace(&mut heard, datagrams) != datagrams {
-                self.heard.store((shared.ticks)(), Ordering::Relaxed);
+                self.note_heard((shared.ticks)());
             }
             sleep(NETWORK_HEARD_EVERY).await;
         }
@@ -382,9 +394,10 @@ impl Live {
         let answer_bytes_max = answer_bytes_max.min(NETWORK_ANSWER_BYTES_MAX);
         let turn = timeout(shared.bounds.turn_time, self.turn(shared, answer_bytes_max)).await;
         let Ok(Some((turn, mut room))) = turn else { return (Status::Busy, None) };
-        let (door, peer) = (shared.door.clone(), self.peer.clone());
+        let (serving, peer) = (shared.clone(), self.peer.clone());
         let work = move || {
-            let answer = door.asked(&peer, request);
+            let answer =
+                serving.serve_relay(&peer, &request).or_else(|| serving.door.asked(&peer, request));
             drop(turn);
             answer
         };

@@ -13,6 +13,9 @@ pub const REPLACED: &str = "another connection with the node took its place";
 pub const PUSHED_OFF: &str =
     "the other side replaced it by another connection with this node's key";
 
+/// Why a relayed connection ended that a direct one replaced.
+pub(super) const DIRECT: &str = "a direct connection took its place";
+
 /// A protocol violation of a peer, which closes its connection (N6).
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Misbehaviour {

@@ -24,12 +24,18 @@ use super::{
 use crate::{
     key::PublicKey,
     limits::{NETWORK_ADDRESSES_TRIED_MAX, NETWORK_NEXT_ADDRESS},
+    sync::introduction::is_relayed,
 };
 
 /// Accepts inbound connections on a socket until it is closed.
 pub(super) async fn receive(shared: Arc<Shared>, endpoint: Endpoint) {
     while let Some(incoming) = endpoint.accept().await {
         let from = canonical(incoming.remote_address());
+        // The port 0 marks relayed peers, and no answer can be sent to it.
+        if is_relayed(from) {
+            incoming.ignore();
+            continue;
+        }
         let shown = incoming.remote_address_validated();
         let is_expected = shown && shared.door.expects(from.ip());
         let verdict = match is_expected {
@@ -42,14 +48,14 @@ pub(super) async fn receive(shared: Arc<Shared>, endpoint: Endpoint) {
             Verdict::ShowAddress => drop(incoming.retry()),
             Verdict::Welcome => {
                 let half_open = shared.places.begin_handshake(shown.then_some(from.ip()));
-                drop(tokio::spawn(welcome(shared.clone(), incoming, half_open)));
+                drop(tokio::spawn(welcome(shared.clone(), incoming, half_open, None)));
             }
         }
     }
 }
 
 /// Takes a place for a connection. A preferred node gets a reserved place if there is no other (N7).
-fn take_place(
+pub(super) fn take_place(
     shared: &Shared,
     key: Option<&PublicKey>,
     address: SocketAddr,
@@ -59,15 +65,32 @@ fn take_place(
     shared.places.enter(address.ip(), outbound).or_else(reserved)
 }
 
+/// The origin of an inbound connection through a relay (N11).
+pub(super) struct Relayed {
+    /// The node that the relay named.
+    pub key: [u8; 32],
+    /// The address that the peer gets.
+    pub address: SocketAddr,
+}
+
 /// Handles one inbound connection. It gets a place only after the handshake, because that depends on the key.
-async fn welcome(shared: Arc<Shared>, incoming: Incoming, half_open: HalfOpen) {
+pub(super) async fn welcome(
+    shared: Arc<Shared>,
+    incoming: Incoming,
+    half_open: HalfOpen,
+    relayed: Option<Relayed>,
+) {
     let begun = (shared.ticks)();
     let Ok(connecting) = incoming.accept() else { return };
     let time = shared.bounds.handshake_time;
     let Ok(Ok(connection)) = timeout(time, connecting).await else { return };
     // The handshake has proved the key.
     let Ok(key) = tls::peer_of(&connection) else { return };
-    let from = canonical(connection.remote_address());
+    let from = match relayed {
+        None => canonical(connection.remote_address()),
+        Some(relayed) if relayed.key == *key.as_bytes() => relayed.address,
+        Some(_) => return close(&connection, Code::OtherNode, "the relay named another node"),
+    };
     if key == shared.me {
         return close(&connection, Code::NotAdmitted, "this is the node itself");
     }
@@ -118,7 +141,9 @@ pub(super) async fn connect(
     if expected == Some(shared.me) {
         return Err(ConnectError::Oneself(first));
     }
-    if let Some(live) = expected.and_then(|key| shared.table.get(&key)) {
+    if let Some(live) = expected.and_then(|key| shared.table.get(&key))
+        && !live.peer.is_relayed()
+    {
         return Ok(live.peer.clone());
     }
     let full = || ConnectError::Full(shared.bounds.outbound);
@@ -148,14 +173,14 @@ pub(super) async fn connect(
 }
 
 /// Completes an outbound connection, or returns the one that the peer prefers.
-async fn agree(
+pub(super) async fn agree(
     shared: &Arc<Shared>,
     connection: Connection,
     peer: Peer,
     place: Place,
 ) -> Result<Peer, ConnectError> {
     let (key, address, time) = (peer.key, peer.address, shared.bounds.handshake_time);
-    let _claim = match shared.table.claim(key).await {
+    let _claim = match shared.table.claim(&peer).await {
         Ok(claim) => claim,
         Err(live) => {
             close(&connection, Code::Duplicate, "another connection stays");

@@ -1,7 +1,7 @@
 //! The table of connected peers, with one connection each, and the queue of events for their handler.
 //!
 //! If two nodes connect to each other at the same time, both keep the same one of the two connections (N1). They
-//! decide it by the same rule, without a message.
+//! decide it by the same rule, without a message. A direct connection replaces a relayed one (N11).
 
 use std::{
     collections::{HashMap, HashSet},
@@ -14,7 +14,7 @@ use super::{
     ConnectionHandler, Peer,
     connection::Live,
     connection_limits::Place,
-    fault::{CloseReason, Code, Misbehaviour, REPLACED},
+    fault::{CloseReason, Code, DIRECT, Misbehaviour, REPLACED},
 };
 use crate::key::PublicKey;
 
@@ -80,14 +80,17 @@ impl Table {
     }
 
     /// Claims the right to complete an outbound connection, or returns the existing one. Waits while another call
-    /// holds the claim.
-    pub(super) async fn claim(&self, key: PublicKey) -> Result<Claim<'_>, Arc<Live>> {
+    /// holds the claim. A relayed connection does not stand in the way of a direct one.
+    pub(super) async fn claim(&self, peer: &Peer) -> Result<Claim<'_>, Arc<Live>> {
+        let key = peer.key;
         let mut changed = self.changed.subscribe();
         loop {
             changed.borrow_and_update();
             {
                 let mut rows = self.rows();
-                if let Some(live) = rows.live.get(&key) {
+                let live = rows.live.get(&key);
+                if let Some(live) = live.filter(|live| peer.is_relayed() || !live.peer.is_relayed())
+                {
                     return Err(live.clone());
                 }
                 if rows.claims.insert(key) {
@@ -113,11 +116,25 @@ impl Table {
             // A peer accepts an outbound connection before this node does, and completes no connection of its own while it
             // has one. So if its handshake began after that, it has lost the old connection, however young that is.
             let aged = begun > old.since;
-            if stays(self.me, key, old.peer.outbound, new.peer.outbound, aged) == Stays::Old {
+            let is_direct = [old, new].map(|live| !live.peer.is_relayed());
+            let stays = match is_direct {
+                [false, true] => Stays::New,
+                // Only a peer that has lost the direct connection opens a relayed one afterwards.
+                [true, false] if aged && !new.peer.outbound => Stays::New,
+                [true, false] => Stays::Old,
+                _ => stays(self.me, key, old.peer.outbound, new.peer.outbound, aged),
+            };
+            if stays == Stays::Old {
                 return Err(Some(old.clone()));
             }
-            old.close(Code::Duplicate, REPLACED);
-            self.news(News::Left(key, CloseReason::Replaced, old.take_place()));
+            let why = if is_direct == [false, true] {
+                tokio::spawn(old.clone().drain(new.connection.clone()));
+                CloseReason::Other(DIRECT.to_owned())
+            } else {
+                old.close(Code::Duplicate, REPLACED);
+                CloseReason::Replaced
+            };
+            self.news(News::Left(key, why, old.take_place()));
         }
         self.news(News::Joined(new.peer.clone()));
         rows.live.insert(key, new.clone());

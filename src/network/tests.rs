@@ -1,6 +1,7 @@
 //! Tests of connections between nodes on loopback.
 
 mod hostile;
+mod relayed;
 mod reserved;
 
 use std::{

@@ -12,18 +12,43 @@ pub(super) struct Rate {
 /// A token bucket with a [`Rate`].
 #[derive(Clone, Debug)]
 pub(super) struct Allowance {
-    rate: Rate,
+    per_second: i64,
     /// In thousandths of a token.
+    full: i64,
     left: i64,
     /// The last refill, in milliseconds of a monotonic clock.
     at: u64,
 }
 
 const WHOLE: i64 = 1000;
+/// The most tokens whose thousandths do not overflow.
+const TOKENS_MAX: u64 = 1 << 50;
 
 impl Allowance {
     pub(super) fn new(rate: Rate, ticks: u64) -> Allowance {
-        Allowance { rate, left: i64::from(rate.burst) * WHOLE, at: ticks }
+        Allowance::of(rate.burst.into(), rate.per_second.into(), ticks)
+    }
+
+    /// A bucket for numbers that are too large for a [`Rate`], such as bytes.
+    pub(super) fn of(burst: u64, per_second: u64, ticks: u64) -> Allowance {
+        let [burst, per_second] = [burst, per_second].map(|tokens| tokens.min(TOKENS_MAX) as i64);
+        Allowance { per_second, full: burst * WHOLE, left: burst * WHOLE, at: ticks }
+    }
+
+    /// The tokens of a full bucket.
+    pub(super) fn burst(&self) -> u64 {
+        (self.full / WHOLE) as u64
+    }
+
+    /// Whether there are so many tokens.
+    pub(super) fn has(&mut self, tokens: u64, ticks: u64) -> bool {
+        self.refill(ticks);
+        self.left / WHOLE >= tokens as i64
+    }
+
+    /// Takes tokens that [`Allowance::has`] has found.
+    pub(super) fn spend(&mut self, tokens: u64) {
+        self.left -= tokens as i64 * WHOLE;
     }
 
     /// Takes a token. False: there is none.
@@ -47,19 +72,18 @@ impl Allowance {
     pub(super) fn wait_ms(&mut self, ticks: u64) -> u64 {
         self.refill(ticks);
         let lacking = (WHOLE - self.left).max(0) as u64;
-        lacking.div_ceil(u64::from(self.rate.per_second.max(1)))
+        lacking.div_ceil(self.per_second.max(1) as u64)
     }
 
     /// Whether the bucket is more than half full.
     pub(super) fn is_easy(&mut self, ticks: u64) -> bool {
         self.refill(ticks);
-        self.left * 2 > i64::from(self.rate.burst) * WHOLE
+        self.left * 2 > self.full
     }
 
     fn refill(&mut self, ticks: u64) {
         let passed = ticks.saturating_sub(self.at).min(1_000_000_000) as i64;
-        let full = i64::from(self.rate.burst) * WHOLE;
-        self.left = (self.left + passed * i64::from(self.rate.per_second)).min(full);
+        self.left = self.left.saturating_add(passed.saturating_mul(self.per_second)).min(self.full);
         self.at = self.at.max(ticks);
     }
 }

@@ -63,7 +63,8 @@ impl Shared {
     ) -> Result<Peer, ConnectError> {
         let (address, time) = (SocketAddr::V4(to), NETWORK_HANDSHAKE_TIME);
         let is_meant = |peer: &PeerLook| key.map_or(peer.address == address, |key| key == peer.key);
-        if !self.is_behind_router(to) || key.is_some() && network.peers().iter().any(is_meant) {
+        let is_direct = |peer: &PeerLook| is_meant(peer) && !peer.is_relayed();
+        if !self.is_behind_router(to) || key.is_some() && network.peers().iter().any(is_direct) {
             return network.connect(&[address], key).await;
         }
         if network.probe(address, system::random()).await {

@@ -16,7 +16,7 @@ use bytes::Bytes;
 use tokio::{
     sync::{Notify, Semaphore, watch},
     task::{JoinSet, spawn_blocking},
-    time::sleep,
+    time::{sleep, timeout},
 };
 
 use super::{Peers, Shared, ability::Family, lock};
@@ -164,6 +164,11 @@ impl Transfer {
         read.await.ok().flatten().ok_or_else(|| "the file cannot be read".to_owned())
     }
 
+    /// The pieces that are here, once a peer has the content.
+    fn held(&self) -> Option<u32> {
+        Some(self.partial.get()?.pieces().held())
+    }
+
     fn set(&self, progress: Progress) {
         self.state.send_if_modified(|state| {
             let is_new = *state != progress;
@@ -222,6 +227,7 @@ impl Shared {
             let place = shared.transfers.places.clone().acquire_owned().await;
             let ended = tokio::select! {
                 ended = shared.run(&fetching) => ended,
+                never = shared.seek_holders(fetching.track.content, || fetching.held()) => match never {},
                 () = fetching.cancelled.notified() => Err("the fetch was stopped".to_owned()),
             };
             drop(place);
@@ -327,7 +333,9 @@ impl Shared {
                 1 => "the connected peer does not have it".to_owned(),
                 many => format!("none of the {many} connected peers has it"),
             }));
-            sleep(CONTENT_ASKED_EVERY).await;
+            // A new peer may have it.
+            sleep(CONTENT_FAST).await;
+            let _ = timeout(CONTENT_ASKED_EVERY, self.introductions.next_joined()).await;
         }
     }
 

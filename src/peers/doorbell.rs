@@ -149,6 +149,7 @@ impl Shared {
         let is_in_same_home = |peer: &PeerLook| {
             let ip = peer.address.ip();
             callee.key.is_none()
+                && !peer.is_relayed()
                 && own != Some(ip)
                 && callee.addresses.iter().any(|at| at.ip() == ip)
         };

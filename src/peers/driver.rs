@@ -180,11 +180,16 @@ impl Shared {
             }
             Output::Connect { addresses, key } => {
                 self.runtime.clone().spawn(async move {
-                    if let Err(error) = self.reach(&addresses, key, INTRODUCTIONS_KEPT).await {
-                        let why = error.to_string();
-                        tracing::debug!(why, "cannot connect");
-                        self.queue.push(Input::ConnectFailed { key, addresses, why });
-                    }
+                    let why = match self.reach(&addresses, key, INTRODUCTIONS_KEPT).await {
+                        // The address itself did not answer, so it is retried with backoff.
+                        Ok(peer) if key.is_none() && !addresses.contains(&peer.address) => {
+                            "the node is connected by another way".to_owned()
+                        }
+                        Ok(_) => return,
+                        Err(error) => error.to_string(),
+                    };
+                    tracing::debug!(why, "cannot connect");
+                    self.queue.push(Input::ConnectFailed { key, addresses, why });
                 });
             }
             Output::Close { peer, why } => network.close(&peer, &why),

@@ -2,7 +2,11 @@
 //!
 //! [`crate::sync::introduction`] has the messages, the limits, and when an introduced node is called.
 
-use std::{net::SocketAddr, sync::Mutex, time::Duration};
+use std::{
+    net::SocketAddr,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
 
 use tokio::{
     sync::watch,
@@ -37,6 +41,12 @@ pub struct Introductions {
 }
 
 impl Introductions {
+    /// Waits until a node connects.
+    pub async fn next_joined(&self) {
+        // The sender is part of `self`.
+        let _ = self.joined.subscribe().changed().await;
+    }
+
     /// Wakes those that wait for a node to connect.
     pub fn note_joined(&self) {
         self.joined.send_replace(());
@@ -44,7 +54,7 @@ impl Introductions {
 }
 
 impl Shared {
-    /// Connects to a node, directly or else by an introduction. `kept`: the introductions that are not used for it.
+    /// Connects to a node, directly, by an introduction, or else through a relay (N11). `kept`: the introductions that are not used for it.
     pub(super) async fn reach(
         &self,
         addresses: &[SocketAddr],
@@ -52,6 +62,9 @@ impl Shared {
         kept: u64,
     ) -> Result<Peer, ConnectError> {
         let shared = self.me.upgrade().ok_or(ConnectError::Closed)?;
+        if let Some(peer) = key.and_then(|key| self.connected_any_way(&Who::Key(key))) {
+            return Ok(peer);
+        }
         // A task of its own: the peer may have chosen this connection already when another one is found.
         let mut direct = self.runtime.spawn(shared.call_directly(addresses.to_vec(), key));
         let early = timeout(INTRODUCTION_AFTER, &mut direct).await.ok();
@@ -79,15 +92,52 @@ impl Shared {
     }
 
     async fn introduce_keeping(&self, who: &Who, kept: u64) -> Option<Peer> {
-        if let Some(peer) = self.connected(who) {
+        if let Some(peer) = self.connected_any_way(who) {
             return Some(peer);
         }
-        let mut neighbours = self.able_peers(Family::Meeting).into_iter();
-        let own = self.node.key();
-        let may_ask = || lock(&self.introductions.wanted).take(&own, kept, system::ticks());
-        if neighbours.len() == 0 || !may_ask() {
+        if self.neighbours().is_empty() {
             return None;
         }
+        if self.may_ask_to_meet(kept) {
+            return self.meet_by_neighbours(who, true).await;
+        }
+        // Calls to strangers may have used up the introductions. A relay needs none.
+        let (Who::Key(key), network) = (who, self.network()?) else { return None };
+        network.is_own_node(key).then_some(())?;
+        network.connect_relayed(*key).await
+    }
+
+    /// Tries to replace a relayed connection by a direct one: at these addresses, and by an introduction (N11). False: the
+    /// limits of N9 allow no attempt now.
+    pub(super) fn try_direct(self: Arc<Self>, key: PublicKey, addresses: Vec<SocketAddr>) -> bool {
+        if !self.may_ask_to_meet(INTRODUCTIONS_KEPT) {
+            return false;
+        }
+        self.runtime.clone().spawn(async move {
+            let direct = self.runtime.spawn(self.clone().call_directly(addresses, Some(key)));
+            if !matches!(timeout(INTRODUCTION_AFTER, direct).await, Ok(Ok(Ok(_)))) {
+                self.meet_by_neighbours(&Who::Key(key), false).await;
+            }
+        });
+        true
+    }
+
+    /// Counts an introduction that this node asks for.
+    fn may_ask_to_meet(&self, kept: u64) -> bool {
+        lock(&self.introductions.wanted).take(&self.node.key(), kept, system::ticks())
+    }
+
+    /// The peers that may make introductions. A relayed peer does not see the address of this node.
+    fn neighbours(&self) -> Vec<PublicKey> {
+        let peers = self.network().map(Network::peers).unwrap_or_default();
+        let mut able = self.able_peers(Family::Meeting);
+        able.retain(|key| peers.iter().any(|look| look.key == *key && !look.is_relayed()));
+        able
+    }
+
+    /// Asks the neighbours for a node, and calls it. `may_relay`: a relay is tried after the first failure.
+    async fn meet_by_neighbours(&self, who: &Who, mut may_relay: bool) -> Option<Peer> {
+        let mut neighbours = self.neighbours().into_iter();
         let request = Request::Meet(*who).encode();
         let (mut asking, mut called) = (JoinSet::new(), Vec::new());
         while called.len() < INTRODUCTION_ADDRESSES {
@@ -102,13 +152,22 @@ impl Shared {
                 asking.spawn_on(asked, &self.runtime);
             }
             let Ok(Ok(Some((neighbour, found)))) = asking.join_next().await? else { continue };
-            let is_new = !called.contains(&found.address);
-            if is_new && who.is(&found.key, found.address) && self.may_call(&neighbour, &found) {
+            let key = found.key;
+            let is_meant = who.is(&key, found.address) || who.shares_router(found.address);
+            if !is_meant || !self.may_connect(&key) {
+                continue;
+            }
+            if !called.contains(&found.address) && self.may_call(&neighbour, &found) {
                 tracing::debug!(node = %found.key, by = %neighbour.key, "introduced");
                 called.push(found.address);
                 if let Some(peer) = self.call(&neighbour.key, found).await {
                     return Some(peer);
                 }
+            }
+            if std::mem::take(&mut may_relay)
+                && let Some(peer) = self.network()?.connect_relayed(key).await
+            {
+                return Some(peer);
             }
         }
         None
@@ -164,9 +223,11 @@ impl Shared {
 
     /// Whether this node calls one that a neighbour has introduced.
     fn may_call(&self, neighbour: &PeerLook, node: &Introduced) -> bool {
-        node.key != self.node.key()
-            && node.is_callable(neighbour.address)
-            && !lock(&self.liars).contains(&node.key)
+        self.may_connect(&node.key) && node.is_callable(neighbour.address)
+    }
+
+    fn may_connect(&self, key: &PublicKey) -> bool {
+        *key != self.node.key() && !lock(&self.liars).contains(key)
     }
 
     /// Answers a request for an introduction. `None` if it is malformed.
@@ -187,9 +248,9 @@ impl Shared {
             return None;
         }
         let able = self.able_peers(Family::Meeting);
-        let wanted = self.look(|look| {
-            who.is(&look.key, look.address) && look.key != *asking && able.contains(&look.key)
-        })?;
+        let exact = self.look(|look| who.is(&look.key, look.address) && look.key != *asking);
+        let wanted = exact.or_else(|| self.only_peer_behind(who));
+        let wanted = wanted.filter(|look| look.key != *asking && able.contains(&look.key))?;
         let asking = self.look(|look| look.key == *asking)?;
         let is_liar = |look: &PeerLook| lock(&self.liars).contains(&look.key);
         if is_liar(&wanted) || is_liar(&asking) {
@@ -202,6 +263,13 @@ impl Shared {
             shared.ask_newer(&to, family, call, ANSWER_BYTES_MAX, patience).await
         });
         Some(wanted)
+    }
+
+    /// The directly connected peer at the public IP address of `who`, unless there are several.
+    fn only_peer_behind(&self, who: &Who) -> Option<PeerLook> {
+        let mut peers = self.network()?.peers();
+        peers.retain(|look| !look.is_relayed() && who.shares_router(look.address));
+        peers.pop().filter(|_| peers.is_empty())
     }
 
     /// Calls a node that a neighbour has introduced, at the same time as that node calls this one.
@@ -231,7 +299,7 @@ impl Shared {
         })
     }
 
-    /// Waits until such a peer is connected.
+    /// Waits until such a peer is directly connected.
     pub(super) async fn wait_for_peer(
         &self,
         is_meant: impl Fn(&PeerLook) -> bool,
@@ -246,12 +314,19 @@ impl Shared {
         found.map(|look| Peer { key: look.key, address: look.address, outbound: look.outbound })
     }
 
+    /// A directly connected node.
     fn connected(&self, who: &Who) -> Option<Peer> {
-        let look = self.look(|look| who.is(&look.key, look.address))?;
+        self.connected_any_way(who).filter(|peer| !peer.is_relayed())
+    }
+
+    fn connected_any_way(&self, who: &Who) -> Option<Peer> {
+        let look =
+            self.network()?.peers().into_iter().find(|look| who.is(&look.key, look.address))?;
         Some(Peer { key: look.key, address: look.address, outbound: look.outbound })
     }
 
+    /// A directly connected peer. Relayed peers take no part in introductions.
     fn look(&self, is_meant: impl Fn(&PeerLook) -> bool) -> Option<PeerLook> {
-        self.network().map(Network::peers)?.into_iter().find(is_meant)
+        self.network()?.peers().into_iter().find(|look| !look.is_relayed() && is_meant(look))
     }
 }

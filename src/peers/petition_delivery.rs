@@ -152,8 +152,9 @@ impl Shared {
         if network.peers().iter().any(|peer| peer.key == host) {
             return true;
         }
-        let addresses = spawn_blocking(move || self.host_addresses(&host, beacon)).await;
-        let met = network.connect(&addresses.unwrap_or_default(), Some(host)).await;
+        let shared = self.clone();
+        let addresses = spawn_blocking(move || shared.host_addresses(&host, beacon)).await;
+        let met = self.reach(&addresses.unwrap_or_default(), Some(host), INTRODUCTIONS_KEPT).await;
         met.inspect_err(|why| tracing::debug!(%host, %why, "cannot connect to a host of the page"))
             .is_ok()
     }

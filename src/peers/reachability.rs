@@ -360,7 +360,7 @@ impl Shared {
     /// The peers that are connected directly, across the internet.
     fn public_peers(&self) -> Vec<Peer> {
         let looks = self.network().map(Network::peers).unwrap_or_default().into_iter();
-        let public = looks.filter(|look| is_global(&look.address));
+        let public = looks.filter(|look| is_global(&look.address) && !look.is_relayed());
         public
             .map(|look| Peer { key: look.key, address: look.address, outbound: look.outbound })
             .collect()

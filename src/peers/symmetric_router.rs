@@ -1,7 +1,7 @@
 //! Notices a router that gives this node another public port for each peer.
 //!
 //! RFC 4787 calls this address-dependent mapping, older texts a symmetric NAT. Other nodes behind routers cannot connect
-//! to such a node, since no peer can tell them its port (N9).
+//! directly to such a node, since no peer can tell them its port (N9). They connect through a relay (N11).
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -53,8 +53,8 @@ fn words(ip: Ipv4Addr, ports: &BTreeSet<u16>, port: u16) -> String {
     let ports: Vec<String> = ports.iter().take(PORTS_SHOWN).map(ToString::to_string).collect();
     format!(
         "this node's router gives it another port for each peer ({ip}, ports {}), so nodes behind other \
-         routers cannot connect to it. Turn on UPnP in the router, forward UDP port {port} to this \
-         machine, or use IPv6. Pages still arrive from peers that both sides reach",
+         routers connect to it through a relay, which is slower. For direct connections turn on UPnP \
+         in the router, forward UDP port {port} to this machine, or use IPv6",
         ports.join(", ")
     )
 }

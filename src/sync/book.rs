@@ -232,7 +232,9 @@ impl Book {
         });
         let known = self.met.remove(&key).or_else(|| self.heard.remove(&key));
         let mut known = known.unwrap_or_else(|| Known::new(None, Source { how, ..source }, now));
-        known.note(address);
+        if !super::introduction::is_relayed(address) {
+            known.note(address);
+        }
         (known.met, known.tries.next) = (now.unix, 0);
         self.met.insert(key, known);
         self.thin_met(&key);

@@ -558,6 +558,19 @@ impl SyncEngine {
         }
     }
 
+    /// Sends this node's beacon to the relayed peers, which then try its new addresses (N11).
+    pub(crate) fn greet_relayed(&mut self) {
+        let peers = self.manager.peers.iter().map(|(key, peer)| (*key, peer.address));
+        let relayed: Vec<_> =
+            peers.filter(|(_, at)| super::introduction::is_relayed(*at)).collect();
+        relayed.into_iter().for_each(|(key, address)| self.greet(&key, address, true));
+    }
+
+    /// Notes that a peer is of use as a relay, so that it is among the last to be replaced (N7, N11).
+    pub(crate) fn note_relay(&mut self, key: &PublicKey) {
+        self.manager.gave_news(key);
+    }
+
     fn greet(&mut self, key: &PublicKey, seen_as: SocketAddr, is_first: bool) {
         let beacon = self.beacon.iter().filter(|_| is_first);
         let hello = Hello {

@@ -86,6 +86,11 @@ impl Who {
         }
     }
 
+    /// Whether a node at this address may be meant, since its router gives it another port for each peer.
+    pub(crate) fn shares_router(&self, address: SocketAddr) -> bool {
+        matches!(self, Who::At(meant) if meant.ip() == address.ip() && is_public(meant.ip()))
+    }
+
     fn write(&self) -> Rdata {
         match self {
             Who::Key(key) => Rdata(Box::from(*key.as_bytes())),
@@ -171,6 +176,11 @@ impl Request {
 /// Whether an address is on the internet.
 pub(super) fn is_public(ip: IpAddr) -> bool {
     reach(ip) == Some(2)
+}
+
+/// Whether the address of a peer is that of its relay, which the port 0 marks (N11). No node can be called there.
+pub(crate) fn is_relayed(address: SocketAddr) -> bool {
+    address.port() == 0
 }
 
 /// From how far an address is reached: this machine, a private network, or the internet. `None`: no node has it.
@@ -275,6 +285,15 @@ mod tests {
     fn introduced(at: &str) -> Introduced {
         let beacon = Beacon::sign(&secret(1), &[address("192.168.1.1:31415")], EXPIRES).ok();
         Introduced { key: secret(1).public(), beacon, address: address(at) }
+    }
+
+    /// N9 accepts: another port of a public address, and of no other address.
+    #[test]
+    fn a_public_address_may_have_another_port() {
+        let check = |meant, seen| Who::At(address(meant)).shares_router(address(seen));
+        assert!(check("192.0.2.1:7", "192.0.2.1:8"));
+        assert!(!check("192.0.2.1:7", "192.0.2.2:7"));
+        assert!(!check("127.0.0.1:7", "127.0.0.1:8") && !check("10.0.0.1:7", "10.0.0.1:8"));
     }
 
     /// N9 accepts: a node by its key, the id of its short beacon, or its address.

@@ -58,7 +58,8 @@ impl SyncEngine {
         peer.is_named.get_or_insert_with(is_named);
         peer.greeted = true;
         peer.program = hello.program.clone();
-        peer.seen_as = hello.seen_as.read();
+        peer.seen_as =
+            hello.seen_as.read().filter(|_| !super::introduction::is_relayed(peer.address));
         let ticks = (now.ticks / 1000) as i64;
         peer.clock = Some(i64::try_from(hello.time).unwrap_or(i64::MAX) - ticks);
         if let Some(beacon) = beacon {

@@ -15,7 +15,7 @@ fn slow(rate: &str) -> String {
 }
 
 /// A WAV file of this size with noise.
-fn noise(size: usize) -> Vec<u8> {
+pub fn noise(size: usize) -> Vec<u8> {
     let data = size - 44;
     let mut bytes = b"RIFF".to_vec();
     bytes.extend((data as u32 + 36).to_le_bytes());

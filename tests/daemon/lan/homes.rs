@@ -115,18 +115,20 @@ fn two_homes_meet_through_a_neighbour() {
     internet.expect_no_strays();
 }
 
-/// N9 refuses: a node whose router changes its port. Its own reports say so, and those of others do not.
+/// N9 refuses: a node whose router changes its port. Its own reports say so, and those of others do not. Without a relay no
+/// connection is made.
 #[test]
 fn a_symmetric_router_is_named() {
     let mut internet = Internet::new();
     let servers = [internet.machine(), internet.machine()];
     let homes = [internet.home(1, Router::Usual), internet.home(1, Router::Symmetric)];
-    let _common = servers.each_ref().map(|server| Node::start(server, &knowing(&[])));
+    let settings = format!("{}\nrelay = false", knowing(&[]));
+    let _common = servers.each_ref().map(|server| Node::start(server, &settings));
     let contacts = knowing(&[&servers[0], &servers[1]]);
     let [ann, ben] = homes.each_ref().map(|home| Node::start(&home.machines[0], &contacts));
     let said = "another port for each peer";
     ben.types_until(&["peers"], said);
-    ben.types_until(&["status"], said);
+    assert!(ben.types_until(&["status"], said).contains("through a relay"));
     let refused = ann.try_types(&["connect", &key_of(&ben)]).expect_err("there is no way");
     assert!(refused.contains("could introduce it"), "{refused}");
     ann.types_until(&["peers", "--json"], &servers[1].address.to_string());

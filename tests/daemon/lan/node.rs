@@ -62,7 +62,7 @@ impl Node {
         node
     }
 
-    fn new(machine: &Machine, peers: &str) -> Node {
+    pub fn new(machine: &Machine, peers: &str) -> Node {
         let node = Node { home: Home::new(), address: machine.address, clock: None, daemon: None };
         node.configure(peers);
         node
@@ -107,11 +107,16 @@ impl Node {
 
     /// Starts it again with its data, perhaps on another machine.
     pub fn run(&mut self, machine: &Machine) {
+        self.run_with_http(machine, "off");
+    }
+
+    /// [`Node::run`] with this address for HTTP.
+    pub fn run_with_http(&mut self, machine: &Machine, http: &str) {
         let config = self.file("djdns.toml");
         let mut command = self.program(&tool("ip"));
         command.args(machine.inside()).args([PROGRAM, "serve", "--dns", "127.0.0.1:0"]);
         command
-            .args(["--http", "off", "--upstream", NO_UPSTREAM, "--config", &config, "--data-dir"])
+            .args(["--http", http, "--upstream", NO_UPSTREAM, "--config", &config, "--data-dir"])
             .arg(self.home.data_dir());
         // Commands use the file `stderr`.
         command.stderr(File::create(self.file("log")).expect("the home is there"));

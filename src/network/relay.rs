@@ -1,0 +1,96 @@
+//! Connections through a common neighbour, for nodes that cannot connect directly (N11).
+//!
+//! A relayed connection is a whole QUIC connection with its own TLS. Its packets travel as datagrams (RFC 9221) on the two
+//! direct connections with the relay. It runs on a second endpoint, whose socket is the [`switch::Switch`]. The addresses of
+//! that socket stay in this module: everywhere else a relayed peer has the IP address of its relay, and the port 0.
+//!
+//! ```text
+//! caller ── Forward(callee, packet) ──> relay ── Deliver(caller, packet) ──> callee
+//! ```
+
+use std::sync::Arc;
+
+use quinn::{Endpoint, IdleTimeout, TokioRuntime, TransportConfig, VarInt};
+
+pub(crate) use self::quota::{RelayLimits, RelayStats};
+use self::{connect::Calls, switch::Switch};
+use super::{Bounds, Network, NetworkError, quic, reset, transport};
+use crate::{
+    key::{PublicKey, SecretKey},
+    limits::{RELAY_IDLE, RELAY_KEEP_ALIVE},
+};
+
+mod connect;
+mod health;
+mod quota;
+mod routes;
+mod switch;
+mod wire;
+
+/// Decides whether a node belongs to the pages of this node.
+pub(crate) type OwnNodes = Arc<dyn Fn(&PublicKey) -> bool + Send + Sync>;
+
+/// The endpoint of relayed connections, and what this node forwards.
+pub(super) struct Relaying {
+    switch: Arc<Switch>,
+    endpoint: Endpoint,
+    client: quinn::ClientConfig,
+    calls: Calls,
+}
+
+impl Relaying {
+    pub(super) fn new(
+        key: &SecretKey,
+        bounds: &Bounds,
+        ticks: fn() -> u64,
+    ) -> Result<Relaying, NetworkError> {
+        let (mut client, mut server) = quic(key, bounds)?;
+        client.transport_config(relayed_transport(bounds, true));
+        server.transport_config(relayed_transport(bounds, false));
+        let switch = Arc::new(Switch::new(ticks));
+        let (config, runtime) =
+            (reset::endpoint_config(key, routes::LOCAL), Arc::new(TokioRuntime));
+        let endpoint =
+            Endpoint::new_with_abstract_socket(config, Some(server), switch.clone(), runtime)?;
+        Ok(Relaying { switch, endpoint, client, calls: Calls::default() })
+    }
+}
+
+/// Only the caller sends keep-alives, and packets keep the size that every QUIC path carries.
+fn relayed_transport(bounds: &Bounds, is_caller: bool) -> Arc<TransportConfig> {
+    let idle = IdleTimeout::from(VarInt::from_u32(RELAY_IDLE.as_millis() as u32));
+    let mut transport = transport(bounds);
+    transport
+        .mtu_discovery_config(None)
+        .max_idle_timeout(Some(idle))
+        .keep_alive_interval(is_caller.then_some(RELAY_KEEP_ALIVE));
+    Arc::new(transport)
+}
+
+impl Network {
+    /// The node that relays the connection with a peer. `None` for a direct connection, or without one.
+    pub(crate) fn relay_of(&self, key: &PublicKey) -> Option<PublicKey> {
+        let live = self.0.table.get(key).filter(|live| live.peer.is_relayed())?;
+        Some(self.0.relaying.switch.path(live.connection.remote_address())?.relay)
+    }
+
+    /// Sets how much this node forwards for its peers. `None`, as at the start: nothing.
+    pub(crate) fn set_relay_limits(&self, limits: Option<RelayLimits>) {
+        self.0.relaying.switch.set_limits(limits);
+    }
+
+    /// Sets which nodes get the generous limits, and are preferred as relays.
+    pub(crate) fn set_own_nodes(&self, own: OwnNodes) {
+        self.0.relaying.switch.set_own_nodes(own);
+    }
+
+    /// Whether a node belongs to the pages of this node.
+    pub(crate) fn is_own_node(&self, key: &PublicKey) -> bool {
+        self.0.relaying.switch.is_own(key)
+    }
+
+    /// What this node has forwarded.
+    pub(crate) fn relay_stats(&self) -> RelayStats {
+        self.0.relaying.switch.stats()
+    }
+}

@@ -1,0 +1,131 @@
+//! Decides from the counters of a relayed connection whether its relay works (N11).
+//!
+//! Only acknowledgements of the peer count, which a relay cannot forge. Times are arguments, in milliseconds of a monotonic
+//! clock.
+
+use std::time::Duration;
+
+use crate::limits::*;
+
+/// The counters of a relayed connection at one moment.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Sample {
+    /// Sent frames that the peer has to acknowledge.
+    pub sent_frames: u64,
+    /// Received acknowledgements.
+    pub acks: u64,
+    pub sent_packets: u64,
+    pub lost_packets: u64,
+    pub round_trip: Duration,
+    /// The shortest round trip to a directly connected peer.
+    pub direct_round_trip: Duration,
+    /// Whether the relay has left, or has reported that it does not forward.
+    pub is_broken: bool,
+}
+
+/// The condition of a relay.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Condition {
+    Good,
+    /// It delays packets, or drops many.
+    Poor,
+    /// Nothing passes.
+    Down,
+    /// Nothing has passed for [`RELAY_GRACE`].
+    Lost,
+}
+
+#[derive(Default)]
+pub(super) struct Health {
+    last: Sample,
+    /// Since when an acknowledgement is missing, and since when the relay is down.
+    waiting_since: Option<u64>,
+    down_since: Option<u64>,
+    /// Consecutive checks with a long round trip.
+    slow: u32,
+    /// When the count of losses began, and the counters then.
+    window: Option<(u64, Sample)>,
+}
+
+impl Health {
+    pub(super) fn check(&mut self, sample: Sample, now: u64) -> Condition {
+        let last = std::mem::replace(&mut self.last, sample);
+        let has_lasted = |since: u64, time: Duration| now - since >= time.as_millis() as u64;
+        if sample.acks > last.acks {
+            self.waiting_since = None;
+            // The round trip is an average, which falls slowly after a change to a faster relay.
+            let is_slow = sample.round_trip > RELAY_DELAY + sample.direct_round_trip * 2
+                && sample.round_trip > last.round_trip * 9 / 10;
+            self.slow = if is_slow { self.slow + 1 } else { 0 };
+        } else if sample.sent_frames > last.sent_frames {
+            self.waiting_since.get_or_insert(now);
+        }
+        if sample.is_broken || self.waiting_since.is_some_and(|at| has_lasted(at, RELAY_STALLED)) {
+            (self.slow, self.window) = (0, None);
+            let is_lost = has_lasted(*self.down_since.get_or_insert(now), RELAY_GRACE);
+            return if is_lost { Condition::Lost } else { Condition::Down };
+        }
+        self.down_since = None;
+        let (since, first) = *self.window.get_or_insert((now, sample));
+        let sent = sample.sent_packets.saturating_sub(first.sent_packets);
+        let lost = sample.lost_packets.saturating_sub(first.lost_packets);
+        let is_counted = sent >= RELAY_LOSS_PACKETS && has_lasted(since, RELAY_LOSS_TIME);
+        if is_counted {
+            self.window = Some((now, sample));
+        }
+        let is_lossy = is_counted && lost * 100 >= sent * RELAY_LOSS_PERCENT;
+        if is_lossy || self.slow >= RELAY_DELAY_CHECKS { Condition::Poor } else { Condition::Good }
+    }
+
+    /// Forgets the delays and losses of the last relay.
+    pub(super) fn relay_changed(&mut self) {
+        (self.slow, self.window) = (0, None);
+    }
+
+    /// Whether the peer has acknowledged all that was sent.
+    pub(super) fn is_answering(&self) -> bool {
+        self.waiting_since.is_none() && self.down_since.is_none()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The first condition that is not good within a minute, and its second.
+    fn first_trouble(sample: impl Fn(u64) -> Sample) -> Option<(Condition, u64)> {
+        let mut health = Health::default();
+        let mut all = (1..60).map(|second| (health.check(sample(second), second * 1000), second));
+        all.find(|(condition, _)| *condition != Condition::Good)
+    }
+
+    fn busy(second: u64) -> Sample {
+        let (count, round_trip) = (second * 10, Duration::from_millis(300));
+        let counted = Sample { sent_frames: count, acks: count, ..Sample::default() };
+        Sample { sent_packets: count, round_trip, ..counted }
+    }
+
+    /// N11 accepts: a relay of an idle connection, one that loses a few packets, and one behind a slow line.
+    #[test]
+    fn a_working_relay_is_kept() {
+        let long = Duration::from_secs(2);
+        assert_eq!(first_trouble(|_| busy(1)), None);
+        assert_eq!(first_trouble(|at| Sample { lost_packets: at, ..busy(at) }), None);
+        let far = |at| Sample { round_trip: long, direct_round_trip: long / 2, ..busy(at) };
+        assert_eq!(first_trouble(far), None);
+    }
+
+    /// N11 refuses: a relay that drops everything, drops much, delays, or has left.
+    #[test]
+    fn a_failing_relay_is_noticed_in_seconds() {
+        let silent = |at: u64| Sample { acks: at.min(2), ..busy(at) };
+        assert_eq!(first_trouble(silent), Some((Condition::Down, 7)));
+        let lossy = |at| Sample { lost_packets: at * 3, ..busy(at) };
+        assert_eq!(first_trouble(lossy), Some((Condition::Poor, 6)));
+        let slow = |at| Sample { round_trip: Duration::from_secs(2), ..busy(at) };
+        assert_eq!(first_trouble(slow), Some((Condition::Poor, 3)));
+        let (mut health, left) = (Health::default(), Sample { is_broken: true, ..busy(1) });
+        assert_eq!(health.check(left, 0), Condition::Down);
+        assert_eq!(health.check(left, RELAY_GRACE.as_millis() as u64), Condition::Lost);
+    }
+}

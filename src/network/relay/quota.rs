@@ -1,0 +1,242 @@
+//! Decides for which pairs of nodes a relay forwards, and how much (N11).
+//!
+//! Pairs of the relay's own nodes and pairs with a stranger have separate totals, so that strangers take nothing from the own
+//! nodes. A part of each total is reserved for light traffic, so that one download does not stop the votes of other pairs.
+//! Times are arguments, in milliseconds of a monotonic clock.
+
+use std::collections::BTreeMap;
+
+use super::wire::KeyBytes;
+use crate::{limits::*, network::token_bucket::Allowance};
+
+/// How many bytes a relay forwards. 0: no limit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct RelayLimits {
+    /// Per second, between nodes of its own pages: in total, and for one pair.
+    pub rate: u64,
+    pub pair_rate: u64,
+    /// Per second, for all other pairs.
+    pub stranger_rate: u64,
+    pub stranger_pair_rate: u64,
+    /// Per day, for all other pairs.
+    pub stranger_daily: u64,
+}
+
+/// What a relay has forwarded since its start.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct RelayStats {
+    /// Pairs for which it forwards now.
+    pub pairs: usize,
+    pub own_bytes: u64,
+    pub stranger_bytes: u64,
+    /// Bytes that exceeded a limit.
+    pub dropped_bytes: u64,
+}
+
+/// What happens to a packet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Verdict {
+    Forward,
+    OverLimit,
+    /// Neither node has asked for this pair.
+    NoPair,
+}
+
+/// The pairs of a relay, and its totals.
+pub(super) struct Quota {
+    limits: RelayLimits,
+    /// By the node that asked, and the other node.
+    pairs: BTreeMap<(KeyBytes, KeyBytes), Pair>,
+    own: Vec<Allowance>,
+    strangers: Vec<Allowance>,
+}
+
+struct Pair {
+    is_own: bool,
+    rate: Option<Allowance>,
+    light: Allowance,
+    used_at: u64,
+}
+
+const DAY_SECONDS: u64 = 86_400;
+
+fn per_second(rate: u64, now: u64) -> Option<Allowance> {
+    (rate > 0).then(|| Allowance::of(rate.max(RELAY_BURST_MIN), rate, now))
+}
+
+impl RelayLimits {
+    fn of_pair(&self, is_own: bool, now: u64) -> Option<Allowance> {
+        per_second(if is_own { self.pair_rate } else { self.stranger_pair_rate }, now)
+    }
+}
+
+impl Pair {
+    fn is_forgotten(&self, now: u64) -> bool {
+        now.saturating_sub(self.used_at) >= RELAY_FORGOTTEN.as_millis() as u64
+    }
+}
+
+impl Quota {
+    pub(super) fn new(limits: RelayLimits, now: u64) -> Quota {
+        let daily = limits.stranger_daily;
+        let daily = (daily > 0).then(|| Allowance::of(daily, daily.div_ceil(DAY_SECONDS), now));
+        Quota {
+            limits,
+            pairs: BTreeMap::new(),
+            own: per_second(limits.rate, now).into_iter().collect(),
+            strangers: per_second(limits.stranger_rate, now).into_iter().chain(daily).collect(),
+        }
+    }
+
+    pub(super) fn limits(&self) -> RelayLimits {
+        self.limits
+    }
+
+    pub(super) fn pairs(&self) -> usize {
+        self.pairs.len()
+    }
+
+    /// Adds a pair at the request of `from`. False: that node has too many. A pair counts only for the node that asked, so
+    /// that strangers cannot use up the pairs of another node.
+    pub(super) fn open(&mut self, from: KeyBytes, to: KeyBytes, is_own: bool, now: u64) -> bool {
+        if let Some(pair) = find(&mut self.pairs, from, to) {
+            pair.used_at = now;
+            return true;
+        }
+        let opened = self.pairs.range((from, [0; 32])..=(from, [u8::MAX; 32]));
+        let strangers = opened.clone().filter(|(_, pair)| !pair.is_own).count();
+        if opened.count() >= RELAY_PAIRS_MAX || !is_own && strangers >= RELAY_STRANGER_PAIRS_MAX {
+            return false;
+        }
+        let light = Allowance::of(RELAY_LIGHT_BURST, RELAY_LIGHT_RATE, now);
+        let rate = self.limits.of_pair(is_own, now);
+        self.pairs.insert((from, to), Pair { is_own, rate, light, used_at: now });
+        true
+    }
+
+    /// Counts a packet between two nodes.
+    pub(super) fn pass(
+        &mut self,
+        [from, to]: [KeyBytes; 2],
+        bytes: u64,
+        stats: &mut RelayStats,
+        now: u64,
+    ) -> Verdict {
+        let Some(pair) = find(&mut self.pairs, from, to) else { return Verdict::NoPair };
+        pair.used_at = now;
+        let (totals, forwarded) = match pair.is_own {
+            true => (&mut self.own, &mut stats.own_bytes),
+            false => (&mut self.strangers, &mut stats.stranger_bytes),
+        };
+        let is_light = pair.light.has(bytes, now);
+        let fits = |total: &mut Allowance| {
+            let reserved = if is_light { 0 } else { total.burst() / RELAY_RESERVE_SHARE };
+            total.has(bytes + reserved, now)
+        };
+        if !(pair.rate.iter_mut().all(|rate| rate.has(bytes, now)) && totals.iter_mut().all(fits)) {
+            stats.dropped_bytes += bytes;
+            return Verdict::OverLimit;
+        }
+        let light = is_light.then_some(&mut pair.light);
+        totals.iter_mut().chain(&mut pair.rate).chain(light).for_each(|one| one.spend(bytes));
+        *forwarded += bytes;
+        Verdict::Forward
+    }
+
+    /// Removes the pairs of a node that has left. Returns the other node of each.
+    pub(super) fn leave(&mut self, node: &KeyBytes) -> Vec<KeyBytes> {
+        let left = self.pairs.extract_if(.., |(from, to), _| from == node || to == node);
+        left.map(|((from, to), _)| if from == *node { to } else { from }).collect()
+    }
+
+    /// Forgets unused pairs, and decides again which pairs are of own nodes.
+    pub(super) fn refresh(&mut self, is_own: impl Fn(&KeyBytes) -> bool, now: u64) {
+        self.pairs.retain(|_, pair| !pair.is_forgotten(now));
+        for ((from, to), pair) in &mut self.pairs {
+            let is_own = is_own(from) && is_own(to);
+            if is_own != pair.is_own {
+                (pair.is_own, pair.rate) = (is_own, self.limits.of_pair(is_own, now));
+            }
+        }
+    }
+}
+
+fn find(
+    pairs: &mut BTreeMap<(KeyBytes, KeyBytes), Pair>,
+    one: KeyBytes,
+    other: KeyBytes,
+) -> Option<&mut Pair> {
+    let key = if pairs.contains_key(&(one, other)) { (one, other) } else { (other, one) };
+    pairs.get_mut(&key)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LIMITS: RelayLimits = RelayLimits {
+        rate: RELAY_RATE,
+        pair_rate: RELAY_PAIR_RATE,
+        stranger_rate: RELAY_STRANGER_RATE,
+        stranger_pair_rate: RELAY_STRANGER_PAIR_RATE,
+        stranger_daily: RELAY_STRANGER_DAILY,
+    };
+
+    fn node(n: u16) -> KeyBytes {
+        let mut key = [0; 32];
+        key[..2].copy_from_slice(&n.to_be_bytes());
+        key
+    }
+
+    /// Sends packets until one is dropped. Returns the forwarded bytes.
+    fn flood(quota: &mut Quota, pair: [u16; 2], now: u64) -> u64 {
+        let mut stats = RelayStats::default();
+        while quota.pass(pair.map(node), 1024, &mut stats, now) == Verdict::Forward {}
+        stats.own_bytes + stats.stranger_bytes
+    }
+
+    /// N11 accepts: a pair of own nodes at its full rate, while a thousand strangers send all that they can.
+    #[test]
+    fn strangers_take_nothing_from_own_nodes() {
+        let mut quota = Quota::new(LIMITS, 0);
+        let strangers = 10..1010;
+        assert!(strangers.clone().all(|n| quota.open(node(n), node(1), false, 0)));
+        assert!(quota.open(node(1), node(2), true, 0));
+        for now in [0, 1000, 2000] {
+            let taken: u64 = strangers.clone().map(|n| flood(&mut quota, [n, 1], now)).sum();
+            assert_eq!(taken, RELAY_STRANGER_RATE);
+            assert_eq!(flood(&mut quota, [2, 1], now), RELAY_PAIR_RATE);
+        }
+    }
+
+    /// N11 accepts: light traffic of strangers after downloads have used up the day's bytes.
+    #[test]
+    fn downloads_leave_capacity_for_votes() {
+        let daily = 64 << 20;
+        let mut quota = Quota::new(RelayLimits { stranger_daily: daily, ..LIMITS }, 0);
+        assert!([1, 3].iter().all(|n| quota.open(node(*n), node(n + 1), false, 0)));
+        assert_eq!(flood(&mut quota, [1, 2], 0), RELAY_STRANGER_PAIR_RATE);
+        let taken: u64 = (1..1000).map(|second| flood(&mut quota, [1, 2], second * 1000)).sum();
+        assert!((daily * 3 / 4..daily).contains(&taken), "{taken}");
+        assert_eq!(flood(&mut quota, [3, 4], 999_000), RELAY_LIGHT_BURST);
+    }
+
+    /// N11 refuses: packets of a pair that was not requested, has left or was unused, and too many pairs of one node.
+    #[test]
+    fn pairs_are_limited_and_forgotten() {
+        let (mut quota, mut stats) = (Quota::new(LIMITS, 0), RelayStats::default());
+        assert_eq!(quota.pass([1, 2].map(node), 1, &mut stats, 0), Verdict::NoPair);
+        let mut open = |is_own, to: std::ops::Range<u16>| {
+            to.filter(|n| quota.open(node(1), node(*n), is_own, 0)).count()
+        };
+        assert_eq!(open(false, 2..100), RELAY_STRANGER_PAIRS_MAX);
+        assert_eq!(open(true, 100..200), RELAY_PAIRS_MAX - RELAY_STRANGER_PAIRS_MAX);
+        assert_eq!(quota.leave(&node(2)), [node(1)]);
+        assert_eq!(quota.pass([1, 2].map(node), 1, &mut stats, 0), Verdict::NoPair);
+        assert_eq!(flood(&mut quota, [3, 1], 1), RELAY_STRANGER_PAIR_RATE);
+        let later = RELAY_FORGOTTEN.as_millis() as u64;
+        quota.refresh(|_| true, later);
+        assert_eq!(quota.pairs(), 1);
+        assert_eq!(flood(&mut quota, [3, 1], later), RELAY_PAIR_RATE, "it has joined a page");
+    }
+}

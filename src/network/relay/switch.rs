@@ -1,0 +1,329 @@
+//! Moves relayed packets between direct connections and the endpoint for relayed connections, whose socket it is (N11).
+//!
+//! [`super::quota`] decides what is forwarded for peers, and [`super::routes`] where the packets of this node go.
+
+use std::{
+    collections::HashMap,
+    fmt,
+    io::{self, IoSliceMut},
+    net::{IpAddr, SocketAddr},
+    pin::Pin,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    task::{Context, Poll},
+    time::Duration,
+};
+
+use bytes::Bytes;
+use quinn::{
+    AsyncUdpSocket, Connection, UdpPoller,
+    udp::{RecvMeta, Transmit},
+};
+use tokio::sync::mpsc;
+
+use super::{
+    OwnNodes,
+    quota::{Quota, RelayLimits, RelayStats, Verdict},
+    routes::{LOCAL, Path, Routes},
+    wire::{End, KeyBytes, Kind, Message, Reader},
+};
+use crate::{
+    key::{PublicKey, RawKey},
+    limits::{RELAY_CHECKED_EVERY, RELAY_INBOX_PACKETS},
+};
+
+pub(super) struct Switch {
+    ticks: fn() -> u64,
+    state: Mutex<State>,
+    /// Packets for the endpoint, with their senders.
+    arriving: mpsc::Sender<(SocketAddr, Bytes)>,
+    inbox: Mutex<mpsc::Receiver<(SocketAddr, Bytes)>>,
+}
+
+struct State {
+    carriers: HashMap<KeyBytes, Carrier>,
+    routes: Routes,
+    /// `None`: this node does not relay.
+    quota: Option<Quota>,
+    stats: RelayStats,
+    own: OwnNodes,
+    swept_at: u64,
+}
+
+/// A direct connection with a peer that accepts datagrams. Released nodes accept none, and so get nothing.
+struct Carrier {
+    key: PublicKey,
+    connection: Connection,
+    is_own: bool,
+    /// Messages sent, modulo 256.
+    sent: u8,
+    /// When it last failed as a relay, in ticks.
+    failed_at: Option<u64>,
+}
+
+/// A peer that may be asked to relay.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Candidate {
+    pub key: PublicKey,
+    pub failed_at: Option<u64>,
+}
+
+impl Carrier {
+    fn send(&mut self, message: &Message) {
+        let Some(bytes_max) = self.connection.max_datagram_size() else { return };
+        self.sent = self.sent.wrapping_add(1);
+        for datagram in message.write(bytes_max, self.sent).into_iter().flatten() {
+            // The relayed connection repeats what is lost.
+            let _ = self.connection.send_datagram(datagram);
+        }
+    }
+
+    fn ip(&self) -> IpAddr {
+        self.connection.remote_address().ip().to_canonical()
+    }
+}
+
+impl Switch {
+    pub(super) fn new(ticks: fn() -> u64) -> Switch {
+        let (arriving, inbox) = mpsc::channel(RELAY_INBOX_PACKETS);
+        let state = State {
+            carriers: HashMap::new(),
+            routes: Routes::default(),
+            quota: None,
+            stats: RelayStats::default(),
+            own: Arc::new(|_| false),
+            swept_at: 0,
+        };
+        Switch { ticks, state: Mutex::new(state), arriving, inbox: Mutex::new(inbox) }
+    }
+
+    /// Handles the datagrams of a direct connection until it ends.
+    pub(super) fn attach(self: &Arc<Switch>, key: PublicKey, connection: Connection) {
+        let mut state = self.state();
+        state.detach(&key);
+        if connection.max_datagram_size().is_some() {
+            let (is_own, connection) = ((state.own)(&key), connection.clone());
+            let carrier = Carrier { key, connection, is_own, sent: 0, failed_at: None };
+            state.carriers.insert(*key.as_bytes(), carrier);
+        }
+        let switch = self.clone();
+        tokio::spawn(async move {
+            let mut reader = Reader::default();
+            while let Ok(datagram) = connection.read_datagram().await {
+                reader.read(&datagram).into_iter().for_each(|message| switch.take(&key, message));
+                tokio::task::coop::consume_budget().await;
+            }
+            let mut state = switch.state();
+            let current = state.carriers.get(key.as_bytes());
+            if current.is_some_and(|one| one.connection.stable_id() == connection.stable_id()) {
+                state.detach(&key);
+            }
+        });
+    }
+
+    fn take(&self, from: &PublicKey, message: Message) {
+        let (mut state, now) = (self.state(), (self.ticks)());
+        let address = match message.kind {
+            Kind::Forward(end) => return state.forward(from, end, message, now),
+            Kind::Gone => return state.routes.gone(from, &message.key),
+            Kind::Deliver(End::Caller) => state.routes.callee(&message.key),
+            Kind::Deliver(End::Callee) => state.caller(from, message.key, now),
+        };
+        // A full queue drops packets, as that of a socket does.
+        let _ = address.map(|address| self.arriving.try_send((address, message.packet)));
+    }
+
+    /// Decides on the request of a peer to relay between it and another node. Both must be directly connected.
+    pub(super) fn open(&self, from: &PublicKey, to: KeyBytes) -> bool {
+        let (mut state, now, from) = (self.state(), (self.ticks)(), *from.as_bytes());
+        state.sweep(now);
+        let is_own = |key| state.carriers.get(key).map(|carrier| carrier.is_own);
+        let (Some(first), Some(second)) = (is_own(&from), is_own(&to)) else { return false };
+        let quota = state.quota.as_mut();
+        from != to && quota.is_some_and(|quota| quota.open(from, to, first && second, now))
+    }
+
+    /// The peers that may relay to this node, the best first: by their last failure, then own nodes, then by round trip.
+    pub(super) fn candidates(&self, to: &PublicKey) -> Vec<Candidate> {
+        let state = self.state();
+        let mut all: Vec<&Carrier> = state.carriers.values().filter(|one| one.key != *to).collect();
+        all.sort_by_cached_key(|one| (one.failed_at, !one.is_own, one.connection.rtt()));
+        all.iter().map(|one| Candidate { key: one.key, failed_at: one.failed_at }).collect()
+    }
+
+    pub(super) fn note_failure(&self, relay: &PublicKey) {
+        if let Some(carrier) = self.state().carriers.get_mut(relay.as_bytes()) {
+            carrier.failed_at = Some((self.ticks)());
+        }
+    }
+
+    /// The shortest round trip to any peer, which is long if this node's own line is slow.
+    pub(super) fn shortest_round_trip(&self) -> Option<Duration> {
+        self.state().carriers.values().map(|carrier| carrier.connection.rtt()).min()
+    }
+
+    /// Sends the packets for a callee through this relay from now on. `None`: the relay has left.
+    pub(super) fn route(&self, relay: PublicKey, to: &PublicKey) -> Option<(SocketAddr, Path)> {
+        let (mut state, now) = (self.state(), (self.ticks)());
+        state.sweep(now);
+        let (ip, is_own) = (state.carriers.get(relay.as_bytes())?.ip(), (state.own)(to));
+        let (peer, end) = (*to.as_bytes(), End::Callee);
+        let path = Path { relay, ip, peer, end, is_own, is_broken: false };
+        Some((state.routes.set_callee(path, now), path))
+    }
+
+    /// Sends the last packet again. After many losses QUIC would wait for seconds before it sends another one.
+    pub(super) fn repeat(&self, address: SocketAddr) {
+        let mut state = self.state();
+        if let Some(last) = state.routes.get(&address).map(|route| route.last.clone()) {
+            state.send(address, last, (self.ticks)());
+        }
+    }
+
+    pub(super) fn path(&self, address: SocketAddr) -> Option<Path> {
+        Some(self.state().routes.get(&address)?.path)
+    }
+
+    /// Changed limits end all pairs. Their callers ask again.
+    pub(super) fn set_limits(&self, limits: Option<RelayLimits>) {
+        let mut state = self.state();
+        if state.quota.as_ref().map(Quota::limits) != limits {
+            state.quota = limits.map(|limits| Quota::new(limits, (self.ticks)()));
+        }
+    }
+
+    pub(super) fn set_own_nodes(&self, own: OwnNodes) {
+        let mut state = self.state();
+        state.carriers.values_mut().for_each(|carrier| carrier.is_own = own(&carrier.key));
+        state.own = own;
+        state.refresh((self.ticks)());
+    }
+
+    pub(super) fn is_own(&self, key: &PublicKey) -> bool {
+        (self.state().own)(key)
+    }
+
+    pub(super) fn stats(&self) -> RelayStats {
+        let state = self.state();
+        RelayStats { pairs: state.quota.as_ref().map_or(0, Quota::pairs), ..state.stats }
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl State {
+    fn forward(&mut self, from: &PublicKey, end: End, message: Message, now: u64) {
+        let (from, to, bytes) = (*from.as_bytes(), message.key, message.packet.len());
+        // The key counts too, so that empty packets are not free.
+        let bytes = (bytes + to.len()) as u64;
+        let pass = |quota: &mut Quota| quota.pass([from, to], bytes, &mut self.stats, now);
+        match self.quota.as_mut().map_or(Verdict::NoPair, pass) {
+            Verdict::Forward => self.tell(&to, Kind::Deliver(end), from, message.packet),
+            Verdict::OverLimit => {}
+            Verdict::NoPair => self.tell(&from, Kind::Gone, to, Bytes::new()),
+        }
+    }
+
+    /// The address of a caller behind a relay. `None`: its packets are not accepted.
+    fn caller(&mut self, relay: &PublicKey, peer: KeyBytes, now: u64) -> Option<SocketAddr> {
+        if let Some(address) = self.routes.caller(relay.as_bytes(), &peer) {
+            return Some(address);
+        }
+        self.sweep(now);
+        let ip = self.carriers.get(relay.as_bytes())?.ip();
+        let is_own = (self.own)(&PublicKey::admit(RawKey(peer)).ok()?);
+        let path = Path { relay: *relay, ip, peer, end: End::Caller, is_own, is_broken: false };
+        self.routes.add_caller(path, now)
+    }
+
+    /// Sends a packet of this node.
+    fn send(&mut self, address: SocketAddr, packet: Bytes, now: u64) {
+        let Some(route) = self.routes.get(&address) else { return };
+        (route.sent_at, route.last) = (now, packet.clone());
+        let Path { relay, peer, end, .. } = route.path;
+        self.tell(relay.as_bytes(), Kind::Forward(end), peer, packet);
+    }
+
+    fn tell(&mut self, to: &KeyBytes, kind: Kind, key: KeyBytes, packet: Bytes) {
+        if let Some(carrier) = self.carriers.get_mut(to) {
+            carrier.send(&Message { kind, key, packet });
+        }
+    }
+
+    /// Forgets a direct connection, and reports that to the nodes that reached its peer through this node.
+    fn detach(&mut self, key: &PublicKey) {
+        if self.carriers.remove(key.as_bytes()).is_none() {
+            return;
+        }
+        self.routes.relay_left(key);
+        let others = self.quota.as_mut().map(|quota| quota.leave(key.as_bytes()));
+        for other in others.unwrap_or_default() {
+            self.tell(&other, Kind::Gone, *key.as_bytes(), Bytes::new());
+        }
+    }
+
+    /// [`State::refresh`], unless it has just run.
+    fn sweep(&mut self, now: u64) {
+        if now.saturating_sub(self.swept_at) >= RELAY_CHECKED_EVERY.as_millis() as u64 {
+            self.refresh(now);
+        }
+    }
+
+    fn refresh(&mut self, now: u64) {
+        self.swept_at = now;
+        self.routes.sweep(now);
+        let is_own = |key: &KeyBytes| self.carriers.get(key).is_some_and(|one| one.is_own);
+        self.quota.iter_mut().for_each(|quota| quota.refresh(is_own, now));
+    }
+}
+
+impl AsyncUdpSocket for Switch {
+    fn create_io_poller(self: Arc<Self>) -> Pin<Box<dyn UdpPoller>> {
+        Box::pin(AlwaysWritable)
+    }
+
+    fn try_send(&self, transmit: &Transmit<'_>) -> io::Result<()> {
+        let packet = Bytes::copy_from_slice(transmit.contents);
+        self.state().send(transmit.destination, packet, (self.ticks)());
+        Ok(())
+    }
+
+    fn poll_recv(
+        &self,
+        cx: &mut Context<'_>,
+        buffers: &mut [IoSliceMut<'_>],
+        metas: &mut [RecvMeta],
+    ) -> Poll<io::Result<usize>> {
+        let mut inbox = self.inbox.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut count = 0;
+        for (buffer, meta) in buffers.iter_mut().zip(metas) {
+            let Poll::Ready(Some((addr, packet))) = inbox.poll_recv(cx) else { break };
+            let len = packet.len().min(buffer.len());
+            buffer[..len].copy_from_slice(&packet[..len]);
+            *meta = RecvMeta { addr, len, stride: len, ..RecvMeta::default() };
+            count += 1;
+        }
+        if count == 0 { Poll::Pending } else { Poll::Ready(Ok(count)) }
+    }
+
+    fn local_addr(&self) -> io::Result<SocketAddr> {
+        Ok(LOCAL)
+    }
+}
+
+impl fmt::Debug for Switch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Switch")
+    }
+}
+
+/// A full connection drops its oldest datagrams, so sending never waits.
+#[derive(Debug)]
+struct AlwaysWritable;
+
+impl UdpPoller for AlwaysWritable {
+    fn poll_writable(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(Ok(()))
+    }
+}

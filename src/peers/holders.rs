@@ -1,0 +1,120 @@
+//! Connects to nodes that may have a content which no connected peer sends (C3).
+//!
+//! These are the hosts of the pages that list the content, and the nodes that follow those pages according to the peers. Without
+//! this search a node with enough peers would never call them.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+
+use tokio::{
+    task::{JoinSet, spawn_blocking},
+    time::sleep,
+};
+
+use super::{Shared, lock};
+use crate::{
+    beacon::Beacon,
+    id::Id,
+    key::PublicKey,
+    limits::*,
+    network::Network,
+    node::petitions::hosts::hosts,
+    sync::{Replica, message::Request},
+    system,
+};
+
+/// Nodes that may have a content, with their beacons.
+type Holders = Vec<(PublicKey, Option<Beacon>)>;
+
+impl Shared {
+    /// Calls more nodes whenever a transfer has not advanced. `advance`: the pieces that are here, once a peer has the content.
+    pub(super) async fn seek_holders(
+        self: &Arc<Self>,
+        content: Id,
+        advance: impl Fn() -> Option<u32>,
+    ) -> std::convert::Infallible {
+        let (mut before, mut called) = (None, BTreeSet::new());
+        let mut pause = Duration::ZERO;
+        sleep(INTRODUCTION_AFTER).await;
+        loop {
+            let now = advance();
+            if now != std::mem::replace(&mut before, now) {
+                pause = Duration::ZERO;
+            } else if !self.call_holders(content, &mut called).await {
+                // All have been called. The next round begins later.
+                called.clear();
+                pause = (pause * 2).clamp(CONTENT_ASKED_EVERY, HOLDERS_PAUSE_MAX);
+                sleep(pause).await;
+            }
+            sleep(CONTENT_ASKED_EVERY).await;
+        }
+    }
+
+    /// Calls some nodes that were not `called` yet. False: there are none.
+    async fn call_holders(self: &Arc<Self>, content: Id, called: &mut BTreeSet<PublicKey>) -> bool {
+        let shared = self.clone();
+        let (mut holders, sources) =
+            spawn_blocking(move || shared.hosts_of(&content)).await.unwrap_or_default();
+        holders.extend(self.followers(sources).await);
+        let connected = self.network().map(Network::peers).unwrap_or_default();
+        let is_worth = |key: &PublicKey| {
+            *key != self.node.key()
+                && connected.iter().all(|look| look.key != *key)
+                && !lock(&self.liars).contains(key)
+        };
+        let count = called.len();
+        let new = holders.into_iter().filter(|(key, _)| is_worth(key) && called.insert(*key));
+        for (key, beacon) in new.take(HOLDERS_CALLED) {
+            let shared = self.clone();
+            self.runtime.spawn(async move {
+                let looking = shared.clone();
+                let addresses = spawn_blocking(move || looking.host_addresses(&key, beacon)).await;
+                if let Err(error) = shared.reach(&addresses.unwrap_or_default(), Some(key), 0).await {
+                    tracing::debug!(node = %key, %error, "a node that may have content is not reached");
+                }
+            });
+        }
+        called.len() > count && called.len() < BOOK_HEARD_MAX
+    }
+
+    /// The hosts of the pages that list a content, and some peers that follow each of these pages.
+    fn hosts_of(&self, content: &Id) -> (Holders, Vec<(PublicKey, Id)>) {
+        let shelf = self.node.shelf();
+        let listed = shelf.all().iter().filter(|listed| listed.track.content == *content);
+        let names: BTreeSet<_> = listed.map(|listed| &listed.page).collect();
+        let mut pages = self.node.pages();
+        pages.retain(|held| names.contains(held.page().name()));
+        let reports = self.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers());
+        let (mut holders, mut sources) = (Vec::new(), Vec::new());
+        for held in pages.iter().take(HOLDERS_SOURCES) {
+            let id = held.page().id();
+            let beacons = Replica::beacons(&*self.node, &id).into_iter();
+            let mut beacons: BTreeMap<_, _> = beacons.map(|one| (one.key(), one)).collect();
+            holders.extend(hosts(held).into_iter().map(|key| (key, beacons.remove(&key))));
+            let following = reports.iter().flatten().filter(|report| report.pages.contains(&id));
+            sources.extend(following.take(HOLDERS_SOURCES).map(|report| (report.key, id)));
+        }
+        (holders, sources)
+    }
+
+    /// Asks each of these peers for the nodes that follow a page (D5).
+    async fn followers(&self, sources: Vec<(PublicKey, Id)>) -> Holders {
+        let Some(network) = self.network() else { return Vec::new() };
+        let mut asking = JoinSet::new();
+        for (peer, page) in sources {
+            let (network, request) = (network.clone(), Request::Peers(page));
+            asking.spawn(async move {
+                let (bytes, most) = (request.encode(), request.answer_bytes_max());
+                let answer = network.ask(&peer, bytes, most, INTRODUCTION_PATIENCE).await.ok()?;
+                request.read_items(&answer).ok()
+            });
+        }
+        let items = asking.join_all().await.into_iter().flatten().flatten();
+        let beacons = items.filter_map(|item| Beacon::admit(&item.0).ok());
+        let valid = beacons.filter(|beacon| !beacon.is_expired(system::now()));
+        valid.map(|beacon| (beacon.key(), Some(beacon))).collect()
+    }
+}
