@@ -75,7 +75,7 @@ pub(crate) const RELAY_AVOIDED: Duration = Duration::from_secs(600);
 pub(crate) const RELAY_DRAIN: Duration = Duration::from_secs(60);
 /// Time for relayed connections to close before their relays' connections do (choice: the packets only have to be queued).
 pub(crate) const RELAY_FAREWELL: Duration = Duration::from_millis(50);
-/// Pause before a direct connection is retried: the first, and the longest (choice: an attempt sends some 40 KB).
+/// Pause before a direct connection is retried: the first, and the longest (choice: an attempt sends some 60 KB).
 pub(crate) const RELAY_DIRECT_FIRST: Duration = Duration::from_secs(10);
 pub(crate) const RELAY_DIRECT_MAX: Duration = Duration::from_secs(3600);
 /// Interval at which the nodes of the own pages, and the addresses of relayed peers, are read (choice).
