@@ -8,6 +8,7 @@ pub mod agents;
 pub(crate) mod attention;
 pub(crate) mod attested;
 pub mod client;
+pub(crate) mod connections;
 pub mod content;
 pub mod effect;
 pub(crate) mod excerpt;

@@ -57,6 +57,7 @@ pub mod freshness;
 pub(crate) mod import;
 pub mod install_snapshot;
 pub(crate) mod key;
+pub(crate) mod liveness;
 pub(crate) mod load;
 pub mod log;
 mod name_source;
@@ -491,6 +492,7 @@ impl Node {
         }
         held.governance = Some(page);
         held.is_changed = true;
+        held.changed_at = self.now();
         held.open_set = None;
     }
 

@@ -64,6 +64,7 @@ mod reachability;
 mod relay;
 mod report;
 mod retention;
+mod routes;
 pub mod sightings;
 pub mod sockets;
 mod symmetric_router;

@@ -56,6 +56,7 @@ mod daemon {
         mod firewall;
         mod friends;
         mod homes;
+        mod indirect;
         mod node;
         mod relay;
         mod routers;

@@ -40,6 +40,13 @@ pub struct Trusted {
     replaced_is_above: bool,
 }
 
+impl Trusted {
+    /// Whether the page is on this machine.
+    pub fn is_here(&self) -> bool {
+        self.joining.as_ref().is_none_or(|joining| joining.state == "fetched")
+    }
+}
+
 impl NewAnchor<'_> {
     /// Trusts the page. If the name comes from another page, the new page is fetched and compared first, and the user
     /// has to agree (T2).
@@ -145,7 +152,12 @@ impl NewAnchor<'_> {
     /// When standard output cannot be written.
     pub fn report(&self, context: &Context, trusted: &Trusted) -> Outcome {
         let (name, page) = (self.name, self.page);
-        output::print(&format!("{name} and all names below it now come from the page {page}\n"))?;
+        output::print(&match trusted.is_here() {
+            true => format!("{name} and all names below it now come from the page {page}\n"),
+            false => format!(
+                "the page {name} has not arrived yet. Its names resolve once it is here: this machine now trusts {page}\n"
+            ),
+        })?;
         if let Some(before) = &trusted.replaced {
             let way_back = match trusted.replaced_is_above {
                 true => format!("djdns page forget {} --untrust", typed(name)),

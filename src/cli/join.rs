@@ -11,7 +11,7 @@ use super::{
     fault::{Fault, Outcome},
     key::{file::KeyFile, people::People, ring::Keyring},
     output::{self, clean},
-    participant,
+    participant, peers,
     presence::person_name,
     resolve::short,
     signing,
@@ -110,7 +110,7 @@ impl Join {
             None => ("held".to_owned(), "the page is here".to_owned()),
             Some(joining) => (joining.state.clone(), clean(&joining.words)),
         };
-        let is_here = state == "held" || state == "fetched";
+        let is_here = trusted.is_here();
         let named =
             self.name.iter().map(|name| format!(" --name {}", typed(name))).collect::<String>();
         let asked = match is_here && !self.only_follow {
@@ -124,11 +124,16 @@ impl Join {
             return output::print_json(&Joined { page, page_id, state, key, petition, replaced });
         }
         if !is_here {
-            context.note(format!(
-                "{words}. Once it is here, run this command again to ask to take part"
-            ));
+            let then = match self.only_follow {
+                true => "`djdns status` shows when it is here",
+                false => {
+                    "When `djdns status` no longer lists it as missing, run this command again to ask to take part"
+                }
+            };
+            context.note(format!("{words}. {then}"));
         }
-        if !is_here && !is_reached {
+        // In the DHT any line of the page leads to the same members.
+        if !is_here && !is_reached && !peers::is_in_dht(context) {
             context.note(format!(
                 "if it does not come, ask your friend for a new line: this one does not lead to a node that is on. \
                  `djdns page invite {}` prints one there, while djdns runs",

@@ -13,7 +13,8 @@ use super::{
 };
 use crate::{
     control::{
-        peers::{Liar, Peer, Peers as Report, SharedPage},
+        connections::{Connections, WithConnections},
+        peers::{Liar, Peer, Peers as Report, SharedPage, no_peers},
         request::{Answer, Request},
     },
     time::{lasted, since},
@@ -23,7 +24,11 @@ use crate::{
 ///
 /// Peers are other nodes, with which the running daemon exchanges pages. Each connected peer is listed
 /// with its key, its address, the time that an answer takes, the pages that both have, and its faults.
-/// `djdns page list` shows whether your pages are up to date.
+/// `djdns page list` shows whether your pages are up to date. The lines above the table say whether nodes on
+/// other networks can reach this node.
+///
+/// NAME is the participant who named that node with `djdns host`. WAY is `direct`, or the node that relays the
+/// encrypted packets.
 ///
 /// FOUND says how the peer was found: `told` (you named it), `lan` or `broadcast` (on this network), `dht`
 /// (on other networks), `page` (a BEACON record), `exchange` (another peer named it), `remembered` (from an
@@ -39,32 +44,50 @@ impl Peers {
         let Answer::Peers(peers) = context.ask_daemon(&Request::Peers)? else {
             return Err(Fault::other_answer());
         };
+        let known = Acquaintances::of(context);
+        let connections = connections(context, &known);
         if context.json {
-            return output::print_json(&*peers);
+            let connections = connections.as_ref();
+            return output::print_json(&WithConnections { report: &*peers, connections });
         }
-        let text = render(&peers, crate::system::now(), context.style);
+        let mut peers = *peers;
+        peers.remarks.iter_mut().for_each(|remark| *remark = known.named(remark));
+        let connections = connections.unwrap_or_default();
+        let text = render(&peers, &connections, crate::system::now(), context.style);
         context.print_paged(&text)
     }
 }
 
-fn render(peers: &Report, now: u64, style: Style) -> String {
+/// The daemon's connections, with the names that this user knows. `None` if the daemon is too old to report them.
+pub(super) fn connections(context: &mut Context, known: &Acquaintances) -> Option<Connections> {
+    if let Ok(Answer::Connections(connections)) = context.ask_daemon(&Request::Connections) {
+        return Some(connections.named(|key| known.name(key).map(str::to_owned)));
+    }
+    // An earlier version closes the connection on a request that it does not know.
+    context.let_go();
+    None
+}
+
+/// Whether the daemon has joined the DHT.
+pub(super) fn is_in_dht(context: &mut Context) -> bool {
+    let answer = context.ask_daemon(&Request::Connections);
+    matches!(answer, Ok(Answer::Connections(connections)) if connections.in_dht)
+}
+
+fn render(peers: &Report, connections: &Connections, now: u64, style: Style) -> String {
     let beacon =
         peers.beacon.as_deref().unwrap_or("no beacon, because other nodes cannot reach this one");
     let mut out = format!("this node is {}\n  {beacon}\n", peers.node);
     out += &format!("  listens on {}\n", peers.listening.join(", "));
+    if !connections.reachability.words.is_empty() {
+        out += &format!("  {}\n", clean(&connections.reachability.words));
+    }
     peers.router.iter().for_each(|words| out += &format!("  {}\n", clean(words)));
     out += &format!("  DHT: {}\n", clean(peers.dht.as_deref().unwrap_or("off")));
     if peers.peers.is_empty() {
-        let found = match peers.finds_peers {
-            true => "Nodes on this network are found automatically. To reach another one",
-            false => "Discovery on this network is off. To reach another node",
-        };
-        out += &format!(
-            "no peer is connected. {found}, run `djdns beacon --long` there and `djdns connect` with its output \
-             here\n"
-        );
+        out += &(no_peers(peers.finds_peers, connections.in_dht) + "\n");
     } else {
-        out += &table(&peers.peers).render(style);
+        out += &table(&peers.peers, connections).render(style);
     }
     for peer in &peers.peers {
         for (what, count) in &peer.faults {
@@ -116,13 +139,25 @@ fn pages(pages: &[SharedPage]) -> String {
 const LIARS_SHOWN: usize = 5;
 const PAGES_SHOWN: usize = 3;
 
-fn table(peers: &[Peer]) -> Table {
-    let mut table =
-        Table::new(["PEER", "ADDRESS", "FOUND", "ROUND TRIP", "SINCE", "PAGES", "PROGRAM"]);
+fn table(peers: &[Peer], connections: &Connections) -> Table {
+    let mut table = Table::new([
+        "PEER",
+        "NAME",
+        "WAY",
+        "ADDRESS",
+        "FOUND",
+        "ROUND TRIP",
+        "SINCE",
+        "PAGES",
+        "PROGRAM",
+    ]);
     for peer in peers {
+        let route = connections.route(&peer.key);
         let direction = if peer.outbound { "to" } else { "from" };
         table.row([
             key(&peer.key, &Acquaintances::stub(&peer.key)),
+            text(route.and_then(|route| route.name.as_deref()).unwrap_or_default()),
+            text(route.map(|route| connections.way(route)).unwrap_or_default()),
             text(format!("{direction} {}", peer.address)),
             text(&peer.found),
             number(match peer.silent_seconds {
@@ -140,6 +175,7 @@ fn table(peers: &[Peer]) -> Table {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::control::connections::Route;
 
     fn report() -> Report {
         Report {
@@ -158,11 +194,14 @@ mod tests {
 
     #[test]
     fn a_node_without_peers_says_how_to_connect() {
-        let said = render(&report(), 0, Style::plain());
+        let said = render(&report(), &Connections::default(), 0, Style::plain());
         assert!(said.contains("DMCT:0.5428:31415:a3f2c8b9\n"), "{said}");
         assert!(said.contains("`djdns connect`"), "{said}");
         assert!(said.contains("\n  the router lets others in\n"), "{said}");
         assert!(said.contains("\n  DHT: joined; 20 nodes known\n"), "{said}");
+        let searching = Connections { in_dht: true, ..Connections::default() };
+        let said = render(&report(), &searching, 0, Style::plain());
+        assert!(said.contains("DHT is searched") && !said.contains("`djdns connect`"), "{said}");
     }
 
     #[test]
@@ -197,9 +236,12 @@ mod tests {
         liars.extend((0..8).map(older));
         let silent = Peer { silent_seconds: Some(9), faults: Vec::new(), ..peer.clone() };
         let report = Report { peers: vec![peer, silent], liars, known: 2, ..report() };
-        let said = render(&report, 1_800_000_060, Style::plain());
+        let (key, name) = ("did:key:zAnotherNode".to_owned(), Some("ben".to_owned()));
+        let routes = vec![Route { key, name, ..Route::default() }];
+        let connections = Connections { routes, ..Connections::default() };
+        let said = render(&report, &connections, 1_800_000_060, Style::plain());
         for words in [
-            "did:key:zAnotherNode  to 192.0.2.7:31415  lan        1.2 ms  2 minutes  ff.ct.",
+            "did:key:zAnotherNode  ben   direct  to 192.0.2.7:31415  lan        1.2 ms  2 minutes  ff.ct.",
             "  silent 9 s  2 minutes  ff.ct.",
             "did:key:zAnotherNode: it did not answer in time (3 times)",
             "2 more peers are known",

@@ -8,12 +8,13 @@ use super::{
     inbox,
     key::ring::Keyring,
     output::{self, Paint},
-    proposals,
+    peers, proposals,
     signing::Acquaintances,
     table::{Table, text},
 };
 use crate::{
     control::{
+        connections::{Connections, WithConnections},
         report,
         request::{Answer, Request},
         running::{EncryptedDoors, Forwarding, Mirror},
@@ -41,10 +42,13 @@ impl Status {
     pub fn run(self, context: &mut Context) -> Outcome {
         let status = ask!(context, Request::Status, Answer::Status(status) => status);
         let status = with_own_keys(context, status);
+        let known = Acquaintances::of(context);
+        let connections = status.peers.as_ref().and_then(|_| peers::connections(context, &known));
         if context.json {
-            return output::print_json(&status);
+            let connections = connections.as_ref();
+            return output::print_json(&WithConnections { report: &status, connections });
         }
-        let text = render(context, &status);
+        let text = render(context, &status, &connections.unwrap_or_default(), &known);
         context.print_paged(&text)
     }
 }
@@ -69,7 +73,15 @@ fn with_own_keys(context: &mut Context, mut status: report::Status) -> report::S
 /// The most keys that are looked up (choice: people have a few).
 const KEYS_MAX: usize = 20;
 
-fn render(context: &mut Context, status: &report::Status) -> String {
+/// Peers that are listed by name (choice: a club fits into two lines).
+const PEERS_SHOWN: usize = 6;
+
+fn render(
+    context: &Context,
+    status: &report::Status,
+    connections: &Connections,
+    known: &Acquaintances,
+) -> String {
     let style = context.style;
     let mut out = style.paint(Paint::Bold, &output::clean(&status.health)) + "\n";
     let mut table = Table::new(["", ""]);
@@ -111,7 +123,11 @@ fn render(context: &mut Context, status: &report::Status) -> String {
     match &status.peers {
         Some(peers) => {
             row("peers", peers.words.clone());
+            connections.summary(PEERS_SHOWN).into_iter().for_each(|words| row("connected", words));
             row("listens on", peers.listening.join(", "));
+            if !connections.reachability.words.is_empty() {
+                row("from outside", connections.reachability.words.clone());
+            }
             peers.router.iter().for_each(|words| row("router", words.clone()));
             row("DHT", peers.dht.clone().unwrap_or_else(|| "off".to_owned()));
             if !peers.strangers.is_empty() {
@@ -131,9 +147,8 @@ fn render(context: &mut Context, status: &report::Status) -> String {
         row("trusted", format!("{} {}", anchor.name, anchor.page_id));
     }
     out += &table.render(style);
-    let known = Acquaintances::of(context);
     for (n, waiting) in status.waiting.iter().enumerate() {
-        out += &waiting_for(waiting, &known);
+        out += &waiting_for(waiting, known);
         let is_last = status.waiting.get(n + 1).is_none_or(|next| next.page != waiting.page);
         let more = status.waiting_more.iter().find(|more| is_last && more.page == waiting.page);
         if let Some(report::Counted { page, count }) = more {
@@ -143,10 +158,10 @@ fn render(context: &mut Context, status: &report::Status) -> String {
         }
     }
     for one in &status.superseded {
-        out += &style.paint(Paint::Notice, &format!("- {}\n", inbox::superseded(one, &known)));
+        out += &style.paint(Paint::Notice, &format!("- {}\n", inbox::superseded(one, known)));
     }
     for one in &status.removed {
-        out += &style.paint(Paint::Notice, &format!("- {}\n", inbox::removed(one, &known)));
+        out += &style.paint(Paint::Notice, &format!("- {}\n", inbox::removed(one, known)));
     }
     for report::Counted { page, count } in &status.petitions {
         let petitions = if *count == 1 { "petition waits" } else { "petitions wait" };

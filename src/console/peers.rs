@@ -1,6 +1,6 @@
 //! The connected peers, and how each was found.
 
-use maud::html;
+use maud::{Markup, html};
 
 use super::{
     Console, View,
@@ -8,6 +8,7 @@ use super::{
 };
 use crate::{
     control::{
+        connections::Connections,
         request::{Answer, Failure, Request},
         sync_status::count,
     },
@@ -28,6 +29,7 @@ pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
             return Ok(View::new("Peers", main));
         }
     };
+    let connections = connections(console).unwrap_or_default();
     let stub = |key: &str| PublicKey::parse(key).map_or_else(|_| short(key), |key| key.stub());
     let main = html! {
         h1 { "Peers" }
@@ -36,15 +38,19 @@ pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
             code { (stub(&peers.node)) }
             @if let Some(beacon) = &peers.beacon { ", on paper: " code { (beacon) } }
         }
+        (reachability(&connections))
         @for remark in &peers.remarks { p .notice { (sentence(&console.people.named(remark))) } }
         @if !peers.peers.is_empty() {
             div .wide {
                 table {
-                    thead { tr { th { "Node" } th { "Address" } th { "Found" } th .number { "Answers in" } th { "Since" } th { "Pages" } } }
+                    thead { tr { th { "Node" } th { "Name" } th { "Way" } th { "Address" } th { "Found" } th .number { "Answers in" } th { "Since" } th { "Pages" } } }
                     tbody {
                         @for peer in peers.peers.iter().take(ROWS_SHOWN) {
                             tr {
                                 td { code { (stub(&peer.key)) } }
+                                @let route = connections.route(&peer.key);
+                                td { @if let Some(name) = route.and_then(|route| route.name.as_ref()) { (plain(name)) } }
+                                td { @if let Some(route) = route { (plain(&connections.way(route))) } }
                                 td { (peer.address) }
                                 td { (found(&peer.found)) }
                                 td .number {
@@ -77,6 +83,22 @@ pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
         (command(&["peers"]))
     };
     Ok(View::new("Peers", main))
+}
+
+/// The daemon's connections with their names. `None` without peers, or if the daemon is too old to report them.
+///
+/// Such a daemon closes the connection, so this is the last request for a page of the console.
+fn connections(console: &mut Console<'_>) -> Option<Connections> {
+    let Ok(Answer::Connections(connections)) = console.source.ask(Request::Connections) else {
+        return None;
+    };
+    Some(connections.named(|key| console.people.known(key).map(str::to_owned)))
+}
+
+/// Whether nodes on other networks can reach this node.
+fn reachability(connections: &Connections) -> Markup {
+    let words = &connections.reachability.words;
+    html! { @if !words.is_empty() { p { (sentence(words)) } } }
 }
 
 /// By which way a peer was found, as people say it.

@@ -28,6 +28,11 @@ impl People {
         self.names.get(key).cloned().unwrap_or_else(|| stub(key))
     }
 
+    /// The name of a key, if it has one.
+    pub fn known(&self, key: &str) -> Option<&str> {
+        self.names.get(key).map(String::as_str)
+    }
+
     /// Names in a line.
     pub fn names(&self, keys: &[String]) -> String {
         keys.iter().map(|key| self.name(key)).collect::<Vec<_>>().join(", ")

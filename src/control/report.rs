@@ -235,7 +235,7 @@ pub struct Participant {
     /// Whether that node is there, as for [`PageReport::hosted`]. `None` if that is unknown.
     #[serde(default)]
     pub there: Option<bool>,
-    /// When that node was last connected to this one, in seconds since 1970, if that is known.
+    /// When that node was last connected to this one or signed for the page, in seconds since 1970, if that is known.
     #[serde(default)]
     pub last_met: Option<u64>,
     /// Delegates of its ballot power during an absence, with their shares in basis points.

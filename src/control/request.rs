@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     agents::{AgentAnswer, AgentRequest},
+    connections::Connections,
     content::{ContentAnswer, ContentRequest},
     effect::{Effect, OpenAlready},
     excerpt::{Excerpt, ExcerptOf},
@@ -145,6 +146,8 @@ pub enum Request {
     Invite { page: PageSelector },
     /// Begins to meet the node that made an invitation (D8).
     Accept { line: String },
+    /// Whose node each peer is, whether it is relayed, and whether this node can be reached.
+    Connections,
 }
 
 /// The answer to a request.
@@ -250,6 +253,7 @@ pub enum Answer {
         /// False if the DHT is off or out of reach.
         is_searching: bool,
     },
+    Connections(Connections),
 }
 
 /// The settings to change (see [`Request::Follow`]). `None` keeps a setting.

@@ -234,6 +234,12 @@ impl Attestations {
         valid.max_by_key(Word::rank)
     }
 
+    /// The time and height of a node's latest attestation or commit that is not dated after `now`.
+    pub(crate) fn last_signed(&self, node: &PublicKey, now: u64) -> Option<(u64, u64)> {
+        let words = self.heard_of(node).map(Word::of).chain(self.commit(node));
+        words.map(|word| (word.time, word.height)).filter(|(time, _)| *time <= now).max()
+    }
+
     /// The commit of a node to the newest seal.
     fn commit(&self, node: &PublicKey) -> Option<Word> {
         let certified = self.certified.as_ref()?;

@@ -272,6 +272,13 @@ impl OpenHeight {
         others.filter_map(|node| PublicKey::admit(*node).ok())
     }
 
+    /// The nodes that voted in the newest step that any vote is for.
+    pub(crate) fn newest_voters(&self) -> BTreeSet<RawKey> {
+        let newest = self.votes.keys().next_back().map(|(round, step, ..)| (*round, *step));
+        let votes = self.votes.keys().filter(|(round, step, ..)| Some((*round, *step)) == newest);
+        votes.map(|(_, _, node, _)| *node).collect()
+    }
+
     /// Notes that the answer of one peer is enough, since the journal is not expected to be outdated (S5).
     pub fn note_waited(&mut self) {
         self.has_waited = true;

@@ -48,6 +48,13 @@ impl Node {
                         id.short()
                     ))
                 }
+                None if let Some((name, id)) = self.awaited_anchor(selector) => {
+                    Failure::not_found(format!(
+                        "the page {name} has not arrived yet\nThis machine trusts it ({}), and the \
+                         daemon fetches it as soon as a peer has it. `djdns status` shows why it is missing",
+                        id.short()
+                    ))
+                }
                 None => Failure::not_found(format!(
                     "there is no page `{selector}` here. `djdns page list` shows all. To fetch \
                      another from peers: `djdns page join NAME PAGE-ID`"
@@ -63,6 +70,16 @@ impl Node {
                 )))
             }
         }
+    }
+
+    /// The trusted page with this name or these first digits, if it is missing.
+    fn awaited_anchor(&self, selector: &PageSelector) -> Option<(Name, Id)> {
+        let (state, name) = (self.state(), Name::parse(selector).ok());
+        let mut missing = state.anchors.iter().filter(|(_, id)| state.page(id).is_none());
+        let meant = missing.find(|(trusted, id)| {
+            Some(*trusted) == name.as_ref() || is_prefix(selector) && id.has_hex_prefix(selector)
+        });
+        meant.map(|(name, id)| (name.clone(), *id))
     }
 
     /// The page that is trusted or linked for a name, if it is missing or damaged.

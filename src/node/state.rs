@@ -73,6 +73,8 @@ pub(crate) struct PageState {
     pub contradicting: BTreeMap<PublicKey, u64>,
     /// Whether it has changed since that was looked at.
     pub is_changed: bool,
+    /// When it was loaded or last changed, in seconds since 1970 (UTC).
+    pub changed_at: u64,
     /// Certificates that lead to its newest seal (T1).
     pub certificates: Option<CertificateChain>,
     /// Seals from before its log begins, as the snapshot had them (N5).

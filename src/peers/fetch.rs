@@ -95,7 +95,7 @@ impl Peers {
                 "fetching",
                 format!("{}. `djdns status` shows the progress", fetched_words(&progress)),
             ),
-            _ => joining("wanted", shared.no_source()),
+            _ => joining("wanted", self.no_source()),
         })
     }
 
@@ -128,6 +128,24 @@ impl Peers {
         self.shared.dht.wake();
     }
 
+    /// Why a trusted page has not arrived although nothing has failed, and what helps.
+    pub fn no_source(&self) -> String {
+        let reason = match self.stats().connected {
+            0 => "no peer is connected".to_owned(),
+            1 => "the connected peer does not have the page".to_owned(),
+            many => format!("none of the {many} connected peers has the page"),
+        };
+        let remedy = match self.shared.dht.is_joined() {
+            true => {
+                "The search continues in the DHT. Ask a member who has the page to keep djdns running"
+            }
+            false => {
+                "It is fetched as soon as a connected peer has it. `djdns peers` shows how peers are found"
+            }
+        };
+        format!("{reason}. {remedy}")
+    }
+
     /// Requests every trusted page that is not stored here.
     pub fn fetch_anchors(&self) {
         self.shared.fetch_anchors();
@@ -152,20 +170,6 @@ impl Shared {
     pub(crate) fn wait_for_change(&self, patience: Duration) {
         let facts = lock(&self.reported.facts);
         drop(self.reported.changed.wait_timeout(facts, patience));
-    }
-
-    fn no_source(&self) -> String {
-        let peers = self.network().map_or(0, |network| network.peers().len());
-        let reason = match peers {
-            0 => "no peer is connected (`djdns peers`, `djdns connect`)".to_owned(),
-            1 => "the connected peer does not have the page".to_owned(),
-            many => format!("none of the {many} connected peers has the page"),
-        };
-        let dht = match self.dht.is_joined() {
-            true => ", and the DHT is searched for others, which can take some minutes",
-            false => "",
-        };
-        format!("{reason}{dht}. It is fetched as soon as a connected peer has it")
     }
 }
 

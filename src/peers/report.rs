@@ -11,6 +11,7 @@ use crate::{
     control::{
         peers::{
             Alongside, Liar, Neighbourhood, Peer, Peers as PeersReport, PostponedSeal, SharedPage,
+            no_peers,
         },
         request::Failure,
         running::PeerStats,
@@ -154,7 +155,10 @@ impl Peers {
         let (pages, connected) = (followed.clone().count(), self.connected().len());
         let pages_in_step = followed.filter(|one| one.in_step).count();
         let finds_peers = lock(&self.shared.discovery).is_some();
-        let words = words(connected, pages, pages_in_step, finds_peers);
+        let words = match connected {
+            0 => no_peers(finds_peers, self.shared.dht.is_joined()),
+            _ => words(connected, pages, pages_in_step),
+        };
         Neighbourhood {
             listening: self.listening(),
             router: self.shared.router_words(),
@@ -323,21 +327,12 @@ fn how_word(how: How) -> &'static str {
 }
 
 /// The number of connected peers, and how many pages are in sync with them.
-fn words(connected: usize, pages: usize, in_step: usize, finds_peers: bool) -> String {
+fn words(connected: usize, pages: usize, in_step: usize) -> String {
     let peers = if connected == 1 { "1 peer".to_owned() } else { format!("{connected} peers") };
-    match (connected, pages) {
-        (0, _) => {
-            let found = match finds_peers {
-                true => "Peers on this network are found automatically. To connect to another",
-                false => "Discovery on this network is off. To connect to a peer",
-            };
-            format!(
-                "no peer is connected. {found}, run `djdns beacon --long` there and `djdns connect CODE` here"
-            )
-        }
-        (_, 0) => format!("connected to {peers}, without a page in common"),
-        (_, all) if all == in_step => format!("in sync with {peers}"),
-        (_, all) => format!("connected to {peers}; {in_step} of {all} pages are in sync"),
+    match pages {
+        0 => format!("connected to {peers}, without a page in common"),
+        all if all == in_step => format!("in sync with {peers}"),
+        all => format!("connected to {peers}; {in_step} of {all} pages are in sync"),
     }
 }
 
@@ -360,10 +355,9 @@ mod tests {
     #[test]
     fn connections_are_summed_up_in_a_sentence() {
         let check = |connected, pages, in_step, expect: &str| {
-            let said = words(connected, pages, in_step, true);
+            let said = words(connected, pages, in_step);
             assert!(said.starts_with(expect), "{said}");
         };
-        check(0, 0, 0, "no peer is connected. Peers on this network are found automatically");
         check(1, 0, 0, "connected to 1 peer, without a page in common");
         check(1, 2, 2, "in sync with 1 peer");
         check(3, 3, 3, "in sync with 3 peers");

@@ -20,6 +20,7 @@ mod hostile;
 mod joining;
 mod messages;
 mod replacing;
+mod reports;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_djdns");
 const ZONE: &str = "$TTL 60\nwww A 192.0.2.80\n";

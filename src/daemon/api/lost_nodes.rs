@@ -20,7 +20,7 @@ pub fn warning(page: &Governance, attendance: &Attendance) -> Option<String> {
     for (key, power) in roster.iter() {
         let node = page.speaker(key).map(|speaker| speaker.node);
         takes_part |= node.is_some_and(|node| attendance.is_own(&node));
-        match node.and_then(|node| attendance.gone_for(&node)) {
+        match node.and_then(|node| attendance.gone_for(page, &node)) {
             Some(seconds) if seconds >= NODE_LOST_AFTER.as_secs() => lost.push((*key, seconds)),
             _ => {
                 left += u64::from(power);

@@ -1,6 +1,6 @@
 //! Finds out whether enough nodes are there to make changes of a page final, and what helps if not (S2, S8).
 
-use std::collections::BTreeMap;
+use std::{cell::RefCell, collections::BTreeMap};
 
 use imbl::OrdSet;
 
@@ -12,7 +12,7 @@ use crate::{
     },
     id::{Id, Kind},
     key::PublicKey,
-    node::Node,
+    node::{Node, liveness::Liveness},
     page::genesis::Roster,
     peers::Peers,
     store::Cursor,
@@ -30,7 +30,7 @@ const NAMED_MAX: usize = 5;
 
 /// What this node knows of the others that vote on seals.
 #[derive(Clone)]
-pub struct Attendance {
+pub struct Attendance<'n> {
     own: PublicKey,
     now: u64,
     /// How long after its last connection a node counts as there.
@@ -39,6 +39,10 @@ pub struct Attendance {
     met: Option<BTreeMap<PublicKey, u64>>,
     /// Pages whose other nodes are still looked for.
     new_pages: OrdSet<Id>,
+    /// This node, if other nodes' signatures can arrive because a peer is connected.
+    connected: Option<&'n Node>,
+    /// What the nodes of each page have signed. Read when a node of the page is not connected.
+    liveness: RefCell<BTreeMap<Id, Liveness>>,
 }
 
 /// The node that votes for a seat.
@@ -51,27 +55,52 @@ enum Voter {
     Unnamed,
 }
 
-impl Attendance {
+impl Attendance<'_> {
     /// Asks the peers of a node.
-    pub fn of(node: &Node) -> Attendance {
+    pub fn of(node: &Node) -> Attendance<'_> {
         let peers = node.running().and_then(DaemonHandle::peers);
         let met = peers.map(Peers::all_met);
         let (own, now, new_pages) = (node.key(), node.now(), node.new_pages());
-        Attendance { own, now, within: THERE_SECONDS, met, new_pages }
+        let connected = peers.filter(|peers| peers.stats().connected > 0).map(|_| node);
+        let liveness = RefCell::default();
+        Attendance { own, now, within: THERE_SECONDS, met, new_pages, connected, liveness }
     }
 
     /// The same, where every node counts that was there within the last hour.
-    pub fn lately(&self) -> Attendance {
+    pub fn lately(&self) -> Self {
         Attendance { within: LATELY_SECONDS, ..self.clone() }
     }
 
-    /// Whether a node is there. `None` if nothing is known of other nodes.
-    pub fn is_there(&self, node: &PublicKey) -> Option<bool> {
+    /// Whether a node of a page is there: it was connected lately, or its signatures arrive through other peers.
+    /// `None` if nothing is known of other nodes.
+    pub fn is_there(&self, page: &Governance, node: &PublicKey) -> Option<bool> {
         if *node == self.own {
             return Some(true);
         }
-        let met = self.met.as_ref()?.get(node);
-        Some(met.is_some_and(|met| self.now.saturating_sub(*met) < self.within))
+        let met = self.met.as_ref()?.get(node).copied();
+        if met.is_some_and(|met| self.now.saturating_sub(met) < self.within) {
+            return Some(true);
+        }
+        let indirect = self.with_liveness(page, |liveness| {
+            let signed = liveness.last_signed(node)?;
+            // Otherwise the node signed while it was connected, and has left since.
+            let is_indirect = met.is_none_or(|met| signed >= met.saturating_add(THERE_SECONDS));
+            Some(
+                self.now.saturating_sub(signed) < self.within
+                    || is_indirect && liveness.keeps_up(node),
+            )
+        });
+        Some(indirect == Some(true))
+    }
+
+    fn with_liveness<T>(
+        &self,
+        page: &Governance,
+        read: impl FnOnce(&Liveness) -> Option<T>,
+    ) -> Option<T> {
+        let node = self.connected?;
+        let mut pages = self.liveness.borrow_mut();
+        read(pages.entry(page.page().id()).or_insert_with(|| node.liveness(page)))
     }
 
     /// Whether it is the node that reports.
@@ -79,14 +108,15 @@ impl Attendance {
         *node == self.own
     }
 
-    /// When another node was last connected, in seconds since 1970, if that is known.
-    pub fn last_met(&self, node: &PublicKey) -> Option<u64> {
-        self.met.as_ref()?.get(node).copied()
+    /// When another node was last connected or signed for a page, in seconds since 1970, if that is known.
+    pub fn last_met(&self, page: &Governance, node: &PublicKey) -> Option<u64> {
+        let met = self.met.as_ref().filter(|_| *node != self.own)?.get(node).copied();
+        met.max(self.with_liveness(page, |liveness| liveness.last_signed(node)))
     }
 
-    /// Seconds since another node was last connected, if that is known.
-    pub fn gone_for(&self, node: &PublicKey) -> Option<u64> {
-        self.last_met(node).map(|met| self.now.saturating_sub(met))
+    /// Seconds since [`Attendance::last_met`].
+    pub fn gone_for(&self, page: &Governance, node: &PublicKey) -> Option<u64> {
+        self.last_met(page, node).map(|met| self.now.saturating_sub(met))
     }
 
     fn voter(&self, page: &Governance, participant: &PublicKey) -> Voter {
@@ -95,9 +125,9 @@ impl Attendance {
         if page.page().is_demonstration() && speaker.node != self.own {
             return Voter::Unnamed;
         }
-        match self.is_there(&speaker.node) {
+        match self.is_there(page, &speaker.node) {
             Some(false) if !self.new_pages.contains(&page.page().id()) => {
-                Voter::Away(self.last_met(&speaker.node))
+                Voter::Away(self.last_met(page, &speaker.node))
             }
             _ => Voter::There,
         }
@@ -206,7 +236,7 @@ fn listed(mut all: Vec<String>) -> String {
 
 /// The nodes that vote on the next seal of a page.
 pub struct Seats<'a> {
-    attendance: &'a Attendance,
+    attendance: &'a Attendance<'a>,
     /// The power of the seats for which this node votes.
     pub own: u64,
     /// The power of the seats whose nodes are there or, when that is unknown, that have one.
@@ -219,7 +249,7 @@ pub struct Seats<'a> {
 
 impl Seats<'_> {
     /// Adds up the seats of a page.
-    pub fn of<'a>(page: &Governance, attendance: &'a Attendance) -> Seats<'a> {
+    pub fn of<'a>(page: &Governance, attendance: &'a Attendance<'a>) -> Seats<'a> {
         let roster = page.page().roster();
         let total = roster.total();
         let quorum = quorum(page.page().parameters().track2_bp, total);
@@ -379,11 +409,12 @@ mod tests {
     }
 
     /// Node 100 reports, and met others so many seconds ago.
-    fn attendance(met: Option<&[(u8, u64)]>) -> Attendance {
+    fn attendance(met: Option<&[(u8, u64)]>) -> Attendance<'static> {
         let seen = |(n, ago): &(u8, u64)| (key(100 + n).public(), NOW - ago);
         let met = met.map(|met| met.iter().map(seen).collect());
         let (own, new_pages) = (key(100).public(), OrdSet::new());
-        Attendance { own, now: NOW, within: LATELY_SECONDS, met, new_pages }
+        let (connected, liveness) = (None, RefCell::default());
+        Attendance { own, now: NOW, within: LATELY_SECONDS, met, new_pages, connected, liveness }
     }
 
     /// S8 accepts: a seat counts while its node was met within the last hour.

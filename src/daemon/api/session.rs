@@ -73,6 +73,7 @@ impl Session for NodeSession {
             }
             Request::Stats => Answer::Stats(Box::new(stats::stats(&node, running(&node)?))),
             Request::Peers => Answer::Peers(Box::new(peers(&node)?.peers()?)),
+            Request::Connections => Answer::Connections(peers(&node)?.connections()),
             Request::Connect { to } => {
                 let peers = peers(&node)?;
                 Answer::Connected(match PublicKey::parse(&to) {

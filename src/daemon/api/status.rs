@@ -196,7 +196,7 @@ fn missing_words(node: &Node, name: &Name, id: &Id) -> String {
         (None, Some(progress)) if progress.fetched_bytes > 0 => {
             format!("{words}: it is being fetched, {}", fetched_words(&progress))
         }
-        _ => format!("{words}. It is fetched as soon as a connected peer has it"),
+        _ => format!("{words}: {}", peers.no_source()),
     }
 }
 
@@ -344,8 +344,8 @@ pub fn page_with(node: &Node, governance: &Governance, participants: usize) -> P
             share_bp: (u64::from(power) * 10_000 / total) as u32,
             node: presence.and_then(Presence::node).map(|node| node.to_string()),
             voting_node: voting.map(|node| node.to_string()),
-            there: voting.and_then(|node| attendance.is_there(&node)),
-            last_met: voting.and_then(|node| attendance.last_met(&node)),
+            there: voting.and_then(|node| attendance.is_there(governance, &node)),
+            last_met: voting.and_then(|node| attendance.last_met(governance, &node)),
             away: away.iter().map(|(key, share)| (to(key), *share)).collect(),
             until: lending.map(|presence| presence.until).filter(|until| *until > 0),
             contradiction: governance

@@ -1,0 +1,102 @@
+//! Tells from signatures which nodes of a page are on, for nodes that are not connected to this node (S8).
+//!
+//! Attestations, commits and votes travel through other peers. An idle node signs only every six hours, so its silence
+//! means nothing until a seal is overdue. Then only the nodes that vote count.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use super::Node;
+use crate::{
+    governance::{Governance, attestations::Attestations, height::OpenHeight},
+    key::{PublicKey, RawKey},
+    limits::ATTESTATION_RENEWED_AFTER,
+    page::Head,
+};
+
+/// How long a due seal may take before nodes count as missing (choice: several rounds of votes).
+const SEAL_OVERDUE_AFTER: Duration = Duration::from_secs(60);
+/// How late the renewal of an attestation may arrive (choice: nodes check each minute, and clocks differ).
+const RENEWAL_DELAY: Duration = Duration::from_secs(600);
+
+/// What the nodes of one page have signed lately.
+#[derive(Clone, Debug)]
+pub(crate) struct Liveness {
+    attestations: Attestations,
+    head: Head,
+    now: u64,
+    /// The nodes that voted in the newest step of an overdue seal. `None` if no seal is overdue.
+    voters: Option<BTreeSet<RawKey>>,
+}
+
+impl Liveness {
+    /// When a node last signed an attestation or a seal, in seconds since 1970.
+    pub fn last_signed(&self, node: &PublicKey) -> Option<u64> {
+        self.attestations.last_signed(node, self.now).map(|(time, _)| time)
+    }
+
+    /// Whether a node has signed everything that a running node would have signed.
+    pub fn keeps_up(&self, node: &PublicKey) -> bool {
+        if let Some(voters) = &self.voters {
+            return voters.contains(&node.raw());
+        }
+        let life = (ATTESTATION_RENEWED_AFTER + RENEWAL_DELAY).as_secs();
+        let is_seal_new = self.now.saturating_sub(self.head.time) < SEAL_OVERDUE_AFTER.as_secs();
+        self.attestations.last_signed(node, self.now).is_some_and(|(time, height)| {
+            let is_current = height + u64::from(is_seal_new) >= self.head.height;
+            is_current && self.now - time < life
+        })
+    }
+}
+
+impl Node {
+    /// What the nodes of a page have signed lately.
+    pub(crate) fn liveness(&self, page: &Governance) -> Liveness {
+        let now = self.now();
+        let earlier = now.saturating_sub(SEAL_OVERDUE_AFTER.as_secs());
+        let was_due = page.check_ready(earlier).is_ok();
+        let state = self.state();
+        let held = state.pages.get(&page.page().id());
+        let overdue = held.filter(|held| was_due && held.changed_at <= earlier);
+        let voters = overdue.map(|held| {
+            let height = held.height.as_ref().filter(|height| height.is_above(page));
+            height.map(OpenHeight::newest_voters).unwrap_or_default()
+        });
+        Liveness {
+            attestations: state.attestations(&page.page().id()),
+            head: page.page().head(),
+            now,
+            voters,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        governance::attest::Attestation,
+        key::SecretKey,
+        node::freshness::tests::{BEGIN, at, home, host},
+        sync::Replica,
+    };
+
+    #[test]
+    fn a_node_keeps_up_until_a_seal_is_overdue() {
+        let (node, id, clock) = home();
+        let other = SecretKey::from_seed(&[77; 32]);
+        // The presence waits for a seal, which only the other node can make.
+        host(&node, &id, &other.public());
+        let page = node.page(&id).unwrap();
+        assert!(!node.liveness(&page).keeps_up(&other.public()));
+        let said = Attestation::sign(&other, &id, &page.page().head(), BEGIN);
+        node.admit(&id, &node.key(), vec![said.bytes().into()]);
+        assert!(node.liveness(&page).keeps_up(&other.public()));
+        at(&node, &clock, BEGIN + 600);
+        let later = node.liveness(&page);
+        assert!(!later.keeps_up(&other.public()));
+        assert_eq!(later.last_signed(&other.public()), Some(BEGIN));
+        // Where nothing waits, the attestation counts until its renewal is late.
+        let idle = |now| Liveness { voters: None, now, ..later.clone() }.keeps_up(&other.public());
+        assert!(idle(BEGIN + 6 * 3600) && !idle(BEGIN + 7 * 3600));
+    }
+}

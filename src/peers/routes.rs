@@ -1,0 +1,56 @@
+//! Reports whose node each connected peer is, the way to it, and whether this node can be reached.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Peers;
+use crate::{
+    control::connections::{Connections, Reachability, Route},
+    key::PublicKey,
+    network::Network,
+};
+
+/// Participants that are reported for one node (choice: a node may host a page for thousands).
+const PARTICIPANTS_MAX: usize = 16;
+
+impl Peers {
+    /// The report on connections. Does not wait for the sync engine.
+    pub fn connections(&self) -> Connections {
+        let network = self.shared.network();
+        let peers = network.map(Network::peers).unwrap_or_default();
+        let keys: Vec<PublicKey> = peers.iter().map(|peer| peer.key).collect();
+        let participants = self.participants_of(&keys);
+        let route = |key: &PublicKey| Route {
+            key: key.to_string(),
+            participants: participants[key].iter().map(ToString::to_string).collect(),
+            name: None,
+            relay: None,
+        };
+        let mut routes: Vec<Route> = keys.iter().map(route).collect();
+        routes.sort_by_key(|route| route.participants.is_empty());
+        Connections {
+            reachability: Reachability::default(),
+            in_dht: self.shared.dht.is_joined(),
+            routes,
+        }
+    }
+
+    /// For each node, the participants of stored pages who named it (S2).
+    fn participants_of(&self, nodes: &[PublicKey]) -> BTreeMap<PublicKey, BTreeSet<PublicKey>> {
+        let mut found: BTreeMap<PublicKey, BTreeSet<PublicKey>> =
+            nodes.iter().map(|node| (*node, BTreeSet::new())).collect();
+        for page in self.shared.node.pages() {
+            // Everybody has the keys of a demonstration.
+            if page.page().is_demonstration() || !nodes.iter().any(|node| page.is_named(node)) {
+                continue;
+            }
+            for (participant, node) in page.seats() {
+                if let Some(keys) =
+                    found.get_mut(&node).filter(|keys| keys.len() < PARTICIPANTS_MAX)
+                {
+                    keys.insert(participant);
+                }
+            }
+        }
+        found
+    }
+}
