@@ -54,6 +54,7 @@ mod daemon {
         mod dht;
         mod discovery;
         mod firewall;
+        mod five_homes;
         mod friends;
         mod homes;
         mod indirect;

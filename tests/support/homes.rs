@@ -76,6 +76,15 @@ impl Internet {
         machine
     }
 
+    /// Adds a machine to which the last 64 addresses of each public network are routed.
+    pub fn data_centre(&mut self) -> Machine {
+        let machine = self.machine();
+        for [a, b, c] in PUBLIC {
+            self.hub.ip(&format!("route add {a}.{b}.{c}.192/26 via {}", machine.address));
+        }
+        machine
+    }
+
     /// Adds so many machines behind a router.
     pub fn home(&mut self, machines: u8, kind: Router) -> Home {
         let router = self.machine();

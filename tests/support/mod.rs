@@ -11,6 +11,7 @@ pub mod lan;
 pub mod message;
 pub mod miniupnpd;
 pub mod people;
+pub mod public_dht;
 pub mod random;
 pub mod relay;
 pub mod tools;

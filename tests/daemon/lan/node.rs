@@ -13,6 +13,7 @@ use crate::support::{
     clock::Clock,
     daemon::{Daemon, Home, NO_UPSTREAM},
     lan::Machine,
+    public_dht::PublicDht,
     tools::tool,
 };
 use djdns::system;
@@ -119,6 +120,30 @@ impl Node {
             .args(["--http", http, "--upstream", NO_UPSTREAM, "--config", &config, "--data-dir"])
             .arg(self.home.data_dir());
         // Commands use the file `stderr`.
+        command.stderr(File::create(self.file("log")).expect("the home is there"));
+        self.daemon = Some(self.home.start_as(&mut command));
+    }
+
+    /// Starts a daemon as users do: it finds the resolver of this DHT in its resolv.conf, and has default settings
+    /// except for `peers` and `options`.
+    pub fn start_with_resolver(
+        machine: &Machine,
+        dht: &PublicDht,
+        peers: &str,
+        options: &[&str],
+    ) -> Node {
+        let mut node = Node::new(machine, peers);
+        node.run_with_resolver(machine, dht, options);
+        node
+    }
+
+    /// Starts it again in that way.
+    pub fn run_with_resolver(&mut self, machine: &Machine, dht: &PublicDht, options: &[&str]) {
+        let mut command = self.program(&tool("ip"));
+        command.args(machine.inside()).args(dht.with_resolver()).args([PROGRAM, "serve"]);
+        command.args(options).args(["--config", &self.file("djdns.toml"), "--data-dir"]);
+        command.arg(self.home.data_dir());
+        command.envs(std::env::var_os("DJDNS_LOG").map(|level| ("DJDNS_LOG", level)));
         command.stderr(File::create(self.file("log")).expect("the home is there"));
         self.daemon = Some(self.home.start_as(&mut command));
     }

@@ -1,0 +1,209 @@
+//! Homes with default settings, around a DHT of real libtorrent nodes. No test names a node or an address (D3, D4).
+
+use std::{thread, time::Duration};
+
+use djdns::system;
+
+use super::node::Node;
+use crate::support::{
+    homes::{Home, Internet, Router},
+    miniupnpd::{Miniupnpd, Offer},
+    public_dht::PublicDht,
+};
+
+/// The longest time from `djdns join` until the page is there.
+const MEETING: Duration = Duration::from_secs(60);
+const ADDRESS: &str = "192.0.2.80";
+const FRIENDS: [&str; 5] = ["ann", "ben", "cleo", "dan", "eve"];
+/// A part of the notice that a node prints when it enters the DHT.
+const NOTICE: &str = "dht = \"off\"";
+
+fn laptop(home: &Home, dht: &PublicDht) -> Node {
+    Node::start_with_resolver(&home.machines[0], dht, "", &[])
+}
+
+/// Makes a key, and returns its public half.
+fn new_key(node: &Node, name: &str) -> String {
+    node.json(&["key", "new", name])["key"].as_str().expect("a key").to_owned()
+}
+
+/// Founds `ourclub` alone, with an address at `www`.
+fn found_alone(node: &Node) {
+    node.types(&["key", "new", "ann"]);
+    let page = node.types(&["page", "create", "ourclub", "--participant", "ann", "-q"]);
+    node.types(&["page", "join", "ourclub", page.trim()]);
+    node.types(&["propose", "ourclub", "set", "www", "A", ADDRESS]);
+}
+
+fn invitation(node: &Node) -> String {
+    node.types(&["page", "invite", "ourclub"]).trim().to_owned()
+}
+
+/// Repeats a command until it prints `expect`, for at most [`MEETING`] after the tick `begun`.
+#[track_caller]
+fn within_a_minute(begun: u64, node: &Node, words: &[&str], expect: &str) {
+    loop {
+        let said = node.says(words);
+        let waited = Duration::from_millis(system::ticks() - begun);
+        assert!(
+            waited < MEETING,
+            "`djdns {}` does not print `{expect}` in time: {said}\n{}{}",
+            words.join(" "),
+            node.says(&["peers"]),
+            node.complaints()
+        );
+        if said.contains(expect) {
+            return;
+        }
+        system::pause(Duration::from_millis(250));
+    }
+}
+
+/// Follows the page of an invitation. Returns what `djdns join` printed.
+#[track_caller]
+fn follow(node: &Node, line: &str) -> String {
+    let begun = system::ticks();
+    let said = node.says(&["join", line, "--only-follow"]);
+    within_a_minute(begun, node, &["resolve", "www.ourclub", "--offline"], ADDRESS);
+    println!("the page arrived after {} ms", system::ticks() - begun);
+    said
+}
+
+/// The story of the README. Cleo's router offers UPnP, and Eve's is symmetric.
+#[test]
+fn five_friends_share_a_page_without_any_setting() {
+    let mut internet = Internet::new();
+    let dht = PublicDht::start(&mut internet);
+    let homes = FRIENDS.map(|name| {
+        internet.home(1, if name == "eve" { Router::Symmetric } else { Router::Usual })
+    });
+    let _upnp = Miniupnpd::start(&homes[2], Offer::All);
+    let nodes = homes.each_ref().map(|home| laptop(home, &dht));
+    let [ann, ben, cleo, _, eve] = &nodes;
+    let friends = || nodes.iter().zip(FRIENDS);
+
+    let keys: Vec<String> = friends().map(|(node, name)| new_key(node, name)).collect();
+    // The default interval would only add a minute of waiting.
+    let mut create = vec!["page", "create", "ourclub", "--param", "seal_interval=1s", "-q"];
+    create.extend(keys.iter().flat_map(|key| ["--participant", key]));
+    let page = ann.types(&create);
+    let begun = system::ticks();
+    thread::scope(|scope| {
+        for (node, name) in friends() {
+            let page = page.trim();
+            scope.spawn(move || {
+                node.types(&["page", "join", "ourclub", page]);
+                within_a_minute(begun, node, &["page", "show", "ourclub"], page);
+                println!("{name} has the page after {} ms", system::ticks() - begun);
+                node.types(&["host", "ourclub", "--as", name]);
+            });
+        }
+    });
+
+    let proposed = ann.types(&["propose", "ourclub", "set", "www", "A", ADDRESS, "--as", "ann"]);
+    let proposal = &proposed[..8];
+    ben.types_until(&["proposals", "ourclub"], proposal);
+    ben.types(&["vote", "ourclub", proposal, "--as", "ben"]);
+    for node in &nodes {
+        node.resolves("www.ourclub", ADDRESS);
+        node.types_until(&["explain", "www.ourclub", "--json"], "\"status\":\"sealed\"");
+    }
+
+    cleo.types_until(&["status"], &format!("reachable at {}", homes[2].address()));
+    eve.types_until(&["status", "--json"], "\"reachable\":false");
+    eve.types(&["key", "name", "cleo", &keys[2]]);
+    eve.types_until(&["peers"], "  cleo  ");
+    // Eve and Ann can meet only through Cleo's node.
+    let ann_node = ann.json(&["peers"])["node"].as_str().expect("a key").to_owned();
+    eve.types(&["connect", &ann_node]);
+    eve.types_until(&["peers"], "relayed by cleo");
+    for node in &nodes {
+        let status = node.json(&["status"]);
+        assert_eq!(status["unsealed"], serde_json::json!([]), "{status}");
+        assert!(!status.to_string().contains('<'), "raw XML: {status}");
+    }
+    internet.expect_no_strays();
+}
+
+/// D3 accepts: two homes without an open port, and without any third djdns.
+#[test]
+fn two_closed_homes_meet_within_a_minute() {
+    let mut internet = Internet::new();
+    let dht = PublicDht::start(&mut internet);
+    let homes = [(); 2].map(|()| internet.home(1, Router::Usual));
+    let [ann, ben] = homes.each_ref().map(|home| laptop(home, &dht));
+    found_alone(&ann);
+    follow(&ben, &invitation(&ann));
+    let peers = ben.json(&["peers"]);
+    assert_eq!(peers["routes"][0]["relay"], serde_json::Value::Null, "{peers}");
+    ben.types_until(&["status", "--json"], "\"reachable\":false");
+    internet.expect_no_strays();
+}
+
+/// D4 accepts: an invitation whose author is off, while another member is on.
+#[test]
+fn an_invitation_works_while_its_author_is_off() {
+    let mut internet = Internet::new();
+    let dht = PublicDht::start(&mut internet);
+    let homes = [(); 3].map(|()| internet.home(1, Router::Usual));
+    let [mut ann, ben, cleo] = homes.each_ref().map(|home| laptop(home, &dht));
+    found_alone(&ann);
+    let line = invitation(&ann);
+    follow(&ben, &line);
+    ann.kill();
+    follow(&cleo, &line);
+    internet.expect_no_strays();
+}
+
+/// D3 refuses: the DHT for a node that only answers queries, has no peers, or is told to stay out.
+/// D3 accepts: the DHT after an invitation, with one notice.
+#[test]
+fn a_node_enters_the_dht_only_for_its_user() {
+    let mut internet = Internet::new();
+    let dht = PublicDht::start(&mut internet);
+    let homes = [(); 4].map(|()| internet.home(1, Router::Usual));
+    let start = |n: usize, settings, options| {
+        Node::start_with_resolver(&homes[n].machines[0], &dht, settings, options)
+    };
+    let mut trying = start(0, "", &[]);
+    let apart = [start(1, "", &["--listen", "off"]), start(2, "dht = \"off\"", &[])];
+    let mut inviting = start(3, "", &[]);
+
+    trying.resolves("brickwindows.ff.ct", "192.0.2.42");
+    trying.resolves("www.example.com", "192.0.2.250");
+    let change = ["propose", "ff.ct", "set", "new", "A", ADDRESS, "--as", "demo:alice"];
+    for words in [&change[..], &["host", "ff.ct", "--as", "demo:alice"], &["status"], &["peers"]] {
+        trying.types(words);
+    }
+    trying.kill();
+    trying.run_with_resolver(&homes[0].machines[0], &dht, &[]);
+    for node in &apart {
+        found_alone(node);
+        node.types(&["host", "ourclub"]);
+        assert!(!node.says(&["page", "invite", "ourclub"]).contains("enters"));
+    }
+
+    // The nodes above have had at least as much time as this one needs.
+    found_alone(&inviting);
+    let mut said = inviting.says(&["page", "invite", "ourclub"]);
+    inviting.types_until(&["peers"], "DHT: joined");
+    assert!(dht.was_contacted_by(homes[3].address()));
+    assert!(dht.names_queried_by(homes[3].address()).contains(&"dht.libtorrent.org".to_owned()));
+    assert_eq!(said.matches(NOTICE).count(), 1, "{said}");
+    said = inviting.says(&["host", "ourclub"]);
+    inviting.kill();
+    inviting.run_with_resolver(&homes[3].machines[0], &dht, &[]);
+    inviting.types_until(&["peers"], "DHT: joined");
+    said += &inviting.says(&["page", "invite", "ourclub"]);
+    assert!(!said.contains(NOTICE), "{said}");
+
+    for home in &homes[..3] {
+        let names = dht.names_queried_by(home.address());
+        assert!(
+            !names.iter().any(|name| name.contains("torrent") || name.contains("dht")),
+            "{names:?}"
+        );
+        assert!(!dht.was_contacted_by(home.address()), "{}", home.address());
+    }
+    internet.expect_no_strays();
+}
