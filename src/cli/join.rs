@@ -11,7 +11,7 @@ use super::{
     fault::{Fault, Outcome},
     key::{file::KeyFile, people::People, ring::Keyring},
     output::{self, clean},
-    participant, peers,
+    participant,
     presence::person_name,
     resolve::short,
     signing,
@@ -132,8 +132,7 @@ impl Join {
             };
             context.note(format!("{words}. {then}"));
         }
-        // In the DHT any line of the page leads to the same members.
-        if !is_here && !is_reached && !peers::is_in_dht(context) {
+        if !is_here && !is_reached {
             context.note(format!(
                 "if it does not come, ask your friend for a new line: this one does not lead to a node that is on. \
                  `djdns page invite {}` prints one there, while djdns runs",

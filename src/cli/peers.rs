@@ -68,12 +68,6 @@ pub(super) fn connections(context: &mut Context, known: &Acquaintances) -> Optio
     None
 }
 
-/// Whether the daemon has joined the DHT.
-pub(super) fn is_in_dht(context: &mut Context) -> bool {
-    let answer = context.ask_daemon(&Request::Connections);
-    matches!(answer, Ok(Answer::Connections(connections)) if connections.in_dht)
-}
-
 fn render(peers: &Report, connections: &Connections, now: u64, style: Style) -> String {
     let beacon =
         peers.beacon.as_deref().unwrap_or("no beacon, because other nodes cannot reach this one");

@@ -95,7 +95,9 @@ impl Peers {
                 "fetching",
                 format!("{}. `djdns status` shows the progress", fetched_words(&progress)),
             ),
-            _ => joining("wanted", self.no_source()),
+            _ => {
+                joining("wanted", [vec![self.no_source()], shared.unreached()].concat().join("; "))
+            }
         })
     }
 

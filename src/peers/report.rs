@@ -98,6 +98,7 @@ impl Peers {
         let facts = shared.facts();
         let mut remarks = shared.duplicate_warnings();
         remarks.extend(shared.symmetric_router(&reports));
+        remarks.extend(shared.unreached());
         remarks.extend(clock_words(&facts));
         remarks.extend(shared.node.contradicting_nodes());
         remarks.extend(facts.remarks);
@@ -132,6 +133,7 @@ impl Peers {
         let facts = self.shared.facts();
         let mut troubles = self.shared.duplicate_warnings();
         troubles.extend(self.symmetric_router());
+        troubles.extend(self.shared.unreached());
         troubles.extend(clock_words(&facts));
         troubles.extend(facts.remarks.iter().cloned());
         troubles.extend(self.shared.public_address_failure());

@@ -27,11 +27,13 @@ impl Peers {
         };
         let mut routes: Vec<Route> = keys.iter().map(route).collect();
         routes.sort_by_key(|route| route.participants.is_empty());
-        Connections {
-            reachability: Reachability::default(),
-            in_dht: self.shared.dht.is_joined(),
-            routes,
-        }
+        let outside = self.shared.reachability();
+        let reachability = Reachability {
+            address: outside.address.map(|address| address.to_string()),
+            reachable: outside.is_reachable,
+            words: outside.words(),
+        };
+        Connections { reachability, in_dht: self.shared.dht.is_joined(), routes }
     }
 
     /// For each node, the participants of stored pages who named it (S2).

@@ -180,7 +180,7 @@ fn a_node_enters_the_dht_only_for_its_user() {
     for node in &apart {
         found_alone(node);
         node.types(&["host", "ourclub"]);
-        assert!(!node.says(&["page", "invite", "ourclub"]).contains("enters"));
+        assert!(!node.says(&["page", "invite", "ourclub"]).contains(NOTICE));
     }
 
     // The nodes above have had at least as much time as this one needs.
