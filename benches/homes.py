@@ -8,8 +8,9 @@
     benches/homes.py idle         bytes a day of idle nodes with four peers and the DHT, over WAIT seconds [900]
 
 TRIES [10] is the number of tries for each figure, and ALONE that without a third djdns [2 in the table, else TRIES].
-KINDS limits the table, as in KINDS=open,symmetric. WORLDS [24] internets run at a time, each with the DHT of
-tests/support/public_dht.py. LOGS names a directory for the debug logs of failed tries. DJDNS is the measured program.
+KINDS limits the table, as in KINDS=open,symmetric. With CONNECT=1 both homes first run `djdns connect` with the third
+node. WORLDS [24] internets run at a time, each with the DHT of tests/support/public_dht.py.
+LOGS names a directory for the debug logs of failed tries. DJDNS is the measured program.
 
 Needs root or user namespaces, and Debian's iproute2, nftables and python3-libtorrent.
 """
@@ -132,10 +133,10 @@ class Home:
     """A machine with djdns, behind a router of one of the kinds, or with public addresses as a `server`."""
 
     def __init__(self, world, kind):
-        self.world, self.daemon = world, None
+        self.world, self.kind, self.daemon = world, kind, None
         self.namespaces = [world.namespace()]
         if kind == "server":
-            world.plug(self.namespaces[0], (4, 6))
+            self.ipv4, self.ipv6 = world.plug(self.namespaces[0], (4, 6))
         elif kind == "ipv6":
             self.add_ipv6_router()
         else:
@@ -267,6 +268,9 @@ def meet_again(mode, ann, ben):
 def try_pair(world, job):
     """One try with two fresh homes. The first home invites."""
     ann, ben = (Home(world, kind) for kind in job["kinds"])
+    if world.third and setting("CONNECT", 0):
+        for home in (ann, ben):
+            home.run("connect", f"[{world.third.ipv6}]:31415" if home.kind == "ipv6" else world.third.ipv4)
     ann.found("club")
     seconds, way = ben.follow(ann), None
     if seconds is not None and job["mode"] != "table":

@@ -132,6 +132,9 @@ impl Peers {
 
     /// Why a trusted page has not arrived although nothing has failed, and what helps.
     pub fn no_source(&self) -> String {
+        if let Some(advice) = self.ipv4_advice() {
+            return advice.to_owned();
+        }
         let reason = match self.stats().connected {
             0 => "no peer is connected".to_owned(),
             1 => "the connected peer does not have the page".to_owned(),

@@ -99,6 +99,7 @@ impl Peers {
         let mut remarks = shared.duplicate_warnings();
         remarks.extend(shared.symmetric_router(&reports));
         remarks.extend(shared.unreached());
+        remarks.extend(self.ipv4_advice().map(str::to_owned));
         remarks.extend(clock_words(&facts));
         remarks.extend(shared.node.contradicting_nodes());
         remarks.extend(facts.remarks);
