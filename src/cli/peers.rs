@@ -152,7 +152,7 @@ fn table(peers: &[Peer], connections: &Connections) -> Table {
             key(&peer.key, &Acquaintances::stub(&peer.key)),
             text(route.and_then(|route| route.name.as_deref()).unwrap_or_default()),
             text(route.map(|route| connections.way(route)).unwrap_or_default()),
-            text(format!("{direction} {}", peer.address)),
+            text(format!("{direction} {}", peer.place())),
             text(&peer.found),
             number(match peer.silent_seconds {
                 Some(seconds) => format!("silent {seconds} s"),

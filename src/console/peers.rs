@@ -51,7 +51,7 @@ pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
                                 @let route = connections.route(&peer.key);
                                 td { @if let Some(name) = route.and_then(|route| route.name.as_ref()) { (plain(name)) } }
                                 td { @if let Some(route) = route { (plain(&connections.way(route))) } }
-                                td { (peer.address) }
+                                td { (peer.place()) }
                                 td { (found(&peer.found)) }
                                 td .number {
                                     @match peer.silent_seconds {

@@ -79,6 +79,14 @@ pub struct Peer {
     pub clock_off_seconds: Option<i64>,
 }
 
+impl Peer {
+    /// The address for people. A relayed peer has the address of its relay, with the port 0.
+    pub(crate) fn place(&self) -> String {
+        let relay = self.address.strip_suffix(":0");
+        relay.map_or_else(|| self.address.clone(), |relay| format!("relay {relay}"))
+    }
+}
+
 /// A page that the peer follows as well.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SharedPage {

@@ -26,7 +26,7 @@ impl Peers {
             key: key.to_string(),
             participants: participants[key].iter().map(ToString::to_string).collect(),
             name: None,
-            relay: None,
+            relay: network.and_then(|network| network.relay_of(key)).map(|relay| relay.to_string()),
         };
         let mut routes: Vec<Route> = keys.iter().map(route).collect();
         routes.sort_by_key(|route| route.participants.is_empty());

@@ -20,7 +20,7 @@ fn a_node_heard_through_a_peer_is_not_missing() {
     firewall::block(right, [left]);
     let leaf = format!("lan = false\n{}", contacts([hub]));
     let mut nodes = vec![
-        Node::start_ahead(hub, "lan = false", 0),
+        Node::start_ahead(hub, "lan = false\nrelay = false", 0),
         Node::start_ahead(left, &leaf, 0),
         Node::start_ahead(right, &leaf, 0),
     ];
