@@ -1,4 +1,4 @@
-//! Homes with default settings, around a DHT of real libtorrent nodes. No test names a node or an address (D3, D4).
+//! Homes with default settings, around a DHT of real libtorrent nodes. No test names a node or an address (D3, D4, D8).
 
 use std::{thread, time::Duration};
 
@@ -27,12 +27,13 @@ fn new_key(node: &Node, name: &str) -> String {
     node.json(&["key", "new", name])["key"].as_str().expect("a key").to_owned()
 }
 
-/// Founds `ourclub` alone, with an address at `www`.
-fn found_alone(node: &Node) {
+/// Founds `ourclub` alone, with an address at `www`. Returns what `djdns page join` printed.
+fn found_alone(node: &Node) -> String {
     node.types(&["key", "new", "ann"]);
     let page = node.types(&["page", "create", "ourclub", "--participant", "ann", "-q"]);
-    node.types(&["page", "join", "ourclub", page.trim()]);
+    let said = node.says(&["page", "join", "ourclub", page.trim()]);
     node.types(&["propose", "ourclub", "set", "www", "A", ADDRESS]);
+    said
 }
 
 fn invitation(node: &Node) -> String {
@@ -59,14 +60,13 @@ fn within_a_minute(begun: u64, node: &Node, words: &[&str], expect: &str) {
     }
 }
 
-/// Follows the page of an invitation. Returns what `djdns join` printed.
+/// Follows the page of an invitation.
 #[track_caller]
-fn follow(node: &Node, line: &str) -> String {
+fn follow(node: &Node, line: &str) {
     let begun = system::ticks();
-    let said = node.says(&["join", line, "--only-follow"]);
+    node.types(&["join", line, "--only-follow"]);
     within_a_minute(begun, node, &["resolve", "www.ourclub", "--offline"], ADDRESS);
     println!("the page arrived after {} ms", system::ticks() - begun);
-    said
 }
 
 /// The story of the README. Cleo's router offers UPnP, and Eve's is symmetric.
@@ -125,7 +125,7 @@ fn five_friends_share_a_page_without_any_setting() {
     internet.expect_no_strays();
 }
 
-/// D3 accepts: two homes without an open port, and without any third djdns.
+/// D8 accepts: two homes without an open port, and without any third djdns.
 #[test]
 fn two_closed_homes_meet_within_a_minute() {
     let mut internet = Internet::new();
@@ -156,7 +156,7 @@ fn an_invitation_works_while_its_author_is_off() {
 }
 
 /// D3 refuses: the DHT for a node that only answers queries, has no peers, or is told to stay out.
-/// D3 accepts: the DHT after an invitation, with one notice.
+/// D3 accepts: the DHT once the user shares a page, with one notice.
 #[test]
 fn a_node_enters_the_dht_only_for_its_user() {
     let mut internet = Internet::new();
@@ -178,14 +178,14 @@ fn a_node_enters_the_dht_only_for_its_user() {
     trying.kill();
     trying.run_with_resolver(&homes[0].machines[0], &dht, &[]);
     for node in &apart {
-        found_alone(node);
-        node.types(&["host", "ourclub"]);
-        assert!(!node.says(&["page", "invite", "ourclub"]).contains(NOTICE));
+        let said = found_alone(node)
+            + &node.says(&["host", "ourclub"])
+            + &node.says(&["page", "invite", "ourclub"]);
+        assert!(said.contains("DJDNS:OURCLUB/") && !said.contains(NOTICE), "{said}");
     }
 
     // The nodes above have had at least as much time as this one needs.
-    found_alone(&inviting);
-    let mut said = inviting.says(&["page", "invite", "ourclub"]);
+    let mut said = found_alone(&inviting) + &inviting.says(&["page", "invite", "ourclub"]);
     inviting.types_until(&["peers"], "DHT: joined");
     assert!(dht.was_contacted_by(homes[3].address()));
     assert!(dht.names_queried_by(homes[3].address()).contains(&"dht.libtorrent.org".to_owned()));
