@@ -8,7 +8,7 @@
     benches/homes.py idle         bytes a day of idle nodes with four peers and the DHT, over WAIT seconds [900]
 
 TRIES [10] is the number of tries for each figure, and ALONE that without a third djdns [2 in the table, else TRIES].
-KINDS limits the table, as in KINDS=open,symmetric. With CONNECT=1 both homes first run `djdns connect` with the third
+KINDS chooses the routers, as in KINDS=open,symmetric. With CONNECT=1 both homes first run `djdns connect` with the third
 node. WORLDS [24] internets run at a time, each with the DHT of tests/support/public_dht.py.
 LOGS names a directory for the debug logs of failed tries. DJDNS is the measured program.
 
@@ -62,6 +62,13 @@ def setting(name, default):
     return int(os.environ.get(name, default))
 
 
+def chosen_kinds(default):
+    kinds = os.environ.get("KINDS", default).split(",")
+    if unknown := set(kinds) - set(KINDS):
+        sys.exit(f"KINDS has {', '.join(unknown)}. The kinds are {', '.join(KINDS)}")
+    return kinds
+
+
 def shell(script, namespace=None):
     inside = ["ip", "netns", "exec", namespace] if namespace else []
     return subprocess.run([*inside, "sh", "-ec", script], check=True, stdout=subprocess.PIPE, text=True).stdout
@@ -82,7 +89,7 @@ class World:
         shell("""mount -t tmpfs tmpfs /run; ip link set lo up
                  sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1 net.ipv6.conf.default.accept_dad=0
                  ip route add blackhole default; ip -6 route add blackhole default""")
-        centre = self.namespace()
+        centre = self.centre = self.namespace()
         ipv4, ipv6 = self.plug(centre, (4, 6))
         shell("".join(f"ip route add {network}.192/26 via {ipv4};" for network in NETWORKS))
         shell(f"ip route add 2001:db8:ffff::/48 via {ipv6}")
@@ -234,10 +241,24 @@ class Home:
         routes = [route for route in self.peers().get("routes", []) if route["key"] == key]
         return routes and ("relayed" if routes[0]["relay"] else "direct")
 
-    def traffic(self):
-        """Bytes in both directions at the router's public side, with Ethernet headers."""
-        counters = json.loads(shell(f"ip -json -statistics link show to-{self.namespaces[0]}"))[0]["stats64"]
-        return counters["rx"]["bytes"] + counters["tx"]["bytes"]
+    def count_traffic(self):
+        """Starts to count the IP packets of this home in both directions: with the DHT, and with peers."""
+        cable, dht = f"to-{self.namespaces[0]}", f"to-{self.world.centre}"
+        shell(f"""nft 'table inet {cable} {{
+            counter dht {{ }}
+            counter peers {{ }}
+            chain passing {{
+                type filter hook forward priority filter
+                iifname != {cable} oifname != {cable} accept
+                iifname != {dht} oifname != {dht} counter name peers accept
+                counter name dht
+            }}
+        }}'""")
+
+    def traffic(self, counter):
+        """Bytes since count_traffic, with IP headers."""
+        listed = json.loads(shell(f"nft -j list counter inet to-{self.namespaces[0]} {counter}"))
+        return listed["nftables"][-1]["counter"]["bytes"]
 
     def save_log(self, name):
         reports = "\n".join(self.run(command) for command in ("peers", "status"))
@@ -289,9 +310,8 @@ def try_pair(world, job):
 
 
 def measure_idle(world):
-    """Five homes with one page, of which the first has an open port. Prints the traffic of each."""
-    kinds = ["open", "filter", "filter", "filter", "symmetric"]
-    homes = [Home(world, kind) for kind in kinds]
+    """Five homes with one page, all connected to each other. Prints the traffic of each."""
+    homes = [Home(world, kind) for kind in chosen_kinds("open,filter,filter,filter,filter")]
     homes[0].found("club")
     for home in homes[1:]:
         if home.follow(homes[0]) is None:
@@ -301,12 +321,13 @@ def measure_idle(world):
         home.run("connect", key)
     # Nodes look for each other more often in their first minutes.
     time.sleep(130)
-    before, seconds = [home.traffic() for home in homes], setting("WAIT", 900)
-    time.sleep(seconds)
-    print("| router | peers | MB a day |\n|---|---|---|")
-    for kind, home, earlier in zip(kinds, homes, before):
-        megabytes = (home.traffic() - earlier) * 86_400 / seconds / 1e6
-        print(f"| {KINDS[kind]} | {len(home.peers()['peers'])} | {megabytes:.1f} |")
+    for home in homes:
+        home.count_traffic()
+    time.sleep(seconds := setting("WAIT", 900))
+    daily = [[home.traffic(counter) * 86_400 / seconds / 1e6 for counter in ("peers", "dht")] for home in homes]
+    print("| router | peers | MB a day with peers | with the DHT | in all |\n|---|---|---|---|---|")
+    for home, (peers, dht) in zip(homes, daily):
+        print(f"| {KINDS[home.kind]} | {len(home.peers()['peers'])} | {peers:.0f} | {dht:.0f} | {peers + dht:.0f} |")
 
 
 def serve_world(mode):
@@ -366,9 +387,7 @@ def cell(results):
 
 
 def compare(mode, scratch):
-    kinds = os.environ.get("KINDS", ",".join(KINDS) if mode == "table" else "filter").split(",")
-    if unknown := set(kinds) - set(KINDS):
-        sys.exit(f"KINDS has {', '.join(unknown)}. The kinds are {', '.join(KINDS)}")
+    kinds = chosen_kinds(",".join(KINDS) if mode == "table" else "filter")
     tries = {True: setting("TRIES", 10)}
     tries[False] = setting("ALONE", 2 if mode == "table" else tries[True])
     # The two homes take turns to invite.
