@@ -5,6 +5,7 @@ mod question;
 use super::{
     confirm,
     context::{Context, ask},
+    dht_entry,
     fault::{Fault, Outcome},
     output, participant,
     signing::Acquaintances,
@@ -18,8 +19,9 @@ use crate::{
     },
     dns::icann,
     id::Id,
-    limits::CANDIDATE_KEPT,
+    limits::{CANDIDATE_KEPT, JOIN_LOOKED_EVERY, JOIN_PATIENCE, MEETING_TIME},
     page::name::Name,
+    system,
 };
 
 /// A page that a name and all names below it are to come from.
@@ -54,7 +56,7 @@ impl NewAnchor<'_> {
     /// # Errors
     /// The node's refusal; and when the page would replace another page, and the user did not agree.
     pub fn trust(&self, context: &mut Context) -> Outcome<Trusted> {
-        super::dht_entry::permit(context, Some(self.page), false);
+        dht_entry::permit(context, Some(self.page), false);
         let Some(comparison) = self.compare(context)? else {
             let joining = self.join(context)?;
             return Ok(Trusted { joining, replaced: None, replaced_is_above: false });
@@ -178,8 +180,30 @@ impl NewAnchor<'_> {
         Ok(())
     }
 
-    /// Trusts the page without a comparison, and waits some seconds for it.
-    pub fn join(&self, context: &mut Context) -> Outcome<Option<Joining>> {
+    /// Waits up to a minute for a trusted page while the DHT may still find it. `is_shared`: the page is announced there.
+    ///
+    /// # Errors
+    /// When the page turns out not to be usable for the name.
+    pub fn wait_for_page(
+        &self,
+        context: &mut Context,
+        trusted: &mut Trusted,
+        is_shared: bool,
+    ) -> Outcome {
+        let patience = MEETING_TIME.saturating_sub(JOIN_PATIENCE);
+        let gives_up_at = system::ticks() + patience.as_millis() as u64;
+        while dht_entry::permit(context, Some(self.page), is_shared)
+            && trusted.joining.as_ref().is_some_and(|joining| joining.state == "wanted")
+            && system::ticks() < gives_up_at
+        {
+            // The node waits for the page, unless it cannot be stored.
+            system::pause(JOIN_LOOKED_EVERY);
+            trusted.joining = self.join(context)?;
+        }
+        Ok(())
+    }
+
+    fn join(&self, context: &mut Context) -> Outcome<Option<Joining>> {
         match context.ask(Request::Join { name: self.name.clone(), page: self.page })? {
             Answer::Joined => Ok(None),
             Answer::Joining(joining) => Ok(Some(joining)),

@@ -6,7 +6,7 @@ use crate::{
     id::Id,
 };
 
-/// Permits the DHT, and prints the notice if this is the first time. Returns whether the DHT is joined.
+/// Permits the DHT, and prints the notice if this is the first time. Returns whether the DHT is joined, or about to be.
 ///
 /// `is_shared`: the page is announced there. A failure does not stop the command, which can do without the DHT.
 pub fn permit(context: &mut Context, page: Option<Id>, is_shared: bool) -> bool {

@@ -28,7 +28,6 @@ use crate::{
     },
     id::Id,
     key::SecretKey,
-    limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE, MEETING_TIME},
     page::entry::Rdata,
     system,
 };
@@ -92,17 +91,7 @@ impl Join {
         let is_reached = self.look_for_inviter(context, &invitation);
         let anchor = NewAnchor { name, page: *page, replaces: self.replace };
         let mut trusted = anchor.trust(context)?;
-        let gives_up_at =
-            system::ticks() + MEETING_TIME.saturating_sub(JOIN_PATIENCE).as_millis() as u64;
-        while dht_entry::permit(context, Some(*page), true)
-            && trusted.joining.as_ref().is_some_and(|joining| joining.state == "wanted")
-            && system::ticks() < gives_up_at
-        {
-            // The node waits for the page, unless it cannot be stored.
-            system::pause(JOIN_LOOKED_EVERY);
-            let joining = anchor.join(context)?;
-            trusted.joining = joining;
-        }
+        anchor.wait_for_page(context, &mut trusted, true)?;
         if !context.json {
             anchor.report(context, &trusted)?;
         }

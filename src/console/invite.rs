@@ -43,6 +43,12 @@ pub fn to(page: &PageSummary, beacon: Option<Beacon>) -> Result<String, Failure>
 
 /// The invitation, to be copied or scanned.
 pub fn section(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup, Failure> {
+    // Only a console with the user's keys acts for the user. Any program can request the daemon's read-only console.
+    let request = Request::EnterDht { page: Id::from_hex(&page.page_id), is_shared: true };
+    let notice = match console.keys.map(|_| console.source.ask(request)).transpose()? {
+        Some(Answer::EnteredDht { notice, .. }) => notice,
+        _ => None,
+    };
     let (line, has_address) = line(console.source, page)?;
     Ok(html! {
         section .card #invite data-still {
@@ -50,6 +56,7 @@ pub fn section(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup, 
             p { "Your friend runs " code { "djdns join" } " with this line, or types it into the console under Pages." }
             @if let Some(code) = drawn(&line) { (code) }
             textarea readonly rows="4" aria-label="Invitation" { (line) }
+            @if let Some(notice) = notice { p .notice { (notice.replace('\n', ". ")) "." } }
             @if !has_address {
                 p .notice {
                     "No address of this machine is known, so your friend finds the page only on this network or by the DHT."

@@ -90,6 +90,11 @@ impl Dht {
         self.0.with_engine(|engine| engine.set_entries(entries));
     }
 
+    /// Restricts lookups to nodes at djdns' default port, or lifts that restriction.
+    pub(crate) fn set_private(&self, is_private: bool) {
+        self.0.with_engine(|engine| engine.set_private(is_private));
+    }
+
     /// Looks for the nodes closest to this node, and returns whether any node has responded.
     pub async fn has_joined(&self) -> bool {
         !self.join().run(|_| {}).await.is_empty()

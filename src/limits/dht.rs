@@ -88,6 +88,8 @@ pub(crate) const DHT_REJOIN_EVERY: Duration = Duration::from_secs(300);
 /// member that comes online is met within a minute, for 10 MB a day and page).
 pub(crate) const DHT_WATCH_EVERY: Duration = Duration::from_secs(30);
 pub(crate) const DHT_WATCHED_PAGES_MAX: usize = 4;
+/// The longest time that the first attempt to join takes (choice: known nodes, the entries' names, and the entries).
+pub(crate) const DHT_ENTERING_TIME: Duration = Duration::from_secs(25);
 /// Pause before a failed announcement is repeated (choice).
 pub(crate) const DHT_RETRY: Duration = Duration::from_secs(20);
 /// How long a silent address from a slot is not probed again (choice).

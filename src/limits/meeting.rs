@@ -22,6 +22,11 @@ pub(crate) const MEETING_PUNCH_EVERY: Duration = Duration::from_secs(10);
 pub(crate) const MEETING_CALL_AFTER: Duration = Duration::from_secs(30);
 /// How long a node has to be unreachable before background meetings do that too (choice).
 pub(crate) const MEETING_CALL_UNREACHED: Duration = Duration::from_secs(300);
+/// How long meetings fail until there is only one in a slot (choice: announcements of a stopped node have expired by then).
+pub(crate) const MEETING_BACKOFF_AFTER: Duration = Duration::from_secs(3600);
+/// Unanswered calls back to one address in that time, after which there is only one in a slot (choice: an old ring is
+/// heard 16 times at most).
+pub(crate) const CALLS_BACK_QUICK: usize = 20;
 /// How long `djdns connect` waits for a call back (choice: one poll and a lookup).
 pub(crate) const MEETING_AWAITED: Duration = Duration::from_secs(25);
 /// Meetings at a time with nodes of a known key, and as many with bare addresses (choice).
@@ -35,7 +40,7 @@ pub(crate) const INTRODUCERS_WANTED: usize = 3;
 /// DHT nodes in an invitation (choice: it has to fit a QR code).
 pub(crate) const INVITATION_DHT_NODES: usize = 2;
 /// How long an invitation waits for the public address after the node began to enter the DHT (choice).
-pub(crate) const INVITATION_PATIENCE: Duration = Duration::from_secs(8);
+pub(crate) const INVITATION_PATIENCE: Duration = Duration::from_secs(15);
 
 /// Interval at which the public address is checked (choice: 1 MB a day; it also keeps the router's port).
 pub(crate) const ADDRESS_CHECK_EVERY: Duration = Duration::from_secs(15);

@@ -115,12 +115,21 @@ impl Shared {
         match contact {
             Contact::Address(address) => {
                 self.queue.push(Input::FoundAt { address: *address, how });
+                self.ring(Callee::at(*address));
             }
             Contact::Code(Code::Long(beacon)) => {
                 self.queue.push(Input::Found { beacon: beacon.clone(), how });
+                self.ring(Callee::of(beacon));
             }
             Contact::Code(Code::Short(_)) => {}
             Contact::Host(name, port) => self.contact_by_name(name.clone(), *port),
+        }
+    }
+
+    /// Rings the doorbell of a configured peer, which may be behind a router (D8).
+    fn ring(&self, callee: Callee) {
+        if self.dht.is_usable() {
+            self.meet(callee, false);
         }
     }
 
@@ -135,6 +144,7 @@ impl Shared {
             match shared.addresses_of(&name, port).await {
                 Ok(addresses) => addresses.into_iter().for_each(|address| {
                     shared.queue.push(Input::FoundAt { address, how: How::Told });
+                    shared.ring(Callee::at(address));
                 }),
                 Err(why) => tracing::warn!("{why}"),
             }

@@ -101,6 +101,8 @@ struct State {
     sought: Vec<String>,
     /// Whether a page that a person uses has no peer.
     is_isolated: bool,
+    /// The public addresses in the beacons of peers, which may be connected at other addresses or through a relay.
+    peer_addresses: BTreeMap<SocketAddr, PublicKey>,
 }
 
 impl Default for DhtService {
@@ -182,7 +184,12 @@ impl DhtService {
 
     /// Whether doorbells work, or are about to (D8).
     pub(super) fn is_usable(&self) -> bool {
-        self.is_joined() || self.is_entering(DHT_JOIN_TIME)
+        self.is_joined() || self.is_entering(DHT_ENTERING_TIME)
+    }
+
+    /// The peer whose beacon has this public address.
+    pub(super) fn peer_at(&self, address: &SocketAddr) -> Option<PublicKey> {
+        lock(&self.state).peer_addresses.get(address).copied()
     }
 
     /// Whether a page that a person uses has no peer.
@@ -256,8 +263,7 @@ impl Shared {
                     self.use_dht(settings, dht).await;
                     lock(&self.dht.state).dht = None;
                 }
-                let why =
-                    "not joined: no node of it is known. A peer may name one, or `--dht-bootstrap`";
+                let why = "not joined: no node of it answers";
                 lock(&self.dht.state).trouble.get_or_insert_with(|| why.to_owned());
             }
             sleep(DHT_LOOK_LEAST).await;
@@ -332,7 +338,9 @@ impl Shared {
             let hurried = std::mem::take(&mut *lock(&self.dht.hurried));
             counts.keys().filter(has_lost).chain(&hurried).for_each(|page| agenda.hurry(page));
             counts_before = counts;
-            let introducers = self.introducers();
+            // A reachable node publishes no introducers.
+            let is_reachable = self.reachability().is_reachable == Some(true);
+            let introducers = if is_reachable { Vec::new() } else { self.introducers() };
             if introducers.iter().any(|address| !introducers_before.contains(address)) {
                 agenda.republish();
             }
@@ -353,17 +361,18 @@ impl Shared {
         }
     }
 
-    /// Remembers nodes of the DHT. While it is as small as a private DHT, looks for the way into a larger one.
+    /// Remembers nodes of the DHT. While it seems to be a private DHT, looks for the way into the public DHT.
     async fn maintain_dht_nodes(&self, settings: &DhtSettings, dht: &Dht) {
         let (mut saves_at, mut searches_at) = (0, 0);
         let mut permission = self.node.dht_memory().permission;
         loop {
-            let (now, count) = (system::ticks(), dht.nodes().await.len());
+            let (now, nodes) = (system::ticks(), dht.nodes().await);
+            let (count, is_small) = (nodes.len(), is_private(&nodes));
             let before = std::mem::replace(&mut permission, self.node.dht_memory().permission);
-            if count < DHT_BUCKET && (now >= searches_at || before != permission) {
+            if is_small && (now >= searches_at || before != permission) {
                 searches_at = now + DHT_REJOIN_EVERY.as_millis() as u64;
                 self.join_by_known_nodes(settings, dht).await;
-                if dht.nodes().await.len() < DHT_BUCKET {
+                if is_private(&dht.nodes().await) {
                     self.join_by_public_entries(settings, dht).await;
                 }
                 lock(&self.dht.state).trouble = None;
@@ -380,7 +389,7 @@ impl Shared {
                 nodes.truncate(DHT_REMEMBERED_MAX);
                 self.remember_dht(|memory| memory.nodes = nodes);
             }
-            sleep(if count < DHT_BUCKET { DHT_REST } else { DHT_LOOK }).await;
+            sleep(if is_small { DHT_REST } else { DHT_LOOK }).await;
         }
     }
 
@@ -402,6 +411,11 @@ impl Shared {
         let public = self.dht.state().nodes.into_iter().filter(|node| is_public(*node.ip()));
         public.take(INVITATION_DHT_NODES).collect()
     }
+}
+
+/// Whether the known nodes are few, or djdns nodes only.
+fn is_private(nodes: &[SocketAddrV4]) -> bool {
+    nodes.len() < DHT_BUCKET || nodes.iter().all(|node| node.port() == DHT_PORT)
 }
 
 /// A node answers queries at an address that a person chose, or at a public address.

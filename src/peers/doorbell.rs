@@ -4,13 +4,13 @@
 //! doorbell and calls back. Meanwhile the caller tries the callee's reachable peers, which can introduce or relay.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, VecDeque},
     net::{SocketAddr, SocketAddrV4},
     sync::{Arc, Mutex},
     time::Duration,
 };
 
-use futures_util::future::join_all;
+use futures_util::future::{join_all, join3};
 use tokio::{
     sync::Notify,
     time::{sleep, timeout},
@@ -48,8 +48,11 @@ pub(super) struct Doorbell {
     /// Until when the doorbell is polled more often, in ticks.
     eager_until: Mutex<u64>,
     wake: Notify,
-    /// The limit on calls back (N9).
-    calls: Mutex<Limits>,
+    /// The limits on calls back, and on calls to introducers (N9).
+    calls_back: Mutex<Limits>,
+    calls_to_introducers: Mutex<Limits>,
+    /// The calls back of the last hour that have not led to a connection, with their ticks.
+    unanswered: Mutex<VecDeque<(SocketAddrV4, u64)>>,
 }
 
 /// Times are ticks.
@@ -58,6 +61,7 @@ struct Meeting {
     first_at: u64,
     last_at: u64,
     is_running: bool,
+    is_urgent: bool,
     has_key: bool,
 }
 
@@ -88,12 +92,22 @@ impl Doorbell {
     }
 
     /// Registers a meeting, and returns since when the address is tried. `None` if it is under way, or too many are.
-    fn begin(&self, address: SocketAddrV4, has_key: bool, now: u64) -> Option<u64> {
+    fn begin(
+        &self,
+        address: SocketAddrV4,
+        has_key: bool,
+        is_urgent: bool,
+        now: u64,
+    ) -> Option<u64> {
+        if !is_urgent && self.rests(address, now) {
+            return None;
+        }
         let mut meetings = lock(&self.meetings);
         // Anyone who knows a page can announce addresses for it. They take no capacity from nodes with a known key.
         let running = meetings.values().filter(|one| one.is_running && one.has_key == has_key);
         let before = meetings.get(&address).copied();
-        if running.count() >= MEETINGS_MAX || before.is_some_and(|before| before.is_running) {
+        let is_covered = |before: Meeting| before.is_running && (before.is_urgent || !is_urgent);
+        if running.count() >= MEETINGS_MAX || before.is_some_and(is_covered) {
             return None;
         }
         if meetings.len() >= MEETINGS_REMEMBERED_MAX {
@@ -103,8 +117,37 @@ impl Doorbell {
         }
         let is_recent = |before: &Meeting| now < before.last_at + 2 * DHT_SLOT.as_millis() as u64;
         let first_at = before.filter(is_recent).map_or(now, |before| before.first_at);
-        meetings.insert(address, Meeting { first_at, last_at: now, is_running: true, has_key });
+        meetings.insert(
+            address,
+            Meeting { first_at, last_at: now, is_running: true, is_urgent, has_key },
+        );
         Some(first_at)
+    }
+
+    /// Whether an address has failed for longer than the announcements of a stopped node last, and was tried in this slot.
+    pub fn rests(&self, address: SocketAddrV4, now: u64) -> bool {
+        lock(&self.meetings).get(&address).is_some_and(|meeting| {
+            meeting.last_at >= meeting.first_at + MEETING_BACKOFF_AFTER.as_millis() as u64
+                && now < meeting.last_at + DHT_SLOT.as_millis() as u64
+        })
+    }
+
+    /// Counts a call back, and returns whether it is the first to this address. `None`: no call is made now.
+    ///
+    /// Addresses that keep ringing without answering are called less often, and leave half of the limit to new callers.
+    fn take_call_back(&self, caller: SocketAddrV4, own: &PublicKey, now: u64) -> Option<bool> {
+        let mut calls = lock(&self.unanswered);
+        calls.retain(|(_, at)| now < at + MEETING_BACKOFF_AFTER.as_millis() as u64);
+        let earlier: Vec<u64> =
+            calls.iter().filter(|(to, _)| *to == caller).map(|(_, at)| *at).collect();
+        let pause =
+            if earlier.len() < CALLS_BACK_QUICK { NETWORK_HANDSHAKE_TIME } else { DHT_SLOT };
+        let kept = if earlier.is_empty() { 0 } else { INTRODUCTIONS_KEPT };
+        let is_due = earlier.last().is_none_or(|at| now >= at + pause.as_millis() as u64);
+        (is_due && lock(&self.calls_back).take(own, kept, now)).then(|| {
+            calls.push_back((caller, now));
+            earlier.is_empty()
+        })
     }
 
     fn end(&self, address: SocketAddrV4, has_met: bool) {
@@ -129,7 +172,8 @@ impl Shared {
             return;
         }
         let now = system::ticks();
-        let Some(first_at) = self.doorbell.begin(address, callee.key.is_some(), now) else {
+        let Some(first_at) = self.doorbell.begin(address, callee.key.is_some(), is_urgent, now)
+        else {
             return;
         };
         let may_call = is_urgent || now >= first_at + MEETING_CALL_UNREACHED.as_millis() as u64;
@@ -155,6 +199,7 @@ impl Shared {
         };
         let peers = self.network().map(Network::peers).unwrap_or_default();
         peers.iter().any(|peer| callee.is(peer) || is_in_same_home(peer))
+            || callee.key.is_none() && callee.addresses.iter().any(|at| self.has_peer_at(at))
     }
 
     /// Returns when the node is connected. Each attempt keeps this node's router open for the call back.
@@ -171,27 +216,38 @@ impl Shared {
 
     /// Returns when the time for the meeting is over. `may_call`: ordinary packets are sent if no call comes back.
     async fn ring_and_ask_around(&self, callee: &Callee, address: SocketAddrV4, may_call: bool) {
-        let use_dht = async {
-            // A reachable node has answered by then.
-            sleep(PROBE_TIMEOUT).await;
-            self.open_router(address).await;
-            let dht = &loop {
-                match self.dht.joined() {
-                    Some(dht) => break dht,
-                    None => sleep(DHT_LOOK_LEAST).await,
+        let ring = async {
+            // The keys that were rung, and this node's address at that time.
+            let mut rung = Vec::new();
+            loop {
+                // A reachable node has answered by then.
+                sleep(PROBE_TIMEOUT).await;
+                let Some(dht) = &self.dht.joined() else { continue };
+                let own = (self.seen_address(), self.public_port());
+                let mut keys = doorbell::keys_to_ring(*address.ip(), system::now());
+                keys.retain(|key| !rung.contains(&(*key, own)));
+                if keys.is_empty() {
+                    continue;
                 }
-            };
-            let keys = doorbell::keys_to_ring(*address.ip(), system::now()).into_iter();
-            let ring = join_all(keys.map(|key| async move {
-                let rung = dht.announce_at(key, self.public_port(), Priority::Urgent).await;
-                tracing::debug!(%address, ?rung, "rang a doorbell");
-            }));
-            let ask_around = async {
+                self.open_router(address).await;
+                let rings = keys.into_iter().map(|key| async move {
+                    let result = dht.announce_at(key, own.1, Priority::Urgent).await;
+                    tracing::debug!(%address, ?result, "rang a doorbell");
+                    result.map(|()| (key, own))
+                });
+                rung.extend(join_all(rings).await.into_iter().flatten());
+                sleep(DOORBELL_POLL_EAGER).await;
+            }
+        };
+        let ask_around = async {
+            loop {
+                sleep(PROBE_TIMEOUT).await;
+                let Some(dht) = self.dht.joined() else { continue };
                 let signer = callee.key.unwrap_or_else(|| signer_at(address).public());
                 let item = dht.get(&signer, INTRODUCERS_SALT).await.unwrap_or_default();
                 self.meet_through(&Hints::decode(&item).introducers, callee).await;
-            };
-            tokio::join!(ring, ask_around)
+                sleep(DOORBELL_POLL).await;
+            }
         };
         // The callee's clock may be wrong, or the low TTL too low.
         let call = async {
@@ -201,8 +257,7 @@ impl Shared {
                 self.runtime.spawn(async move { network.connect(&[address.into()], key).await });
             }
         };
-        let all = async { tokio::join!(use_dht, call, std::future::pending::<()>()) };
-        let _ = timeout(MEETING_TIME, all).await;
+        let _: Result<((), (), ()), _> = timeout(MEETING_TIME, join3(ring, ask_around, call)).await;
     }
 
     /// Connects to the reachable peers of a node, and asks them for an introduction.
@@ -211,7 +266,9 @@ impl Shared {
             let is_callable = is_global(&address) && address.port() >= INTRODUCTION_PORT_MIN;
             let is_connected =
                 || self.wait_for_peer(|peer| peer.address == address, Duration::ZERO);
-            if is_callable && is_connected().await.is_none() && self.may_call_unproven() {
+            let limits = &self.doorbell.calls_to_introducers;
+            let may_call = || lock(limits).take(&self.node.key(), 0, system::ticks());
+            if is_callable && is_connected().await.is_none() && may_call() {
                 self.try_address(address);
                 let _ = self.reach(&[address], None, INTRODUCTIONS_PER_PEER).await;
             }
@@ -262,22 +319,26 @@ impl Shared {
         }
     }
 
-    fn call_back(&self, caller: SocketAddrV4, own: SocketAddrV4) {
+    fn call_back(self: &Arc<Self>, caller: SocketAddrV4, own: SocketAddrV4) {
         let Some(network) = self.network().cloned() else { return };
-        let is_callable =
-            public_v4(caller.into()).is_some() && caller.port() >= INTRODUCTION_PORT_MIN;
-        let is_connected = network.peers().iter().any(|peer| peer.address == caller.into());
-        if !is_callable || caller == own || is_connected || !self.may_call_unproven() {
+        let address = SocketAddr::V4(caller);
+        let is_callable = is_global(&address) && caller.port() >= INTRODUCTION_PORT_MIN;
+        if !is_callable || caller == own || self.has_peer_at(&address) {
             return;
         }
+        let taken = self.doorbell.take_call_back(caller, &self.node.key(), system::ticks());
+        let Some(is_first) = taken else { return };
         tracing::debug!(%caller, "calling back");
-        self.try_address(caller.into());
-        self.runtime.spawn(async move { network.connect(&[caller.into()], None).await });
-    }
-
-    /// Counts a call to an address that only the DHT has named. False: there were too many (N9).
-    fn may_call_unproven(&self) -> bool {
-        lock(&self.doorbell.calls).take(&self.node.key(), 0, system::ticks())
+        if is_first {
+            // The sync engine learns that a stranger, and not the user, has named the address.
+            self.try_address(address);
+        }
+        let shared = self.clone();
+        self.runtime.spawn(async move {
+            if network.connect(&[address], None).await.is_ok() {
+                lock(&shared.doorbell.unanswered).retain(|(to, _)| *to != caller);
+            }
+        });
     }
 
     /// What a person can do about nodes that were found and not reached, while a page has no peer.
@@ -323,16 +384,35 @@ mod tests {
     fn announced_addresses_leave_capacity_for_friends() {
         let doorbell = Doorbell::default();
         let at = |n: u32| SocketAddrV4::new((0xc000_0200 + n).into(), 31415);
-        let begun = (0..1000).filter(|n| doorbell.begin(at(*n), false, 0).is_some());
+        let begun = (0..1000).filter(|n| doorbell.begin(at(*n), false, false, 0).is_some());
         assert_eq!(begun.count(), MEETINGS_MAX);
-        assert_eq!(doorbell.begin(at(5000), true, 7), Some(7));
-        assert_eq!(doorbell.begin(at(5000), true, 8), None);
+        assert_eq!(doorbell.begin(at(5000), true, false, 7), Some(7));
+        assert_eq!(doorbell.begin(at(5000), true, false, 8), None);
         doorbell.end(at(5000), false);
-        assert_eq!(doorbell.begin(at(5000), true, 9), Some(7));
+        assert_eq!(doorbell.begin(at(5000), true, false, 9), Some(7));
         for n in 6000..7000 {
-            doorbell.begin(at(n), true, 10);
+            doorbell.begin(at(n), true, false, 10);
             doorbell.end(at(n), false);
         }
         assert_eq!(lock(&doorbell.meetings).len(), MEETINGS_REMEMBERED_MAX);
+    }
+
+    /// D8 refuses: calls back beyond the limits of N9, and meetings at a high rate after an hour of failures.
+    #[test]
+    fn addresses_that_never_answer_cost_little() {
+        let (doorbell, own) = (Doorbell::default(), SecretKey::from_seed(&[1; 32]).public());
+        let at = |n: u32| SocketAddrV4::new((0xc000_0200 + n).into(), 31415);
+        let (mut calls, mut meetings) = (0, 0);
+        for now in (0..6 * 3_600_000).step_by(15_000) {
+            calls += usize::from(doorbell.take_call_back(at(0), &own, now).is_some());
+            meetings +=
+                usize::from(doorbell.begin(at(0), true, false, now).is_some() && now > 3_600_000);
+            doorbell.end(at(0), false);
+        }
+        assert!(calls <= 6 * (CALLS_BACK_QUICK + 4) && meetings <= 20, "{calls} {meetings}");
+        let now = 6 * 3_600_000;
+        assert!(doorbell.begin(at(0), true, true, now).is_some(), "a person does not wait");
+        let flood = (1..1000).filter(|n| doorbell.take_call_back(at(*n), &own, now).is_some());
+        assert!((1..=INTRODUCTIONS_PER_PEER).contains(&(flood.count() as u64)));
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{Peers, doorbell::Callee};
 use crate::{
-    beacon::{Invitation, hints::Hints},
+    beacon::{Beacon, Invitation, hints::Hints},
     limits::{INVITATION_PATIENCE, JOIN_LOOKED_EVERY},
     sync::{How, Input},
 };
@@ -29,7 +29,7 @@ impl Peers {
     pub(crate) fn accept_invitation(&self, invitation: &Invitation, hints: Hints) -> bool {
         let shared = self.shared.clone();
         let beacon = invitation.beacon.clone().filter(|beacon| beacon.key() != shared.node.key());
-        let inviter = beacon.as_ref().map(|beacon| beacon.key());
+        let inviter = beacon.as_ref().map(Beacon::key);
         shared.dht.note_invitation(invitation.page, inviter, hints.dht_nodes);
         let is_usable = shared.dht.is_usable();
         // An expired beacon still names the key by which the DHT finds the present addresses.
@@ -44,8 +44,8 @@ impl Peers {
         is_usable
     }
 
-    /// Whether the DHT is joined, so that waiting for a page may be of use.
+    /// Whether the DHT is joined or about to be, so that waiting for a page may be of use.
     pub(crate) fn is_in_dht(&self) -> bool {
-        self.shared.dht.is_joined()
+        self.shared.dht.is_usable()
     }
 }

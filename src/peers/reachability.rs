@@ -15,6 +15,7 @@ use tokio::{
 
 use super::{Shared, ability::Family, lock};
 use crate::{
+    beacon::Beacon,
     discovery::{
         self,
         dht::{
@@ -153,7 +154,7 @@ impl Shared {
             (state.seen, state.tested)
         };
         let beacon = self.own_beacon();
-        let public = beacon.iter().flat_map(|own| own.addresses()).filter(|at| is_global(at));
+        let public = beacon.iter().flat_map(Beacon::addresses).filter(|at| is_global(at));
         let address = public.min_by_key(|address| address.is_ipv6()).copied();
         let listening = self.network().map(Network::addresses).unwrap_or_default();
         let way = match address {
@@ -175,7 +176,7 @@ impl Shared {
     /// The port that this node announces in the DHT.
     pub(super) fn public_port(&self) -> u16 {
         let beacon = self.own_beacon();
-        let mut addresses = beacon.iter().flat_map(|own| own.addresses());
+        let mut addresses = beacon.iter().flat_map(Beacon::addresses);
         let public = addresses.find_map(|address| public_v4(*address));
         public.map_or_else(|| self.listening_port(), |address| address.port())
     }
@@ -238,10 +239,11 @@ impl Shared {
         let asked = nodes.iter().map(|node| self.ask_for_address(Some(*node)));
         let reported: Vec<SocketAddrV4> = join_all(asked).await.into_iter().flatten().collect();
         let Some(seen) = agree(&reported, nodes.len()) else { return !reported.is_empty() };
+        // The last measurement may date from a time without a way to the internet.
+        lock(&self.outside.state).hops = Arc::default();
         let before = lock(&self.outside.state).seen.replace(seen);
         if before != Some(seen) {
             tracing::info!(ip = %seen.ip, port = seen.port, "DHT nodes report a new public address");
-            lock(&self.outside.state).hops = Arc::default();
             let shared = self.clone();
             let _ = spawn_blocking(move || shared.renew_beacon()).await;
             self.remember_address();
@@ -281,7 +283,7 @@ impl Shared {
         true
     }
 
-    /// Measures the TTL once for each public address. Routers limit their ICMP messages, so concurrent calls share it.
+    /// Measures the TTL once after each check of the public address. Routers limit their ICMP messages, so concurrent calls share it.
     async fn hops_to_internet(&self, network: Network, towards: SocketAddrV4) -> u8 {
         let hops = lock(&self.outside.state).hops.clone();
         let measure = move || *hops.get_or_init(|| network.hops_to_internet(towards, is_public));
@@ -335,6 +337,10 @@ impl Shared {
             return;
         };
         if is_reachable.is_some() && system::ticks() < lock(&self.outside.state).tests_at {
+            return;
+        }
+        // Peers probe the IP address of the connection, which says nothing about another address.
+        if address.is_ipv4() && self.seen_address().is_some_and(|seen| seen.ip() != address.ip()) {
             return;
         }
         let able = self.able_peers(Family::Probes);

@@ -348,7 +348,8 @@ impl Join {
         }
         let page = held::meant(context, &page)?.id;
         let anchor = NewAnchor { name: &name, page, replaces: replace };
-        let trusted = anchor.trust(context)?;
+        let mut trusted = anchor.trust(context)?;
+        anchor.wait_for_page(context, &mut trusted, false)?;
         // The other participants look for the page before any of them can host it.
         let members = participant::members(context, &page.to_string());
         if members.is_ok_and(|own_keys| !own_keys.is_empty()) {

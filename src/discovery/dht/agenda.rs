@@ -113,7 +113,7 @@ impl Agenda {
                 tasks.push(Task::Announce(topic, facts.port));
                 if let Topic::Slot(_) = topic {
                     // Others that are there before find this node now, and it finds them.
-                    self.searches.remove(&Sought::Peers);
+                    self.searches.entry(Sought::Peers).and_modify(|search| search.next = 0);
                 }
             }
         }

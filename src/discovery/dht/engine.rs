@@ -13,7 +13,7 @@ use lru::LruCache;
 
 use super::{
     is_public,
-    krpc::{Body, Message, Query},
+    krpc::{Body, Message, Query, read_address},
     lookup::{Lookup, Responder},
     routing::{Contact, Key, RoutingTable, id_for},
     server::Server,
@@ -60,6 +60,8 @@ pub(crate) struct Engine {
     server: Option<Server>,
     /// Addresses to start from while the routing table is almost empty.
     entries: Vec<SocketAddrV4>,
+    /// Whether lookups leave out nodes on other ports than djdns' default, and so stay out of the public DHT.
+    is_private: bool,
     /// The results of recent lookups, by the first octets of their keys. A repeated lookup starts there.
     recent: LruCache<[u8; 8], Vec<Contact>>,
     jobs: BTreeMap<JobId, (Job, Priority)>,
@@ -76,7 +78,7 @@ pub(crate) struct Engine {
 }
 
 enum Job {
-    Lookup(Lookup, Query),
+    Lookup(Lookup, Box<Query>),
     /// Queries that are not sent yet.
     Batch(Vec<(SocketAddrV4, Query)>),
 }
@@ -100,6 +102,7 @@ impl Engine {
             table: RoutingTable::new(std::array::from_fn(|n| own.as_bytes()[n])),
             server: (role != Role::Client).then(|| Server::new(derive(b"tokens"), now)),
             entries: Vec::new(),
+            is_private: false,
             recent: LruCache::new(capacity),
             jobs: BTreeMap::new(),
             pending: BTreeMap::new(),
@@ -130,6 +133,11 @@ impl Engine {
         self.entries = entries;
     }
 
+    /// Restricts lookups to djdns nodes, or lifts that restriction.
+    pub fn set_private(&mut self, is_private: bool) {
+        self.is_private = is_private;
+    }
+
     /// The closest nodes that the last lookup of this key, or of a key with the same beginning, found.
     pub fn recent(&mut self, key: &Key) -> Vec<Contact> {
         self.recent.get(&prefix(key)).cloned().unwrap_or_default()
@@ -143,9 +151,11 @@ impl Engine {
         }
         let is_join = matches!(query, Query::FindNode(_));
         if is_join || self.table.working().next().is_none() {
-            self.entries.iter().for_each(|entry| lookup.add(None, *entry));
+            let entries =
+                self.entries.iter().filter(|at| !self.is_private || at.port() == DHT_PORT);
+            entries.for_each(|entry| lookup.add(None, *entry));
         }
-        let job = self.add(Job::Lookup(lookup, query), priority);
+        let job = self.add(Job::Lookup(lookup, Box::new(query)), priority);
         let stored = self.server.as_ref().map(|own| own.add_stored(&key, Body::default(), now));
         self.outputs.extend(stored.map(|body| Output::Response(job, Box::new(body))));
         job
@@ -173,7 +183,7 @@ impl Engine {
         let Some(Pending { job, sent_at, .. }) = self.pending.remove(&transaction) else { return };
         self.round_trip = (self.round_trip * 7 + now.saturating_sub(sent_at)) / 8;
         let seen_as = message.seen_as();
-        let Some((id, body)) = message.r.and_then(|body| Some((*body.id?, body))) else {
+        let Some((id, mut body)) = message.r.and_then(|body| Some((*body.id?, body))) else {
             return self.fail(job, from);
         };
         let contact = Contact { id, address: from };
@@ -181,16 +191,20 @@ impl Engine {
         if let Some(seen_as) = seen_as {
             self.note_own_address(*from.ip(), *seen_as.ip(), now);
         }
+        // A node on the internet cannot direct queries or calls into this machine's networks.
+        let is_allowed = |ip: &Ipv4Addr| is_public(*ip) || !is_public(*from.ip());
+        if let Some(values) = &mut body.values {
+            values.retain(|value| read_address(value).is_some_and(|at| is_allowed(at.ip())));
+        }
         let own = self.table.own_id();
         let Some((id, (job, _))) = job.and_then(|id| Some((id, self.jobs.get_mut(&id)?))) else {
             return;
         };
         if let Job::Lookup(lookup, _) = job {
             lookup.responded(contact, body.token.as_ref().map(|token| token.to_vec()));
-            // A node on the internet cannot direct queries into this machine's networks.
-            let is_allowed = |ip: &Ipv4Addr| is_public(*ip) || !is_public(*from.ip());
             let named = body.contacts().take(2 * DHT_BUCKET);
             let named = named.filter(|node| node.id != own && is_allowed(node.address.ip()));
+            let named = named.filter(|node| !self.is_private || node.address.port() == DHT_PORT);
             named.for_each(|node| lookup.add(Some(node.id), node.address));
         }
         self.outputs.push(Output::Response(id, Box::new(body)));

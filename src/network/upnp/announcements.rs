@@ -39,7 +39,7 @@ pub(super) async fn listen(
         listen_at(SSDP, SSDP_PORT, own, by_ssdp, &restarted),
         listen_at(ALL_HOSTS, PCP_CLIENT_PORT, own, by_pcp, &restarted),
     );
-    std::future::pending().await
+    std::future::pending::<()>().await;
 }
 
 async fn listen_at(

@@ -7,7 +7,11 @@ use std::{
 };
 
 use futures_util::future::join_all;
-use tokio::{net::lookup_host, runtime::Handle, time::timeout};
+use tokio::{
+    net::lookup_host,
+    runtime::Handle,
+    time::{sleep, timeout},
+};
 
 use super::DhtSettings;
 use crate::{
@@ -17,7 +21,7 @@ use crate::{
         self,
         dht::{Dht, is_public, message},
     },
-    dns::{Resolver, Wanted, query_name::QueryName},
+    dns::{Resolver, Wanted, answer::Part, query_name::QueryName},
     limits::*,
     network::Network,
     node::dht_memory::Permission,
@@ -46,7 +50,7 @@ impl Upstreams {
         let resolver = self.resolver.clone();
         let answer = self.runtime.spawn(async move { resolver.resolve(wanted).await }).await;
         let sets = answer.iter().flat_map(|answer| &answer.answer).filter(|set| set.rtype == qtype);
-        let records = sets.flat_map(|set| set.iter());
+        let records = sets.flat_map(Part::iter);
         records.filter_map(|record| Some(<[u8; 4]>::try_from(record.rdata).ok()?.into())).collect()
     }
 }
@@ -69,7 +73,8 @@ impl Peers {
             before
         })?;
         if before == Permission::None {
-            lock(&shared.dht.state).entering_since = Some(system::ticks());
+            let mut state = lock(&shared.dht.state);
+            (state.entering_since, state.trouble) = (Some(system::ticks()), None);
         }
         shared.dht.wake();
         Ok((has_effect && before != Permission::Explained).then_some(NOTICE))
@@ -112,7 +117,12 @@ impl Shared {
         let is_own =
             |node: &SocketAddrV4| state.serves_at == Some(node.port()) && own.contains(node.ip());
         nodes.extend(self.dht_nodes_of_peers().await.into_iter().filter(|node| !is_own(node)));
-        nodes.extend(self.node.dht_memory().nodes);
+        let memory = self.node.dht_memory();
+        // A peer must not lead this node into the public DHT, unless an earlier program was there already.
+        let was_public = memory.nodes.iter().any(|node| node.port() != DHT_PORT);
+        let is_configured = settings.address != USUAL || !settings.nodes.is_empty();
+        dht.set_private(memory.permission == Permission::None && !is_configured && !was_public);
+        nodes.extend(memory.nodes);
         // An invitation does not lead a node with configured entries into another DHT.
         nodes.splice(..0, state.hinted.into_iter().filter(|_| settings.nodes.is_empty()));
         let mut seen = BTreeSet::new();
@@ -131,6 +141,7 @@ impl Shared {
             tracing::warn!("{}", NOTICE.replace('\n', ". "));
             self.remember_dht(|memory| memory.permission = Permission::Explained);
         }
+        dht.set_private(false);
         let mut upstreams = self.dht.upstreams.subscribe();
         let provided = async { upstreams.wait_for(Option::is_some).await.ok()?.clone() };
         let Ok(Some(upstreams)) = timeout(DHT_JOIN_TIME, provided).await else { return false };
@@ -149,14 +160,18 @@ impl Shared {
     }
 
     async fn join_through(&self, dht: &Dht, nodes: Vec<SocketAddrV4>) -> bool {
-        let has_entries = !nodes.is_empty();
         dht.set_entries(nodes);
-        let has_joined = timeout(DHT_JOIN_TIME, dht.has_joined()).await;
-        let has_joined = has_joined.unwrap_or(!dht.nodes().await.is_empty());
-        if has_entries && !has_joined {
-            lock(&self.dht.state).trouble = Some("not joined: no node of it answers".to_owned());
+        let before = dht.nodes().await.len();
+        // A whole lookup in the public DHT takes long, and a few nodes are enough to begin.
+        let has_enough = async {
+            while dht.nodes().await.len() < before + DHT_BUCKET {
+                sleep(DHT_TICK).await;
+            }
+        };
+        tokio::select! {
+            has_joined = dht.has_joined() => has_joined,
+            _ = timeout(DHT_JOIN_TIME, has_enough) => dht.nodes().await.len() > before,
         }
-        has_joined
     }
 
     async fn dht_nodes_of_peers(&self) -> Vec<SocketAddrV4> {

@@ -24,7 +24,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     network::{Network, Peer},
-    peers::{Shared, doorbell::Callee, lock},
+    peers::{Shared, doorbell::Callee, lock, reachability::is_global},
     sync::{How, Input, Replica, Want},
     system,
 };
@@ -69,6 +69,12 @@ impl Shared {
         {
             let mut state = lock(&self.dht.state);
             (state.announced, state.sought) = (announced, sought);
+            // Any peer can claim any address, so only peers with a page in common count.
+            let members =
+                peers.iter().filter(|peer| peer.pages.iter().any(|page| counts.contains_key(page)));
+            let first = members
+                .filter_map(|peer| Some((*peer.beacon.as_ref()?.addresses().first()?, peer.key)));
+            state.peer_addresses = first.filter(|(address, _)| is_global(address)).collect();
             state.is_isolated = counts.values().any(|count| *count == 0);
         }
         let facts = Facts {
@@ -113,7 +119,8 @@ impl Shared {
     async fn find_members(&self, dht: &Dht, topic: Topic) {
         let mut found = 0;
         dht.find(topic, |address| {
-            if found < DHT_TRIED_MAX && self.try_address(address.into()) {
+            let may_try = found < DHT_TRIED_MAX && !self.doorbell.rests(address, system::ticks());
+            if may_try && self.try_address(address.into()) {
                 found += 1;
                 self.meet(Callee::at(address.into()), false);
             }
@@ -128,7 +135,7 @@ impl Shared {
             let address = SocketAddr::from(address);
             let silent_until = lock(&self.dht.silent).peek(&address).copied();
             let is_new = silent_until.is_none_or(|until| until <= now) && self.is_new(&address);
-            if is_new && found.len() < DHT_TRIED_MAX && address.port() >= INTRODUCTION_PORT_MIN {
+            if is_new && found.len() < DHT_TRIED_MAX {
                 found.push(address);
             }
         })
@@ -157,9 +164,15 @@ impl Shared {
         is_new
     }
 
+    /// Whether a peer is connected at an address, or names it as its public address.
+    pub(in crate::peers) fn has_peer_at(&self, address: &SocketAddr) -> bool {
+        let (peers, named) = (self.network().map(Network::peers), self.dht.peer_at(address));
+        peers.iter().flatten().any(|peer| peer.address == *address || Some(peer.key) == named)
+    }
+
     fn is_new(&self, address: &SocketAddr) -> bool {
         let is_own = self.own_beacon().is_some_and(|own| own.addresses().contains(address));
-        !is_own && !self.is_connected_at(address)
+        !is_own && address.port() >= INTRODUCTION_PORT_MIN && !self.has_peer_at(address)
     }
 
     /// Connects to the node that a short beacon means, if it is announced in the DHT. TLS proves its key.

@@ -1,7 +1,10 @@
 //! Engines that exchange datagrams in memory.
 
 use super::*;
-use crate::{discovery::dht::krpc::Item, key::SecretKey};
+use crate::{
+    discovery::dht::krpc::{Item, write_address},
+    key::SecretKey,
+};
 
 const KEY: Key = [7; 20];
 
@@ -163,4 +166,26 @@ fn a_response_from_another_address_is_ignored() {
     assert!(engine.advance(1).is_empty());
     engine.receive(&reply, address(1), 2);
     assert!(matches!(engine.advance(2)[..], [Output::Response(..), Output::Done(..)]));
+}
+
+/// D3 refuses: private addresses that a public node names, and the public DHT without permission.
+#[test]
+fn responses_lead_only_where_the_node_may_go() {
+    let mut engine = Engine::new(Role::Client, Id::ZERO, 0);
+    engine.set_private(true);
+    engine.set_entries(vec![address(1), "11.9.9.9:6881".parse().unwrap()]);
+    engine.look_up(KEY, Query::GetPeers(KEY), Priority::Urgent, 0);
+    let [Output::Send(_, query)] = &engine.advance(0)[..] else { panic!("one query") };
+    let named = ["127.0.0.1:31417", "192.168.1.1:31417", "11.0.0.7:6881", "11.0.0.8:31417"];
+    let named: [SocketAddrV4; 4] = named.map(|text| text.parse().unwrap());
+    let nodes = Some(named.map(|at| [&KEY[..], &write_address(at)].concat()).concat().into());
+    let values = Some(named.map(|at| write_address(at).into()).into());
+    let body = Body { id: Some([1; 20].into()), nodes, values, ..Body::default() };
+    let reply = Message::reply(Message::decode(query).unwrap().t, address(0), Ok(body));
+    engine.receive(&reply.encode(), address(1), 1);
+    let outputs = engine.advance(1);
+    let [Output::Response(_, body), Output::Send(to, _)] = &outputs[..] else {
+        panic!("{outputs:?}")
+    };
+    assert_eq!((&body.peers().collect::<Vec<_>>()[..], *to), (&named[2..], named[3]));
 }
