@@ -58,9 +58,11 @@ mod rounds;
 mod seal_delta;
 mod seals;
 mod seat_calls;
+mod seat_schedule;
 mod serve;
 mod snapshot;
 mod timers;
+mod tokens;
 mod turnover;
 mod want_list;
 

@@ -90,6 +90,8 @@ pub(crate) const DHT_WATCH_EVERY: Duration = Duration::from_secs(30);
 pub(crate) const DHT_WATCHED_PAGES_MAX: usize = 4;
 /// The longest time that the first attempt to join takes (choice: known nodes, the entries' names, and the entries).
 pub(crate) const DHT_ENTERING_TIME: Duration = Duration::from_secs(25);
+/// Slots after which items are published again (choice: they are stored for eight).
+pub(crate) const DHT_SLOTS_PER_ITEM: u64 = 3;
 /// Pause before a failed announcement is repeated (choice).
 pub(crate) const DHT_RETRY: Duration = Duration::from_secs(20);
 /// How long a silent address from a slot is not probed again (choice).

@@ -198,6 +198,7 @@ impl Shared {
             sleep(INTRODUCTION_HEAD_START).await;
         }
         let mut joined = self.introductions.joined.subscribe();
+        let mut has_called = false;
         let mut calls = lock(&self.introductions.wanted).begin(&key, system::ticks());
         loop {
             joined.borrow_and_update();
@@ -205,7 +206,10 @@ impl Shared {
                 return Some(peer);
             }
             match calls.next(system::ticks()) {
+                // A relayed peer is in no hurry, and QUIC repeats the first call's packets.
+                Step::Call if has_called && self.connected_any_way(&Who::Key(key)).is_some() => {}
                 Step::Call => {
+                    has_called = true;
                     let network = self.network()?.clone();
                     self.runtime.spawn(async move {
                         if let Err(error) = network.connect(&[address], Some(key)).await {

@@ -15,11 +15,11 @@ use super::{
     message::{Follow, Hello, News, Notice, Request, Standing},
     page::Page,
     page_lookup::PageLookup,
-    peer_exchange::Tokens,
     peer_manager::{Asked, Charge, PeerManager},
     rounds, seal_delta,
     serve::Handed,
     timers::Timers,
+    tokens::Tokens,
     turnover::Replacement,
 };
 use crate::{

@@ -15,7 +15,7 @@ use super::{
     peer_state::{LocalState, PeerState},
     reconcile::Reconciliation,
     rounds,
-    seat_calls::SeatCalls,
+    seat_schedule::SeatCalls,
     snapshot::SnapshotSync,
     want_list::WantList,
 };

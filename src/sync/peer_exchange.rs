@@ -1,6 +1,6 @@
 //! Greetings, clock comparison, outbound connections and peer exchange (D5, D6, N7).
 
-use std::{net::SocketAddr, time::Duration};
+use std::net::SocketAddr;
 
 use super::{
     Event, How, Output, Replica,
@@ -11,32 +11,6 @@ use super::{
     message::{Hello, Request},
 };
 use crate::{beacon::Beacon, id::Id, key::PublicKey, limits::*};
-
-/// A token bucket.
-pub struct Tokens {
-    burst: u64,
-    /// Milliseconds for each new token.
-    every: u64,
-    left: u64,
-    /// The last refill, in ticks.
-    since: u64,
-}
-
-impl Tokens {
-    pub fn new(burst: u64, every: Duration) -> Tokens {
-        Tokens { burst, every: every.as_millis() as u64, left: burst, since: 0 }
-    }
-
-    /// Takes a token if more than `reserved` are left.
-    pub fn take(&mut self, reserved: u64, now: u64) -> bool {
-        let more = now.saturating_sub(self.since) / self.every;
-        self.since += more * self.every;
-        self.left = (self.left + more).min(self.burst);
-        let has_token = self.left > reserved;
-        self.left -= u64::from(has_token);
-        has_token
-    }
-}
 
 impl SyncEngine {
     /// Handles the greeting of a peer.

@@ -4,59 +4,13 @@
 //! no invention of an attacker. They stay connected to each other. They cannot hold all followers of a large page, so a
 //! follower visits one from time to time, and keeps a few of the peers that it recommends.
 
-use std::{collections::VecDeque, time::Duration};
+use std::time::Duration;
 
 use super::{
-    How, Pace, Replica,
-    book::Known,
-    context::NEVER,
-    engine::SyncEngine,
-    message::{Request, Standing},
-    named_nodes::NamedBy,
-    peer_manager::Peer,
+    How, Pace, Replica, book::Known, context::NEVER, engine::SyncEngine, message::Request,
+    named_nodes::NamedBy, peer_manager::Peer,
 };
 use crate::{beacon::Beacon, id::Id, key::PublicKey, limits::*};
-
-/// The calls of one page. Times are ticks.
-pub struct SeatCalls {
-    /// When [`SyncEngine::call_seats`] runs next.
-    pub at: u64,
-    /// This node's standing when the seats were read.
-    standing: Option<Standing>,
-    /// When the beacons in the page are read again.
-    read_at: u64,
-    /// When the next visit may begin, and the number of visits since a connection has lasted.
-    visit_at: u64,
-    visits: u32,
-    /// Since when a node with a seat is connected, and when it is asked for peers.
-    connected_at: Option<u64>,
-    ask_at: u64,
-    /// Recommended nodes that are connected or being called, oldest first.
-    pub recommended: VecDeque<PublicKey>,
-    /// The rest of the last recommendation.
-    spare: Vec<Beacon>,
-}
-
-impl SeatCalls {
-    pub fn new() -> SeatCalls {
-        SeatCalls {
-            at: NEVER,
-            standing: None,
-            read_at: 0,
-            visit_at: 0,
-            visits: 0,
-            connected_at: None,
-            ask_at: NEVER,
-            recommended: VecDeque::new(),
-            spare: Vec::new(),
-        }
-    }
-
-    /// Allows a visit now, because a local change has to reach the nodes with seats.
-    pub fn hurry(&mut self, now: u64) {
-        (self.visit_at, self.visits, self.at) = (now, 0, self.at.min(now + 1));
-    }
-}
 
 fn millis(span: Duration) -> u64 {
     span.as_millis() as u64

@@ -99,7 +99,7 @@ impl Agenda {
         }
         let mut tasks = self.finds(now, facts, room);
         let round = self.round(now.unix);
-        let beacon = facts.beacon.map(|expires| (round, expires));
+        let beacon = facts.beacon.map(|expires| (round / DHT_SLOTS_PER_ITEM, expires));
         if beacon.is_some() && self.published != beacon && tasks.len() < room {
             self.published = beacon;
             tasks.push(Task::Publish);
