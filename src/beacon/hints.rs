@@ -58,7 +58,8 @@ impl Hints {
                 address => hints.introducers.extend(address),
             }
         }
-        hints.introducers.truncate(INTRODUCERS_WANTED);
+        // Each introducer may have an address of each family.
+        hints.introducers.truncate(2 * INTRODUCERS_WANTED);
         hints.dht_nodes.truncate(INVITATION_DHT_NODES);
         hints
     }
@@ -108,9 +109,10 @@ mod tests {
     };
 
     fn hints() -> Hints {
-        let introducers = ["192.0.2.1:31415", "[2001:db8::1]:31415", "[2001:db9::1]:31415"];
+        let introducers = (1..=3)
+            .flat_map(|n| [format!("192.0.{n}.1:31415"), format!("[2001:db8:{n}::1]:31415")]);
         Hints {
-            introducers: introducers.map(|text| text.parse().unwrap()).into(),
+            introducers: introducers.map(|text| text.parse().unwrap()).collect(),
             dht_nodes: ["192.0.2.2:6881", "192.0.2.3:1"].map(|text| text.parse().unwrap()).into(),
         }
     }
@@ -128,7 +130,7 @@ mod tests {
             assert_eq!((text.parse().as_ref(), Hints::find(text)), (Ok(&invitation), hints()));
         }
         let code = qrcode::QrCode::with_error_correction_level(&line, qrcode::EcLevel::L).unwrap();
-        assert!(line.len() < 600 && code.width() <= 73, "{} {}", line.len(), code.width());
+        assert!(line.len() < 640 && code.width() <= 77, "{} {}", line.len(), code.width());
     }
 
     #[test]

@@ -1,13 +1,13 @@
 //! The BitTorrent DHT, in which nodes find each other across networks (D3, D4).
 //!
-//! The protocol is BEP 5, 42, 43 and 44. It is implemented here because djdns needs what the available crates lack: a rate
+//! The protocol is BEP 5, 32, 42, 43 and 44. It is implemented here because djdns needs what the available crates lack: a rate
 //! limit for each queried node, polling a key without a lookup, and a store that expires.
 
 use std::{
     collections::BTreeSet,
     hash::{BuildHasher, RandomState},
     io,
-    net::{Ipv4Addr, SocketAddrV4, UdpSocket},
+    net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV4, UdpSocket},
     sync::Arc,
 };
 
@@ -65,8 +65,8 @@ impl Dht {
         let keys = RandomState::new();
         let seed = Id::hash(&[&keys.hash_one(0).to_le_bytes(), &keys.hash_one(1).to_le_bytes()]);
         let role = if options.serves { Role::Server } else { Role::Client };
-        let dht = Dht::bind(options.address, role, seed, options.ticks)?;
-        dht.set_entries(options.nodes.clone());
+        let dht = Dht::bind(options.address.into(), role, seed, options.ticks)?;
+        dht.set_entries(options.nodes.iter().copied().map(SocketAddr::V4).collect());
         dht.0.start_unobserved(|engine, now| {
             let own = engine.table().own_id();
             engine.look_up(own, Query::FindNode(own), Priority::Urgent, now);
@@ -74,9 +74,9 @@ impl Dht {
         Ok(dht)
     }
 
-    /// Binds the socket. Nothing is sent before the first lookup.
+    /// Binds the socket. Nothing is sent before the first lookup. IPv6 has a DHT of its own (BEP 32).
     pub(crate) fn bind(
-        address: SocketAddrV4,
+        address: SocketAddr,
         role: Role,
         seed: Id,
         ticks: fn() -> u64,
@@ -86,7 +86,7 @@ impl Dht {
     }
 
     /// Replaces the nodes through which [`Dht::has_joined`] joins.
-    pub(crate) fn set_entries(&self, entries: Vec<SocketAddrV4>) {
+    pub(crate) fn set_entries(&self, entries: Vec<SocketAddr>) {
         self.0.with_engine(|engine| engine.set_entries(entries));
     }
 
@@ -107,7 +107,9 @@ impl Dht {
 
     /// Nodes of the DHT that have responded, most recent first.
     pub async fn nodes(&self) -> Vec<SocketAddrV4> {
-        self.0.with_engine(|engine| engine.table().working().rev().map(|n| n.address).collect())
+        self.0.with_engine(|engine| {
+            engine.table().working().rev().filter_map(|n| v4(n.address)).collect()
+        })
     }
 
     /// Announces that peers reach this node at this UDP port, for a topic.
@@ -130,10 +132,10 @@ impl Dht {
     }
 
     /// Passes on the addresses that are announced for a topic, each once, as they arrive. They prove nothing.
-    pub async fn find(&self, topic: Topic, found: impl FnMut(SocketAddrV4)) {
+    pub async fn find(&self, topic: Topic, mut found: impl FnMut(SocketAddrV4)) {
         let priority =
             if matches!(topic, Topic::Slot(_)) { Priority::Routine } else { Priority::Urgent };
-        self.find_at(topic.key(), priority, found).await;
+        self.find_at(topic.key(), priority, |at| v4(at).into_iter().for_each(&mut found)).await;
     }
 
     /// [`Dht::find`] under any key.
@@ -141,7 +143,7 @@ impl Dht {
         &self,
         key: Key,
         priority: Priority,
-        found: impl FnMut(SocketAddrV4),
+        found: impl FnMut(SocketAddr),
     ) {
         self.look_up(key, Query::GetPeers(key), priority)
             .run(each_peer_once(self.random(), found))
@@ -150,12 +152,7 @@ impl Dht {
 
     /// [`Dht::find_at`] without a lookup: queries a few of the nodes that the last lookup found, a different choice for
     /// each `turn`. False: no node responded.
-    pub(crate) async fn poll(
-        &self,
-        key: Key,
-        turn: usize,
-        found: impl FnMut(SocketAddrV4),
-    ) -> bool {
+    pub(crate) async fn poll(&self, key: Key, turn: usize, found: impl FnMut(SocketAddr)) -> bool {
         let job = self.0.job(|engine, _| {
             let mut nodes = engine.recent(&key);
             // Callers find the closest nodes most reliably.
@@ -255,10 +252,10 @@ impl Dht {
 
 /// Passes on the announced addresses of responses, each once. libtorrent sorts them, so they are shuffled: otherwise all
 /// nodes would call the same first addresses.
-fn each_peer_once(order: Id, mut found: impl FnMut(SocketAddrV4)) -> impl FnMut(&Body) {
+fn each_peer_once(order: Id, mut found: impl FnMut(SocketAddr)) -> impl FnMut(&Body) {
     let mut seen = BTreeSet::new();
     move |body| {
-        let mut new: Vec<SocketAddrV4> = body.peers().filter(|peer| seen.insert(*peer)).collect();
+        let mut new: Vec<SocketAddr> = body.peers().filter(|peer| seen.insert(*peer)).collect();
         new.sort_by_cached_key(|peer| Id::hash(&[order.as_bytes(), &krpc::write_address(*peer)]));
         new.into_iter().for_each(&mut found);
     }
@@ -279,6 +276,22 @@ pub fn is_public(ip: Ipv4Addr) -> bool {
     !is_near && !ip.is_unspecified() && !ip.is_multicast() && !ip.is_broadcast()
 }
 
+/// Whether an address is routed on the internet. For IPv6 that is IANA's 2000::/3.
+pub(crate) fn is_global(ip: IpAddr) -> bool {
+    match ip {
+        IpAddr::V4(ip) => is_public(ip),
+        IpAddr::V6(ip) => ip.segments()[0] >> 13 == 1,
+    }
+}
+
+/// The address, if it is an IPv4 address.
+pub(crate) fn v4(address: SocketAddr) -> Option<SocketAddrV4> {
+    match address {
+        SocketAddr::V4(address) => Some(address),
+        SocketAddr::V6(_) => None,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -294,7 +307,7 @@ mod tests {
 
     #[test]
     fn sorted_results_are_shuffled() {
-        let peer = |n| krpc::write_address(SocketAddrV4::new([192, 0, 2, n].into(), 1)).into();
+        let peer = |n| krpc::write_address(SocketAddr::new([192, 0, 2, n].into(), 1)).into();
         let body = Body { values: Some((1..=100).map(peer).collect()), ..Body::default() };
         let mut found = Vec::new();
         let mut pass_on = each_peer_once(Id::ZERO, |address| found.push(address));

@@ -41,6 +41,8 @@ pub(crate) const INTRODUCERS_WANTED: usize = 3;
 pub(crate) const INVITATION_DHT_NODES: usize = 2;
 /// How long an invitation waits for the public address after the node began to enter the DHT (choice).
 pub(crate) const INVITATION_PATIENCE: Duration = Duration::from_secs(15);
+/// How long it waits for a first introducer, counted from the same moment (choice: a lookup and a probe).
+pub(crate) const INTRODUCERS_PATIENCE: Duration = Duration::from_secs(5);
 
 /// Interval at which the public address is checked (choice: 1 MB a day; it also keeps the router's port).
 pub(crate) const ADDRESS_CHECK_EVERY: Duration = Duration::from_secs(15);

@@ -38,6 +38,7 @@ use crate::{
 };
 
 mod entry;
+mod ipv6;
 mod tasks;
 #[cfg(test)]
 mod tests;
@@ -71,6 +72,7 @@ pub struct DhtService {
     upstreams: watch::Sender<Option<Upstreams>>,
     /// Wakes the task when there may be something to do.
     wake: Notify,
+    wake_ipv6: Notify,
     /// Pages that a person wants now.
     hurried: Mutex<BTreeSet<Id>>,
     /// Whether all announcements and searches are to be repeated now.
@@ -118,6 +120,7 @@ impl DhtService {
             settings,
             upstreams: watch::Sender::new(None),
             wake: Notify::new(),
+            wake_ipv6: Notify::new(),
             hurried: Mutex::default(),
             must_restart: AtomicBool::new(false),
             silent: Mutex::new(LruCache::new(capacity)),
@@ -237,7 +240,7 @@ impl Shared {
         let shared = self.clone();
         self.runtime.spawn(async move {
             if let Some(settings) = &shared.dht.settings {
-                shared.run_dht(settings).await;
+                tokio::join!(shared.run_dht(settings), shared.run_ipv6_dht(settings));
             }
         });
     }
@@ -274,8 +277,9 @@ impl Shared {
 
     /// Binds the DHT's socket. If the default port is taken, it gets another port.
     async fn bind_dht(&self, settings: &DhtSettings, role: Role) -> Option<Dht> {
-        let bind =
-            |address| Dht::bind(address, role, Id::from_bytes(system::random()), system::ticks);
+        let bind = |address: SocketAddrV4| {
+            Dht::bind(address.into(), role, Id::from_bytes(system::random()), system::ticks)
+        };
         let bound = match bind(settings.address) {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse && !settings.is_chosen => {
                 bind(SocketAddrV4::new(*settings.address.ip(), 0))

@@ -13,6 +13,7 @@ use std::{
 use futures_util::future::{join_all, join3};
 use tokio::{
     sync::Notify,
+    task::spawn_blocking,
     time::{sleep, timeout},
 };
 
@@ -280,11 +281,14 @@ impl Shared {
     }
 
     /// Publishes the introducers under this node's key, and under its address for callers that know only that.
-    pub(super) async fn publish_introducers(&self, dht: &Dht) -> Result<(), String> {
-        let (introducers, reachability) = (self.introducers(), self.reachability());
-        if introducers.is_empty() || reachability.is_reachable == Some(true) {
+    pub(super) async fn publish_introducers(self: &Arc<Self>, dht: &Dht) -> Result<(), String> {
+        let reachability = self.reachability();
+        if self.introducers().is_empty() || reachability.is_reachable == Some(true) {
             return Ok(());
         }
+        let shared = self.clone();
+        let introducers = spawn_blocking(move || shared.introducer_addresses()).await;
+        let introducers = introducers.map_err(|error| error.to_string())?;
         let value = Hints { introducers, ..Hints::default() }.encode();
         let by_address = reachability.address.and_then(public_v4).map(signer_at);
         for signer in [&self.node.key].into_iter().chain(&by_address) {
@@ -319,11 +323,10 @@ impl Shared {
         }
     }
 
-    fn call_back(self: &Arc<Self>, caller: SocketAddrV4, own: SocketAddrV4) {
+    fn call_back(self: &Arc<Self>, address: SocketAddr, own: SocketAddrV4) {
         let Some(network) = self.network().cloned() else { return };
-        let address = SocketAddr::V4(caller);
-        let is_callable = is_global(&address) && caller.port() >= INTRODUCTION_PORT_MIN;
-        if !is_callable || caller == own || self.has_peer_at(&address) {
+        let Some(caller) = public_v4(address) else { return };
+        if caller.port() < INTRODUCTION_PORT_MIN || caller == own || self.has_peer_at(&address) {
             return;
         }
         let taken = self.doorbell.take_call_back(caller, &self.node.key(), system::ticks());

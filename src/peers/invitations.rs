@@ -3,7 +3,7 @@
 use super::{Peers, doorbell::Callee};
 use crate::{
     beacon::{Beacon, Invitation, hints::Hints},
-    limits::{INVITATION_PATIENCE, JOIN_LOOKED_EVERY},
+    limits::{INTRODUCERS_PATIENCE, INVITATION_PATIENCE, JOIN_LOOKED_EVERY},
     sync::{How, Input},
 };
 
@@ -11,11 +11,15 @@ impl Peers {
     /// The hints for an invitation. Waits a few seconds for the public address if the node is just entering the DHT.
     pub(crate) fn invitation_hints(&self) -> Hints {
         let shared = &self.shared;
-        while !shared.dht.is_joined() && shared.dht.is_entering(INVITATION_PATIENCE) {
+        let is_reachable = || shared.reachability().is_reachable == Some(true);
+        // Introducers are found a moment after the DHT is joined, if there are any.
+        let patience =
+            || if shared.dht.is_joined() { INTRODUCERS_PATIENCE } else { INVITATION_PATIENCE };
+        let is_waiting = || shared.dht.is_entering(patience()) || shared.is_entering_ipv6();
+        while is_waiting() && !is_reachable() && shared.introducers().is_empty() {
             shared.wait_for_change(JOIN_LOOKED_EVERY);
         }
-        let needs_introducers = shared.reachability().is_reachable != Some(true);
-        let introducers = if needs_introducers { shared.introducers() } else { Vec::new() };
+        let introducers = if is_reachable() { Vec::new() } else { shared.introducer_addresses() };
         Hints { introducers, dht_nodes: shared.dht_nodes_to_hand_on() }
     }
 
@@ -47,5 +51,6 @@ impl Peers {
     /// Whether the DHT is joined or about to be, so that waiting for a page may be of use.
     pub(crate) fn is_in_dht(&self) -> bool {
         self.shared.dht.is_usable()
+            || self.shared.has_only_ipv6() && !self.shared.introducers().is_empty()
     }
 }

@@ -258,7 +258,9 @@ impl Shared {
         let transaction: [u8; 4] = system::random();
         let ping = Query::Ping.encode(&transaction, system::random(), true);
         let response = self.network()?.query_dht_node(node?, &ping, ADDRESS_TIMEOUT).await?;
-        Message::decode(&response).filter(|message| message.t == transaction)?.seen_as()
+        discovery::dht::v4(
+            Message::decode(&response).filter(|message| message.t == transaction)?.seen_as()?,
+        )
     }
 
     fn remember_address(&self) {
@@ -293,6 +295,21 @@ impl Shared {
     /// The addresses of reachable peers, from different address groups.
     pub(super) fn introducers(&self) -> Vec<SocketAddr> {
         lock(&self.outside.state).probed.values().flatten().copied().collect()
+    }
+
+    /// [`Shared::introducers`], and their addresses of the other family, for callers that have only that. It asks the sync
+    /// engine, so it may block.
+    pub(super) fn introducer_addresses(&self) -> Vec<SocketAddr> {
+        let mut addresses = self.introducers();
+        let peers = self.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers());
+        let introducers = peers.iter().flatten().filter(|peer| addresses.contains(&peer.address));
+        let other_family = introducers.filter_map(|peer| {
+            let is_other =
+                |at: &&SocketAddr| at.is_ipv4() != peer.address.is_ipv4() && is_global(at);
+            peer.beacon.as_ref()?.addresses().iter().find(is_other).copied()
+        });
+        addresses.extend(other_family.collect::<Vec<_>>());
+        addresses
     }
 
     /// Finds out which peers can be reached, and lets them test this node.
@@ -408,12 +425,9 @@ pub(super) fn public_v4(address: SocketAddr) -> Option<SocketAddrV4> {
     }
 }
 
-/// Whether an address is routed on the internet (for IPv6: RFC 4291 section 2.4, and IANA's 2000::/3).
+/// Whether an address is routed on the internet.
 pub(super) fn is_global(address: &SocketAddr) -> bool {
-    match address.ip() {
-        IpAddr::V4(ip) => is_public(ip),
-        IpAddr::V6(ip) => ip.segments()[0] >> 13 == 1,
-    }
+    discovery::dht::is_global(address.ip())
 }
 
 #[cfg(test)]

@@ -1,9 +1,6 @@
 //! Reports whose node each connected peer is, the way to it, and whether this node can be reached.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    net::SocketAddr,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Peers;
 use crate::{
@@ -39,14 +36,11 @@ impl Peers {
         Connections { reachability, in_dht: self.shared.dht.is_joined(), routes }
     }
 
-    /// What to do on a machine that has only IPv6, and therefore finds no peer.
+    /// What to do on a machine that has only IPv6, and has found no peer.
     pub(super) fn ipv4_advice(&self) -> Option<&'static str> {
-        let beacon = self.shared.own_beacon()?;
-        let has_only_ipv6 = beacon.addresses().iter().all(SocketAddr::is_ipv6)
-            && self.shared.reachability().address.is_some();
-        (has_only_ipv6 && self.stats().connected == 0).then_some(
-            "this machine has no IPv4, which the DHT needs. Choose a node that is reachable over IPv4 and IPv6, \
-             and run `djdns connect ADDRESS` with it here and on your friend's machine",
+        (self.shared.has_only_ipv6() && self.stats().connected == 0).then_some(
+            "this machine has no IPv4, so it needs a reachable node with IPv6, and has found none. Run `djdns connect \
+             ADDRESS` with such a node, then exchange a new invitation",
         )
     }
 

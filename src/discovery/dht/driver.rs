@@ -3,7 +3,7 @@
 use std::{
     collections::HashMap,
     io::{self, Read, Write},
-    net::{SocketAddr, UdpSocket},
+    net::UdpSocket,
     os::unix::net::UnixStream,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     thread,
@@ -119,7 +119,7 @@ fn run(socket: &UdpSocket, mut woken: &UnixStream, state: &Mutex<State>, ticks: 
         }
         let mut state = lock(state);
         for _ in 0..DATAGRAMS_PER_TURN {
-            let Ok((length, SocketAddr::V4(from))) = socket.recv_from(&mut buffer) else { break };
+            let Ok((length, from)) = socket.recv_from(&mut buffer) else { break };
             state.engine.receive(&buffer[..length], from, ticks());
         }
         for output in state.engine.advance(ticks()) {

@@ -5,14 +5,14 @@ mod tests;
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    net::{Ipv4Addr, SocketAddrV4},
+    net::{IpAddr, Ipv4Addr, SocketAddr},
     num::NonZeroUsize,
 };
 
 use lru::LruCache;
 
 use super::{
-    is_public,
+    is_global, is_public,
     krpc::{Body, Message, Query, read_address},
     lookup::{Lookup, Responder},
     routing::{Contact, Key, RoutingTable, id_for},
@@ -44,7 +44,7 @@ pub(crate) type JobId = u64;
 /// What the driver has to do.
 #[derive(Debug)]
 pub(crate) enum Output {
-    Send(SocketAddrV4, Vec<u8>),
+    Send(SocketAddr, Vec<u8>),
     /// A response for a job.
     Response(JobId, Box<Body>),
     /// A job has ended. A lookup names the closest nodes.
@@ -59,7 +59,7 @@ pub(crate) struct Engine {
     table: RoutingTable,
     server: Option<Server>,
     /// Addresses to start from while the routing table is almost empty.
-    entries: Vec<SocketAddrV4>,
+    entries: Vec<SocketAddr>,
     /// Whether lookups leave out nodes on other ports than djdns' default, and so stay out of the public DHT.
     is_private: bool,
     /// The results of recent lookups, by the first octets of their keys. A repeated lookup starts there.
@@ -68,11 +68,11 @@ pub(crate) struct Engine {
     /// Queries that await a response, by transaction id.
     pending: BTreeMap<[u8; 4], Pending>,
     /// For each node, when its rate limit is fully available again.
-    rested_at: LruCache<SocketAddrV4, u64>,
+    rested_at: LruCache<SocketAddr, u64>,
     /// The smoothed round-trip time in milliseconds.
     round_trip: u64,
     /// The latest responders, and the address that each saw.
-    seen_as: VecDeque<(Ipv4Addr, Ipv4Addr)>,
+    seen_as: VecDeque<(IpAddr, Ipv4Addr)>,
     maintains_at: u64,
     outputs: Vec<Output>,
 }
@@ -80,12 +80,12 @@ pub(crate) struct Engine {
 enum Job {
     Lookup(Lookup, Box<Query>),
     /// Queries that are not sent yet.
-    Batch(Vec<(SocketAddrV4, Query)>),
+    Batch(Vec<(SocketAddr, Query)>),
 }
 
 struct Pending {
     job: Option<JobId>,
-    to: SocketAddrV4,
+    to: SocketAddr,
     sent_at: u64,
 }
 
@@ -129,7 +129,7 @@ impl Engine {
     }
 
     /// Replaces the addresses from which lookups start while few nodes are known.
-    pub fn set_entries(&mut self, entries: Vec<SocketAddrV4>) {
+    pub fn set_entries(&mut self, entries: Vec<SocketAddr>) {
         self.entries = entries;
     }
 
@@ -162,7 +162,7 @@ impl Engine {
     }
 
     /// Starts a job that sends each query to its node.
-    pub fn send_all(&mut self, queries: Vec<(SocketAddrV4, Query)>, priority: Priority) -> JobId {
+    pub fn send_all(&mut self, queries: Vec<(SocketAddr, Query)>, priority: Priority) -> JobId {
         self.add(Job::Batch(queries), priority)
     }
 
@@ -171,7 +171,7 @@ impl Engine {
     }
 
     /// Handles a datagram.
-    pub fn receive(&mut self, datagram: &[u8], from: SocketAddrV4, now: u64) {
+    pub fn receive(&mut self, datagram: &[u8], from: SocketAddr, now: u64) {
         let Some(message) = Message::decode(datagram) else { return };
         if message.y == "q" {
             return self.serve(message, from, now);
@@ -188,11 +188,12 @@ impl Engine {
         };
         let contact = Contact { id, address: from };
         self.table.responded(contact, now);
-        if let Some(seen_as) = seen_as {
-            self.note_own_address(*from.ip(), *seen_as.ip(), now);
+        if let Some(SocketAddr::V4(seen_as)) = seen_as {
+            self.note_own_address(from.ip(), *seen_as.ip(), now);
         }
         // A node on the internet cannot direct queries or calls into this machine's networks.
-        let is_allowed = |ip: &Ipv4Addr| is_public(*ip) || !is_public(*from.ip());
+        let is_allowed =
+            |ip: IpAddr| ip.is_ipv4() == from.is_ipv4() && (is_global(ip) || !is_global(from.ip()));
         if let Some(values) = &mut body.values {
             values.retain(|value| read_address(value).is_some_and(|at| is_allowed(at.ip())));
         }
@@ -285,7 +286,7 @@ impl Engine {
     }
 
     /// Counts a query to a node. False: it has to wait. libtorrent bans an address after 50 packets in 10 s.
-    fn take_permit(&mut self, to: SocketAddrV4, priority: Priority, now: u64) -> bool {
+    fn take_permit(&mut self, to: SocketAddr, priority: Priority, now: u64) -> bool {
         let every = DHT_QUERY_EVERY.as_millis() as u64;
         let burst = match priority {
             Priority::Urgent => DHT_QUERY_BURST,
@@ -300,7 +301,7 @@ impl Engine {
         may_send
     }
 
-    fn send(&mut self, job: Option<JobId>, to: SocketAddrV4, query: &Query, now: u64) {
+    fn send(&mut self, job: Option<JobId>, to: SocketAddr, query: &Query, now: u64) {
         let random = self.random();
         // Earlier djdns nodes accept transaction ids of 4 octets only.
         let transaction = std::array::from_fn(|n| random.as_bytes()[n]);
@@ -314,13 +315,13 @@ impl Engine {
         self.outputs.push(Output::Send(to, datagram));
     }
 
-    fn fail(&mut self, job: Option<JobId>, address: SocketAddrV4) {
+    fn fail(&mut self, job: Option<JobId>, address: SocketAddr) {
         if let Some((Job::Lookup(lookup, _), _)) = job.and_then(|id| self.jobs.get_mut(&id)) {
             lookup.failed(address);
         }
     }
 
-    fn serve(&mut self, message: Message, from: SocketAddrV4, now: u64) {
+    fn serve(&mut self, message: Message, from: SocketAddr, now: u64) {
         let (Some(server), Some(name), Some(query)) = (&mut self.server, &message.q, &message.a)
         else {
             return;
@@ -341,7 +342,7 @@ impl Engine {
     }
 
     /// Takes the id that BEP 42 requires, once several nodes agree on the public address.
-    fn note_own_address(&mut self, responder: Ipv4Addr, own: Ipv4Addr, now: u64) {
+    fn note_own_address(&mut self, responder: IpAddr, own: Ipv4Addr, now: u64) {
         if self.role != Role::Server || !is_public(own) {
             return;
         }

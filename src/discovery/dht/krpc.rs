@@ -1,6 +1,6 @@
-//! KRPC, the messages of the BitTorrent DHT (BEP 5, 42, 43, 44; D3).
+//! KRPC, the messages of the BitTorrent DHT (BEP 5, 32, 42, 43, 44; D3).
 
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{IpAddr, SocketAddr};
 
 use ed25519_dalek::{Signature, VerifyingKey};
 use serde::{Deserialize, Serialize};
@@ -42,6 +42,7 @@ pub(crate) struct Body {
     pub implied_port: Option<i64>,
     pub token: Option<ByteBuf>,
     pub nodes: Option<ByteBuf>,
+    pub nodes6: Option<ByteBuf>,
     pub values: Option<Vec<ByteBuf>>,
     pub k: Option<ByteArray<32>>,
     pub salt: Option<ByteBuf>,
@@ -84,7 +85,7 @@ impl Message {
     }
 
     /// The response to a query that came from `from`, or an error with its code.
-    pub fn reply(t: ByteBuf, from: SocketAddrV4, result: Result<Body, (i64, &str)>) -> Message {
+    pub fn reply(t: ByteBuf, from: SocketAddr, result: Result<Body, (i64, &str)>) -> Message {
         let message = Message { t, ip: Some(write_address(from).into()), ..Message::default() };
         match result {
             Ok(body) => Message { y: "r".to_owned(), r: Some(body), ..message },
@@ -96,7 +97,7 @@ impl Message {
     }
 
     /// The address at which the responder saw this node.
-    pub fn seen_as(&self) -> Option<SocketAddrV4> {
+    pub fn seen_as(&self) -> Option<SocketAddr> {
         read_address(self.ip.as_ref()?)
     }
 }
@@ -130,6 +131,7 @@ impl Body {
     /// The nodes of a response, without impossible addresses.
     pub fn contacts(&self) -> impl Iterator<Item = Contact> {
         let rows = self.nodes.iter().flat_map(|nodes| nodes.chunks_exact(26));
+        let rows = rows.chain(self.nodes6.iter().flat_map(|nodes| nodes.chunks_exact(38)));
         rows.filter_map(|row| {
             let (id, address) = row.split_first_chunk()?;
             Some(Contact { id: *id, address: read_address(address)? })
@@ -137,7 +139,7 @@ impl Body {
     }
 
     /// The announced addresses of a response, without impossible addresses.
-    pub fn peers(&self) -> impl Iterator<Item = SocketAddrV4> {
+    pub fn peers(&self) -> impl Iterator<Item = SocketAddr> {
         self.values.iter().flatten().filter_map(|value| read_address(value))
     }
 }
@@ -173,17 +175,25 @@ impl Item {
     }
 }
 
-/// Encodes an address in 6 octets.
-pub(crate) fn write_address(address: SocketAddrV4) -> Vec<u8> {
-    [&address.ip().octets()[..], &address.port().to_be_bytes()].concat()
+/// Encodes an address in 6 or 18 octets.
+pub(crate) fn write_address(address: SocketAddr) -> Vec<u8> {
+    let ip = match address.ip() {
+        IpAddr::V4(ip) => ip.octets().to_vec(),
+        IpAddr::V6(ip) => ip.octets().to_vec(),
+    };
+    [&ip[..], &address.port().to_be_bytes()].concat()
 }
 
-/// Parses an address of 6 octets. `None` if no node can have it.
-pub(crate) fn read_address(octets: &[u8]) -> Option<SocketAddrV4> {
-    let [a, b, c, d, high, low] = octets.try_into().ok()?;
-    let (ip, port) = (Ipv4Addr::new(a, b, c, d), u16::from_be_bytes([high, low]));
-    let is_possible = port != 0 && a != 0 && !ip.is_multicast() && !ip.is_broadcast();
-    is_possible.then(|| SocketAddrV4::new(ip, port))
+/// Parses an address of 6 or 18 octets. `None` if no node can have it.
+pub(crate) fn read_address(octets: &[u8]) -> Option<SocketAddr> {
+    let (ip, port) = octets.split_last_chunk()?;
+    let ip = match <[u8; 4]>::try_from(ip) {
+        Ok([0, ..] | [255, 255, 255, 255]) => return None,
+        Ok(ip) => IpAddr::from(ip),
+        Err(_) => IpAddr::from(<[u8; 16]>::try_from(ip).ok()?),
+    };
+    let port = u16::from_be_bytes(*port);
+    (port != 0 && !ip.is_unspecified() && !ip.is_multicast()).then(|| SocketAddr::new(ip, port))
 }
 
 /// Whether bencoded bytes are nested at most [`DEPTH_MAX`] deep. The parser recurses without a limit.

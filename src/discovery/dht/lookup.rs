@@ -1,6 +1,6 @@
 //! The iterative search for the nodes that are closest to a key (BEP 5; D3).
 
-use std::net::SocketAddrV4;
+use std::net::SocketAddr;
 
 use super::routing::{Contact, Key, distance};
 use crate::limits::{
@@ -18,7 +18,7 @@ pub(crate) struct Lookup {
 
 struct Candidate {
     id: Option<Key>,
-    address: SocketAddrV4,
+    address: SocketAddr,
     state: State,
 }
 
@@ -45,7 +45,7 @@ impl Lookup {
     }
 
     /// Adds a node that may be queried.
-    pub fn add(&mut self, id: Option<Key>, address: SocketAddrV4) {
+    pub fn add(&mut self, id: Option<Key>, address: SocketAddr) {
         let at_ip = self.candidates.iter().filter(|known| known.address.ip() == address.ip());
         let is_known = at_ip.clone().any(|known| known.address == address);
         if is_known || at_ip.count() >= DHT_NODES_PER_IP && !address.ip().is_loopback() {
@@ -65,8 +65,8 @@ impl Lookup {
         &mut self,
         now: u64,
         overdue_at: u64,
-        mut may_send: impl FnMut(SocketAddrV4) -> bool,
-    ) -> Vec<SocketAddrV4> {
+        mut may_send: impl FnMut(SocketAddr) -> bool,
+    ) -> Vec<SocketAddr> {
         let is_awaited = |state: &State| matches!(state, State::Queried(at) if *at > now);
         let awaited = self.candidates.iter().filter(|known| is_awaited(&known.state)).count();
         let permits = DHT_LOOKUP_PARALLEL.saturating_sub(awaited);
@@ -77,7 +77,7 @@ impl Lookup {
             known.state = State::Queried(overdue_at);
             known.address
         };
-        let addresses: Vec<SocketAddrV4> = chosen.take(permits).map(query).collect();
+        let addresses: Vec<SocketAddr> = chosen.take(permits).map(query).collect();
         self.queries += addresses.len();
         addresses
     }
@@ -91,7 +91,7 @@ impl Lookup {
     }
 
     /// Records a timeout or an error.
-    pub fn failed(&mut self, address: SocketAddrV4) {
+    pub fn failed(&mut self, address: SocketAddr) {
         self.candidate(address).into_iter().for_each(|known| known.state = State::Failed);
     }
 
@@ -120,7 +120,7 @@ impl Lookup {
         self.candidates.iter().filter_map(responder).take(DHT_BUCKET).collect()
     }
 
-    fn candidate(&mut self, address: SocketAddrV4) -> Option<&mut Candidate> {
+    fn candidate(&mut self, address: SocketAddr) -> Option<&mut Candidate> {
         self.candidates.iter_mut().find(|known| known.address == address)
     }
 
@@ -147,10 +147,11 @@ mod tests {
     fn contact(n: u32) -> Contact {
         let mut id = [0; 20];
         id[..4].copy_from_slice(&n.to_be_bytes());
-        Contact { id, address: SocketAddrV4::new((0x0b00_0000 + n).into(), 6881) }
+        Contact { id, address: ((0x0b00_0000 + n).to_be_bytes(), 6881).into() }
     }
 
-    fn number(address: SocketAddrV4) -> u32 {
+    fn number(address: SocketAddr) -> u32 {
+        let SocketAddr::V4(address) = address else { panic!("{address}") };
         address.ip().to_bits() - 0x0b00_0000
     }
 

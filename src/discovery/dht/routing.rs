@@ -1,6 +1,6 @@
 //! Node ids and the routing table of the DHT (BEP 5, 42; D3).
 
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{Ipv4Addr, SocketAddr};
 
 use crate::limits::{DHT_BUCKET, DHT_NODES_PER_IP};
 
@@ -11,7 +11,7 @@ pub(crate) type Key = [u8; 20];
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Contact {
     pub id: Key,
-    pub address: SocketAddrV4,
+    pub address: SocketAddr,
 }
 
 /// Nodes that have responded, at most [`DHT_BUCKET`] for each length of the prefix that they share with this node.
@@ -89,7 +89,7 @@ impl RoutingTable {
     }
 
     /// Records a timeout.
-    pub fn failed(&mut self, address: SocketAddrV4) {
+    pub fn failed(&mut self, address: SocketAddr) {
         let rows = self.rows.iter_mut().filter(|row| row.contact.address == address);
         rows.for_each(|row| row.has_failed = true);
     }
@@ -108,7 +108,7 @@ impl RoutingTable {
     }
 
     /// A working node that was last checked before this time. It counts as checked now.
-    pub fn take_stale(&mut self, before: u64, now: u64) -> Option<SocketAddrV4> {
+    pub fn take_stale(&mut self, before: u64, now: u64) -> Option<SocketAddr> {
         let row = self.rows.iter_mut().find(|row| !row.has_failed && row.checked_at < before)?;
         row.checked_at = now;
         Some(row.contact.address)
@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     fn contact(n: u8) -> Contact {
-        Contact { id: [n; 20], address: SocketAddrV4::new([192, 0, 2, n].into(), 6881) }
+        Contact { id: [n; 20], address: SocketAddr::new([192, 0, 2, n].into(), 6881) }
     }
 
     /// The examples of BEP 42.

@@ -1,6 +1,6 @@
 //! Answers queries of other DHT nodes, and stores their announcements and items for a limited time (D3).
 
-use std::{net::SocketAddrV4, num::NonZeroUsize};
+use std::{net::SocketAddr, num::NonZeroUsize};
 
 use lru::LruCache;
 
@@ -20,7 +20,7 @@ pub(crate) struct Server {
     secret: Id,
     allowance: Allowance,
     /// Addresses with the time of their announcement, oldest first.
-    announced: LruCache<Key, Vec<(SocketAddrV4, u64)>>,
+    announced: LruCache<Key, Vec<(SocketAddr, u64)>>,
     items: LruCache<Key, (Item, u64)>,
 }
 
@@ -39,7 +39,7 @@ impl Server {
     pub fn answer(
         &mut self,
         (name, query): (&str, &Body),
-        from: SocketAddrV4,
+        from: SocketAddr,
         table: &RoutingTable,
         now: u64,
     ) -> Option<Result<Body, Refusal>> {
@@ -67,7 +67,7 @@ impl Server {
                 let is_implied = query.implied_port.is_some_and(|flag| flag != 0);
                 let port = if is_implied { Some(from.port()) } else { query.port };
                 port.ok_or(MALFORMED).map(|port| {
-                    self.announce(key, SocketAddrV4::new(*from.ip(), port), now);
+                    self.announce(key, SocketAddr::new(from.ip(), port), now);
                     own
                 })
             }
@@ -89,8 +89,9 @@ impl Server {
         Body { values: (!values.is_empty()).then_some(values), ..body }
     }
 
-    fn token(&self, from: SocketAddrV4, period: u64) -> Vec<u8> {
-        let parts = [self.secret.as_bytes(), &from.ip().octets()[..], &period.to_be_bytes()];
+    fn token(&self, from: SocketAddr, period: u64) -> Vec<u8> {
+        let ip = write_address(SocketAddr::new(from.ip(), 0));
+        let parts = [self.secret.as_bytes(), &ip[..], &period.to_be_bytes()];
         Id::hash(&parts).as_bytes()[..8].to_vec()
     }
 
@@ -99,10 +100,10 @@ impl Server {
         (now < at + DHT_ITEM_LIFE.as_millis() as u64).then_some(item)
     }
 
-    fn announce(&mut self, key: Key, address: SocketAddrV4, now: u64) {
+    fn announce(&mut self, key: Key, address: SocketAddr, now: u64) {
         let rows = self.announced.get_or_insert_mut(key, Vec::new);
         rows.retain(|(known, _)| *known != address);
-        let has_ip = |(known, _): &(SocketAddrV4, u64)| known.ip() == address.ip();
+        let has_ip = |(known, _): &(SocketAddr, u64)| known.ip() == address.ip();
         if rows.iter().filter(|row| has_ip(row)).count() >= DHT_SERVED_PORTS_MAX {
             let oldest = rows.iter().position(has_ip).unwrap_or(0);
             rows.remove(oldest);

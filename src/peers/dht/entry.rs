@@ -2,7 +2,7 @@
 
 use std::{
     collections::BTreeSet,
-    net::{Ipv4Addr, SocketAddr, SocketAddrV4},
+    net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV4},
     sync::Arc,
 };
 
@@ -19,7 +19,7 @@ use crate::{
     control::request::Failure,
     discovery::{
         self,
-        dht::{Dht, is_public, message},
+        dht::{Dht, is_global, message, v4},
     },
     dns::{Resolver, Wanted, answer::Part, query_name::QueryName},
     limits::*,
@@ -43,15 +43,19 @@ pub(crate) struct Upstreams {
 }
 
 impl Upstreams {
-    async fn addresses_of(&self, host: &str) -> Vec<Ipv4Addr> {
+    async fn addresses_of(&self, host: &str, qtype: RecordType) -> Vec<IpAddr> {
         let Ok(name) = Name::parse(host) else { return Vec::new() };
-        let (name, qtype) = (QueryName::from(&name), RecordType::A);
+        let name = QueryName::from(&name);
         let wanted = Wanted { name, qtype, dnssec_ok: false, checking_disabled: false };
         let resolver = self.resolver.clone();
         let answer = self.runtime.spawn(async move { resolver.resolve(wanted).await }).await;
         let sets = answer.iter().flat_map(|answer| &answer.answer).filter(|set| set.rtype == qtype);
         let records = sets.flat_map(Part::iter);
-        records.filter_map(|record| Some(<[u8; 4]>::try_from(record.rdata).ok()?.into())).collect()
+        let ip = |rdata: &[u8]| match <[u8; 4]>::try_from(rdata) {
+            Ok(octets) => Some(octets.into()),
+            Err(_) => Some(<[u8; 16]>::try_from(rdata).ok()?.into()),
+        };
+        records.filter_map(|record| ip(record.rdata)).collect()
     }
 }
 
@@ -77,6 +81,7 @@ impl Peers {
             (state.entering_since, state.trouble) = (Some(system::ticks()), None);
         }
         shared.dht.wake();
+        shared.dht.wake_ipv6.notify_one();
         Ok((has_effect && before != Permission::Explained).then_some(NOTICE))
     }
 }
@@ -128,29 +133,13 @@ impl Shared {
         let mut seen = BTreeSet::new();
         nodes.retain(|node| seen.insert(*node));
         nodes.truncate(DHT_REMEMBERED_MAX);
-        self.join_through(dht, nodes).await
+        self.join_through(dht, nodes.into_iter().map(SocketAddr::V4).collect()).await
     }
 
     /// Joins through the shipped entries, if that is permitted. False: no node has responded.
     pub(super) async fn join_by_public_entries(&self, settings: &DhtSettings, dht: &Dht) -> bool {
-        let permission = self.node.dht_memory().permission;
-        if permission == Permission::None || !self.has_public_entries(settings) {
-            return false;
-        }
-        if permission == Permission::Given {
-            tracing::warn!("{}", NOTICE.replace('\n', ". "));
-            self.remember_dht(|memory| memory.permission = Permission::Explained);
-        }
+        let Some(nodes) = self.public_entries(settings, RecordType::A).await else { return false };
         dht.set_private(false);
-        let mut upstreams = self.dht.upstreams.subscribe();
-        let provided = async { upstreams.wait_for(Option::is_some).await.ok()?.clone() };
-        let Ok(Some(upstreams)) = timeout(DHT_JOIN_TIME, provided).await else { return false };
-        let upstreams = &upstreams;
-        let resolve = |(host, port)| async move {
-            let ips = upstreams.addresses_of(host).await.into_iter().filter(|ip| is_public(*ip));
-            ips.take(DHT_ENTRY_ADDRESSES).map(|ip| SocketAddrV4::new(ip, port)).collect::<Vec<_>>()
-        };
-        let nodes = join_all(DHT_ENTRIES.map(resolve)).await.concat();
         if nodes.is_empty() {
             let why = "not joined: the upstream resolvers do not resolve the names of its entries";
             lock(&self.dht.state).trouble = Some(why.to_owned());
@@ -159,7 +148,35 @@ impl Shared {
         self.join_through(dht, nodes).await
     }
 
-    async fn join_through(&self, dht: &Dht, nodes: Vec<SocketAddrV4>) -> bool {
+    /// The addresses of the shipped entries, of type A or AAAA. `None` if they must not be used.
+    pub(super) async fn public_entries(
+        &self,
+        settings: &DhtSettings,
+        qtype: RecordType,
+    ) -> Option<Vec<SocketAddr>> {
+        if !self.may_use_public_entries(settings) {
+            return None;
+        }
+        if self.node.dht_memory().permission == Permission::Given {
+            self.remember_dht(|memory| memory.permission = Permission::Explained);
+            tracing::warn!("{}", NOTICE.replace('\n', ". "));
+        }
+        let mut upstreams = self.dht.upstreams.subscribe();
+        let provided = async { upstreams.wait_for(Option::is_some).await.ok()?.clone() };
+        let upstreams = &timeout(DHT_JOIN_TIME, provided).await.ok()??;
+        let resolve = |(host, port)| async move {
+            let ips =
+                upstreams.addresses_of(host, qtype).await.into_iter().filter(|ip| is_global(*ip));
+            ips.take(DHT_ENTRY_ADDRESSES).map(|ip| SocketAddr::new(ip, port)).collect::<Vec<_>>()
+        };
+        Some(join_all(DHT_ENTRIES.map(resolve)).await.concat())
+    }
+
+    pub(super) fn may_use_public_entries(&self, settings: &DhtSettings) -> bool {
+        self.node.dht_memory().permission != Permission::None && self.has_public_entries(settings)
+    }
+
+    async fn join_through(&self, dht: &Dht, nodes: Vec<SocketAddr>) -> bool {
         dht.set_entries(nodes);
         let before = dht.nodes().await.len();
         // A whole lookup in the public DHT takes long, and a few nodes are enough to begin.
@@ -206,11 +223,4 @@ impl Shared {
 pub(super) fn own_addresses(listening: SocketAddrV4) -> Vec<Ipv4Addr> {
     let own = discovery::own_addresses(&[listening.into()]);
     own.into_iter().filter_map(v4).map(|address| *address.ip()).collect()
-}
-
-fn v4(address: SocketAddr) -> Option<SocketAddrV4> {
-    match address {
-        SocketAddr::V4(address) => Some(address),
-        SocketAddr::V6(_) => None,
-    }
 }

@@ -16,7 +16,7 @@ use crate::{
     beacon::{Beacon, Short},
     control::report::Kept,
     discovery::dht::{
-        Dht,
+        Dht, Priority,
         agenda::{Facts, PageFacts, Task},
         topic::Topic,
     },
@@ -129,10 +129,9 @@ impl Shared {
     }
 
     /// Connects to nodes in a slot that answer a probe. Anyone can announce there, and a probe costs less than a call.
-    async fn find_reachable_nodes(&self, dht: &Dht, topic: Topic) {
+    pub(super) async fn find_reachable_nodes(&self, dht: &Dht, topic: Topic) {
         let (mut found, now) = (Vec::new(), system::ticks());
-        dht.find(topic, |address| {
-            let address = SocketAddr::from(address);
+        dht.find_at(topic.key(), Priority::Routine, |address| {
             let silent_until = lock(&self.dht.silent).peek(&address).copied();
             let is_new = silent_until.is_none_or(|until| until <= now) && self.is_new(&address);
             if is_new && found.len() < DHT_TRIED_MAX {

@@ -15,8 +15,12 @@ struct World {
     sent: Vec<(u64, usize, usize, usize)>,
 }
 
-fn address(n: usize) -> SocketAddrV4 {
-    SocketAddrV4::new((0x0b00_0000 + n as u32 * 0x0101).into(), DHT_PORT)
+fn ip(n: usize) -> Ipv4Addr {
+    (0x0b00_0000 + n as u32 * 0x0101).into()
+}
+
+fn address(n: usize) -> SocketAddr {
+    SocketAddr::new(ip(n).into(), DHT_PORT)
 }
 
 impl World {
@@ -46,7 +50,7 @@ impl World {
             for output in self.engines[from].advance(self.now) {
                 match output {
                     Output::Send(to, datagram) => {
-                        let to = (to.ip().to_bits() - 0x0b00_0000) as usize / 0x0101;
+                        let to = (0..self.engines.len()).find(|n| address(*n) == to).unwrap();
                         self.sent.push((self.now, from, to, datagram.len()));
                         self.engines[to].receive(&datagram, address(from), self.now);
                         due.push_back(to);
@@ -77,9 +81,9 @@ impl World {
         self.run(node).0.len()
     }
 
-    fn peers(&mut self, node: usize) -> Vec<SocketAddrV4> {
+    fn peers(&mut self, node: usize) -> Vec<SocketAddr> {
         let (responses, _) = self.look_up(node, KEY, Query::GetPeers(KEY));
-        let mut peers: Vec<SocketAddrV4> = responses.iter().flat_map(Body::peers).collect();
+        let mut peers: Vec<SocketAddr> = responses.iter().flat_map(Body::peers).collect();
         peers.dedup();
         peers
     }
@@ -111,7 +115,7 @@ fn a_repeated_lookup_queries_only_the_closest() {
 fn servers_take_bep_42_ids_and_list_no_client() {
     let world = World::of(30, Role::Server);
     let last = world.engines[29].table();
-    assert_eq!(id_for(*address(29).ip(), last.own_id()), last.own_id());
+    assert_eq!(id_for(ip(29), last.own_id()), last.own_id());
     assert!(last.working().count() >= DHT_BUCKET);
     let mut listed = world.engines.iter().flat_map(|engine| engine.table.working());
     assert!(listed.all(|contact| contact.address != address(30)));
@@ -177,7 +181,7 @@ fn responses_lead_only_where_the_node_may_go() {
     engine.look_up(KEY, Query::GetPeers(KEY), Priority::Urgent, 0);
     let [Output::Send(_, query)] = &engine.advance(0)[..] else { panic!("one query") };
     let named = ["127.0.0.1:31417", "192.168.1.1:31417", "11.0.0.7:6881", "11.0.0.8:31417"];
-    let named: [SocketAddrV4; 4] = named.map(|text| text.parse().unwrap());
+    let named: [SocketAddr; 4] = named.map(|text| text.parse().unwrap());
     let nodes = Some(named.map(|at| [&KEY[..], &write_address(at)].concat()).concat().into());
     let values = Some(named.map(|at| write_address(at).into()).into());
     let body = Body { id: Some([1; 20].into()), nodes, values, ..Body::default() };

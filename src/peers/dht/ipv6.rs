@@ -1,0 +1,96 @@
+//! The rendezvous in the IPv6 DHT (BEP 32), through which a node without IPv4 finds introducers and relays (D4).
+//!
+//! Only such nodes and reachable nodes with both families use it, so that it costs homes no traffic.
+
+use std::{
+    net::{Ipv6Addr, SocketAddr},
+    time::Duration,
+};
+
+use tokio::time::timeout;
+
+use super::DhtSettings;
+use crate::{
+    beacon::Beacon,
+    discovery::dht::{Dht, Role, topic::Topic},
+    id::Id,
+    limits::*,
+    page::record::RecordType,
+    peers::{
+        Shared, lock,
+        reachability::{Way, is_global},
+    },
+    system,
+};
+
+impl Shared {
+    /// Never returns.
+    pub(super) async fn run_ipv6_dht(&self, settings: &DhtSettings) {
+        let mut joined: Option<Dht> = None;
+        let (mut announced, mut searches, mut tries_at) = (None, 0_u32, 0);
+        loop {
+            let (now, slot) = (system::ticks(), Topic::slot(system::now()));
+            let reachability = self.reachability();
+            let port = self.global_ipv6().map(|address| address.port());
+            let is_open = reachability.way == Way::Open && reachability.is_expected();
+            let offered =
+                port.filter(|_| is_open && !self.has_only_ipv6() && announced != Some(slot));
+            let is_seeking = self.has_only_ipv6() && self.introducers().len() < INTRODUCERS_WANTED;
+            if offered.is_none() && !is_seeking || !self.may_use_public_entries(settings) {
+                (searches, tries_at) = (0, 0);
+            } else if now >= tries_at {
+                let pause = DHT_SEARCH_PAUSE.saturating_mul(1 << searches.min(16));
+                tries_at = now + pause.min(DHT_SEARCH_PAUSE_MAX).as_millis() as u64;
+                searches += 1;
+                joined = self.join_ipv6_dht(settings, joined).await;
+                match (&joined, offered) {
+                    (Some(dht), Some(port)) => {
+                        announced = dht.announce(slot, port).await.ok().map(|()| slot);
+                    }
+                    (Some(dht), None) => {
+                        let before = Topic::slot(system::now().saturating_sub(DHT_SLOT.as_secs()));
+                        let find = |topic| self.find_reachable_nodes(dht, topic);
+                        tokio::join!(find(slot), find(before));
+                    }
+                    (None, _) => {}
+                }
+            }
+            let pause = if is_seeking { DHT_SEARCH_PAUSE } else { DOORBELL_POLL };
+            let _ = timeout(pause, self.dht.wake_ipv6.notified()).await;
+        }
+    }
+
+    /// Keeps a DHT whose nodes respond, or joins through the shipped entries.
+    async fn join_ipv6_dht(&self, settings: &DhtSettings, known: Option<Dht>) -> Option<Dht> {
+        if let Some(dht) = known
+            && dht.has_joined().await
+        {
+            return Some(dht);
+        }
+        let entries = self.public_entries(settings, RecordType::AAAA).await?;
+        let (address, seed) = ((Ipv6Addr::UNSPECIFIED, 0).into(), Id::from_bytes(system::random()));
+        let dht = Dht::bind(address, Role::Client, seed, system::ticks).ok()?;
+        dht.set_entries(entries);
+        let has_joined = dht.has_joined().await;
+        tracing::debug!(has_joined, "tried to join the IPv6 DHT");
+        has_joined.then_some(dht)
+    }
+
+    /// Whether this machine has a global IPv6 address, and no IPv4 address.
+    pub(in crate::peers) fn has_only_ipv6(&self) -> bool {
+        let is_ipv6 = |own: Beacon| own.addresses().iter().all(SocketAddr::is_ipv6);
+        self.global_ipv6().is_some() && self.own_beacon().is_some_and(is_ipv6)
+    }
+
+    /// Whether a machine without IPv4 has only just begun to look for introducers.
+    pub(in crate::peers) fn is_entering_ipv6(&self) -> bool {
+        let since = lock(&self.dht.state).entering_since;
+        let passed =
+            since.map(|since| Duration::from_millis(system::ticks().saturating_sub(since)));
+        self.has_only_ipv6() && passed.is_some_and(|passed| passed < INVITATION_PATIENCE)
+    }
+
+    fn global_ipv6(&self) -> Option<SocketAddr> {
+        self.own_beacon()?.addresses().iter().copied().find(|at| at.is_ipv6() && is_global(at))
+    }
+}
