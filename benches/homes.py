@@ -6,6 +6,7 @@
     benches/homes.py sleep        the same after one daemon was stopped with SIGSTOP for WAIT seconds [150]
     benches/homes.py late         the same after one daemon was off for WAIT seconds [600]
     benches/homes.py idle         bytes a day of idle nodes with four peers and the DHT, over WAIT seconds [900]
+                                  that begin SETTLE seconds [700] after they have met
 
 TRIES [10] is the number of tries for each figure, and ALONE that without a third djdns [2 in the table, else TRIES].
 KINDS chooses the routers, as in KINDS=open,symmetric. With CONNECT=1 both homes first run `djdns connect` with the third
@@ -320,7 +321,7 @@ def measure_idle(world):
     for (home, _), (_, key) in itertools.combinations(zip(homes, keys), 2):
         home.run("connect", key)
     # Nodes look for each other more often in their first minutes.
-    time.sleep(130)
+    time.sleep(setting("SETTLE", 700))
     for home in homes:
         home.count_traffic()
     time.sleep(seconds := setting("WAIT", 900))
