@@ -55,3 +55,5 @@ pub const CONTENT_UNFINISHED_KEPT: Duration = Duration::from_secs(30 * 86_400);
 pub const CONTENT_CONNECTIONS_MAX: usize = 64;
 /// Silence after which the content server closes a connection (choice: a player that is paused opens another one).
 pub const CONTENT_IDLE: Duration = Duration::from_secs(120);
+/// Peers that are asked for the tree of a content at a time (choice: a few may be silent).
+pub(crate) const CONTENT_TREE_SOURCES: usize = 4;

@@ -13,6 +13,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use futures_util::{StreamExt, stream};
 use tokio::{
     sync::{Notify, Semaphore, watch},
     task::{JoinSet, spawn_blocking},
@@ -311,7 +312,7 @@ impl Shared {
     }
 
     /// The tree of a content: from an interrupted fetch, or else from a peer.
-    async fn find_tree(&self, transfer: &Transfer) -> Result<Tree, String> {
+    async fn find_tree(self: &Arc<Self>, transfer: &Transfer) -> Result<Tree, String> {
         let Track { root, size, content, .. } = &transfer.track;
         let known = self.node.content().ok().and_then(|store| store.unfinished(content));
         if let Some(tree) = known.filter(|tree| tree.root() == *root && tree.size() == *size) {
@@ -319,9 +320,17 @@ impl Shared {
         }
         loop {
             let peers = self.able_peers(Family::Content);
-            for peer in &peers {
-                let request = Request::Holding(HoldingOf { root: *root, hashes: true });
-                let answer = self.ask_content(peer, &request).await;
+            // A silent peer must not hold up the rest. Each request has a task, so that a peer can say that it does not
+            // understand it.
+            let ask = |peer: PublicKey| {
+                let (shared, request) =
+                    (self.clone(), Request::Holding(HoldingOf { root: *root, hashes: true }));
+                self.runtime.spawn(async move { shared.ask_content(&peer, &request).await })
+            };
+            let mut answers =
+                stream::iter(peers.clone()).map(ask).buffer_unordered(CONTENT_TREE_SOURCES);
+            while let Some(answer) = answers.next().await {
+                let answer = answer.ok().flatten();
                 let holding =
                     answer.and_then(|bytes| codec::decode::<Holding>(&bytes, bytes.len()).ok());
                 if let Some(tree) = holding.and_then(|holding| holding.tree(root, *size)) {

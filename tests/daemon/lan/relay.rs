@@ -134,12 +134,14 @@ fn own_nodes_are_not_limited_as_strangers() {
     let mut internet = Internet::new();
     let server = internet.machine();
     let homes = [(); 2].map(|()| internet.home(1, Router::Symmetric));
+    let relay = start(&server, "relay-stranger-rate = \"1K\"");
     let [ann, ben] = homes.each_ref().map(|home| start(&home.machines[0], &contacts([&server])));
-    let nodes = [ann, ben, start(&server, "relay-stranger-rate = \"1K\"")];
+    // Ben gets the page from the relay.
+    let nodes = [ann, relay, ben];
     share_page(&nodes, &["demo:alice", "demo:bob"]);
     nodes[0].types(&["host", "club", "--as", "demo:alice"]);
-    nodes[1].types(&["host", "club", "--as", "demo:bob"]);
-    pass_song(&nodes[0], &nodes[1], 2_000_000);
+    nodes[2].types(&["host", "club", "--as", "demo:bob"]);
+    pass_song(&nodes[0], &nodes[2], 2_000_000);
     assert!(metric(&server, OWN) > 1_900_000);
     internet.expect_no_strays();
 }

@@ -57,8 +57,11 @@ fn star(lan: &Lan) -> Vec<Node> {
     firewall::block(left, [right]);
     firewall::block(right, [left]);
     let leaf = format!("lan = false\n{}", contacts([hub]));
-    let nodes =
-        vec![Node::start(hub, "lan = false"), Node::start(left, &leaf), Node::start(right, &leaf)];
+    let nodes = vec![
+        Node::start(hub, "lan = false\nrelay = false"),
+        Node::start(left, &leaf),
+        Node::start(right, &leaf),
+    ];
     host_on_each(&nodes);
     nodes
 }
