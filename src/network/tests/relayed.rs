@@ -167,8 +167,9 @@ async fn a_slow_relay_is_replaced() {
     let slow = relay(3, &[&bob]).await;
     let (line, delay) = slow_line(slow.address()).await;
     alice.network.connect(&[line], Some(slow.key)).await.unwrap();
-    delay.store(1300, Ordering::Relaxed);
     alice.connect_relayed(&bob).await.unwrap();
+    // Only now: a handshake with this delay would take about as long as its timeout.
+    delay.store(1300, Ordering::Relaxed);
     let fast = relay(4, &[&alice, &bob]).await;
     let replaced = async {
         while bob.relay_of(&alice) != Some(fast.key) {

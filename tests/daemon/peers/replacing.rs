@@ -137,9 +137,7 @@ fn nothing_changes_while_join_waits() {
         let before = gus.anchors();
         let mut join = command(&gus.home, &["page", "join", "club.town", &rival]);
         let mut join = join.stderr(Stdio::null()).spawn().expect("the program starts");
-        // By the clock: on a busy machine, a fixed number of checks outlasts the command.
-        let end = djdns::system::ticks() + 1000;
-        while djdns::system::ticks() < end {
+        for _ in 0..20 {
             djdns::system::pause(std::time::Duration::from_millis(50));
             assert_eq!(gus.anchors(), before);
             gus.still_answers("www.club.town");
