@@ -3,7 +3,7 @@
 //! ```text
 //! VIA:<Base32 of 2 octets of SHA-256 of the rest, and for each address its kind, its 4 or 16 octets and 2 of its port>
 //! ```
-//! They prove nothing, and an invitation works without them. Earlier programs ignore the word.
+//! They prove nothing, and an invitation works without them. Older versions ignore the word.
 
 use std::{
     fmt,

@@ -10,7 +10,7 @@ use crate::{
     limits::{BEACON_ADDRESSES_MAX, BEACON_ADDRESSES_SURE},
 };
 
-/// The addresses for this node's beacon: those of active interfaces on which it listens, the most useful first.
+/// The interface addresses on which this node listens, for its beacon. The most useful address comes first.
 ///
 /// Public addresses come first, then private ones of the default route, of other networks, and of VPNs. Addresses of
 /// bridges for containers, and temporary or deprecated IPv6 addresses, are used only if there are no others. So are
@@ -20,7 +20,7 @@ pub fn own_addresses(listening: &[SocketAddr]) -> Vec<SocketAddr> {
     beacon_addresses(&[], &[], listening)
 }
 
-/// [`own_addresses`] after the addresses that the operator or the router `stated`, and those that other machines
+/// [`own_addresses`] after the addresses that the operator or the router `stated`, and the addresses that other machines
 /// `observed`.
 pub(crate) fn beacon_addresses(
     stated: &[SocketAddr],

@@ -195,7 +195,7 @@ impl Shared {
     }
 
     /// The addresses for the beacon: `public-address`, the router's mapping, the addresses that other machines
-    /// observed, and those of this machine's interfaces.
+    /// observed, and this machine's interface addresses.
     fn own_addresses(&self, observed: &[SocketAddr]) -> Vec<SocketAddr> {
         let listening = self.network().map(Network::addresses).unwrap_or_default();
         let mut stated = self.configured_addresses();

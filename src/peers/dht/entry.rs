@@ -123,7 +123,7 @@ impl Shared {
             |node: &SocketAddrV4| state.serves_at == Some(node.port()) && own.contains(node.ip());
         nodes.extend(self.dht_nodes_of_peers().await.into_iter().filter(|node| !is_own(node)));
         let memory = self.node.dht_memory();
-        // A peer must not lead this node into the public DHT, unless an earlier program was there already.
+        // A peer must not lead this node into the public DHT, unless an older version had joined it.
         let was_public = memory.nodes.iter().any(|node| node.port() != DHT_PORT);
         let is_configured = settings.address != USUAL || !settings.nodes.is_empty();
         dht.set_private(memory.permission == Permission::None && !is_configured && !was_public);

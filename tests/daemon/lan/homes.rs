@@ -115,7 +115,7 @@ fn two_homes_meet_through_a_neighbour() {
     internet.expect_no_strays();
 }
 
-/// N9 refuses: a node whose router changes its port. Its own reports say so, and those of others do not. Without a relay no
+/// N9 refuses: a node whose router changes its port. Only its own reports say so. Without a relay no
 /// connection is made.
 #[test]
 fn a_symmetric_router_is_named() {
