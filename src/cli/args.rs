@@ -13,11 +13,11 @@ use clap::{
     builder::{PathBufValueParser, TypedValueParser},
 };
 
+use crate::config::paths;
 pub use crate::{
-    client::parse::{name, page, prefix, span, span_words},
+    client::parse::{key_and_power, name, page, prefix, span, span_words},
     config::size::{size, size_words},
 };
-use crate::{config::paths, limits::TOTAL_POWER_MAX};
 
 /// The identity that signs.
 #[derive(Args, Clone, Default)]
@@ -45,23 +45,6 @@ pub fn assignment(text: &str) -> Result<(String, String), String> {
     let (name, value) =
         text.split_once('=').ok_or_else(|| format!("`{text}` has no value: write NAME=VALUE"))?;
     Ok((name.to_owned(), value.to_owned()))
-}
-
-/// Splits `KEY[=POWER]`; the power is 1 unless it is given.
-///
-/// # Errors
-/// A sentence.
-pub fn key_and_power(text: &str) -> Result<(String, u32), String> {
-    let Some((key, power)) = text.rsplit_once('=') else { return Ok((text.to_owned(), 1)) };
-    match power.parse::<u32>() {
-        Ok(power) if (1..=TOTAL_POWER_MAX).contains(&u64::from(power)) => {
-            Ok((key.to_owned(), power))
-        }
-        _ => Err(format!(
-            "`{power}` is not a power: expected a whole number from 1 to {TOTAL_POWER_MAX}, the limit for \
-             all participants of a page together"
-        )),
-    }
 }
 
 /// Splits `KEY=POWER`.

@@ -188,31 +188,9 @@ fn person(text: &str) -> Result<String, String> {
 
 /// Splits `KEY[=PERCENT]` into the key and basis points; all of them without a share.
 fn share(text: &str) -> Result<(String, u16), String> {
-    let Some((key, share)) = text.rsplit_once('=') else {
-        return Ok((text.to_owned(), BASIS_POINTS));
-    };
-    let wrong = || {
-        format!(
-            "`{share}` is not a share: expected a percentage above 0 with up to two decimals, such as 33.3"
-        )
-    };
-    let digits = share.strip_suffix('%').unwrap_or(share);
-    let (whole, part) = digits.split_once('.').unwrap_or((digits, ""));
-    let is_number = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
-    if whole.is_empty()
-        || whole.len() > 3
-        || part.len() > 2
-        || !is_number(whole)
-        || !is_number(part)
-    {
-        return Err(wrong());
-    }
-    let part: u16 = format!("{part:0<2}").parse().map_err(|_| wrong())?;
-    let whole: u16 = whole.parse().map_err(|_| wrong())?;
-    match whole * 100 + part {
-        0 => Err(wrong()),
-        over if over > 10_000 => Err(format!("`{share}` % is more than your whole vote")),
-        share => Ok((key.to_owned(), share)),
+    match text.rsplit_once('=') {
+        Some((key, share)) => Ok((key.to_owned(), crate::client::parse::share(share)?)),
+        None => Ok((text.to_owned(), BASIS_POINTS)),
     }
 }
 
@@ -234,7 +212,9 @@ mod tests {
         check("33.3", Some(3330));
         check("0.01", Some(1));
         check("100", Some(10_000));
-        for wrong in ["0", "100.01", "101", "-1", "1e2", "1.234", "", ".5", "1000", "9999999"] {
+        for wrong in
+            ["0", "100.01", "101", "-1", "1e2", "1.234", "", ".5", "656", "1000", "9999999"]
+        {
             check(wrong, None);
         }
         assert_eq!(share("bob"), Ok(("bob".to_owned(), BASIS_POINTS)));

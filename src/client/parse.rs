@@ -1,9 +1,10 @@
-//! Parses names, ids and durations as users type them.
+//! Parses names, ids, durations and vote power as users type them.
 
 use std::time::Duration;
 
 use crate::{
     control::request::PageSelector,
+    limits::{BASIS_POINTS, TOTAL_POWER_MAX},
     page::name::{Name, NameRefusal, to_ascii},
     pasted, time,
 };
@@ -55,6 +56,45 @@ pub fn prefix(text: &str) -> Result<String, String> {
 
 fn not_an_id(text: &str) -> String {
     format!("`{text}` is not an id: expected {PREFIX_DIGITS_MIN} to 64 digits 0-9 a-f")
+}
+
+/// Splits `KEY[=POWER]`; the power is 1 unless it is given.
+///
+/// # Errors
+/// A message for the user.
+pub fn key_and_power(text: &str) -> Result<(String, u32), String> {
+    let Some((key, power)) = text.rsplit_once('=') else { return Ok((text.to_owned(), 1)) };
+    match power.parse::<u32>() {
+        Ok(power) if (1..=TOTAL_POWER_MAX).contains(&u64::from(power)) => {
+            Ok((key.to_owned(), power))
+        }
+        _ => Err(format!(
+            "`{power}` is not a power: expected a whole number from 1 to {TOTAL_POWER_MAX}, the limit for \
+             all participants of a page together"
+        )),
+    }
+}
+
+/// Reads a percentage with up to two decimals, such as `33.3` or `60%`, and returns it in basis points.
+///
+/// # Errors
+/// A message for the user.
+pub fn share(text: &str) -> Result<u16, String> {
+    let digits = text.strip_suffix('%').unwrap_or(text);
+    let (whole, decimals) = digits.split_once('.').unwrap_or((digits, ""));
+    let points = format!("{whole}{decimals:0<2}");
+    let is_number = !whole.is_empty()
+        && decimals.len() <= 2
+        && points.bytes().all(|byte| byte.is_ascii_digit());
+    match points.parse::<u32>().ok().filter(|points| is_number && *points > 0) {
+        Some(points) => u16::try_from(points)
+            .ok()
+            .filter(|points| *points <= BASIS_POINTS)
+            .ok_or_else(|| format!("{digits} % is more than your whole vote")),
+        None => Err(format!(
+            "`{text}` is not a share: expected a percentage above 0 with up to two decimals, such as 33.3"
+        )),
+    }
 }
 
 /// Reads a duration: `90s`, `30m`, `6h`, `1d`.

@@ -193,7 +193,8 @@ fn action(form: &Fields, command: &mut CommandLine, now: u64) -> Result<Action, 
             command.arguments(&["delegate", short_page]).option("to", &target);
             command.option("until", form.get("until"));
             let until = optional(form, "until").map(|text| time::when(&text, now)).transpose()?;
-            Action::Lend { page: page()?, to, share: share(percent)?, until }
+            let share = if percent.is_empty() { BASIS_POINTS } else { parse::share(percent)? };
+            Action::Lend { page: page()?, to, share, until }
         }
         "take-back" => {
             command.arguments(&["delegate", short_page]).flag("back", true);
@@ -210,7 +211,7 @@ fn action(form: &Fields, command: &mut CommandLine, now: u64) -> Result<Action, 
             let mut participants = Vec::new();
             for text in [founder.as_str()].into_iter().chain(friends) {
                 command.option("participant", text);
-                participants.push(participant(text)?);
+                participants.push(parse::key_and_power(text)?);
             }
             Action::Create { name: name()?, participants }
         }
@@ -257,27 +258,6 @@ fn action(form: &Fields, command: &mut CommandLine, now: u64) -> Result<Action, 
 
 fn optional(form: &Fields, name: &str) -> Option<String> {
     Some(form.get(name)).filter(|value| !value.is_empty()).map(str::to_owned)
-}
-
-/// Converts a percentage to basis points. An empty field means the whole vote.
-fn share(percent: &str) -> Result<u16, String> {
-    if percent.is_empty() {
-        return Ok(BASIS_POINTS);
-    }
-    let (whole, decimals) = percent.split_once('.').unwrap_or((percent, ""));
-    let points = format!("{whole}{decimals:0<2}").parse::<u16>().ok();
-    points.filter(|points| decimals.len() <= 2 && (1..=BASIS_POINTS).contains(points)).ok_or_else(
-        || format!("`{percent}` is not a percentage from 0.01 to 100 with at most two decimals"),
-    )
-}
-
-/// Splits `KEY[=POWER]`. The default power is 1.
-fn participant(text: &str) -> Result<(String, u32), String> {
-    let (key, power) = text.rsplit_once('=').unwrap_or((text, "1"));
-    match power.parse::<u32>() {
-        Ok(power) if power > 0 => Ok((key.to_owned(), power)),
-        _ => Err(format!("`{power}` is not a power: expected a whole number above 0")),
-    }
 }
 
 #[cfg(test)]
@@ -352,15 +332,7 @@ mod tests {
         check("act=approve&page=ab&id=cd&as=safe", "has a passphrase");
         check("act=trust&name=club&page=ab", "not a full page id");
         check("act=found&name=club&me=ann&friends=ben%3D0", "not a power");
+        check("act=lend&page=ab&to=ben&percent=half", "not a share");
         check("act=found-for-friends&name=club&count=many", "not a number of friends");
-    }
-
-    #[test]
-    fn percentages_become_basis_points() {
-        let points = ["", "100", "33.3", "0.01"].map(|text| share(text).unwrap());
-        assert_eq!(points, [10_000, 10_000, 3330, 1]);
-        for text in ["0", "100.01", "1.234", "-5", "half"] {
-            assert!(share(text).is_err(), "{text}");
-        }
     }
 }
