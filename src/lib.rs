@@ -24,7 +24,7 @@
 //!          chunks, octets, forwarding, page,  no sockets
 //!          governance, beacon, sync, content,
 //!          agent, pasted, mutex, plural,
-//!          rate_limiter, music
+//!          rate_limiter, music, update
 //! ```
 //!
 //! # Rule index
@@ -168,6 +168,7 @@ pub mod system;
 pub mod text_file;
 #[doc(hidden)]
 pub mod time;
+pub(crate) mod update;
 #[doc(hidden)]
 pub use {simulation as world, system as ambient};
 
