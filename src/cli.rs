@@ -33,6 +33,7 @@ mod join;
 mod key;
 mod logs;
 mod music;
+mod name;
 mod open;
 mod out;
 mod output;
@@ -138,6 +139,7 @@ enum Command {
     Inbox(inbox::Inbox),
     Request(request::Request),
     Requests(requests::Requests),
+    Name(name::NameCommand),
     #[command(visible_alias = "music")]
     Track(music::Track),
     Agent(agent::Agent),
@@ -273,6 +275,7 @@ impl Command {
             Command::Inbox(command) => command.run(context),
             Command::Request(command) => command.run(context),
             Command::Requests(command) => command.run(context),
+            Command::Name(command) => command.run(context),
             Command::Track(command) => command.run(context),
             Command::Agent(command) => command.run(context),
             Command::Confine(command) => command.run(),

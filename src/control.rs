@@ -14,6 +14,7 @@ pub mod content;
 pub mod effect;
 pub(crate) mod excerpt;
 pub mod history;
+pub(crate) mod names;
 pub mod peers;
 pub(crate) mod people;
 pub(crate) mod plain_text;

@@ -63,6 +63,7 @@ mod last_heard;
 pub(crate) mod liveness;
 pub(crate) mod load;
 pub mod log;
+pub(crate) mod name_keys;
 mod name_source;
 pub(crate) mod open;
 mod page_peers;
@@ -135,6 +136,7 @@ pub struct Node {
     /// Content that pages list.
     library: content::Library,
     announced: announced::Announced,
+    name_keys: name_keys::Cached,
     dht_memory: dht_memory::Cached,
     /// Agents of this node, and messages for others.
     pub(crate) agents: agents::AgentRoom,
@@ -300,6 +302,7 @@ impl Node {
             wishes,
             library: content::Library::default(),
             announced: announced::Announced::default(),
+            name_keys: name_keys::Cached::default(),
             dht_memory: dht_memory::Cached::default(),
             agents: agents::AgentRoom::default(),
             loading,

@@ -12,6 +12,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
         "Pages and people",
         &[
             "page",
+            "name",
             "key",
             "host",
             "unhost",

@@ -16,6 +16,9 @@ use crate::{limits::NOTE_BYTES_MAX, mutex::lock};
 /// The file of the seal clock. [`StateFile`] is released, and gets no new variant.
 const CLOCK: &str = "clock";
 const CLOCK_MAGIC: Magic = *b"djdnscl1";
+/// The file of name keys (P4). It is a secret, and is not replaced if it is damaged.
+const NAME_KEYS: &str = "name-keys";
+const NAME_KEYS_MAGIC: Magic = *b"djdnsnk1";
 /// The file of the port that the router mapped last.
 const PORT: &str = "port";
 const PORT_MAGIC: Magic = *b"djdnspo1";
@@ -118,6 +121,16 @@ impl Store {
         self.write_state_file(JOINS, &JOINS_MAGIC, content)
     }
 
+    /// [`Store::note`] for the name keys.
+    pub(crate) fn name_keys(&self) -> Result<Vec<u8>, StoreError> {
+        self.read_state_file(NAME_KEYS, &NAME_KEYS_MAGIC, "the name keys")
+    }
+
+    /// [`Store::set_note`] for the name keys.
+    pub(crate) fn set_name_keys(&self, content: &[u8]) -> Result<(), StoreError> {
+        self.write_state_file(NAME_KEYS, &NAME_KEYS_MAGIC, content)
+    }
+
     /// [`Store::note`] for the mapped port.
     pub(crate) fn mapped_port(&self) -> Result<Vec<u8>, StoreError> {
         self.read_state_file(PORT, &PORT_MAGIC, "the saved port mappings")
@@ -187,7 +200,9 @@ impl Store {
 /// # Errors
 /// A disk error.
 pub fn tidy(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
-    for name in StateFile::ALL.map(StateFile::name).into_iter().chain([CLOCK, PORT, BEACON]) {
+    for name in
+        StateFile::ALL.map(StateFile::name).into_iter().chain([CLOCK, NAME_KEYS, PORT, BEACON])
+    {
         let new = dir.join(format!("{name}{NEW_SUFFIX}"));
         if disk.exists(&new).map_err(failed("look for", &new))? {
             disk.remove(&new).map_err(failed("remove", &new))?;

@@ -1,0 +1,23 @@
+//! `djdns name`: names that this machine keeps current without further votes.
+
+use clap::{Args, Subcommand};
+
+use super::context::Context;
+use crate::client::Result;
+
+/// Claim a name that this machine keeps current.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns name list")]
+pub struct NameCommand {
+    #[command(subcommand)]
+    action: Action,
+}
+
+#[derive(Subcommand)]
+enum Action {}
+
+impl NameCommand {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        match self.action {}
+    }
+}
