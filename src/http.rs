@@ -40,6 +40,7 @@ pub(crate) mod music;
 mod proxy;
 mod range;
 mod status_page;
+pub(crate) mod web;
 
 use crate::{
     limits::{

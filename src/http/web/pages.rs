@@ -1,0 +1,77 @@
+//! The look of the gateway's own pages, and its error pages. They have no scripts, and load nothing.
+
+use hyper::{
+    Response, StatusCode,
+    header::{self, HeaderValue},
+};
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+
+use super::body::{Body, full};
+
+const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; form-action 'none'; base-uri 'none'; \
+    frame-ancestors 'self'";
+
+/// The `Retry-After` of what is not available now, in seconds.
+const RETRY_SECONDS: &str = "5";
+
+/// An error page. Each line of `text` is a paragraph, with commands in backticks.
+///
+/// The statuses 503 and 504 get `Retry-After`, and the browser reloads their page by itself.
+pub(crate) fn error_page(status: StatusCode, title: &str, text: &str) -> Response<Body> {
+    let is_temporary =
+        matches!(status, StatusCode::SERVICE_UNAVAILABLE | StatusCode::GATEWAY_TIMEOUT);
+    let content = html! {
+        div.dim { (status) }
+        h1 { (title) }
+        @for line in text.lines() { (paragraph(line)) }
+        @if is_temporary { p.dim { "This page reloads every " (RETRY_SECONDS) " seconds." } }
+    };
+    let mut response = own_page(status, title, &content);
+    if is_temporary {
+        for name in [header::RETRY_AFTER, header::REFRESH] {
+            response.headers_mut().insert(name, HeaderValue::from_static(RETRY_SECONDS));
+        }
+    }
+    response
+}
+
+/// A paragraph in which text between backticks is code.
+pub(super) fn paragraph(line: &str) -> Markup {
+    html! {
+        p {
+            @for (index, part) in line.split('`').enumerate() {
+                @if index % 2 == 1 { code { (part) } } @else { (part) }
+            }
+        }
+    }
+}
+
+/// A page of the gateway with this content.
+pub(super) fn own_page(status: StatusCode, title: &str, content: &Markup) -> Response<Body> {
+    let page = html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                title { (title) }
+                style { (PreEscaped(include_str!("style.css"))) }
+            }
+            body {
+                main { (content) }
+                footer { "This page comes from djdns on this machine." }
+            }
+        }
+    };
+    let mut response = Response::new(full(page.into_string()));
+    *response.status_mut() = status;
+    for (name, value) in [
+        (header::CONTENT_TYPE, "text/html; charset=utf-8"),
+        (header::CACHE_CONTROL, "no-store"),
+        (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
+        (header::CONTENT_SECURITY_POLICY, POLICY),
+    ] {
+        response.headers_mut().insert(name, HeaderValue::from_static(value));
+    }
+    response
+}
