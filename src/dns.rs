@@ -59,6 +59,7 @@ mod table;
 pub mod transfer;
 pub mod upstream;
 pub mod view;
+pub(crate) mod web_names;
 pub mod wire;
 mod workers;
 

@@ -24,7 +24,7 @@
 //!          chunks, octets, forwarding, page,  no sockets
 //!          governance, beacon, sync, content,
 //!          agent, pasted, mutex, plural,
-//!          rate_limiter, music, update
+//!          rate_limiter, music, update, web
 //! ```
 //!
 //! # Rule index
@@ -169,6 +169,7 @@ pub mod text_file;
 #[doc(hidden)]
 pub mod time;
 pub(crate) mod update;
+pub(crate) mod web;
 #[doc(hidden)]
 pub use {simulation as world, system as ambient};
 

@@ -19,6 +19,7 @@ use super::{
     response_cache::ResponseCache,
     service::{Answering, Begun},
     view::{Authority, Group},
+    web_names,
 };
 
 /// Takes a query that must wait, with its source address.
@@ -138,6 +139,9 @@ impl<'s> BatchContext<'s> {
         Datagram { query: message, room, .. }: &mut Datagram<'_>,
     ) -> Result<usize, NotNow> {
         let service = self.service;
+        if web_names::may_lead_to_gateway(view, usual.path, usual.qtype, client) {
+            return begin(service, self.waiting, message, client, room).map(|(len, _)| len);
+        }
         service.give_cookie(usual, client, &mut self.moment);
         let recursive = service.0.outside.is_some();
         let (written, is_outside) = match fast_path::look_at(view, place, usual, recursive, room) {

@@ -33,7 +33,7 @@ use super::{
     query_name::QueryName,
     response::Response,
     transfer::{Handled, Signing, Transfer, Transfers},
-    wire,
+    web_names, wire,
 };
 use crate::limits::{
     HOSTS_PATIENCE, HOSTS_POLL_INTERVAL, MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE,
@@ -296,6 +296,9 @@ impl Service {
         usual.is_on_stream = client.transport != Transport::Udp;
         self.give_cookie(&mut usual, client.address, &mut None);
         let (view, recursive) = (self.0.views.load(), self.0.outside.is_some());
+        if web_names::may_lead_to_gateway(&view, usual.path, usual.qtype, client.address) {
+            return None;
+        }
         let mut room = [0; UDP_ANSWER_BYTES_MAX as usize];
         match fast_path::look(&view, &usual, recursive, &mut room) {
             FastPathOutcome::Written(written) => Some((room[..written.len].to_vec(), written)),
@@ -519,7 +522,10 @@ impl Service {
             let text = "queries from your address are not allowed";
             return Answer::failed(Rcode::REFUSED, EDE_PROHIBITED, text);
         }
-        let mut answer = self.by_options(query, client).unwrap_or_else(|| Answer::of(view, query));
+        let mut answer = self
+            .by_options(query, client)
+            .or_else(|| web_names::gateway_answer(view, query, client.address))
+            .unwrap_or_else(|| Answer::of(view, query));
         answer.recursive = self.0.outside.is_some();
         answer
     }

@@ -7,6 +7,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     hash::{BuildHasherDefault, Hasher},
+    net::IpAddr,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -90,6 +91,8 @@ pub struct View {
     awaits_hosts: bool,
     /// Names that the operator allows to be served from pages although the public DNS has them too.
     allowed: Arc<[Name]>,
+    /// The gateway's address, and the labels whose web names get it (W5).
+    gateway: Option<(IpAddr, Arc<[Name]>)>,
 }
 
 /// A problem with a page.
@@ -171,6 +174,7 @@ impl View {
             own_names: Arc::default(),
             awaits_hosts: false,
             allowed: Arc::default(),
+            gateway: None,
         }
     }
 
@@ -190,6 +194,19 @@ impl View {
     #[must_use]
     pub(crate) fn with_own_names(&self, own_names: Arc<Overrides>) -> View {
         View { own_names, awaits_hosts: false, ..self.clone() }
+    }
+
+    /// Answers this machine's programs with the gateway's address for web names at or below these labels (W5).
+    /// Replaces the labels that were set before.
+    #[must_use]
+    pub(crate) fn with_gateway(&self, address: IpAddr, labels: &[Name]) -> View {
+        View { gateway: (!labels.is_empty()).then(|| (address, labels.into())), ..self.clone() }
+    }
+
+    /// The gateway's address and the enabled labels, if there are any.
+    #[inline]
+    pub(super) fn gateway(&self) -> Option<(IpAddr, &[Name])> {
+        self.gateway.as_ref().map(|(address, labels)| (*address, &labels[..]))
     }
 
     /// Holds back names outside the pages until [`View::with_own_names`], because the hosts file may block them.
@@ -558,6 +575,11 @@ impl PageView {
     /// The name with this owner (lower-case wire form), if it exists.
     pub fn node(&self, owner: &[u8]) -> Option<PackedName<'_>> {
         self.nodes.get(owner)
+    }
+
+    /// Number of existing names.
+    pub(super) fn name_count(&self) -> usize {
+        self.nodes.len()
     }
 
     /// All existing names, unordered.

@@ -29,6 +29,7 @@ pub const LAYERS: [&[&str]; 9] = [
         "content",
         "music",
         "agent",
+        "web",
         "update",
     ],
     &["store", "os"],
