@@ -18,6 +18,7 @@ mod places;
 mod relay;
 mod routers;
 mod sealing;
+mod sites;
 
 pub use agents::*;
 pub use backup::*;
@@ -33,6 +34,7 @@ pub(crate) use places::*;
 pub(crate) use relay::*;
 pub(crate) use routers::*;
 pub(crate) use sealing::*;
+pub(crate) use sites::*;
 
 const KIB: usize = 1024;
 const MIB: usize = 1024 * KIB;

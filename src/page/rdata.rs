@@ -25,11 +25,13 @@ mod text;
 mod timestamp;
 mod token;
 mod track;
+mod web;
 mod wire;
 mod words;
 mod write;
 
 use schema::Kind;
+pub(crate) use web::{ServiceRecord, SiteRecord};
 use words::Words;
 pub use {
     agent::AgentEntry,
@@ -82,7 +84,9 @@ pub fn check(rtype: RecordType, rdata: &[u8]) -> Result<(), RdataRefusal> {
     if rdata.len() > RDATA_BYTES_MAX {
         return Err(RdataRefusal::TooLong(rdata.len()));
     }
-    let Some(fields) = schema::fields(rtype).filter(|_| rtype != RecordType::ALBUM) else {
+    // Released nodes accept any octets for these types, and all nodes must agree on what is valid.
+    let is_newer = [RecordType::ALBUM, RecordType::SITE, RecordType::SERVICE].contains(&rtype);
+    let Some(fields) = schema::fields(rtype).filter(|_| !is_newer) else {
         return Ok(());
     };
     let mut reader = wire::Reader::new(rdata);
