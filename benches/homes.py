@@ -426,4 +426,5 @@ def main():
     print(f"\nThis took {time.monotonic() - begun:.0f} s.")
 
 
-main()
+if __name__ == "__main__":
+    main()
