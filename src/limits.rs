@@ -19,6 +19,7 @@ mod relay;
 mod routers;
 mod sealing;
 mod sites;
+mod updates;
 
 pub use agents::*;
 pub use backup::*;
@@ -35,6 +36,7 @@ pub(crate) use relay::*;
 pub(crate) use routers::*;
 pub(crate) use sealing::*;
 pub(crate) use sites::*;
+pub(crate) use updates::*;
 
 const KIB: usize = 1024;
 const MIB: usize = 1024 * KIB;

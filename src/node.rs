@@ -83,6 +83,7 @@ mod seal_time;
 pub(crate) mod select;
 pub(crate) mod state;
 pub(crate) mod submit;
+pub(crate) mod updater;
 pub(crate) mod verify;
 
 pub(super) use add_page::check_no_demonstration;
@@ -136,6 +137,8 @@ pub struct Node {
     /// Content that pages list.
     library: content::Library,
     announced: announced::Announced,
+    /// Secrets for dynamic updates (U2).
+    credentials: updater::credentials::Cached,
     name_keys: name_keys::Cached,
     dht_memory: dht_memory::Cached,
     /// Agents of this node, and messages for others.
@@ -302,6 +305,7 @@ impl Node {
             wishes,
             library: content::Library::default(),
             announced: announced::Announced::default(),
+            credentials: updater::credentials::Cached::default(),
             name_keys: name_keys::Cached::default(),
             dht_memory: dht_memory::Cached::default(),
             agents: agents::AgentRoom::default(),

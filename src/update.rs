@@ -12,6 +12,7 @@ use crate::page::{
 };
 
 pub(crate) mod credential;
+pub(crate) mod evaluate;
 
 pub(crate) use credential::Credential;
 
@@ -77,6 +78,10 @@ pub(crate) enum UpdateRefusal {
     Malformed(&'static str),
     #[error("{0} is not a page on this node")]
     NoSuchZone(Name),
+    #[error(
+        "{0} does not lead to the page of this secret: the claim is not granted, or was taken back"
+    )]
+    NotServed(Name),
     #[error("{name} is not in the zone {zone}")]
     NotInZone { name: Name, zone: Name },
     #[error("{0} changes only by vote: this node has no name key that is its only participant")]
@@ -85,7 +90,7 @@ pub(crate) enum UpdateRefusal {
     OutsideGrant { name: Name, granted: Name },
     #[error("the secret does not allow {0} records")]
     TypeNotGranted(RecordType),
-    #[error("the secret was revoked")]
+    #[error("the secret was revoked, or its name was released")]
     Revoked,
     #[error("{0} is in a subpage, which has its own participants")]
     InSubpage(Name),
@@ -242,7 +247,7 @@ impl UpdateRefusal {
             UpdateRefusal::NameInUse(_) => YXDOMAIN,
             UpdateRefusal::SetInUse(..) => YXRRSET,
             UpdateRefusal::SetMissing(..) => NXRRSET,
-            UpdateRefusal::NoSuchZone(_) => NOTAUTH,
+            UpdateRefusal::NoSuchZone(_) | UpdateRefusal::NotServed(_) => NOTAUTH,
             UpdateRefusal::NotInZone { .. } | UpdateRefusal::InSubpage(_) => NOTZONE,
             UpdateRefusal::ChangesByVote(_)
             | UpdateRefusal::OutsideGrant { .. }

@@ -214,7 +214,7 @@ impl Governance {
     }
 
     /// The free slots of this kind, counted round from a place on.
-    fn free_from(
+    pub(crate) fn free_from(
         &self,
         author: &PublicKey,
         kind: Kind,

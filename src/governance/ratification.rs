@@ -148,12 +148,13 @@ impl Governance {
         let mut chain = Vec::new();
         let mut current = self.sealed_version(register);
         let Some(standing) = self.registers.get(register) else { return chain };
+        let proposals = standing.operations.iter().filter_map(|id| self.operations.get(id));
+        let by_parent: Vec<(Id, &Proposal)> =
+            proposals.map(|proposal| (proposal.operation().change.parent(), proposal)).collect();
         while chain.len() < SOFT_CHAIN_MAX {
-            let proposals = standing.operations.iter().filter_map(|id| self.operations.get(id));
-            let eligible = proposals.filter(|proposal| {
-                let change = &proposal.operation().change;
-                change.parent() == current
-                    && tracks.contains(&change.track())
+            let next = by_parent.iter().filter(|(parent, _)| *parent == current);
+            let eligible = next.map(|(_, proposal)| *proposal).filter(|proposal| {
+                tracks.contains(&proposal.operation().change.track())
                     && self.has_its_slot(proposal)
                     && self.has_the_votes(proposal)
                     && self.fault(proposal).is_none()

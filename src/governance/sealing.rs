@@ -102,6 +102,16 @@ impl Governance {
         is_slow: bool,
     ) -> Result<SealProposal, Unready> {
         self.check_ready(clock)?;
+        self.propose_now(left_out, clock, is_slow)
+    }
+
+    /// [`Governance::propose_without`], whether `seal_interval` has passed or not.
+    pub(super) fn propose_now(
+        &self,
+        left_out: &[Id],
+        clock: u64,
+        is_slow: bool,
+    ) -> Result<SealProposal, Unready> {
         let head = self.page.head();
         let left = self.registers.keys().filter(|register| left_out.contains(&register.name()));
         let left: OrdSet<Register> = match left_out {

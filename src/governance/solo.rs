@@ -48,6 +48,27 @@ impl Governance {
         node: &SecretKey,
         clock: u64,
     ) -> Result<(SealRecord, SealProposal), NotAlone> {
+        let seats = self.quorum_of(node)?;
+        let proposal = self.propose(clock)?;
+        Ok((proposal.certified(self.certificate(node, &seats, &proposal)), proposal))
+    }
+
+    /// [`Governance::seal_alone`] before `seal_interval` has passed (U2).
+    pub(crate) fn seal_alone_early(
+        &self,
+        node: &SecretKey,
+        clock: u64,
+    ) -> Result<(SealRecord, SealProposal), NotAlone> {
+        let seats = self.quorum_of(node)?;
+        let proposal = self.propose_now(&[], clock, false)?;
+        if proposal.contents.is_empty() {
+            return Err(Unready::Nothing.into());
+        }
+        Ok((proposal.certified(self.certificate(node, &seats, &proposal)), proposal))
+    }
+
+    /// The seats of a node, if they hold the power that a seal needs.
+    fn quorum_of(&self, node: &SecretKey) -> Result<Vec<PublicKey>, NotAlone> {
         let seats = self.seats_of(&node.public());
         if seats.is_empty() {
             return Err(NotAlone::NoSeat);
@@ -59,9 +80,7 @@ impl Governance {
         if held < quorum {
             return Err(NotAlone::NoQuorum { held, quorum, total });
         }
-        let proposal = self.propose(clock)?;
-        let certificate = self.certificate(node, &seats, &proposal);
-        Ok((proposal.certified(certificate), proposal))
+        Ok(seats)
     }
 
     fn certificate(

@@ -126,6 +126,21 @@ impl Statement {
         Statement::admit(&envelope::sign(body.kind(), page, body.encode(), key))
     }
 
+    /// [`Statement::sign`] without verifying the new signature, which takes twice as long as making it.
+    pub(crate) fn sign_own(
+        page: &Id,
+        body: Body,
+        key: &SecretKey,
+    ) -> Result<Statement, StatementRefusal> {
+        // A change of the roster contains another key's signature.
+        let is_roster_change =
+            matches!(&body, Body::Operation(Operation { change: Change::SetRoster(_), .. }));
+        match is_roster_change || body.author() != key.public().raw() {
+            true => Statement::sign(page, body, key),
+            false => Statement::reopen(&envelope::sign(body.kind(), page, body.encode(), key)),
+        }
+    }
+
     /// Reads a statement: one strict encoding, within limits, signed by the author it names.
     ///
     /// # Errors

@@ -201,6 +201,23 @@ impl Consensus<'_> {
         }
     }
 
+    /// Seals a page alone before its `seal_interval` has passed (U2).
+    ///
+    /// # Errors
+    /// Why this node cannot seal the page now.
+    pub(super) fn seal_early(&self, state: &mut State, id: &Id, now: u64) -> Result<(), String> {
+        let page = state.page(id).cloned().ok_or("the page is not here")?;
+        let time = self.node.clock().seal_time(&page, now);
+        let (record, proposal) =
+            page.seal_alone_early(&self.node.key, time).map_err(|why| why.to_string())?;
+        self.node.sealer().may_sign(&page, &proposal, true, now)?;
+        if !self.write_seal(state, &record, &proposal, now) {
+            return Err("the seal could not be written. See `djdns logs`".to_owned());
+        }
+        state.of(id).height = None;
+        Ok(())
+    }
+
     /// Writes a decided seal, and shows the page under it.
     fn write_seal(
         &self,

@@ -19,6 +19,9 @@ const CLOCK_MAGIC: Magic = *b"djdnscl1";
 /// The file of name keys (P4). It is a secret, and is not replaced if it is damaged.
 const NAME_KEYS: &str = "name-keys";
 const NAME_KEYS_MAGIC: Magic = *b"djdnsnk1";
+/// The file of the secrets for dynamic updates (U2). It is treated like the name keys.
+const UPDATE_SECRETS: &str = "update-secrets";
+const UPDATE_SECRETS_MAGIC: Magic = *b"djdnsus1";
 /// The file of the port that the router mapped last.
 const PORT: &str = "port";
 const PORT_MAGIC: Magic = *b"djdnspo1";
@@ -131,6 +134,16 @@ impl Store {
         self.write_state_file(NAME_KEYS, &NAME_KEYS_MAGIC, content)
     }
 
+    /// [`Store::note`] for the secrets of dynamic updates.
+    pub(crate) fn update_secrets(&self) -> Result<Vec<u8>, StoreError> {
+        self.read_state_file(UPDATE_SECRETS, &UPDATE_SECRETS_MAGIC, "the secrets for updates")
+    }
+
+    /// [`Store::set_note`] for these secrets.
+    pub(crate) fn set_update_secrets(&self, content: &[u8]) -> Result<(), StoreError> {
+        self.write_state_file(UPDATE_SECRETS, &UPDATE_SECRETS_MAGIC, content)
+    }
+
     /// [`Store::note`] for the mapped port.
     pub(crate) fn mapped_port(&self) -> Result<Vec<u8>, StoreError> {
         self.read_state_file(PORT, &PORT_MAGIC, "the saved port mappings")
@@ -200,9 +213,13 @@ impl Store {
 /// # Errors
 /// A disk error.
 pub fn tidy(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
-    for name in
-        StateFile::ALL.map(StateFile::name).into_iter().chain([CLOCK, NAME_KEYS, PORT, BEACON])
-    {
+    for name in StateFile::ALL.map(StateFile::name).into_iter().chain([
+        CLOCK,
+        NAME_KEYS,
+        UPDATE_SECRETS,
+        PORT,
+        BEACON,
+    ]) {
         let new = dir.join(format!("{name}{NEW_SUFFIX}"));
         if disk.exists(&new).map_err(failed("look for", &new))? {
             disk.remove(&new).map_err(failed("remove", &new))?;

@@ -1,0 +1,26 @@
+//! Limits of dynamic updates and their credentials.
+
+use std::time::Duration;
+
+/// Updates that wait for the disk; the next gets SERVFAIL (choice: a fraction of a second of work, at most 64 MiB).
+pub(crate) const UPDATES_WAITING_MAX: usize = 1024;
+/// Changed names after which further updates wait for the next write (choice: bounds the time under the node's lock).
+pub(crate) const UPDATE_GROUP_NAMES: usize = 256;
+/// Unsealed operations at which a name key's page is sealed early (choice: a seal of so many takes a tenth of a second).
+pub(crate) const UPDATE_UNSEALED_TARGET: usize = 1024;
+/// How far ahead of the clock an early seal may be dated (choice: half of what other nodes accept, S4).
+pub(crate) const UPDATE_SEAL_LEAD: Duration = Duration::from_secs(300);
+/// Seconds that an update waits for a seal before it fails (choice: clients retry after 3 to 10 s).
+pub(crate) const UPDATE_WAITS_MAX: u32 = 3;
+/// Credentials of one node (choice: a few for each claimed name).
+pub(crate) const CREDENTIALS_MAX: usize = 1024;
+/// Record types that one credential lists (choice: more than have a mnemonic).
+pub(crate) const CREDENTIAL_TYPES_MAX: usize = 64;
+/// Bytes of a credential's secret (choice: 32 characters in base64, the longest password that some routers take).
+pub(crate) const CREDENTIAL_SECRET_BYTES: usize = 24;
+/// Host names in one dyndns2 request (the protocol's limit).
+pub(crate) const DYNDNS_HOSTS_MAX: usize = 20;
+/// Addresses in one dyndns2 request (choice: routers send two).
+pub(crate) const DYNDNS_ADDRESSES_MAX: usize = 16;
+/// TTL of the addresses that dyndns2 sets, in seconds (choice: as dynamic DNS providers).
+pub(crate) const DYNDNS_TTL: u32 = 60;

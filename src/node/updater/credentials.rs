@@ -1,0 +1,187 @@
+//! Creates, stores and revokes the credentials for dynamic updates (U2).
+//!
+//! The file `update-secrets` is read when a credential is first needed. A damaged file is never overwritten.
+
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex},
+};
+
+use arc_swap::ArcSwapOption;
+use serde::{Deserialize, Serialize};
+use zeroize::Zeroizing;
+
+use super::Updater;
+use crate::{
+    control::request::Failure,
+    id::Id,
+    limits::{CREDENTIAL_TYPES_MAX, CREDENTIALS_MAX, NOTE_BYTES_MAX},
+    mutex::lock,
+    node::{Node, name_keys::NameKey, sentence},
+    page::{codec, entry::Rdata, name::Name, record::RecordType},
+    store::StoreError,
+    update::{Credential, credential},
+};
+
+/// A credential as the file has it.
+#[derive(Serialize, Deserialize)]
+struct Row {
+    id: Name,
+    secret: Rdata,
+    page: Id,
+    zone: Name,
+    name: Name,
+    types: Vec<RecordType>,
+    created: u64,
+}
+
+type ById = BTreeMap<Name, Arc<Credential>>;
+
+/// The credentials of a node. Listeners read them without a lock.
+#[derive(Default)]
+pub(in crate::node) struct Cached {
+    /// `None` before the file is read.
+    all: ArcSwapOption<ById>,
+    /// Held while the file is read or replaced.
+    file: Mutex<()>,
+}
+
+/// Access to the credentials of a node. A credential ends with the name key of its page.
+#[derive(Clone, Copy)]
+pub(crate) struct Credentials<'a> {
+    node: &'a Node,
+}
+
+impl<'a> Updater<'a> {
+    pub(crate) fn credentials(&self) -> Credentials<'a> {
+        Credentials { node: self.node }
+    }
+}
+
+impl Credentials<'_> {
+    /// The credential with this id, once [`Credentials::list`] has read the file.
+    pub(crate) fn get(&self, id: &Name) -> Option<Arc<Credential>> {
+        let found = self.node.credentials.all.load().as_ref()?.get(id).cloned();
+        found.filter(|credential| self.node.name_keys().get(&credential.page).is_some())
+    }
+
+    /// All credentials, in the order of their ids.
+    ///
+    /// # Errors
+    /// If a file is damaged or cannot be read.
+    pub(crate) fn list(&self) -> Result<Vec<Arc<Credential>>, Failure> {
+        let _file = lock(&self.node.credentials.file);
+        Ok(self.valid()?.into_values().collect())
+    }
+
+    /// Creates a credential for `name` in the page of `key`. No types: all types.
+    ///
+    /// # Errors
+    /// For a type that no update can change, at the limit, or if the file cannot be written.
+    pub(crate) fn create(
+        &self,
+        key: &NameKey,
+        name: Name,
+        mut types: Vec<RecordType>,
+    ) -> Result<Arc<Credential>, Failure> {
+        types.sort_unstable();
+        types.dedup();
+        let is_fixed = |rtype: &&RecordType| {
+            !rtype.is_data() || [RecordType::SOA, RecordType::PAGE].contains(*rtype)
+        };
+        if let Some(rtype) = types.iter().find(is_fixed) {
+            return Err(Failure::refused(format!(
+                "updates cannot change {rtype} records\n\
+                 List types such as A,AAAA or TXT, or leave out --types to allow all types"
+            )));
+        }
+        if types.len() > CREDENTIAL_TYPES_MAX {
+            return Err(Failure::refused(format!(
+                "a secret can list at most {CREDENTIAL_TYPES_MAX} types\nLeave out --types to allow all types"
+            )));
+        }
+        let _file = lock(&self.node.credentials.file);
+        let mut all = self.valid()?;
+        if all.len() >= CREDENTIALS_MAX {
+            return Err(Failure::refused(format!(
+                "this node has {CREDENTIALS_MAX} secrets, which is the limit\n\
+                 `djdns name secrets` lists them, and `djdns name revoke ID` removes a secret"
+            )));
+        }
+        let random = Zeroizing::new(self.node.random());
+        let (id, secret) = credential::generate(&name, &random, &|id| all.contains_key(id));
+        let (page, zone, created) = (key.page(), key.name().clone(), self.node.now());
+        let new = Arc::new(Credential { id, secret, page, zone, name, types, created });
+        all.insert(new.id.clone(), new.clone());
+        self.replace(all)?;
+        Ok(new)
+    }
+
+    /// Removes a credential. Updates that it signed and that still wait are refused.
+    ///
+    /// # Errors
+    /// If there is no such credential, or the file cannot be written.
+    pub(crate) fn revoke(&self, id: &str) -> Result<Arc<Credential>, Failure> {
+        let _file = lock(&self.node.credentials.file);
+        let mut all = self.valid()?;
+        let Some(revoked) = Name::parse(id).ok().and_then(|id| all.remove(&id)) else {
+            return Err(Failure::not_found(format!(
+                "there is no secret with the id `{id}`\n`djdns name secrets` lists the ids"
+            )));
+        };
+        self.replace(all)?;
+        Ok(revoked)
+    }
+
+    /// The credentials whose pages have a name key. The caller holds the file's lock.
+    fn valid(&self) -> Result<ById, Failure> {
+        let cached = &self.node.credentials.all;
+        let mut all = match cached.load_full() {
+            Some(all) => ById::clone(&all),
+            None => {
+                let all = self.read()?;
+                cached.store(Some(Arc::new(all.clone())));
+                all
+            }
+        };
+        if !all.is_empty() {
+            let keys = self.node.name_keys().list()?;
+            all.retain(|_, credential| keys.iter().any(|key| key.page() == credential.page));
+        }
+        Ok(all)
+    }
+
+    fn read(&self) -> Result<ById, Failure> {
+        let damaged = || {
+            Failure::refused(
+                "the file `update-secrets` is damaged, so all dynamic updates are refused\n\
+                 Take the file from a backup that was made with `--keys`. Or remove it, and run `djdns name secret` again",
+            )
+        };
+        let bytes = match self.node.store.update_secrets() {
+            Ok(bytes) if bytes.is_empty() => return Ok(ById::new()),
+            Ok(bytes) => Zeroizing::new(bytes),
+            Err(StoreError::NoteDamaged { .. }) => return Err(damaged()),
+            Err(error) => return Err(sentence(error)),
+        };
+        let rows: Vec<Row> = codec::decode(&bytes, NOTE_BYTES_MAX).map_err(|_| damaged())?;
+        let entry = |Row { id, secret, page, zone, name, types, created }| {
+            let secret = Zeroizing::new(secret.0.into_vec());
+            let credential = Credential { id, secret, page, zone, name, types, created };
+            (credential.id.clone(), Arc::new(credential))
+        };
+        Ok(rows.into_iter().map(entry).collect())
+    }
+
+    fn replace(&self, all: ById) -> Result<(), Failure> {
+        let row = |credential: &Arc<Credential>| {
+            let Credential { id, secret, page, zone, name, types, created } =
+                Credential::clone(credential);
+            Row { id, secret: Rdata(secret.as_slice().into()), page, zone, name, types, created }
+        };
+        let bytes = Zeroizing::new(codec::encode(&all.values().map(row).collect::<Vec<Row>>()));
+        self.node.store.set_update_secrets(&bytes).map_err(sentence)?;
+        self.node.credentials.all.store(Some(Arc::new(all)));
+        Ok(())
+    }
+}

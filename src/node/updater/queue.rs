@@ -1,0 +1,90 @@
+//! The bounded queue between the listeners and the thread that writes updates (U2).
+//!
+//! Updates that arrive during a write form the next group, so several clients share one sync.
+
+use std::{
+    io,
+    sync::{
+        Arc,
+        mpsc::{self, Receiver, SyncSender},
+    },
+    thread,
+};
+
+use tokio::sync::oneshot;
+
+use super::{Applied, Job};
+use crate::{
+    id::Id,
+    limits::UPDATES_WAITING_MAX,
+    node::Node,
+    page::{Page, name::Name},
+    update::{Applying, Credential, Update, UpdateRefusal, Updates},
+};
+
+/// A job with its page, and the channel for its result.
+type Queued = (Id, Job, oneshot::Sender<Applied>);
+
+/// Takes the updates of all listeners. Its thread ends when it is dropped.
+pub(crate) struct UpdateQueue {
+    node: Arc<Node>,
+    sender: SyncSender<Queued>,
+}
+
+impl UpdateQueue {
+    /// Starts the thread, which sleeps until an update arrives.
+    ///
+    /// # Errors
+    /// If no thread can be started.
+    pub(crate) fn start(node: &Arc<Node>) -> io::Result<Arc<UpdateQueue>> {
+        // Reads the credentials now, so that no listener waits for the disk.
+        if let Err(failure) = node.updater().credentials().list() {
+            node.notice(failure.message);
+        }
+        let (sender, receiver) = mpsc::sync_channel(UPDATES_WAITING_MAX);
+        let writing = node.clone();
+        thread::Builder::new()
+            .name("updates".to_owned())
+            .spawn(move || run(&writing, &receiver))?;
+        Ok(Arc::new(UpdateQueue { node: node.clone(), sender }))
+    }
+}
+
+fn run(node: &Node, receiver: &Receiver<Queued>) {
+    while let Ok(first) = receiver.recv() {
+        let mut waiting = vec![first];
+        waiting.extend(receiver.try_iter().take(UPDATES_WAITING_MAX));
+        while let Some(&(page, ..)) = waiting.first() {
+            let group = waiting.extract_if(.., |(id, ..)| *id == page);
+            let (jobs, senders): (Vec<Job>, Vec<_>) =
+                group.map(|(_, job, sender)| (job, sender)).unzip();
+            let (mut done, mut senders) = (0, senders.into_iter());
+            while done < jobs.len() {
+                let results = node.updater().commit(&page, &jobs[done..]);
+                done += results.len();
+                for (result, sender) in results.into_iter().zip(&mut senders) {
+                    // The client may be gone.
+                    let _ = sender.send(result);
+                }
+            }
+        }
+    }
+}
+
+impl Updates for UpdateQueue {
+    fn credential(&self, id: &Name) -> Option<Arc<Credential>> {
+        self.node.updater().credentials().get(id)
+    }
+
+    fn apply(&self, credential: Arc<Credential>, update: Update) -> Applying {
+        let (sender, result) = oneshot::channel();
+        let page = credential.page;
+        // A full queue drops the sender, which ends the wait.
+        let _ = self.sender.try_send((page, Job { update, credential: Some(credential) }, sender));
+        Box::pin(async move { result.await.unwrap_or(Err(UpdateRefusal::Busy)) })
+    }
+
+    fn current(&self, credential: &Credential, zone: &Name) -> Result<Page, UpdateRefusal> {
+        self.node.updater().current(credential, zone)
+    }
+}
