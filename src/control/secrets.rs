@@ -1,0 +1,66 @@
+//! Requests and responses about the secrets for dynamic updates (U2).
+
+use std::net::SocketAddr;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    id::Id,
+    page::{name::Name, record::RecordType},
+};
+
+/// A request about secrets.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SecretRequest {
+    /// No types: all types.
+    Create {
+        name: Name,
+        types: Vec<RecordType>,
+    },
+    List,
+    Revoke {
+        id: String,
+    },
+}
+
+/// The response to a [`SecretRequest`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SecretAnswer {
+    Created(Box<NewSecret>),
+    /// All secrets, or the revoked secret.
+    Secrets(Vec<UpdateSecret>),
+}
+
+/// What the holder of a secret may change. The secret itself is returned only when it is created.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct UpdateSecret {
+    /// The TSIG key name, and the user name for dyndns2.
+    pub id: String,
+    /// This name and the names below it may be changed.
+    pub name: Name,
+    /// The name of the page that has `name`: the zone of an update.
+    pub zone: Name,
+    /// The id of that page.
+    pub page: Id,
+    /// The record types that may be changed. Empty: all types.
+    pub types: Vec<RecordType>,
+    /// When the secret was created, in seconds since 1970 (UTC).
+    pub created: u64,
+}
+
+/// A new secret, and where the daemon takes updates.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct NewSecret {
+    /// What the secret allows.
+    pub grant: UpdateSecret,
+    /// The TSIG secret in base64, and the password for dyndns2.
+    pub secret: String,
+    /// Whether the name leads to its page. Updates are refused until a claim is granted.
+    pub is_served: bool,
+    /// The daemon's addresses for RFC 2136. Empty if no daemon runs.
+    pub dns: Vec<SocketAddr>,
+    /// The daemon's address for dyndns2. `None` if no daemon runs, or HTTP is off.
+    pub http: Option<SocketAddr>,
+}
