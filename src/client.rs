@@ -88,6 +88,7 @@ mod proposal;
 pub(crate) mod propose;
 mod report_fields;
 mod restore;
+mod secrets;
 pub(crate) mod session;
 mod sign_options;
 pub(crate) mod signing;
@@ -104,6 +105,8 @@ pub(crate) use session::ask;
 pub(crate) use ui::Progress;
 pub use ui::{Passphrase, Silent, Ui};
 
+#[doc(inline)]
+pub use crate::control::secrets::{NewSecret, UpdateSecret};
 #[doc(inline)]
 pub use crate::{control::history::AuditRow, page::genesis::Parameters, sync::Pace};
 pub use backup::{BackupContents, BackupOptions};

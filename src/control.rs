@@ -22,6 +22,7 @@ pub(crate) mod replacement;
 pub mod report;
 pub mod request;
 pub mod running;
+pub(crate) mod secrets;
 pub mod server;
 pub(crate) mod shares;
 pub(crate) mod shell_word;

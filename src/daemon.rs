@@ -27,6 +27,7 @@ use crate::{
         server::{self, Session},
     },
     dns::{Cookies, Encrypted, Listeners, Places, Service, Upstream},
+    http::Dyndns,
     limits::DNS_CERTIFICATE_LOOK,
     network::{NetworkError, relay::RelayLimits},
     sync::Book,
@@ -87,7 +88,7 @@ use sockets::BoundSockets;
 use systemd::notify;
 
 use crate::{
-    node::{Node, retention},
+    node::{Node, retention, updater::queue::UpdateQueue},
     os::{
         open_files,
         signals::{Hangup, Request, Signals},
@@ -238,6 +239,7 @@ pub(crate) fn serve_with(
         notes.into_iter().for_each(|note| daemon.note_door(note));
         daemon.set_certificate(certificate.clone());
         daemon.set_mirrors(config.transfers.notifier.clone());
+        let updates = UpdateQueue::start(node).context("starting the thread for updates")?;
         let service = Service::new(node.view().clone(), Some(Arc::new(forward)))
             .with_cookies(Cookies::new(system::random(), system::now))
             .with_access(config.access.clone())
@@ -255,6 +257,7 @@ pub(crate) fn serve_with(
         config.transfers.clone().follow();
         let [http, players] =
             [http, players].map(|http| http.map(|http| http.with_names(config.http_names.clone())));
+        let http = http.map(|http| http.with_dyndns(Dyndns::new(updates.clone(), system::ticks)));
         let http = http.map(|http| http::serve(node, &daemon, http, config.access.clone()));
         let _http = http.transpose().context("serving HTTP")?;
         let players =

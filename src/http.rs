@@ -1,4 +1,4 @@
-//! The HTTP server: the console, metrics, and a health check.
+//! The HTTP server: the console, metrics, a health check, and dyndns2.
 //!
 //! Its content comes from [`StatusProvider`] and is built for each request. It has its own thread and runtime, so that
 //! requests do not delay DNS answers. The number of connections is limited. Each gets one answer, within
@@ -35,6 +35,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
+mod dyndns;
 pub mod metrics;
 pub(crate) mod music;
 mod proxy;
@@ -50,6 +51,7 @@ use crate::{
     mutex::lock,
     os::sockets::allow_absent_address,
 };
+pub(crate) use dyndns::Dyndns;
 use metrics::Family;
 use proxy::Proxied;
 pub(crate) use proxy::{ProxyNames, host_of};
@@ -122,7 +124,14 @@ pub type Admits = Arc<dyn Fn(IpAddr) -> bool + Send + Sync>;
 /// A bound socket that is not served yet.
 pub struct Http {
     listener: TcpListener,
+    routes: Routes,
+}
+
+/// What a server handles before its site.
+#[derive(Clone, Default)]
+struct Routes {
     names: ProxyNames,
+    dyndns: Option<Arc<Dyndns>>,
 }
 
 /// A running HTTP server, which stops when this is dropped.
@@ -144,12 +153,19 @@ impl Http {
         socket.set_nonblocking(true)?;
         socket.bind(&address.into())?;
         socket.listen(HTTP_BACKLOG)?;
-        Ok(Http { listener: socket.into(), names: ProxyNames::default() })
+        Ok(Http { listener: socket.into(), routes: Routes::default() })
     }
 
     /// Also answers requests for these names of reverse proxies.
-    pub(crate) fn with_names(self, names: ProxyNames) -> Http {
-        Http { names, ..self }
+    pub(crate) fn with_names(mut self, names: ProxyNames) -> Http {
+        self.routes.names = names;
+        self
+    }
+
+    /// Also takes dyndns2 updates.
+    pub(crate) fn with_dyndns(mut self, dyndns: Dyndns) -> Http {
+        self.routes.dyndns = Some(Arc::new(dyndns));
+        self
     }
 
     /// Serves clients that `admits` accepts, on a separate thread.
@@ -177,7 +193,7 @@ impl Http {
             runtime.block_on(async {
                 let Ok(listener) = tokio::net::TcpListener::from_std(self.listener) else { return };
                 tokio::select! {
-                    () = accept(listener, &site, &admits, &self.names, patience) => {}
+                    () = accept(listener, &site, &admits, &self.routes, patience) => {}
                     _ = stopped.changed() => {}
                 }
             });
@@ -216,7 +232,7 @@ async fn accept(
     listener: tokio::net::TcpListener,
     site: &Arc<dyn Site>,
     admits: &Admits,
-    names: &ProxyNames,
+    routes: &Routes,
     patience: Duration,
 ) {
     let room = Arc::new(Semaphore::new(HTTP_CONNECTIONS_MAX));
@@ -229,10 +245,10 @@ async fn accept(
                 }
                 // The semaphore is never closed.
                 let Ok(seat) = room.clone().acquire_owned().await else { return };
-                let (site, names, heard) = (site.clone(), names.clone(), silent.clone());
+                let (site, routes, heard) = (site.clone(), routes.clone(), silent.clone());
                 let connection = tokio::spawn(async move {
                     let heard = || drop(heard.lock().remove(&number));
-                    converse(stream, site, &names, seat, &heard, patience).await;
+                    converse(stream, site, &routes, seat, &heard, patience).await;
                     heard();
                 });
                 // The task starts at the next await, so its handle is in the list before it runs.
@@ -252,17 +268,18 @@ async fn accept(
 async fn converse(
     stream: TcpStream,
     site: Arc<dyn Site>,
-    names: &ProxyNames,
+    routes: &Routes,
     _seat: OwnedSemaphorePermit,
     heard: &(dyn Fn() + Sync),
     patience: Duration,
 ) {
-    let Ok(here) = stream.local_addr() else { return };
+    let (Ok(here), Ok(client)) = (stream.local_addr(), stream.peer_addr()) else { return };
     let service = service_fn(|mut request: Request<Incoming>| {
         heard();
-        names.mark(&mut request);
-        let (site, here) = (site.clone(), here.ip().to_canonical());
-        async move { Ok::<_, Infallible>(ask(site, request, here).await) }
+        routes.names.mark(&mut request);
+        let (site, dyndns) = (site.clone(), routes.dyndns.clone());
+        let [here, client] = [here, client].map(|address| address.ip().to_canonical());
+        async move { Ok::<_, Infallible>(ask(site, dyndns, request, here, client).await) }
     });
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
@@ -281,8 +298,10 @@ async fn converse(
 /// Asks a site on a thread of its own, so that a page of much does not delay a health check.
 async fn ask(
     site: Arc<dyn Site>,
+    dyndns: Option<Arc<Dyndns>>,
     request: Request<Incoming>,
     here: IpAddr,
+    client: IpAddr,
 ) -> Response<Full<Bytes>> {
     let (parts, body) = request.into_parts();
     let Ok(body) = Limited::new(body, HTTP_BODY_BYTES_MAX).collect().await else {
@@ -290,6 +309,9 @@ async fn ask(
         return plain(StatusCode::PAYLOAD_TOO_LARGE, words);
     };
     let request = Request::from_parts(parts, body.to_bytes());
+    if let Some(dyndns) = dyndns.filter(|_| Dyndns::is_for(&request)) {
+        return dyndns.answer(&request, client).await;
+    }
     let answered = tokio::task::spawn_blocking(move || site.answer(&request, here)).await;
     answered.unwrap_or_else(|error| {
         tracing::error!(%error, "an HTTP request failed");

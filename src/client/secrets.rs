@@ -13,7 +13,9 @@ impl Client {
     /// # Errors
     /// If this machine has claimed neither the name nor a name above it, or updates cannot change one of the types.
     pub fn create_secret(&mut self, name: &Name, types: &[RecordType]) -> Result<NewSecret> {
-        match self.ask_secrets(SecretRequest::Create { name: name.clone(), types: types.to_vec() })? {
+        match self
+            .ask_secrets(SecretRequest::Create { name: name.clone(), types: types.to_vec() })?
+        {
             SecretAnswer::Created(new) => Ok(*new),
             SecretAnswer::Secrets(_) => Err(ClientError::UnexpectedResponse),
         }

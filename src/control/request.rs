@@ -16,6 +16,7 @@ use super::{
     replacement::Comparison,
     report::*,
     running::{LogPart, Stats},
+    secrets::{SecretAnswer, SecretRequest},
 };
 use crate::{
     governance::presence::Presence,
@@ -155,6 +156,8 @@ pub enum Request {
     Admissions { page: PageSelector },
     /// [`Request::Ask`] for a request to join a page that has not arrived yet. The response is [`Answer::Staged`].
     AskOnArrival { petition: Rdata },
+    /// Creates, lists or revokes secrets for dynamic updates (U2).
+    Secret(SecretRequest),
 }
 
 /// The answer to a request.
@@ -266,6 +269,7 @@ pub enum Answer {
         removed: u64,
     },
     Admissions(Admissions),
+    Secret(SecretAnswer),
 }
 
 /// The settings to change (see [`Request::Follow`]). `None` keeps a setting.

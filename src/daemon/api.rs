@@ -30,6 +30,7 @@ pub(crate) mod removed;
 pub(crate) mod resolve;
 mod seal_progress;
 pub(crate) mod sealed_nodes;
+mod secrets;
 pub(crate) mod session;
 pub(crate) mod stats;
 pub mod status;

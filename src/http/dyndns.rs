@@ -6,7 +6,6 @@
 use std::{
     net::IpAddr,
     sync::{Arc, Mutex},
-    time::Instant,
 };
 
 use data_encoding::BASE64;
@@ -58,12 +57,13 @@ enum Refusal {
 pub(crate) struct Dyndns {
     updates: Arc<dyn Updates>,
     logged: Mutex<RateLimiter>,
-    started: Instant,
+    /// Milliseconds of a monotonic clock.
+    ticks: fn() -> u64,
 }
 
 impl Dyndns {
-    pub(crate) fn new(updates: Arc<dyn Updates>) -> Dyndns {
-        Dyndns { updates, logged: Mutex::new(RateLimiter::new(LOG_RATE, 0)), started: Instant::now() }
+    pub(crate) fn new(updates: Arc<dyn Updates>, ticks: fn() -> u64) -> Dyndns {
+        Dyndns { updates, logged: Mutex::new(RateLimiter::new(LOG_RATE, ticks())), ticks }
     }
 
     /// Whether a request is for this protocol.
@@ -83,7 +83,7 @@ impl Dyndns {
         };
         // Some clients send their password only after a challenge.
         let is_challenge = matches!(refusal, Refusal::NoPassword);
-        if !is_challenge && lock(&self.logged).take(self.started.elapsed().as_millis() as u64) {
+        if !is_challenge && lock(&self.logged).take((self.ticks)()) {
             tracing::warn!(%client, "a dyndns2 update was refused: {refusal}");
         }
         refusal.response()
@@ -200,7 +200,9 @@ impl Refusal {
             Refusal::Method => (StatusCode::METHOD_NOT_ALLOWED, "badagent", 1),
             Refusal::NoPassword
             | Refusal::WrongPassword
-            | Refusal::Update(_, UpdateRefusal::Revoked) => (StatusCode::UNAUTHORIZED, "badauth", 1),
+            | Refusal::Update(_, UpdateRefusal::Revoked) => {
+                (StatusCode::UNAUTHORIZED, "badauth", 1)
+            }
             Refusal::Hostname => (StatusCode::OK, "notfqdn", 1),
             Refusal::TooManyHosts => (StatusCode::OK, "numhost", 1),
             Refusal::Address => (StatusCode::OK, "badagent", 1),

@@ -106,7 +106,9 @@ fn dyndns(new: &NewSecret, places: &Places, [has_v4, has_v6]: [bool; 2]) -> [Rec
         client: "ddclient",
         heading: match places.http {
             Some(_) => "ddclient: /etc/ddclient.conf".to_owned(),
-            None => format!("ddclient: /etc/ddclient.conf. HTTP is off: configure `http = \"{http}\"` first"),
+            None => format!(
+                "ddclient: /etc/ddclient.conf. HTTP is off: configure `http = \"{http}\"` first"
+            ),
         },
         lines: format!(
             "protocol=dyndns2\nserver={}\nssl=no\n{}\nlogin={id}\npassword={secret}\n{host}\n",
@@ -129,7 +131,7 @@ fn dyndns(new: &NewSecret, places: &Places, [has_v4, has_v6]: [bool; 2]) -> [Rec
         client: "router_config",
         heading: format!(
             "For a router, set these at the top of {}, and restart djdns",
-            file.as_deref().unwrap_or("~/.config/djdns/config.toml")
+            file.as_deref().unwrap_or("~/.config/djdns/djdns.toml")
         ),
         lines: format!("http = \"{listener}\"\nallow = [\"{router}/32\"]\n"),
     };

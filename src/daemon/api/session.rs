@@ -4,7 +4,8 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use super::{
     Api, agents, attestations, content, effect, excerpt, explain, forget, history, invitations,
-    keys, open_already, operations, petitions, quorum, reading::Reading, resolve, stats, trust,
+    keys, open_already, operations, petitions, quorum, reading::Reading, resolve, secrets, stats,
+    trust,
 };
 use crate::{
     config::peers::Contact,
@@ -199,6 +200,7 @@ impl Session for NodeSession {
                 Answer::Resolved(resolve::resolve(api, &name, rtype, offline))
             }
             Request::Explain { name } => Answer::Explained(explain::explain(api, &name)),
+            Request::Secret(request) => Answer::Secret(secrets::handle(api, request)?),
             Request::Content(request) => {
                 Answer::Content(content::handle(api, &mut self.incoming, request, progress)?)
             }
