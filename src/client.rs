@@ -68,6 +68,7 @@ mod configuration;
 pub(crate) mod dht_entry;
 mod error;
 pub(crate) mod founding;
+mod gateway;
 pub(crate) mod inbox;
 pub(crate) mod input;
 pub(crate) mod json;

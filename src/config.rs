@@ -40,6 +40,7 @@ pub(crate) mod unused;
 pub mod upstream;
 pub mod validate;
 pub mod watch;
+pub(crate) mod web;
 
 #[doc(hidden)]
 pub use {errors as words, validate as reach};
@@ -230,6 +231,7 @@ impl Config {
         let mut table = DeTable::parse(text).map_err(refused)?;
         // These settings are no fields of the released types, and are parsed separately.
         table.get_mut().remove(http_names::NAME);
+        table.get_mut().remove(web::NAME);
         if let Some(DeValue::Table(peers)) = table.get_mut().get_mut("peers").map(Spanned::get_mut)
         {
             for name in relay::NAMES.into_iter().chain([public_address::NAME]) {
@@ -243,6 +245,7 @@ impl Config {
         PublicAddress::in_text(text).map_err(refused)?;
         relay::RelaySettings::parse(text).map_err(refused)?;
         http_names::parse(text).map_err(refused)?;
+        web::parse(text).map_err(refused)?;
         config.contradiction(&places).map_or(Ok(Config { rules, overrides, ..config }), fault)
     }
 

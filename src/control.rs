@@ -13,6 +13,7 @@ pub(crate) mod connections;
 pub mod content;
 pub mod effect;
 pub(crate) mod excerpt;
+pub(crate) mod gateway;
 pub mod history;
 pub(crate) mod names;
 pub mod peers;

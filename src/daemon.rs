@@ -5,7 +5,7 @@
 
 use std::{
     io::{self, Write},
-    net::{SocketAddr, UdpSocket},
+    net::{SocketAddr, TcpListener, UdpSocket},
     sync::Arc,
     time::Duration,
 };
@@ -33,6 +33,7 @@ use crate::{
     sync::Book,
     system,
     time::date,
+    web::host::introduction_url,
 };
 
 pub(crate) mod agents;
@@ -52,6 +53,7 @@ mod secondaries;
 pub mod sockets;
 pub(crate) mod systemd;
 mod unused_settings;
+mod web;
 
 /// Modules at the paths that they had in version 0.1.
 #[doc(hidden)]
@@ -221,10 +223,18 @@ pub(crate) fn serve_with(
     let served = runtime.block_on(async {
         doors.print_notes(options);
         let (http, players, notes) = (doors.http, doors.players, doors.notes);
+        let web = doors.web;
+        let web_addresses: Vec<_> = web.iter().flat_map(TcpListener::local_addr).collect();
         let (listeners, certificate) =
             add_certificate(node, doors.listeners, doors.encrypted, options)?;
         let (addresses, doors) = (listeners.addresses(), listeners.doors());
-        let config = Arc::new(LiveConfig::begin(node, options, &doors, certificate.clone())?);
+        let config = Arc::new(LiveConfig::begin(
+            node,
+            options,
+            &doors,
+            &web_addresses,
+            certificate.clone(),
+        )?);
         config.set_public_address(public_address);
         let forward = config.forward.clone();
         let (resolver, runtime) = (Arc::new(forward.clone()), runtime.handle().clone());
@@ -263,6 +273,8 @@ pub(crate) fn serve_with(
         let players =
             players.map(|http| content::serve(node, &daemon, http, config.access.clone()));
         let _players = players.transpose().context("serving content")?;
+        let _gateway =
+            web::start(node, &daemon, web, config.access.clone()).context("serving sites")?;
         let (served, serving_daemon) = (node.clone(), daemon.clone());
         let mut new_session = move || -> Box<dyn Session> {
             Box::new(NodeSession::new(served.clone(), Some(serving_daemon.clone())))
@@ -499,11 +511,12 @@ fn announce(api: Api<'_>, addresses: &[SocketAddr], quiet: bool) {
     }
     // Earlier warnings come first on a terminal.
     log_output::flush();
+    let web = api.daemon.and_then(DaemonHandle::web);
     // The reader of standard output may be gone. The daemon goes on.
-    let _ = io::stdout().write_all(greeting(&status, addresses).as_bytes());
+    let _ = io::stdout().write_all(greeting(&status, addresses, web).as_bytes());
 }
 
-fn greeting(status: &Status, addresses: &[SocketAddr]) -> String {
+fn greeting(status: &Status, addresses: &[SocketAddr], web: Option<SocketAddr>) -> String {
     let mut lines = vec![format!("djdns {} answers DNS on {}", status.version, list(addresses))];
     if status.demonstration {
         lines.push(
@@ -514,6 +527,7 @@ fn greeting(status: &Status, addresses: &[SocketAddr]) -> String {
     }
     lines.extend(status.encrypted.iter().flat_map(|doors| status::encrypted_words(doors)));
     lines.extend(status.notices.iter().map(|notice| format!("note: {notice}")));
+    lines.extend(web.map(|web| format!("open: {}", introduction_url(web.port()))));
     if let Some(address) = addresses.first() {
         let (ip, port) = (address.ip(), address.port());
         lines.push(format!("try:  dig @{ip} -p {port} brickwindows.ff.ct"));

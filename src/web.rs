@@ -2,6 +2,7 @@
 //!
 //! `dns::web_names` finds them in the pages, and the gateway in `http::web` serves them.
 
+pub(crate) mod host;
 pub(crate) mod origin;
 pub(crate) mod site;
 

@@ -1,4 +1,4 @@
-//! `djdns open`: the console in a browser, which signs with the user's keys.
+//! `djdns open`: a site in a browser, or the console, which signs with the user's keys.
 
 use std::{net::Ipv4Addr, process::Command, sync::Arc};
 
@@ -6,29 +6,49 @@ use clap::Args;
 
 use super::{context::Context, output};
 use crate::{
-    client::{ClientError, Result},
+    client::{ClientError, Result, parse},
     console_server::ConsoleSite,
     control::request::Request,
     http::Http,
     limits::{CONSOLE_IDLE, CONSOLE_REQUEST_TIME},
+    page::name::Name,
     system,
 };
 
-/// Open the console in a browser.
+/// Open the console, a site or a service in a browser.
 ///
-/// The console shows pages, proposals, peers and music, and lets you vote and propose with your keys. The equivalent
+/// With a name, it opens that site or service at the running daemon's gateway, which needs no root and no set-up.
+/// `djdns open djdns` opens a list of these names.
+///
+/// Without a name, it opens the console. The console shows pages, proposals, peers and music, and lets you vote and propose with your keys. The equivalent
 /// command is shown next to each button. Only your browser can use the console, and only while this command runs. The
 /// command ends with Ctrl-C, or half an hour after the browser's last request.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns open --print")]
 pub struct Open {
-    /// Print the address instead of starting a browser. The address works only once
+    /// The name of a site or a service, such as www.ourclub
+    #[arg(value_parser = parse::name)]
+    name: Option<Name>,
+    /// Print the address instead of starting a browser. The console's address works only once
     #[arg(long)]
     print: bool,
 }
 
 impl Open {
     pub fn run(self, context: &mut Context) -> Result<()> {
+        if let Some(name) = &self.name {
+            let url = context.web_url(name)?;
+            context.disconnect();
+            if context.json {
+                return output::print_json(
+                    &serde_json::json!({ "name": name.to_string(), "url": url }),
+                );
+            }
+            if self.print || !start_browser(&url) {
+                output::print(&format!("{url}\n"))?;
+            }
+            return Ok(());
+        }
         // Fails early if there is neither a daemon nor a data directory.
         context.ask(Request::Status)?;
         context.disconnect();

@@ -64,6 +64,10 @@ pub struct Serve {
     /// Address for music players, or `off` [default: the configuration, or else 127.0.0.1:8054]
     #[arg(long, value_name = "ADDR")]
     content: Option<HttpDoor>,
+    /// Address at which browsers open sites as NAME.localhost, or `off` [default: the configuration, or else port
+    /// 8055 of localhost, unless HTTP is off]
+    #[arg(long, value_name = "ADDR")]
+    web: Option<HttpDoor>,
     /// Address for peers, or `off`; may be repeated [default: the configuration, or else [::]:31415]
     #[arg(long, value_name = "ADDR")]
     listen: Vec<Listen>,
@@ -137,7 +141,7 @@ impl Serve {
         let options =
             ServeOptions { dns, encrypted, upstreams, http, listen, peers, config, quiet, recent };
         // Sockets come first: opening them drops privileges, and threads inherit those of their parent.
-        let doors = sockets::open(&options)?;
+        let doors = sockets::open_with(&options, self.web)?;
         let _log = log_output::start_thread().map_err(anyhow::Error::from)?;
         let ground = Startup::begin()?;
         let node = {

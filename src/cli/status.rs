@@ -1,6 +1,9 @@
 //! `djdns status`: the health of the node, and what needs attention.
 
+use std::net::SocketAddr;
+
 use clap::Args;
+use serde::Serialize;
 
 use super::{
     context::Context,
@@ -22,6 +25,7 @@ use crate::{
     plural::{agree, counted},
     system,
     time::{date, lasted},
+    web::host::introduction_url,
 };
 
 /// Show your pages, who is online, and what needs attention.
@@ -41,17 +45,27 @@ pub struct Status {}
 
 impl Status {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let client::Status { report: status, connections, .. } = context.status()?;
+        let client::Status { report: status, connections, web, .. } = context.status()?;
         if context.json {
             let connections = connections.as_ref();
-            return output::print_json(&WithConnections { report: &status, connections });
+            let status = WithConnections { report: &status, connections };
+            return output::print_json(&WithWeb { status, web });
         }
         let known = Acquaintances::of(context);
         let text = pages(&context.attendance()?, system::now(), context.style)
             + "\n"
-            + &render(context.style, &status, &connections.unwrap_or_default(), &known);
+            + &render(context.style, &status, &connections.unwrap_or_default(), web, &known);
         context.print_paged(&text)
     }
+}
+
+/// The JSON output.
+#[derive(Serialize)]
+struct WithWeb<'a> {
+    #[serde(flatten)]
+    status: WithConnections<'a, report::Status>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    web: Option<SocketAddr>,
 }
 
 /// Peers that are listed by name (choice: a club fits into two lines).
@@ -123,6 +137,7 @@ fn render(
     style: Style,
     status: &report::Status,
     connections: &Connections,
+    web: Option<SocketAddr>,
     known: &Acquaintances,
 ) -> String {
     let mut table = Table::new(["", ""]);
@@ -178,6 +193,9 @@ fn render(
     }
     if let Some(address) = &status.http {
         row("HTTP", format!("http://{address}/"));
+    }
+    if let Some(address) = web {
+        row("sites", introduction_url(address.port()));
     }
     if let Some(forwarding) = &status.forwarding {
         row("other names", usual_upstreams(forwarding));
@@ -350,7 +368,7 @@ ourclub.  4 participants, 1 entry, 2 open proposals
             });
             let status = serde_json::from_value(status).unwrap();
             let known = Acquaintances::just(SecretKey::from_seed(&[1; 32]).public(), "ann");
-            render(Style::plain(), &status, &Connections::default(), &known)
+            render(Style::plain(), &status, &Connections::default(), None, &known)
         };
         let trying = shown("127.0.0.1:5300");
         assert_eq!(trying.lines().filter(|line| line.contains("port 53")).count(), 1, "{trying}");

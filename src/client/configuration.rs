@@ -151,6 +151,10 @@ fn report(
     row("http", vec![config.http.unwrap_or_default().to_string()], &origin(config.http.is_some()));
     let names = config::http_names::load(config).unwrap_or_default();
     row(config::http_names::NAME, names.clone(), &origin(!names.is_empty()));
+    let web = config::web::load(config).unwrap_or_default();
+    let addresses = config::web::addresses(web, config.http.unwrap_or_default());
+    let addresses = if addresses.is_empty() { vec!["off".to_owned()] } else { texts(&addresses) };
+    row(config::web::NAME, addresses, &origin(web.is_some()));
     row("query-log", vec![config.query_log.to_string()], &origin(config.query_log));
     let peers = &config.peers;
     let listen = peers.listen.clone().unwrap_or_default();

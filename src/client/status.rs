@@ -44,6 +44,8 @@ pub struct Status {
     pub dns: Vec<SocketAddr>,
     /// The address for HTTP.
     pub http: Option<SocketAddr>,
+    /// The address at which browsers open sites as `NAME.localhost`.
+    pub web: Option<SocketAddr>,
     /// The number of connected peers. `None` without a daemon, or if peers are turned off.
     pub peers: Option<usize>,
     /// The number of stored pages.
@@ -69,6 +71,7 @@ impl Client {
         report.notices.extend(unused_settings(self, &report));
         let known = Acquaintances::of(self);
         let connections = report.peers.as_ref().and_then(|_| self.connections(&known));
+        let web = report.daemon.and_then(|_| self.gateway_address());
         let anchor = |one: &report::Anchor| Ok((field::name(&one.name)?, field::id(&one.page_id)?));
         Ok(Status {
             health: report.health.clone(),
@@ -84,6 +87,7 @@ impl Client {
             data_dir: PathBuf::from(&report.data_dir),
             dns: field::addresses(&report.dns),
             http: report.http.as_ref().and_then(|address| address.parse().ok()),
+            web,
             peers: report.peers.as_ref().map(|peers| peers.connected),
             page_count: report.pages,
             open_proposals: report.open_operations,

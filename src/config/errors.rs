@@ -7,7 +7,7 @@ use std::net::{IpAddr, SocketAddr};
 use serde::{Deserialize, Deserializer};
 
 /// The settings above the first section.
-const SETTINGS: [&str; 15] = [
+const SETTINGS: [&str; 16] = [
     "data-dir",
     "dns",
     "dot",
@@ -22,6 +22,7 @@ const SETTINGS: [&str; 15] = [
     "allow-tld",
     "http",
     "http-names",
+    "web",
     "query-log",
 ];
 

@@ -11,6 +11,7 @@ use super::{
     content::{ContentAnswer, ContentRequest},
     effect::{Effect, OpenAlready},
     excerpt::{Excerpt, ExcerptOf},
+    gateway::GatewayReport,
     history::{AuditRow, Event},
     peers::{Connected, Joining, OfferedPage, Peers},
     replacement::Comparison,
@@ -158,6 +159,8 @@ pub enum Request {
     AskOnArrival { petition: Rdata },
     /// Creates, lists or revokes secrets for dynamic updates (U2).
     Secret(SecretRequest),
+    /// The address of the web gateway. Fails if it has nothing to show for `name`.
+    Gateway { name: Option<Name> },
 }
 
 /// The answer to a request.
@@ -270,6 +273,7 @@ pub enum Answer {
     },
     Admissions(Admissions),
     Secret(SecretAnswer),
+    Gateway(GatewayReport),
 }
 
 /// The settings to change (see [`Request::Follow`]). `None` keeps a setting.

@@ -17,6 +17,7 @@ pub(crate) mod effect;
 pub(crate) mod excerpt;
 pub(crate) mod explain;
 pub(crate) mod forget;
+mod gateway;
 pub(crate) mod history;
 pub(crate) mod invitations;
 pub(crate) mod keys;

@@ -51,6 +51,8 @@ pub struct DaemonHandle {
     http: Mutex<Option<SocketAddr>>,
     /// The address for players.
     content: OnceLock<SocketAddr>,
+    /// The address at which the gateway serves `NAME.localhost`.
+    web: OnceLock<SocketAddr>,
     /// The certificate of the encrypted listeners, if there are any.
     certificate: Mutex<Option<Arc<Certificate>>>,
     /// Notices about sockets that could not be opened, and what is used instead.
@@ -107,6 +109,7 @@ impl DaemonHandle {
             dns,
             http: Mutex::default(),
             content: OnceLock::new(),
+            web: OnceLock::new(),
             certificate: Mutex::default(),
             doors: Mutex::default(),
             notifier: OnceLock::new(),
@@ -125,6 +128,11 @@ impl DaemonHandle {
     /// The peers, once they have started.
     pub(crate) fn peers(&self) -> Option<&Peers> {
         self.peers.get()
+    }
+
+    /// The peers, also while they start.
+    pub(crate) fn peers_handle(&self) -> &PeersHandle {
+        &self.peers
     }
 
     /// The earlier name of `peers`.
@@ -229,6 +237,16 @@ impl DaemonHandle {
     /// The address for players; none if there is no content server.
     pub fn content(&self) -> Option<SocketAddr> {
         self.content.get().copied()
+    }
+
+    pub(crate) fn set_web(&self, address: SocketAddr) {
+        // There is one gateway.
+        let _ = self.web.set(address);
+    }
+
+    /// The address at which the gateway serves `NAME.localhost`; none if it is off.
+    pub(crate) fn web(&self) -> Option<SocketAddr> {
+        self.web.get().copied()
     }
 
     /// This node's beacon, if it has one.

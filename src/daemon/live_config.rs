@@ -122,6 +122,7 @@ impl LiveConfig {
         node: &Arc<Node>,
         options: &ServeOptions,
         doors: &[SocketAddr],
+        web: &[SocketAddr],
         certificate: Option<Arc<Certificate>>,
     ) -> Result<LiveConfig, Refusal> {
         let config = options.config.clone();
@@ -156,7 +157,7 @@ impl LiveConfig {
             access: Arc::new(ArcSwap::from_pointee(access)),
             forward: Forward::new(self::rules(&settings), ambient),
             transfers,
-            start: Start::new(options, doors),
+            start: Start::new(options, &[doors, web].concat()),
             http_names,
             defers_hosts,
             state: Mutex::new(State {
@@ -190,6 +191,7 @@ impl LiveConfig {
         // The file of the secret may have new contents.
         let rules = config.transfer_rules()?;
         let mut reloaded = compare(&state.config, &config);
+        reloaded.restart.extend(self.start.changed_web(&config));
         if self.refresh_certificate(&config)? {
             reloaded.changed.push("the certificate");
         }
@@ -343,7 +345,8 @@ impl LiveConfig {
     /// Records for `djdns status` which settings have no effect.
     fn check_unused(&self, config: &Config) {
         let Some(running) = self.daemon.get() else { return };
-        let pending = compare(&self.start.config, config).restart;
+        let mut pending = compare(&self.start.config, config).restart;
+        pending.extend(self.start.changed_web(config));
         running.unused.store(Arc::new(self.start.check(config, &pending)));
     }
 

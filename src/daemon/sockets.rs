@@ -4,13 +4,14 @@
 
 use std::{
     io,
-    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, UdpSocket},
 };
 
 use anyhow::{Context, anyhow};
 
-use super::{ServeOptions, content, http, log_output};
+use super::{ServeOptions, content, http, log_output, web};
 use crate::{
+    config::{self, door::HttpDoor},
     dns::{Access, Encrypted, ListenError, Listeners, is_present},
     http::Http,
     os::{privileges, service_manager},
@@ -24,6 +25,8 @@ pub struct BoundSockets {
     pub(super) http: Option<Http>,
     /// For players.
     pub(super) players: Option<Http>,
+    /// For the gateway's `NAME.localhost`.
+    pub(super) web: Vec<TcpListener>,
     pub(super) peers: Vec<UdpSocket>,
     /// What failed, what is used instead, and what to do, as sentences.
     pub notes: Vec<String>,
@@ -44,6 +47,14 @@ const FALLBACK_PORT: u16 = 5300;
 /// # Errors
 /// When no address can be bound, or a public one is not covered by an access list.
 pub fn open(options: &ServeOptions) -> anyhow::Result<BoundSockets> {
+    open_with(options, None)
+}
+
+/// [`open`] with the argument `--web`, for which the released [`ServeOptions`] has no field.
+pub(crate) fn open_with(
+    options: &ServeOptions,
+    web: Option<HttpDoor>,
+) -> anyhow::Result<BoundSockets> {
     let mut doors = BoundSockets::bind_dns(options)?;
     let access = Access::new(options.config.allow.clone());
     access.check(&doors.listeners.doors())?;
@@ -53,6 +64,10 @@ pub fn open(options: &ServeOptions) -> anyhow::Result<BoundSockets> {
     doors.notes.extend(note);
     let (players, note) = content::bind(options.config.content.door(), &access);
     doors.players = players;
+    doors.notes.extend(note);
+    let web = config::web::addresses(web.or(config::web::load(&options.config)?), options.http);
+    let (web, note) = web::bind(&web, &access)?;
+    doors.web = web;
     doors.notes.extend(note);
     let PeerSockets { sockets, notes } = PeerSockets::open(&options.listen);
     doors.peers = sockets;
@@ -102,8 +117,8 @@ impl BoundSockets {
 
     /// Sockets for plain DNS only, without notices.
     fn dns_only(listeners: Listeners) -> BoundSockets {
-        let (encrypted, peers, notes) = Default::default();
-        BoundSockets { listeners, encrypted, http: None, players: None, peers, notes }
+        let (encrypted, web, peers, notes) = Default::default();
+        BoundSockets { listeners, encrypted, http: None, players: None, web, peers, notes }
     }
 
     /// The sockets passed by systemd and those in the options, or else the defaults.

@@ -6,7 +6,7 @@ use std::{env, net::SocketAddr};
 
 use super::ServeOptions;
 use crate::{
-    config::{Config, door::HttpDoor, unused},
+    config::{Config, door::HttpDoor, unused, web},
     node::Node,
     page::name::Name,
 };
@@ -14,6 +14,8 @@ use crate::{
 /// What a daemon was started with. A reload changes none of it.
 pub(super) struct Start {
     pub config: Config,
+    /// The setting `web`, which is no field of `config`.
+    web: Option<HttpDoor>,
     /// Whether other machines can reach a listener for clients.
     is_reachable: bool,
     is_encrypted: bool,
@@ -30,18 +32,24 @@ pub(crate) struct UnusedSettings {
 }
 
 impl Start {
-    /// `dns` are the addresses for plain DNS, including sockets from systemd.
-    pub fn new(options: &ServeOptions, dns: &[SocketAddr]) -> Start {
+    /// `bound` are the addresses for plain DNS, including sockets from systemd, and for sites.
+    pub fn new(options: &ServeOptions, bound: &[SocketAddr]) -> Start {
         let http = [Some(options.http), options.config.content.door()];
         let http = http.into_iter().flatten().filter_map(HttpDoor::address);
-        let mut listeners = dns.iter().copied().chain(options.encrypted.all()).chain(http);
+        let mut listeners = bound.iter().copied().chain(options.encrypted.all()).chain(http);
         let peers = options.peers.iter().filter_map(unused::contact);
         Start {
             config: options.config.clone(),
+            web: web::load(&options.config).unwrap_or_default(),
             is_reachable: listeners.any(|address| !address.ip().to_canonical().is_loopback()),
             is_encrypted: !options.encrypted.is_empty(),
             notices: peers.map(|message| format!("--peer: {message}")).collect(),
         }
+    }
+
+    /// The name of the setting `web`, if it has changed since the start.
+    pub fn changed_web(&self, config: &Config) -> Option<&'static str> {
+        web::load(config).is_ok_and(|web| web != self.web).then_some(web::NAME)
     }
 
     /// Checks a configuration that was just read. `pending` are its changed settings that need a restart.

@@ -205,7 +205,7 @@ impl View {
 
     /// The gateway's address and the enabled labels, if there are any.
     #[inline]
-    pub(super) fn gateway(&self) -> Option<(IpAddr, &[Name])> {
+    pub(crate) fn gateway(&self) -> Option<(IpAddr, &[Name])> {
         self.gateway.as_ref().map(|(address, labels)| (*address, &labels[..]))
     }
 

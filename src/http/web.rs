@@ -1,9 +1,25 @@
 //! The web gateway: serves the sites and services that pages name to the browsers of this machine (W2).
+//!
+//! It has listeners of its own, without any route of the daemon's HTTP server. [`gateway`] accepts connections, [`router`]
+//! looks up each request's host, [`files`] serves sites, and [`isolation`] keeps origins apart.
 
+mod backend;
 mod body;
+mod cache;
+mod connection;
+mod files;
+mod gateway;
+mod introduction;
+mod isolation;
+mod media_types;
+mod owners;
 mod pages;
+mod router;
 mod visitor;
 
+pub(crate) use backend::{Backend, SiteFailure, SiteFiles};
 pub(crate) use body::{Body, BodyError, full};
+pub(crate) use gateway::{Gateway, Threads, bind};
+pub(crate) use owners::Owners;
 pub(crate) use pages::error_page;
 pub(crate) use visitor::{Scheme, Stream, Visitor};

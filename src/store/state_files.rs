@@ -33,6 +33,10 @@ const BEACON_MAGIC: Magic = *b"djdnsbe1";
 const JOINS: &str = "joins";
 const JOINS_MAGIC: Magic = *b"djdnsjo1";
 
+/// The file of the pages that served the hosts visited through the gateway (W2).
+const VISITED: &str = "visited";
+const VISITED_MAGIC: Magic = *b"djdnsvi1";
+
 /// One of these files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StateFile {
@@ -163,6 +167,16 @@ impl Store {
     /// [`Store::set_note`] for that expiry.
     pub(crate) fn set_beacon_expiry(&self, expires: u64) -> Result<(), StoreError> {
         self.write_state_file(BEACON, &BEACON_MAGIC, &expires.to_be_bytes())
+    }
+
+    /// [`Store::note`] for the hosts visited through the gateway.
+    pub(crate) fn visited_hosts(&self) -> Result<Vec<u8>, StoreError> {
+        self.read_state_file(VISITED, &VISITED_MAGIC, "the pages of visited sites")
+    }
+
+    /// [`Store::set_note`] for these hosts.
+    pub(crate) fn set_visited_hosts(&self, content: &[u8]) -> Result<(), StoreError> {
+        self.write_state_file(VISITED, &VISITED_MAGIC, content)
     }
 
     fn read_state_file(

@@ -76,6 +76,9 @@ impl Session for NodeSession {
             }
             Request::Stats => Answer::Stats(Box::new(stats::stats(&node, running(api)?))),
             Request::Peers => Answer::Peers(Box::new(peers(api)?.peers()?)),
+            Request::Gateway { name } => {
+                Answer::Gateway(super::gateway::report(api, name.as_ref())?)
+            }
             Request::Connections => Answer::Connections(peers(api)?.connections()),
             Request::Connect { to } => {
                 let peers = peers(api)?;

@@ -1,0 +1,66 @@
+//! The setting `web`: the address at which the gateway serves `NAME.localhost` (W2).
+//!
+//! It is read separately from [`Config`], whose fields are part of the library's released interface.
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+
+use serde::Deserialize;
+
+use super::{Config, ConfigError, door::HttpDoor, file, line};
+
+/// The name of the setting.
+pub(crate) const NAME: &str = "web";
+
+/// The default addresses. Browsers try both for a name below `localhost`.
+const DEFAULT: [SocketAddr; 2] = [
+    SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 8055),
+    SocketAddr::new(IpAddr::V6(Ipv6Addr::LOCALHOST), 8055),
+];
+
+/// The addresses for a setting. Without one, `http = "off"` turns the gateway's port off, too.
+pub(crate) fn addresses(web: Option<HttpDoor>, http: HttpDoor) -> Vec<SocketAddr> {
+    match (web, http) {
+        (Some(web), _) => web.address().into_iter().collect(),
+        (None, HttpDoor::Off) => Vec::new(),
+        (None, HttpDoor::At(_)) => DEFAULT.to_vec(),
+    }
+}
+
+/// Reads the setting from the file of a configuration.
+pub(crate) fn load(config: &Config) -> Result<Option<HttpDoor>, ConfigError> {
+    let Some(path) = &config.file else { return Ok(None) };
+    let text =
+        file::read_text(path).map_err(|error| ConfigError::Unreadable(path.clone(), error))?;
+    parse(&text).map_err(|error| ConfigError::Wrong {
+        file: path.clone(),
+        line: line(&text, error.span().map_or(0, |span| span.start)),
+        message: error.message().to_owned(),
+    })
+}
+
+pub(super) fn parse(text: &str) -> Result<Option<HttpDoor>, toml::de::Error> {
+    #[derive(Deserialize)]
+    struct File {
+        web: Option<HttpDoor>,
+    }
+    Ok(toml::from_str::<File>(text)?.web)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn http_off_turns_only_the_default_off() {
+        let check = |text: &str, expect: &[&str]| {
+            let http = Config::parse(text).unwrap().http.unwrap_or_default();
+            let found = addresses(parse(text).unwrap(), http);
+            assert_eq!(found.iter().map(ToString::to_string).collect::<Vec<_>>(), expect);
+        };
+        check("", &["127.0.0.1:8055", "[::1]:8055"]);
+        check("http = 'off'", &[]);
+        check("web = 'off'", &[]);
+        check("http = 'off'\nweb = '127.0.0.1:80'", &["127.0.0.1:80"]);
+        assert_eq!(Config::parse("\nweb = '8055'").unwrap_err().0, 2);
+    }
+}

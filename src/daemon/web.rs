@@ -1,0 +1,174 @@
+//! Connects the web gateway with the pages, the sites and the peers of this node (W2).
+
+use std::{
+    io,
+    net::{IpAddr, SocketAddr, TcpListener},
+    sync::Arc,
+};
+
+use anyhow::bail;
+use arc_swap::ArcSwap;
+use async_trait::async_trait;
+use bytes::Bytes;
+use hyper::{Request, Response, StatusCode, body::Incoming};
+
+use super::{
+    handle::DaemonHandle,
+    sites::{OpenSite, SiteError},
+};
+use crate::{
+    dns::{Access, Fetch, Lacking, port_owner, web_names},
+    http::web::{self, Backend, Body, Gateway, Owners, SiteFailure, SiteFiles, Threads, Visitor},
+    id::Id,
+    node::Node,
+    os::sockets::is_address_missing,
+    page::{name::Name, rdata::SiteRecord},
+    web::{
+        Lookup, WebName,
+        site::{File, Index},
+    },
+};
+
+/// Binds the gateway's own port. If that fails, returns a notice, and the daemon runs without that port.
+///
+/// # Errors
+/// An address is reachable from other machines and no access list covers it.
+pub(super) fn bind(
+    addresses: &[SocketAddr],
+    access: &Access,
+) -> anyhow::Result<(Vec<TcpListener>, Option<String>)> {
+    let mut listeners = Vec::new();
+    for &address in addresses {
+        if !access.covers(address) {
+            bail!(
+                "other machines can reach sites on {address}\n\
+                 List the allowed clients in the configuration, as in `allow = [\"192.0.2.0/24\"]`, or choose \
+                 127.0.0.1 or [::1] with --web"
+            );
+        }
+        match web::bind(address) {
+            Ok(listener) => listeners.push(listener),
+            // Without IPv6 on this machine, IPv4 is enough.
+            Err(error) if !listeners.is_empty() && is_address_missing(&error) => {}
+            // A browser may choose either address, so it would reach the other program.
+            Err(error) => return Ok((Vec::new(), Some(bind_notice(address, &error)))),
+        }
+    }
+    Ok((listeners, None))
+}
+
+fn bind_notice(address: SocketAddr, error: &io::Error) -> String {
+    let why = match error.kind() {
+        io::ErrorKind::AddrInUse => {
+            let by = port_owner::of("tcp", address);
+            format!("{address} is taken{}", by.map_or_else(String::new, |by| format!(" by {by}")))
+        }
+        _ => format!("{address}: {error}"),
+    };
+    format!(
+        "sites do not open under .localhost: {why}\n\
+         Choose another address with --web or `web = \"127.0.0.1:8056\"`, or `off`"
+    )
+}
+
+/// Starts the gateway, for the clients that may also query DNS. It runs until its [`Threads`] are dropped.
+///
+/// # Errors
+/// When no thread can be started.
+pub(super) fn start(
+    node: &Arc<Node>,
+    daemon: &Arc<DaemonHandle>,
+    listeners: Vec<TcpListener>,
+    access: Arc<ArcSwap<Access>>,
+) -> io::Result<(Gateway, Threads)> {
+    let backend = NodeBackend { node: node.clone(), daemon: daemon.clone() };
+    let (gateway, threads) = Gateway::start(Arc::new(backend), load_owners(node))?;
+    let admits = Arc::new(move |client: IpAddr| access.load().allows(client));
+    if let Some(first) = listeners.first() {
+        daemon.set_web(first.local_addr()?);
+    }
+    for listener in listeners {
+        gateway.listen(listener, admits.clone())?;
+    }
+    Ok((gateway, threads))
+}
+
+/// A damaged file counts as empty.
+fn load_owners(node: &Node) -> Owners {
+    let bytes = node.store.visited_hosts().inspect_err(|error| tracing::warn!("{error}"));
+    serde_json::from_slice(&bytes.unwrap_or_default()).unwrap_or_default()
+}
+
+struct NodeBackend {
+    node: Arc<Node>,
+    daemon: Arc<DaemonHandle>,
+}
+
+#[async_trait]
+impl Backend for NodeBackend {
+    fn look_up(&self, name: &Name) -> Lookup {
+        web_names::look_up(&self.node.view().load(), name)
+    }
+
+    async fn fetch_page(&self, page: Id, name: Name) -> bool {
+        let (peers, missing) = (self.daemon.peers_handle(), Lacking { page, name });
+        peers.is_worth_waiting(&missing) && peers.wait(missing).await
+    }
+
+    fn is_enabled(&self, name: &Name) -> bool {
+        let view = self.node.view().load();
+        view.gateway().is_some_and(|(_, labels)| labels.iter().any(|one| name.is_at_or_below(one)))
+    }
+
+    fn list(&self) -> Vec<WebName> {
+        web_names::list(&self.node.view().load_full())
+    }
+
+    fn proposed(&self, label: &str) -> Option<SiteRecord> {
+        self.daemon.sites()?.proposed(label)
+    }
+
+    async fn open_site(&self, record: &SiteRecord) -> Result<Arc<dyn SiteFiles>, SiteFailure> {
+        let Some(sites) = self.daemon.sites() else {
+            return Err(SiteFailure {
+                status: StatusCode::SERVICE_UNAVAILABLE,
+                reason: "djdns is still starting".to_owned(),
+                advice: "`djdns status` shows its state.".to_owned(),
+            });
+        };
+        let site: Arc<dyn SiteFiles> = sites.open(record).await.map_err(failure)?;
+        Ok(site)
+    }
+
+    async fn forward(
+        &self,
+        request: Request<Incoming>,
+        name: &WebName,
+        visitor: &Visitor,
+    ) -> Response<Body> {
+        forward::forward(&self.node, &self.daemon, request, name, visitor).await
+    }
+
+    fn save_owners(&self, owners: &Owners) {
+        let bytes = serde_json::to_vec(owners).unwrap_or_default();
+        if let Err(error) = self.node.store.set_visited_hosts(&bytes) {
+            tracing::warn!(%error, "the list of visited sites was not saved");
+        }
+    }
+}
+
+#[async_trait]
+impl SiteFiles for OpenSite {
+    fn index(&self) -> &Index {
+        OpenSite::index(self)
+    }
+
+    async fn read(&self, file: &File, offset: u64, max: usize) -> Result<Bytes, SiteFailure> {
+        OpenSite::read(self, file, offset, max).await.map_err(failure)
+    }
+}
+
+fn failure(error: SiteError) -> SiteFailure {
+    let status = StatusCode::from_u16(error.http_status()).unwrap_or(StatusCode::BAD_GATEWAY);
+    SiteFailure { status, reason: error.to_string(), advice: error.advice().to_owned() }
+}

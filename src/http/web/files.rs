@@ -1,0 +1,267 @@
+//! Serves the files of a site, with conditional requests and ranges as in RFC 9110 (W2).
+
+use std::sync::Arc;
+
+use data_encoding::HEXLOWER;
+use futures_util::stream;
+use http_body_util::{BodyExt, StreamBody};
+use hyper::{
+    HeaderMap, Method, Request, Response, StatusCode,
+    body::Frame,
+    header::{self, HeaderName, HeaderValue},
+};
+
+use super::{
+    backend::{SiteFailure, SiteFiles},
+    body::{Body, BodyError, full},
+    cache::Cache,
+    media_types,
+    pages::error_page,
+};
+use crate::{
+    http::range::{self, Range},
+    web::site::{File, Index},
+};
+
+const INDEX: &str = "index.html";
+const NOT_FOUND: &str = "404.html";
+
+/// Capacity for the headers of a response, including those of `isolation`.
+const HEADERS: usize = 14;
+
+/// Answers a GET or HEAD request.
+pub(super) async fn serve(
+    request: &Request<()>,
+    site: Arc<dyn SiteFiles>,
+    cache: &Arc<Cache>,
+) -> Result<Response<Body>, SiteFailure> {
+    let (file, media_type, status) = match find(site.index(), request.uri().path()) {
+        Found::File(file, media_type) => (file, media_type, StatusCode::OK),
+        Found::Folder => return Ok(redirect_to_folder(request)),
+        Found::BadPath => {
+            let text = "The path has a `..` segment, an encoded slash or an invalid escape.";
+            return Ok(error_page(StatusCode::BAD_REQUEST, "Invalid path", text));
+        }
+        Found::Nothing => match site.index().find(NOT_FOUND) {
+            Some(file) => (file, media_types::of(NOT_FOUND), StatusCode::NOT_FOUND),
+            None => return Ok(not_found(request.uri().path())),
+        },
+    };
+    let mut response = Response::new(Body::default());
+    let mut headers = HeaderMap::with_capacity(HEADERS);
+    // A vote may replace the file at any time, so browsers revalidate it.
+    headers.insert(header::CACHE_CONTROL, const { HeaderValue::from_static("no-cache") });
+    let mut selection = Selection::Send(Range::Whole);
+    if status == StatusCode::OK {
+        let tag = entity_tag(&file);
+        selection = select(request, &tag, file.size);
+        headers.extend(HeaderValue::from_bytes(&tag).map(|tag| (header::ETAG, tag)));
+        headers.insert(header::ACCEPT_RANGES, const { HeaderValue::from_static("bytes") });
+    }
+    let (status, from, end) = match selection {
+        Selection::Send(Range::Whole) => (status, 0, file.size),
+        Selection::Send(Range::Part(from, end)) => {
+            set_range(&mut headers, &format!("{from}-{}", end - 1), file.size);
+            (StatusCode::PARTIAL_CONTENT, from, end)
+        }
+        Selection::Send(Range::Outside) => {
+            let text = format!("The file has {} bytes.", file.size);
+            let mut page = error_page(StatusCode::RANGE_NOT_SATISFIABLE, "No such range", &text);
+            set_range(page.headers_mut(), "*", file.size);
+            return Ok(page);
+        }
+        Selection::Changed => {
+            let text = "The file does not have the version that the request names.";
+            return Ok(error_page(StatusCode::PRECONDITION_FAILED, "The file has changed", text));
+        }
+        Selection::NotModified => {
+            (*response.status_mut(), *response.headers_mut()) = (StatusCode::NOT_MODIFIED, headers);
+            return Ok(response);
+        }
+    };
+    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type));
+    headers.insert(header::X_CONTENT_TYPE_OPTIONS, const { HeaderValue::from_static("nosniff") });
+    headers.insert(header::CONTENT_LENGTH, (end - from).into());
+    if request.method() == Method::GET {
+        *response.body_mut() = body(site, cache, file, from, end).await?;
+    }
+    (*response.status_mut(), *response.headers_mut()) = (status, headers);
+    Ok(response)
+}
+
+/// Reads the first part now, while a failure can still become an error page. Later parts are read as the client takes them.
+async fn body(
+    site: Arc<dyn SiteFiles>,
+    cache: &Arc<Cache>,
+    file: File,
+    from: u64,
+    end: u64,
+) -> Result<Body, SiteFailure> {
+    let first = cache.read(&*site, &file, (from, end)).await?;
+    if first.len() as u64 == end - from {
+        return Ok(full(first));
+    }
+    let state = (site, cache.clone(), from, Some(first));
+    let parts = stream::try_unfold(state, move |(site, cache, at, first)| async move {
+        let bytes = match first {
+            Some(first) => first,
+            None if at == end => return Ok::<_, BodyError>(None),
+            None => cache.read(&*site, &file, (at, end)).await?,
+        };
+        let next = at + bytes.len() as u64;
+        Ok(Some((Frame::data(bytes), (site, cache, next, None))))
+    });
+    Ok(StreamBody::new(parts).boxed_unsync())
+}
+
+/// What a path names.
+enum Found {
+    File(File, &'static str),
+    /// A folder with an index, but the final slash is missing.
+    Folder,
+    Nothing,
+    BadPath,
+}
+
+fn find(index: &Index, encoded: &str) -> Found {
+    let Some(mut path) = decode(encoded) else { return Found::BadPath };
+    let is_folder = path.is_empty() || path.ends_with('/');
+    if is_folder {
+        path.push_str(INDEX);
+    }
+    match index.find(&path) {
+        Some(file) => Found::File(file, media_types::of(&path)),
+        None if !is_folder && index.find(&format!("{path}/{INDEX}")).is_some() => Found::Folder,
+        None => Found::Nothing,
+    }
+}
+
+/// The path of a request without its first slash and its percent escapes. `None` if no browser sends such a path.
+fn decode(encoded: &str) -> Option<String> {
+    let mut bytes = encoded.strip_prefix('/')?.bytes();
+    let mut path = Vec::with_capacity(encoded.len() + INDEX.len());
+    while let Some(byte) = bytes.next() {
+        if byte != b'%' {
+            path.push(byte);
+            continue;
+        }
+        let mut digit = || char::from(bytes.next()?).to_digit(16);
+        let byte = (digit()? * 16 + digit()?) as u8;
+        if matches!(byte, b'/' | 0) {
+            return None;
+        }
+        path.push(byte);
+    }
+    let path = String::from_utf8(path).ok()?;
+    (!path.split('/').any(|segment| matches!(segment, "." | ".."))).then_some(path)
+}
+
+/// The path begins with the name of a folder, so the location cannot name another host.
+fn redirect_to_folder(request: &Request<()>) -> Response<Body> {
+    let query = request.uri().query().map(|query| format!("?{query}")).unwrap_or_default();
+    redirect(StatusCode::MOVED_PERMANENTLY, &format!("{}/{query}", request.uri().path()))
+}
+
+/// A redirect that browsers do not reuse without asking.
+pub(super) fn redirect(status: StatusCode, location: &str) -> Response<Body> {
+    let mut response = Response::new(Body::default());
+    *response.status_mut() = status;
+    let headers = response.headers_mut();
+    headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-cache"));
+    headers.extend(HeaderValue::from_bytes(location.as_bytes()).map(|to| (header::LOCATION, to)));
+    response
+}
+
+fn not_found(path: &str) -> Response<Body> {
+    let text = match path.ends_with('/') {
+        true => format!("This site has no `{INDEX}` in `{path}`."),
+        false => format!("This site has no file `{path}`.\nUpper and lower case matter in paths."),
+    };
+    error_page(StatusCode::NOT_FOUND, "No such file", &text)
+}
+
+fn set_range(headers: &mut HeaderMap, range: &str, size: u64) {
+    let value = HeaderValue::try_from(format!("bytes {range}/{size}"));
+    headers.extend(value.map(|value| (header::CONTENT_RANGE, value)));
+}
+
+/// The file's hash in quotes.
+fn entity_tag(file: &File) -> [u8; 66] {
+    let mut tag = [b'"'; 66];
+    HEXLOWER.encode_mut(file.hash.as_bytes(), &mut tag[1..65]);
+    tag
+}
+
+/// What the conditions and the range of a request select.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Selection {
+    Send(Range),
+    NotModified,
+    /// `If-Match` does not hold.
+    Changed,
+}
+
+/// Evaluates a request in the order of RFC 9110 section 13.2.2. Files have no dates, so conditions on dates are ignored.
+fn select(request: &Request<()>, tag: &[u8], size: u64) -> Selection {
+    let headers = request.headers();
+    // `None` if the request does not have the header.
+    let lists = |name: HeaderName, accepts_weak: bool| {
+        let values = headers.get_all(name).into_iter();
+        let listed = values.flat_map(|value| value.as_bytes().split(|byte| *byte == b','));
+        let matches = listed.map(<[u8]>::trim_ascii).map(|listed| {
+            listed == b"*"
+                || listed == tag
+                || accepts_weak && listed.strip_prefix(b"W/") == Some(tag)
+        });
+        matches.reduce(|one, other| one || other)
+    };
+    if lists(header::IF_MATCH, false) == Some(false) {
+        return Selection::Changed;
+    }
+    if lists(header::IF_NONE_MATCH, true) == Some(true) {
+        return Selection::NotModified;
+    }
+    let is_current = headers.get(header::IF_RANGE).is_none_or(|known| known.as_bytes() == tag);
+    let applies = is_current && size > 0 && request.method() == Method::GET;
+    let asked = headers.get(header::RANGE).filter(|_| applies);
+    Selection::Send(range::read(asked.and_then(|asked| asked.to_str().ok()), size))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn paths_are_decoded_once_and_stay_inside() {
+        assert_eq!(decode("/a%20b/%C3%BC+%252e.txt").unwrap(), "a b/ü+%2e.txt");
+        assert_eq!(decode("/").unwrap(), "");
+        for bad in ["/../a", "/a/%2e%2E/b", "/./a", "/a%2Fb", "/%00", "/%ff", "/%4", "/%+1", "*"] {
+            assert_eq!(decode(bad), None, "{bad}");
+        }
+    }
+
+    #[test]
+    fn conditions_are_evaluated_in_order() {
+        let check = |method: Method, headers: &[(&str, &str)], expect: Selection| {
+            let request = Request::builder().method(method);
+            let request =
+                headers.iter().fold(request, |all, (name, value)| all.header(*name, *value));
+            assert_eq!(select(&request.body(()).unwrap(), b"\"a\"", 10), expect, "{headers:?}");
+        };
+        let (whole, part) = (Selection::Send(Range::Whole), Selection::Send(Range::Part(2, 10)));
+        let range = ("range", "bytes=2-");
+        check(Method::GET, &[range], part);
+        check(Method::HEAD, &[range], whole);
+        check(Method::GET, &[range, ("if-range", "\"a\"")], part);
+        check(Method::GET, &[range, ("if-range", "W/\"a\"")], whole);
+        check(Method::GET, &[range, ("if-range", "Tue, 01 Jan 2030 00:00:00 GMT")], whole);
+        check(Method::GET, &[range, ("if-none-match", "\"b\", W/\"a\"")], Selection::NotModified);
+        check(Method::HEAD, &[("if-none-match", "*")], Selection::NotModified);
+        check(Method::GET, &[("if-none-match", "\"b\""), ("if-match", "*")], whole);
+        check(
+            Method::GET,
+            &[("if-none-match", "\"a\""), ("if-match", "W/\"a\"")],
+            Selection::Changed,
+        );
+    }
+}

@@ -1,0 +1,90 @@
+//! Reads what a request's host asks for. Each site, preview and service has a host, and so an origin, of its own (W2).
+
+use crate::page::name::Name;
+
+/// What a host below `localhost` stands for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Target {
+    /// `djdns.localhost`.
+    Introduction,
+    /// `LABEL.preview.djdns.localhost`.
+    Preview(String),
+    /// `NAME.localhost`.
+    Name(Name),
+    /// `localhost` itself, or a loopback address. Nothing is served there, because cookies ignore ports.
+    Machine,
+}
+
+/// The target of a host in lower case, on the gateway's own port.
+pub(crate) fn target(host: &str) -> Option<Target> {
+    if ["localhost", "127.0.0.1", "[::1]"].contains(&host) {
+        return Some(Target::Machine);
+    }
+    let name = host.strip_suffix(".localhost")?;
+    if name == "djdns" {
+        return Some(Target::Introduction);
+    }
+    match name.strip_suffix(".djdns") {
+        Some(own) => own.strip_suffix(".preview").map(|label| Target::Preview(label.to_owned())),
+        None => self::name(name).map(Target::Name),
+    }
+}
+
+/// The name in a host. Escapes and wildcards are no part of a host.
+pub(crate) fn name(host: &str) -> Option<Name> {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
+    let mut wire = Vec::with_capacity(host.len() + 2);
+    for label in host.split('.') {
+        let length = u8::try_from(label.len()).ok().filter(|length| *length > 0)?;
+        if !label.bytes().all(is_plain) {
+            return None;
+        }
+        wire.push(length);
+        wire.extend_from_slice(label.as_bytes());
+    }
+    wire.push(0);
+    Name::from_wire(&wire).ok()
+}
+
+/// A name as a host, without the final dot.
+pub(crate) fn of_name(name: &Name) -> String {
+    name.to_string().trim_end_matches('.').to_owned()
+}
+
+/// The URL of a name on the gateway's own port. `None` if a browser cannot ask for this name.
+pub(crate) fn name_url(name: &Name, port: u16) -> Option<String> {
+    let host = format!("{}.localhost", of_name(name));
+    matches!(target(&host), Some(Target::Name(_))).then(|| format!("http://{host}:{port}/"))
+}
+
+/// The URL of the built-in introduction.
+pub(crate) fn introduction_url(port: u16) -> String {
+    format!("http://djdns.localhost:{port}/")
+}
+
+/// The URL of a proposed site.
+pub(crate) fn preview_url(label: &str, port: u16) -> String {
+    format!("http://{label}.preview.djdns.localhost:{port}/")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hosts_have_one_meaning() {
+        let www = Name::parse("www.ourclub").unwrap();
+        assert_eq!(name_url(&www, 8055).unwrap(), "http://www.ourclub.localhost:8055/");
+        assert_eq!(target("www.ourclub.localhost"), Some(Target::Name(www)));
+        assert_eq!(target("djdns.localhost"), Some(Target::Introduction));
+        assert_eq!(target("ab.preview.djdns.localhost"), Some(Target::Preview("ab".to_owned())));
+        assert_eq!(target("[::1]"), Some(Target::Machine));
+        let long = format!("{}.localhost", "a".repeat(64));
+        let foreign = ["www.ourclub", "localhost.example", "a.djdns.localhost", "192.0.2.1", ""];
+        let malformed = [".localhost", "a..b.localhost", "*.a.localhost", "a\\.b.localhost", &long];
+        for host in foreign.into_iter().chain(malformed) {
+            assert_eq!(target(host), None, "{host}");
+        }
+        assert_eq!(name_url(&Name::parse("www.djdns").unwrap(), 1), None);
+    }
+}
