@@ -40,14 +40,32 @@ pub(crate) fn default_routes() -> [Option<Route>; 2] {
     [route_to(libc::AF_INET as u8, &v4), route_to(libc::AF_INET6 as u8, &v6)]
 }
 
-fn route_to(family: u8, destination: &[u8]) -> Option<Route> {
+/// Whether packets to this address stay on this machine: an interface has it, or a local route covers it.
+pub(crate) fn is_local(address: IpAddr) -> bool {
+    /// The offset of `rtm_type` in `struct rtmsg`.
+    const TYPE: usize = 7;
+    let route = match address.to_canonical() {
+        IpAddr::V4(ip) => request_route(libc::AF_INET as u8, &ip.octets()),
+        IpAddr::V6(ip) => request_route(libc::AF_INET6 as u8, &ip.octets()),
+    };
+    route.is_some_and(|route| {
+        matches!(route.get(TYPE), Some(&(libc::RTN_LOCAL | libc::RTN_ANYCAST)))
+    })
+}
+
+/// The kernel's message about the route to an address.
+fn request_route(family: u8, destination: &[u8]) -> Option<Vec<u8>> {
     let mut body = vec![0; ROUTE_BYTES];
     (body[0], body[1]) = (family, destination.len() as u8 * 8);
     body.extend((4 + destination.len() as u16).to_ne_bytes());
     body.extend(libc::RTA_DST.to_ne_bytes());
     body.extend(destination);
-    let routes = request(libc::RTM_GETROUTE, 0, &body).ok()?;
-    let find = |kind| attribute(routes.first()?.get(ROUTE_BYTES..)?, kind);
+    request(libc::RTM_GETROUTE, 0, &body).ok()?.into_iter().next()
+}
+
+fn route_to(family: u8, destination: &[u8]) -> Option<Route> {
+    let route = request_route(family, destination)?;
+    let find = |kind| attribute(route.get(ROUTE_BYTES..)?, kind);
     Some(Route {
         interface: u32::from_ne_bytes(find(libc::RTA_OIF)?.try_into().ok()?),
         gateway: find(libc::RTA_GATEWAY).and_then(ip),

@@ -1,0 +1,279 @@
+//! Rewrites the heads of proxied requests and responses (W5).
+//!
+//! A service sees the address that the visitor used, so its absolute links and its checks of `Origin` work. An origin has
+//! virtual hosts and a certificate for its name, so it sees `https://NAME` whatever the visitor used.
+
+use hyper::{
+    HeaderMap, StatusCode, Uri, Version,
+    header::{self, HeaderName, HeaderValue},
+    http::{request, response},
+};
+
+/// Headers about one connection (RFC 9110 section 7.6.1). Without `Trailer`, hyper sends no trailer fields.
+const HOP_BY_HOP: [&str; 9] = [
+    "connection",
+    "keep-alive",
+    "proxy-authenticate",
+    "proxy-authorization",
+    "proxy-connection",
+    "te",
+    "trailer",
+    "transfer-encoding",
+    "upgrade",
+];
+
+/// Beginnings of the headers in which a proxy describes its client or the original request. Servers trust them.
+const FROM_PROXIES: [&str; 13] = [
+    "cf-connecting-ip",
+    "client-ip",
+    "forwarded",
+    "proxy",
+    "remote-",
+    "true-client-ip",
+    "x-client-ip",
+    "x-cluster-client-ip",
+    "x-forwarded",
+    "x-original-",
+    "x-real-ip",
+    "x-remote-",
+    "x-rewrite-url",
+];
+
+/// Response headers that outlive the records of a name, or that reach other names.
+const LASTING: [&str; 5] =
+    ["alt-svc", "clear-site-data", "expect-ct", "public-key-pins", "strict-transport-security"];
+
+/// The client address that a service is given (RFC 5737). The real one is a loopback address, which many services trust.
+const REMOTE_CLIENT: &str = "192.0.2.1";
+
+/// The address of one request, as the visitor and as the server know it.
+pub(super) struct Addresses {
+    /// `http` or `https`.
+    pub scheme: &'static str,
+    /// The name in the visitor's address, without a final dot.
+    pub host: String,
+    /// What follows the name there, such as `.localhost:8055`. Often empty.
+    pub suffix: String,
+    pub is_service: bool,
+}
+
+impl Addresses {
+    /// The visitor's origin, with another name in it.
+    pub fn visitor_origin(&self, host: &str) -> String {
+        format!("{}://{host}{}", self.scheme, self.suffix)
+    }
+
+    pub fn is_below_localhost(&self) -> bool {
+        self.suffix.starts_with(".localhost")
+    }
+
+    pub fn rewrite_request(&self, head: &mut request::Parts, is_websocket: bool) {
+        head.version = Version::HTTP_11;
+        head.uri = head.uri.path_and_query().cloned().map(Uri::from).unwrap_or_default();
+        head.extensions.clear();
+        let headers = &mut head.headers;
+        remove_hop_by_hop(headers, is_websocket);
+        // The gateway has answered it.
+        headers.remove(header::EXPECT);
+        let claims: Vec<HeaderName> =
+            headers.keys().filter(|name| is_from_proxy(name)).cloned().collect();
+        for name in claims {
+            headers.remove(name);
+        }
+        let (scheme, host, client) = match self.is_service {
+            true => (self.scheme, format!("{}{}", self.host, self.suffix), REMOTE_CLIENT),
+            false => ("https", self.host.clone(), "unknown"),
+        };
+        set(headers, "host", &host);
+        set(headers, "forwarded", &format!("for={client};host=\"{host}\";proto={scheme}"));
+        if self.is_service {
+            set(headers, "x-forwarded-for", client);
+            set(headers, "x-forwarded-host", &host);
+            set(headers, "x-forwarded-proto", scheme);
+            return;
+        }
+        let own = self.visitor_origin(&self.host);
+        for name in ["origin", "referer", "destination"] {
+            let rest = text(headers, name).and_then(|url| url.strip_prefix(own.as_str()));
+            if let Some(rest) = rest.filter(|rest| rest.is_empty() || rest.starts_with('/')) {
+                let url = format!("https://{host}{rest}");
+                set(headers, name, &url);
+            }
+        }
+    }
+
+    /// `is_web_name` says whether the gateway serves a host.
+    pub fn rewrite_response(&self, head: &mut response::Parts, is_web_name: &dyn Fn(&str) -> bool) {
+        head.version = Version::HTTP_11;
+        let headers = &mut head.headers;
+        remove_hop_by_hop(headers, head.status == StatusCode::SWITCHING_PROTOCOLS);
+        for name in LASTING {
+            headers.remove(name);
+        }
+        let cookies = headers.get_all(header::SET_COOKIE).iter();
+        let cookies: Vec<HeaderValue> = cookies.filter_map(without_domain).collect();
+        headers.remove(header::SET_COOKIE);
+        for cookie in cookies {
+            headers.append(header::SET_COOKIE, cookie);
+        }
+        for name in ["location", "content-location"] {
+            if let Some(url) =
+                text(headers, name).and_then(|url| self.for_visitor(url, is_web_name))
+            {
+                set(headers, name, &url);
+            }
+        }
+        // Such as `5; url=https://www.ourclub/next`.
+        let refresh = text(headers, "refresh").and_then(|refresh| refresh.split_once('='));
+        if let Some((delay, url)) = refresh
+            && let Some(url) = self.for_visitor(url, is_web_name)
+        {
+            let refresh = format!("{delay}={url}");
+            set(headers, "refresh", &refresh);
+        }
+    }
+
+    /// The URL by which the visitor reaches what the server means. `None` if it can stay.
+    fn for_visitor(&self, url: &str, is_web_name: &dyn Fn(&str) -> bool) -> Option<String> {
+        let (scheme, rest) = url.split_once("//")?;
+        let scheme = scheme.to_ascii_lowercase();
+        let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
+        let authority = authority.to_ascii_lowercase();
+        let default_port = match scheme.as_str() {
+            "http:" => ":80",
+            "https:" => ":443",
+            "" => "",
+            _ => return None,
+        };
+        let host = authority.strip_suffix(default_port).unwrap_or(&authority).trim_end_matches('.');
+        let is_own =
+            host == self.host || host.strip_prefix(self.host.as_str()) == Some(&self.suffix);
+        let target = match self.is_below_localhost() {
+            // https works for this name, and the server may insist on it.
+            false if is_own && scheme == "https:" => return None,
+            _ if is_own => &self.host,
+            // A service means its own machine, unless it hands an OAuth code to the visitor's program (RFC 8252 section 7.3).
+            _ if self.is_service && is_loopback(host) && !has_code(path) => &self.host,
+            true if is_web_name(host) => host,
+            _ => return None,
+        };
+        Some(format!("{}{path}", self.visitor_origin(target)))
+    }
+}
+
+fn is_loopback(authority: &str) -> bool {
+    let port = |rest: &str| rest.is_empty() || rest.starts_with(':');
+    let hosts = ["localhost", "127.0.0.1", "[::1]", "0.0.0.0"];
+    hosts.iter().any(|host| authority.strip_prefix(host).is_some_and(port))
+}
+
+fn has_code(path: &str) -> bool {
+    path.contains("?code=") || path.contains("&code=")
+}
+
+fn is_from_proxy(name: &HeaderName) -> bool {
+    // CGI and its heirs do not tell `_` from `-`.
+    let name = name.as_str().replace('_', "-");
+    FROM_PROXIES.iter().any(|beginning| name.starts_with(beginning))
+}
+
+fn text<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> {
+    str::from_utf8(headers.get(name)?.as_bytes()).ok()
+}
+
+fn set(headers: &mut HeaderMap, name: &'static str, value: &str) {
+    match HeaderValue::from_str(value) {
+        Ok(value) => headers.insert(name, value),
+        Err(_) => headers.remove(name),
+    };
+}
+
+/// The items of a header that is a list.
+fn items(headers: &HeaderMap, name: HeaderName) -> impl Iterator<Item = &[u8]> {
+    let values = headers.get_all(name).into_iter();
+    values.flat_map(|value| value.as_bytes().split(|byte| *byte == b',')).map(<[u8]>::trim_ascii)
+}
+
+/// Whether a head is part of a WebSocket handshake. Other upgrades, such as `h2c`, would carry requests past the gateway.
+pub(super) fn is_websocket(headers: &HeaderMap) -> bool {
+    items(headers, header::CONNECTION).any(|item| item.eq_ignore_ascii_case(b"upgrade"))
+        && items(headers, header::UPGRADE).any(|item| item.eq_ignore_ascii_case(b"websocket"))
+}
+
+/// Whether a body has a transfer coding that hyper does not undo.
+pub(super) fn has_other_coding(headers: &HeaderMap) -> bool {
+    items(headers, header::TRANSFER_ENCODING).any(|item| !item.eq_ignore_ascii_case(b"chunked"))
+}
+
+fn remove_hop_by_hop(headers: &mut HeaderMap, is_websocket: bool) {
+    if headers.contains_key(header::TRANSFER_ENCODING) {
+        headers.remove(header::CONTENT_LENGTH);
+    }
+    let named =
+        items(headers, header::CONNECTION).filter_map(|name| HeaderName::from_bytes(name).ok());
+    for name in named.collect::<Vec<_>>() {
+        headers.remove(name);
+    }
+    for name in HOP_BY_HOP {
+        headers.remove(name);
+    }
+    if is_websocket {
+        set(headers, "connection", "Upgrade");
+        set(headers, "upgrade", "websocket");
+    }
+}
+
+/// A cookie for its own host alone. With a `Domain`, names that belong to other people would get it too.
+fn without_domain(cookie: &HeaderValue) -> Option<HeaderValue> {
+    let is_domain = |attribute: &[u8]| {
+        let name = attribute.split(|byte| *byte == b'=').next().unwrap_or_default();
+        name.trim_ascii().eq_ignore_ascii_case(b"domain")
+    };
+    let parts = cookie.as_bytes().split(|byte| *byte == b';').enumerate();
+    let kept = parts.filter(|(index, part)| *index == 0 || !is_domain(part)).map(|(_, part)| part);
+    HeaderValue::from_bytes(&kept.collect::<Vec<_>>().join(&b';')).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn addresses(scheme: &'static str, suffix: &str, is_service: bool) -> Addresses {
+        Addresses { scheme, host: "www.club".to_owned(), suffix: suffix.to_owned(), is_service }
+    }
+
+    #[test]
+    fn redirects_stay_reachable() {
+        let check = |addresses: &Addresses, url: &str, expect: Option<&str>| {
+            let rewritten = addresses.for_visitor(url, &|host| host == "shop.club");
+            assert_eq!(rewritten.as_deref(), expect, "{url}");
+        };
+        let local = addresses("http", ".localhost:8055", true);
+        let here = Some("http://www.club.localhost:8055/a?b");
+        for start in ["https://www.club", "HTTP://WWW.club.:80", "//www.club", "http://[::1]:8096"]
+        {
+            check(&local, &format!("{start}/a?b"), here);
+        }
+        check(&local, "https://www.club.localhost:8055/a?b", here);
+        check(&local, "https://shop.club?a", Some("http://shop.club.localhost:8055?a"));
+        let others = ["https://www.club:8443/", "https://www.club.example/", "ftp://www.club/"];
+        let relative = ["/a//www.club/", "/?to=https://www.club/", "http://127.0.0.1:9/?code=1"];
+        others.iter().chain(&relative).for_each(|url| check(&local, url, None));
+        let (secure, plain) = (addresses("https", "", false), addresses("http", "", false));
+        check(&secure, "http://www.club/a", Some("https://www.club/a"));
+        check(&secure, "http://localhost/", None);
+        check(&secure, "https://shop.club/", None);
+        check(&plain, "https://www.club/a", None);
+    }
+
+    #[test]
+    fn cookies_lose_their_domain() {
+        for (cookie, expect) in [
+            ("a=1; Domain=club; Path=/", "a=1; Path=/"),
+            ("a=1;\tdOMAIN =.club;domain=x;Secure", "a=1;Secure"),
+            ("domain=1; Path=/domain=", "domain=1; Path=/domain="),
+        ] {
+            assert_eq!(without_domain(&HeaderValue::from_static(cookie)).unwrap(), expect);
+        }
+    }
+}
