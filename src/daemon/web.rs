@@ -10,21 +10,29 @@ use anyhow::bail;
 use arc_swap::ArcSwap;
 use async_trait::async_trait;
 use bytes::Bytes;
-use hyper::{Request, Response, StatusCode, body::Incoming};
+use hyper::{Response, StatusCode};
 
 use super::{
     handle::DaemonHandle,
+    services,
     sites::{OpenSite, SiteError},
 };
 use crate::{
     dns::{Access, Fetch, Lacking, port_owner, web_names},
-    http::web::{self, Backend, Body, Gateway, Owners, SiteFailure, SiteFiles, Threads, Visitor},
+    http::web::{
+        self, Backend, Body, Gateway, Owners, SiteFailure, SiteFiles, Stream, Threads, Visitor,
+        error_page,
+    },
     id::Id,
     node::Node,
     os::sockets::is_address_missing,
-    page::{name::Name, rdata::SiteRecord},
+    page::{
+        name::Name,
+        rdata::{ServiceRecord, SiteRecord},
+    },
     web::{
-        Lookup, WebName,
+        Lookup, WebName, host,
+        service::Target,
         site::{File, Index},
     },
 };
@@ -140,13 +148,23 @@ impl Backend for NodeBackend {
         Ok(site)
     }
 
-    async fn forward(
+    async fn open_service(
         &self,
-        request: Request<Incoming>,
+        record: &ServiceRecord,
         name: &WebName,
         visitor: &Visitor,
-    ) -> Response<Body> {
-        forward::forward(&self.node, &self.daemon, request, name, visitor).await
+    ) -> Result<Box<dyn Stream>, Box<Response<Body>>> {
+        let caller = services::caller(&self.node, visitor.peer, visitor.local);
+        let target = Target { node: record.node, page: name.page, name: name.name.clone() };
+        match services::open(&self.node, self.daemon.peers_handle(), target, caller).await {
+            Ok(stream) => Ok(Box::new(stream)),
+            Err(error) => {
+                let status = StatusCode::from_u16(error.http_status());
+                let text = format!("{}\n{}", web::sentence(&error.to_string()), error.advice());
+                let title = format!("{} cannot be opened", host::of_name(&name.name));
+                Err(Box::new(error_page(status.unwrap_or(StatusCode::BAD_GATEWAY), &title, &text)))
+            }
+        }
     }
 
     fn save_owners(&self, owners: &Owners) {

@@ -1,7 +1,8 @@
 //! The web gateway: serves the sites and services that pages name to the browsers of this machine (W2).
 //!
 //! It has listeners of its own, without any route of the daemon's HTTP server. [`gateway`] accepts connections, [`router`]
-//! looks up each request's host, [`files`] serves sites, and [`isolation`] keeps origins apart.
+//! looks up each request's host, [`files`] serves sites, [`proxy`] passes requests to servers, and [`isolation`] keeps
+//! origins apart.
 
 mod backend;
 mod body;
@@ -12,8 +13,10 @@ mod gateway;
 mod introduction;
 mod isolation;
 mod media_types;
+mod origin;
 mod owners;
 mod pages;
+mod proxy;
 mod router;
 mod visitor;
 
@@ -21,5 +24,5 @@ pub(crate) use backend::{Backend, SiteFailure, SiteFiles};
 pub(crate) use body::{Body, BodyError, full};
 pub(crate) use gateway::{Gateway, Threads, bind};
 pub(crate) use owners::Owners;
-pub(crate) use pages::error_page;
+pub(crate) use pages::{error_page, sentence};
 pub(crate) use visitor::{Scheme, Stream, Visitor};

@@ -4,12 +4,19 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use hyper::{Request, Response, StatusCode, body::Incoming};
+use hyper::{Response, StatusCode};
 
-use super::{body::Body, owners::Owners, visitor::Visitor};
+use super::{
+    body::Body,
+    owners::Owners,
+    visitor::{Stream, Visitor},
+};
 use crate::{
     id::Id,
-    page::{name::Name, rdata::SiteRecord},
+    page::{
+        name::Name,
+        rdata::{ServiceRecord, SiteRecord},
+    },
     web::{
         Lookup, WebName,
         site::{File, Index},
@@ -37,13 +44,13 @@ pub(crate) trait Backend: Send + Sync + 'static {
     /// Opens a version of a site, and fetches its index if necessary.
     async fn open_site(&self, record: &SiteRecord) -> Result<Arc<dyn SiteFiles>, SiteFailure>;
 
-    /// Passes a request on to a service or an origin.
-    async fn forward(
+    /// Opens a stream to the service of a name, with the rights of this visitor (W4). The error is a page for the visitor.
+    async fn open_service(
         &self,
-        request: Request<Incoming>,
+        record: &ServiceRecord,
         name: &WebName,
         visitor: &Visitor,
-    ) -> Response<Body>;
+    ) -> Result<Box<dyn Stream>, Box<Response<Body>>>;
 
     /// Stores the pages of the visited hosts. May block.
     fn save_owners(&self, owners: &Owners);

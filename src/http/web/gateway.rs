@@ -8,7 +8,7 @@ use std::{
     thread,
 };
 
-use hyper::{server::conn::http1, service::service_fn};
+use hyper::{Request, body::Incoming, server::conn::http1, service::service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::{
@@ -20,6 +20,7 @@ use super::{
     backend::Backend,
     connection::{Connection, Connections, TrackedBody},
     owners::Owners,
+    proxy::KeptConnection,
     router::{Naming, Router},
     visitor::{Scheme, Stream, Visitor},
 };
@@ -127,8 +128,10 @@ impl Gateway {
 async fn converse(router: Arc<Router>, connection: Connection, visitor: Visitor, naming: Naming) {
     let activity = connection.activity.clone();
     let (router, visitor, activity) = (&router, &visitor, &activity);
-    let service = service_fn(move |request| {
+    let kept = KeptConnection::default();
+    let service = service_fn(move |mut request: Request<Incoming>| {
         activity.begin_request();
+        request.extensions_mut().insert(kept.clone());
         async move {
             let response = router.answer(request, visitor, naming).await;
             Ok::<_, Infallible>(TrackedBody::wrap(response, activity.clone()))

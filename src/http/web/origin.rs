@@ -17,14 +17,14 @@ use tokio::{
 };
 use tokio_rustls::TlsConnector;
 
-use super::{body::Body, host::of_name, pages::error_page, visitor::Stream};
+use super::{body::Body, pages::error_page, visitor::Stream};
 use crate::{
     limits::{
         ORIGIN_ADDRESSES_MAX, ORIGIN_ATTEMPT_DELAY, ORIGIN_CONNECT_TIMEOUT, ORIGIN_KEEPALIVE,
     },
     os,
     page::name::Name,
-    web::{Origin, origin::is_never_remote},
+    web::{Origin, host::of_name, origin::is_never_remote},
 };
 
 const HTTPS_PORT: u16 = 443;

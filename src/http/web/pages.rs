@@ -35,6 +35,13 @@ pub(crate) fn error_page(status: StatusCode, title: &str, text: &str) -> Respons
     response
 }
 
+/// An error message as a sentence.
+pub(crate) fn sentence(message: &str) -> String {
+    let mut letters = message.trim_end_matches('.').chars();
+    let first: String = letters.next().into_iter().flat_map(char::to_uppercase).collect();
+    format!("{first}{}.", letters.as_str())
+}
+
 /// A paragraph in which text between backticks is code.
 pub(super) fn paragraph(line: &str) -> Markup {
     html! {

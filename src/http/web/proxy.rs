@@ -24,7 +24,7 @@ use headers::Addresses;
 use super::{
     backend::Backend,
     body::{Body, BodyError, full},
-    host, origin,
+    origin,
     pages::error_page,
     visitor::{Stream, Visitor},
 };
@@ -32,7 +32,7 @@ use crate::{
     limits::{PROXY_RESPONSE_TIMEOUT, PROXY_TUNNEL_BUFFER_BYTES},
     mutex::lock,
     page::name::Name,
-    web::{Destination, Lookup, WebName},
+    web::{Destination, Lookup, WebName, host},
 };
 
 /// Where a request goes, and who sent it.
@@ -147,7 +147,7 @@ impl Route<'_> {
     async fn connect(&self) -> Result<Box<dyn Stream>, Box<Response<Body>>> {
         match &self.name.destination {
             Destination::Service(service) => {
-                self.backend.open_service(service.node, self.name, self.visitor).await
+                self.backend.open_service(service, self.name, self.visitor).await
             }
             Destination::Origin(found) => origin::connect(self.host, &self.name.name, found).await,
             Destination::Site(_) => {

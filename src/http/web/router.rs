@@ -15,7 +15,8 @@ use super::{
     cache::{self, Cache},
     files, introduction, isolation,
     owners::{self, Owners},
-    pages::error_page,
+    pages::{error_page, sentence},
+    proxy::{self, Route},
     visitor::Visitor,
 };
 use crate::{
@@ -103,7 +104,8 @@ impl Router {
                 if must_clear {
                     request.headers_mut().remove(header::COOKIE);
                 }
-                let mut response = self.backend.forward(request, &found, visitor).await;
+                let route = Route { backend: &*self.backend, host: &name, name: &found, visitor };
+                let mut response = Box::pin(proxy::forward(request, &route)).await;
                 if is_confined {
                     isolation::remove_reporting(response.headers_mut());
                     isolation::confine(response.headers_mut());
@@ -309,7 +311,5 @@ fn site_failure(SiteFailure { status, reason, advice }: &SiteFailure) -> Respons
         StatusCode::GATEWAY_TIMEOUT => "This site is not here yet",
         _ => "This site cannot be shown",
     };
-    let mut letters = reason.trim_end_matches('.').chars();
-    let first: String = letters.next().into_iter().flat_map(char::to_uppercase).collect();
-    error_page(*status, title, &format!("{first}{}.\n{advice}", letters.as_str()))
+    error_page(*status, title, &format!("{}\n{advice}", sentence(reason)))
 }
