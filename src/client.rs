@@ -9,6 +9,7 @@
 //! | look up a name | [`Client::resolve`], [`Client::explain`] |
 //! | begin with friends | [`Client::found`], [`Client::join`], [`Client::admit`], [`Client::host`] |
 //! | change names | [`Client::propose`], [`Client::vote`], [`Client::proposals`], [`Client::inbox`] |
+//! | keep a name current | [`Client::claim_name`], [`Client::follow_name`], [`Client::release_name`] |
 //! | follow a page | [`Client::trust_page`], [`Client::page`], [`Client::watch_page`] |
 //! | look after the node | [`Client::status`], [`Client::peers`], [`Client::keys`] |
 //!
@@ -78,6 +79,7 @@ mod lookup;
 mod maintenance;
 mod monitoring;
 pub mod music;
+mod names;
 mod options;
 pub(crate) mod pages;
 pub(crate) mod parse;
@@ -151,6 +153,9 @@ pub use vote::Tally;
 #[doc(inline)]
 pub use crate::{control::report::Power, governance::ballot::Choice};
 
+#[doc(inline)]
+pub use crate::control::names::{ClaimState, FollowedName, Scope};
+
 pub use agents::{
     Agent, AgentOffer, AgentOptions, AgentProgram,
     messages::{AgentMessage, Delivery, DeliveryState, Mailbox},
@@ -163,6 +168,7 @@ pub use configuration::{ConfigCheck, EffectiveConfig, Setting};
 pub use keys::actions::{Identity, SecretText};
 pub use lookup::{AnswerRecord, AnswerStatus, Explanation, ProvenPage, Resolution, ResponseCode};
 pub use monitoring::{Log, LogLevel, LogLine, Stats};
+pub use names::{Claim, ClaimOptions, ClaimedName, Release, ReleaseOptions};
 pub use peers::{Connected, Peer, Peers};
 pub use status::Status;
 pub use system::{

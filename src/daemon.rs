@@ -42,6 +42,7 @@ mod attached;
 pub mod certificate;
 mod console;
 mod content;
+mod follower;
 pub mod handle;
 mod hours;
 mod http;
@@ -282,6 +283,7 @@ pub(crate) fn serve_with(
         std::thread::spawn(move || server::serve(&control, &mut new_session));
         agents::start(node, &started_peers)
             .context("cannot start the background work that runs agents' tasks")?;
+        tokio::spawn(follower::run(node.clone(), started_peers.clone()));
         let host = node.clone();
         std::thread::spawn(move || seal_when_due(&host));
         let (loaded, notified) = (node.clone(), daemon.clone());

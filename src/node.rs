@@ -40,6 +40,7 @@ use crate::{
 };
 
 pub(crate) mod add_page;
+pub(crate) mod addresses;
 pub mod agents;
 pub(crate) mod anchors;
 mod announced;
@@ -51,9 +52,11 @@ pub(crate) mod damage;
 mod deprecated;
 pub(crate) mod dht_memory;
 pub(crate) mod directory;
+mod entry_index;
 pub mod env;
 pub(crate) mod export_snapshot;
 pub mod follow_policy;
+pub(crate) mod follower;
 pub(crate) mod forks;
 pub mod freshness;
 pub(crate) mod import;
@@ -140,6 +143,9 @@ pub struct Node {
     /// Secrets for dynamic updates (U2).
     credentials: updater::credentials::Cached,
     name_keys: name_keys::Cached,
+    pub(crate) follower: follower::Follower,
+    addresses: addresses::Cached,
+    subpages: retention::subpages::Subpages,
     dht_memory: dht_memory::Cached,
     /// Agents of this node, and messages for others.
     pub(crate) agents: agents::AgentRoom,
@@ -307,6 +313,9 @@ impl Node {
             announced: announced::Announced::default(),
             credentials: updater::credentials::Cached::default(),
             name_keys: name_keys::Cached::default(),
+            follower: follower::Follower::default(),
+            addresses: addresses::Cached::default(),
+            subpages: retention::subpages::Subpages::default(),
             dht_memory: dht_memory::Cached::default(),
             agents: agents::AgentRoom::default(),
             loading,

@@ -34,6 +34,7 @@ use crate::{
 };
 
 mod ability;
+mod address_evidence;
 mod agents;
 mod calling;
 mod candidates;
@@ -69,6 +70,7 @@ mod retention;
 mod routes;
 pub mod sightings;
 pub mod sockets;
+mod subpages;
 mod symmetric_router;
 
 use duplicate_key::DuplicateKeys;
@@ -140,6 +142,7 @@ struct Shared {
     /// Wakes the check whether all pages fit.
     page_added: Notify,
     changed_pages: petition_delivery::ChangedPages,
+    subpages: subpages::SubpageFetcher,
 }
 
 /// Facts reported by the sync engine, with a condition variable for changes.
@@ -208,6 +211,7 @@ impl Peers {
             reported: Reported::default(),
             page_added: Notify::new(),
             changed_pages: petition_delivery::ChangedPages::default(),
+            subpages: subpages::SubpageFetcher::default(),
         });
         let network = {
             let _inside = runtime.enter();
@@ -294,6 +298,7 @@ impl Shared {
         let runtime = self.runtime.clone();
         runtime.spawn(self.clone().exchange_mail());
         runtime.spawn(self.clone().maintain_relaying());
+        runtime.spawn(self.clone().keep_subpages());
         runtime.spawn(last_heard::keep_asking(self.me.clone()));
         runtime.spawn(async move { self.deliver_petitions().await });
     }
@@ -347,6 +352,7 @@ impl Shared {
             Event::Ready { page } => {
                 tracing::info!(page = %page.short(), "page fetched");
                 self.missing().found(&page);
+                self.subpages.due.notify_one();
                 self.page_added.notify_one();
                 self.update_facts(|facts| {
                     facts.given_up.remove(&page);
@@ -356,6 +362,7 @@ impl Shared {
             Event::GaveUp { page, why } => {
                 tracing::info!(page = %page.short(), "page cannot be fetched: {why}");
                 self.missing().failed(&page, system::ticks());
+                self.subpage_failed(page);
                 self.update_facts(|facts| remember(&mut facts.given_up, page, why));
             }
             Event::Stuck { page, why } => {

@@ -37,7 +37,7 @@ pub struct Backup {
     /// The new file, which only you can read; `-` is standard output
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Include your keys as they are stored, the node key, and the password for music players
+    /// Include your keys as they are stored, the node key, the keys of claimed names, and the password for music players
     #[arg(long)]
     keys: bool,
     /// Leave out the music

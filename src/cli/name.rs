@@ -5,6 +5,7 @@ use clap::{Args, Subcommand};
 use super::context::Context;
 use crate::client::Result;
 
+mod claims;
 mod recipes;
 mod secret;
 
@@ -18,6 +19,10 @@ pub struct NameCommand {
 
 #[derive(Subcommand)]
 enum Action {
+    Claim(claims::Claim),
+    List(claims::List),
+    Follow(claims::Follow),
+    Release(claims::Release),
     Secret(secret::Secret),
     Secrets(secret::Secrets),
     Revoke(secret::Revoke),
@@ -26,6 +31,10 @@ enum Action {
 impl NameCommand {
     pub fn run(self, context: &mut Context) -> Result<()> {
         match self.action {
+            Action::Claim(claim) => claim.run(context),
+            Action::List(list) => list.run(context),
+            Action::Follow(follow) => follow.run(context),
+            Action::Release(release) => release.run(context),
             Action::Secret(secret) => secret.run(context),
             Action::Secrets(secrets) => secrets.run(context),
             Action::Revoke(revoke) => revoke.run(context),

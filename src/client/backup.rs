@@ -38,7 +38,7 @@ use crate::{
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct BackupOptions {
-    /// Include the identity keys as they are stored, the node key, and the password for music players.
+    /// Include the identity keys as they are stored, the node key, the name keys, and the password for music players.
     pub keys: bool,
     /// Leave out the music.
     pub no_music: bool,

@@ -176,6 +176,18 @@ impl Client {
         }
     }
 
+    /// Sends a petition for any edit of the records at `owner`.
+    pub(crate) fn request_edit(
+        &mut self,
+        page: &str,
+        owner: Owner,
+        key: SecretKey,
+        message: &str,
+        edit: &dyn Fn(&mut entry::Sets) -> Result<()>,
+    ) -> Result<Petition> {
+        Petitioner { page, key, message }.submit(self, owner, edit)
+    }
+
     /// Refuses a petition, as a participant of its page. `id` is its id, or the first six or more digits.
     ///
     /// # Errors

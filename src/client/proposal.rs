@@ -28,7 +28,7 @@ pub struct Proposal {
     pub name: Option<String>,
     /// The change in one line.
     pub summary: String,
-    /// The records. A line starts with `-` (removed), `+` (added) or two spaces (unchanged).
+    /// The records. A line starts with `-` (removed), `+` (added) or two spaces (unchanged, or a note).
     pub diff: Vec<String>,
     /// How far the proposal is.
     pub state: ProposalState,

@@ -8,6 +8,7 @@ use super::{
 };
 use crate::{
     control::{
+        names::DIFF_NOTE,
         report::{BatchChange, BatchReport, OperationReport, PetitionReport, Power, ROSTER},
         states::{OperationState, state_text},
     },
@@ -215,10 +216,11 @@ pub fn signature(keys: &[OwnKey]) -> Markup {
 
 /// The removed and added records.
 pub fn diff(lines: &[String]) -> Markup {
+    let notes: Vec<&str> = lines.iter().filter_map(|line| line.strip_prefix(DIFF_NOTE)).collect();
     html! {
         @if !lines.is_empty() {
             ul .diff {
-                @for line in lines {
+                @for line in lines.iter().filter(|line| !line.starts_with(DIFF_NOTE)) {
                     @match line.as_bytes().first() {
                         Some(b'-') => li .gone { span .sign aria-label="removed" { "−" } code { (plain(line[1..].trim_start())) } },
                         Some(b'+') => li .new { span .sign aria-label="added" { "+" } code { (plain(line[1..].trim_start())) } },
@@ -226,6 +228,9 @@ pub fn diff(lines: &[String]) -> Markup {
                     }
                 }
             }
+        }
+        @if !notes.is_empty() {
+            p .notice { @for note in &notes { (sentence(note)) br; } }
         }
     }
 }

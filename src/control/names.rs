@@ -1,6 +1,24 @@
 //! Requests and responses of `djdns name`: names that this machine keeps current (U1).
 
+use std::net::IpAddr;
+
 use serde::{Deserialize, Serialize};
+
+use super::{report::PetitionReport, request::PageSelector, states::PetitionState};
+use crate::{id::Id, key::RawKey, page::name::Name};
+
+/// The start of a line in a diff that explains the change, and is not a record.
+pub(crate) const DIFF_NOTE: &str = "  note: ";
+
+impl PetitionReport {
+    /// Whether the petition requests a link to this page, and no participant has decided yet.
+    pub(crate) fn awaits_link_to(&self, page: &Id) -> bool {
+        let state = PetitionState::parse(&self.state);
+        let link = format!(" PAGE {page}");
+        matches!(state, Some(PetitionState::OnItsWay | PetitionState::Waiting))
+            && self.diff.iter().any(|line| line.starts_with('+') && line.contains(&link))
+    }
+}
 
 /// Which addresses of this machine a name follows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -11,4 +29,63 @@ pub enum Scope {
     Public,
     /// The addresses of this machine in its local network.
     Lan,
+}
+
+/// A request about claimed names.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum NameRequest {
+    /// Founds a page with a new name key, or finishes an earlier claim. The page is to be linked from `parent`. Without
+    /// a parent it is trusted for its name.
+    Claim { name: Name, parent: Option<PageSelector> },
+    /// All claimed names.
+    List,
+    /// Deletes a name key. The response has the name as it was before.
+    Release { name: Name },
+    /// Lets a name follow this machine's addresses. `None` stops that.
+    Follow { name: Name, scope: Option<Scope> },
+}
+
+/// A name whose page has a name key on this machine.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ClaimReport {
+    pub name: Name,
+    pub page: Id,
+    pub key: RawKey,
+    pub state: ClaimState,
+    /// The page directly above the name, if it is on this machine.
+    pub parent: Option<Id>,
+    /// The open proposal that would link the page.
+    pub proposal: Option<Id>,
+    pub followed: Vec<FollowedName>,
+    /// Why this machine cannot change the page.
+    pub trouble: Option<String>,
+}
+
+/// Whether a claimed name resolves to its page.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum ClaimState {
+    /// The page above links the page.
+    Granted,
+    /// This machine trusts the page for its name.
+    Trusted,
+    /// A proposal or a petition for the link is open.
+    Waiting,
+    /// The link was refused, removed, or never proposed.
+    NotGranted,
+}
+
+/// A name that follows this machine's addresses.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct FollowedName {
+    /// The name.
+    pub name: Name,
+    /// Which addresses it follows.
+    pub scope: Scope,
+    /// The addresses in its records.
+    pub addresses: Vec<IpAddr>,
+    /// Why the records may be out of date.
+    pub trouble: Option<String>,
 }

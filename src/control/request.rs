@@ -161,6 +161,8 @@ pub enum Request {
     Secret(SecretRequest),
     /// The address of the web gateway. Fails if it has nothing to show for `name`.
     Gateway { name: Option<Name> },
+    /// A request about claimed names. The response is [`Answer::Claims`].
+    Name(super::names::NameRequest),
 }
 
 /// The answer to a request.
@@ -274,6 +276,7 @@ pub enum Answer {
     Admissions(Admissions),
     Secret(SecretAnswer),
     Gateway(GatewayReport),
+    Claims(Vec<super::names::ClaimReport>),
 }
 
 /// The settings to change (see [`Request::Follow`]). `None` keeps a setting.

@@ -72,7 +72,7 @@ pub fn kept(kept: Kept) -> String {
         Kept::Used => "a user of this machine is a participant",
         Kept::Wished => "a user of this machine ran `djdns page follow` for it",
         Kept::Brought => "it was created or imported here",
-        Kept::Way => "it links to another stored page",
+        Kept::Way => "it links to another stored page, or is a small subpage of a hosted page",
         Kept::Asked => {
             return format!(
                 "it was fetched for a DNS query. It is removed after {} days without queries, or to free space. \

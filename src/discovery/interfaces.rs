@@ -42,6 +42,18 @@ pub(crate) fn public_ipv6(listening: &[SocketAddr], interface: u32) -> Option<So
     addresses.find(|address| is_there(address) && is_global(address.ip()))
 }
 
+/// The interface addresses that a name can have, the best first: those of the default route, and the longest lasting.
+///
+/// Leaves out link-local and deprecated addresses, and bridges for containers.
+pub(crate) fn lasting_addresses() -> Vec<IpAddr> {
+    let mut locals = local_addresses();
+    locals.retain(|local| {
+        rank(&local.ip) < ELSEWHERE && local.link != Link::Guests && local.age != Age::Deprecated
+    });
+    locals.sort_by_key(|local| (local.link, local.age, local.ip));
+    locals.iter().map(|local| local.ip).collect()
+}
+
 /// An address of an interface.
 #[derive(Clone, Copy)]
 struct Local {

@@ -1,6 +1,40 @@
 //! Limits of claimed names, of names that follow an address, and of subpages that hosts keep.
 
+use std::time::Duration;
+
+use super::{ASKED_BYTES_MAX, KIB, MIB, WANTS_MAX};
+
 /// Name keys of one node (choice: a home has a few names; each costs a page and its seals).
 pub(crate) const NAME_KEYS_MAX: usize = 256;
 /// Names of one page that follow this machine's addresses (choice: more names are aliases).
 pub(crate) const FOLLOWED_NAMES_MAX: usize = 16;
+/// Seconds between two seals of a name key's page (choice: its node seals alone, and may be switched off soon after a change).
+pub(crate) const NAME_SEAL_INTERVAL_SECONDS: u32 = 1;
+/// The TTL of followed addresses, and of negative answers of a name key's page (choice: as at providers of dynamic DNS).
+pub(crate) const FOLLOW_TTL_SECONDS: u32 = 60;
+/// How long an address family is missing before its record is removed (choice: DHCP and router advertisements take seconds).
+pub(crate) const FOLLOW_ABSENCE: Duration = Duration::from_secs(30);
+/// The pause before a failed change of a followed name is retried (choice).
+pub(crate) const FOLLOW_RETRY: Duration = Duration::from_secs(30);
+
+/// Addresses that this machine has lost, and how long each is remembered (choice: a month of daily changes).
+pub(crate) const LOST_ADDRESSES_MAX: usize = 64;
+pub(crate) const LOST_ADDRESS_LIFE: Duration = Duration::from_secs(30 * 86_400);
+/// Names with a lost address that the status lists (choice: a screen).
+pub(crate) const LOST_NAMES_LISTED: usize = 8;
+
+/// Subpages that a host keeps, for all its pages together (choice: a quarter of the pages that are searched at one time).
+pub(crate) const KEPT_SUBPAGES_MAX: usize = 64;
+/// Bytes of a kept subpage's state (choice: about 2,000 names).
+pub(crate) const KEPT_SUBPAGE_BYTES_MAX: u64 = 256 * KIB as u64;
+/// Bytes of its log (choice: all kept subpages fit into half of the space for fetched pages).
+pub(crate) const KEPT_SUBPAGE_LOG_BYTES_MAX: u64 = 8 * MIB as u64;
+/// The links of one page among which the kept subpages are chosen (choice: reading them takes a millisecond).
+pub(crate) const SUBPAGE_LINKS_MAX: usize = 1024;
+/// The pause before a subpage that was too large or invalid is requested again (choice).
+pub(crate) const SUBPAGE_RETRY: Duration = Duration::from_secs(6 * 3600);
+/// The least time between two choices of kept subpages (choice: a busy page changes many times a second).
+pub(crate) const SUBPAGE_REST: Duration = Duration::from_secs(1);
+
+const _: () = assert!(KEPT_SUBPAGES_MAX < WANTS_MAX);
+const _: () = assert!(KEPT_SUBPAGES_MAX as u64 * KEPT_SUBPAGE_LOG_BYTES_MAX < ASKED_BYTES_MAX);

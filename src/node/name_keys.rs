@@ -4,21 +4,32 @@
 
 use std::{
     collections::BTreeMap,
-    sync::{Arc, Mutex},
+    sync::{Arc, Mutex, MutexGuard},
 };
 
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use super::{Node, sentence};
+use super::{Node, log::replay::PageLog, sentence};
 use crate::{
-    control::{names::Scope, request::Failure},
-    governance::statement::{Body, Statement, StatementRefusal},
+    control::{names::Scope, request::Failure, shell_word::typed_page},
+    governance::{
+        Governance,
+        presence::Presence,
+        speakers::OLD_NODE_LOST,
+        statement::{Body, Statement, StatementRefusal},
+    },
     id::Id,
     key::{PublicKey, SecretKey},
-    limits::NOTE_BYTES_MAX,
+    limits::*,
     mutex::lock,
-    page::{codec, entry::Rdata, name::Name},
+    page::{
+        codec,
+        entry::{Entry, Rdata, RecordSets},
+        genesis::{Genesis, Parameters, RawGenesis},
+        name::{Name, Owner},
+        roster_rows,
+    },
     store::StoreError,
 };
 
@@ -73,9 +84,14 @@ struct Row {
 
 type Keys = BTreeMap<Id, Arc<NameKey>>;
 
-/// The name keys of a node; `None` before the file is read. Lock nothing else of the node while this is locked.
+/// The name keys of a node.
 #[derive(Default)]
-pub(super) struct Cached(Mutex<Option<Keys>>);
+pub(super) struct Cached {
+    /// `None` before the file is read. Lock nothing else of the node while this is locked.
+    keys: Mutex<Option<Keys>>,
+    /// See [`NameKeys::claiming`].
+    claiming: Mutex<()>,
+}
 
 /// Creates, stores and finds the name keys of a node.
 #[derive(Clone, Copy)]
@@ -89,7 +105,7 @@ impl Node {
     }
 }
 
-impl NameKeys<'_> {
+impl<'a> NameKeys<'a> {
     /// The name key of a page. `None` also if the file cannot be read, which [`NameKeys::list`] reports.
     pub(crate) fn get(&self, page: &Id) -> Option<Arc<NameKey>> {
         self.with_keys(|keys| Ok(keys.get(page).cloned())).ok()?
@@ -112,11 +128,163 @@ impl NameKeys<'_> {
         Ok(above.max_by_key(|key| key.name.wire().len()))
     }
 
+    /// A lock for the steps of a claim or a release, so that no name gets two keys. Take it before any other lock.
+    pub(crate) fn claiming(&self) -> MutexGuard<'a, ()> {
+        lock(&self.node.name_keys.claiming)
+    }
+
+    /// Founds a page whose only participant is a new name key. `apex` are the first records at the page's own name.
+    ///
+    /// # Errors
+    /// [`Failure`], and neither the page nor the key is stored.
+    pub(crate) fn found(&self, name: &Name, apex: RecordSets) -> Result<Arc<NameKey>, Failure> {
+        let node = self.node;
+        if self.list()?.len() >= NAME_KEYS_MAX {
+            return Err(Failure::refused(format!(
+                "this machine has claimed {NAME_KEYS_MAX} names, which is the limit\n\
+                 Use names below a claimed name, or free a place with `djdns name release`"
+            )));
+        }
+        let secret = SecretKey::from_seed(&Zeroizing::new(node.random()));
+        let parameters = Parameters {
+            seal_interval: NAME_SEAL_INTERVAL_SECONDS,
+            soft_ttl_max: FOLLOW_TTL_SECONDS,
+            open_operations_max: OPEN_OPERATIONS_MAX,
+            ..Parameters::default()
+        };
+        let (roster, salt) = (roster_rows([(secret.public(), 1)]), Id::from_bytes(node.random()));
+        let genesis = RawGenesis::new(name.clone(), roster, parameters, node.now(), salt);
+        let mut log = PageLog::default();
+        log.raw.genesis = Genesis::admit(genesis).map_err(Failure::refused)?.encode();
+        log.raw.entries.extend((!apex.is_empty()).then(|| Entry::initial(Owner::apex(), apex)));
+        let page = node.found_page(log, &mut |_, _, _| {})?.page().id();
+        let key = Arc::new(NameKey { page, name: name.clone(), secret, followed: BTreeMap::new() });
+        let stored = self.change(&|keys| {
+            keys.insert(page, key.clone());
+            Ok(())
+        });
+        if stored.is_err() {
+            // Without its key the page could never change.
+            let _ = node.retention().remove_page(&page);
+        }
+        stored.map(|()| key)
+    }
+
+    /// Names this node as the node that seals a key's page (G6). Another node that was named before counts as lost.
+    ///
+    /// # Errors
+    /// If the page is missing, or this node has no usable key.
+    pub(crate) fn host(&self, key: &NameKey) -> Result<(), Failure> {
+        let (page, author) = (self.page_of(key).map_err(Failure::refused)?, key.public());
+        let own = self.node.nameable_key().ok_or_else(|| {
+            Failure::refused("this node has no usable key, so it cannot seal. See `djdns status`")
+        })?;
+        let named = named_node(&page, key);
+        if named == Some(own) {
+            return Ok(());
+        }
+        let presence = Presence {
+            node: vec![own.raw()],
+            beacons: named.map(|_| OLD_NODE_LOST.to_owned()).into_iter().collect(),
+            ..Presence::new(author.raw(), page.next_presence(&author).max(self.node.milliseconds()))
+        };
+        self.node.submit(&[key.sign(Body::Presence(presence)).map_err(Failure::refused)?])
+    }
+
+    /// The page of a key, if this node seals it. After a restore, two machines may have the key.
+    ///
+    /// # Errors
+    /// Why this machine must not change the page, and what to do.
+    pub(crate) fn own_page(&self, key: &NameKey) -> Result<Governance, String> {
+        let page = self.page_of(key)?;
+        if named_node(&page, key) == Some(self.node.key()) {
+            return Ok(page);
+        }
+        let is_whole = self.node.anchors().get(&key.name) == Some(&key.page);
+        Err(format!(
+            "this machine has the key of {0}, but another node seals its page\n\
+             If that node never runs again, move the name here: `djdns name claim {1}{0}`",
+            typed_page(&key.name),
+            if is_whole { "--page " } else { "" }
+        ))
+    }
+
+    fn page_of(&self, key: &NameKey) -> Result<Governance, String> {
+        self.node.page(&key.page).ok_or_else(|| {
+            format!(
+                "the page of the claimed name {0} is missing or damaged\n\
+                 Fetch it with `djdns page join {0} {1}`, or give it up with `djdns name release {0}`",
+                typed_page(&key.name),
+                key.page
+            )
+        })
+    }
+
+    /// Lets a name of a key's page follow this machine's addresses, or stops that.
+    ///
+    /// # Errors
+    /// If the page has [`FOLLOWED_NAMES_MAX`] followed names, or the disk fails.
+    pub(crate) fn follow(
+        &self,
+        page: &Id,
+        name: &Name,
+        scope: Option<Scope>,
+    ) -> Result<(), Failure> {
+        self.change(&|keys| {
+            let key = keys.get_mut(page).map(Arc::make_mut);
+            let key = key.ok_or_else(|| Failure::not_found(format!("{name} was released")))?;
+            match scope {
+                Some(scope) => key.followed.insert(name.clone(), scope),
+                None => key.followed.remove(name),
+            };
+            if key.followed.len() > FOLLOWED_NAMES_MAX {
+                return Err(Failure::refused(format!(
+                    "{FOLLOWED_NAMES_MAX} names of {} follow this machine's addresses, which is the limit\n\
+                     Give further names a CNAME record, or follow a wildcard name",
+                    key.name
+                )));
+            }
+            Ok(())
+        })
+    }
+
+    /// Deletes the name key of a page, durably.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    pub(crate) fn remove(&self, page: &Id) -> Result<(), Failure> {
+        self.change(&|keys| {
+            keys.remove(page);
+            Ok(())
+        })
+    }
+
+    /// Changes a copy of the keys, stores it, and only then uses it.
+    fn change(&self, edit: &dyn Fn(&mut Keys) -> Result<(), Failure>) -> Result<(), Failure> {
+        self.with_keys(|keys| {
+            let mut changed = keys.clone();
+            edit(&mut changed)?;
+            let row = |key: &Arc<NameKey>| Row {
+                page: key.page,
+                name: key.name.clone(),
+                seed: Rdata(key.secret.seed().into()),
+                followed: (key.followed.iter())
+                    .map(|(name, scope)| (name.clone(), u8::from(*scope == Scope::Lan)))
+                    .collect(),
+            };
+            let rows: Vec<Row> = changed.values().map(row).collect();
+            let bytes = Zeroizing::new(codec::encode(&rows));
+            self.node.store.set_name_keys(&bytes).map_err(sentence)?;
+            *keys = changed;
+            Ok(())
+        })
+    }
+
     fn with_keys<T>(
         &self,
         call: impl FnOnce(&mut Keys) -> Result<T, Failure>,
     ) -> Result<T, Failure> {
-        let mut cached = lock(&self.node.name_keys.0);
+        let mut cached = lock(&self.node.name_keys.keys);
         match &mut *cached {
             Some(keys) => call(keys),
             empty => call(empty.insert(self.read()?)),
@@ -146,4 +314,9 @@ impl NameKeys<'_> {
         };
         rows.into_iter().map(key).collect::<Option<Keys>>().ok_or_else(damaged)
     }
+}
+
+/// The node that a key's newest presence names.
+fn named_node(page: &Governance, key: &NameKey) -> Option<PublicKey> {
+    page.presence(&key.public()).and_then(Statement::as_presence).and_then(Presence::node)
 }

@@ -27,6 +27,7 @@ use crate::{
 
 pub(crate) mod last_queried;
 pub mod policy;
+pub(super) mod subpages;
 
 use last_queried::LastQueried;
 use policy::{Bounds, Reason, Row};
@@ -51,8 +52,8 @@ impl<'a> Retention<'a> {
     pub(crate) fn kept(&self, id: &Id) -> Option<Kept> {
         let state = self.node.state();
         let own = self.own_reason(&state, state.page(id)?);
-        let is_parent = || self.parents(&state).contains(id);
-        Some(own.unwrap_or_else(|| if is_parent() { Kept::Way } else { Kept::Asked }))
+        let is_needed = || self.is_kept_subpage(id) || self.parents(&state).contains(id);
+        Some(own.unwrap_or_else(|| if is_needed() { Kept::Way } else { Kept::Asked }))
     }
 
     /// Why each page is kept.
@@ -60,7 +61,8 @@ impl<'a> Retention<'a> {
         let state = self.node.state();
         let parents = self.parents(&state);
         let reason = |(id, page): (&Id, &Governance)| {
-            let other = if parents.contains(id) { Kept::Way } else { Kept::Asked };
+            let is_needed = parents.contains(id) || self.is_kept_subpage(id);
+            let other = if is_needed { Kept::Way } else { Kept::Asked };
             (*id, self.own_reason(&state, page).unwrap_or(other))
         };
         state.held().map(reason).collect()
@@ -102,7 +104,7 @@ impl<'a> Retention<'a> {
             page: *id,
             bytes: self.node.store.bytes(id).unwrap_or_default(),
             stays: own.is_some_and(|kept| kept != Kept::Hosted),
-            is_hosted: own == Some(Kept::Hosted),
+            is_hosted: own == Some(Kept::Hosted) || self.is_kept_subpage(id),
             is_fetched: sought.contains(id),
             queried_at: 0,
             parents: pages_towards(state, name).into_iter().filter(|parent| parent != id).collect(),

@@ -86,6 +86,7 @@ impl Driver {
                     self.shared.missing().found(&page);
                     self.shared.changed_pages.note(page);
                 }
+                self.shared.subpages.due.notify_one();
                 self.handle(Input::Changed { page });
             }
             Some(Job::Want(lacking, why)) => self.want(lacking, why),
@@ -99,10 +100,12 @@ impl Driver {
         if self.engine.wake_at().is_some_and(|at| at <= now) {
             self.handle(Input::Wake);
         }
-        // A search that took too long is given up, unless the page is a trust anchor.
+        // A search that took too long is given up, unless the page is a trust anchor or a kept subpage.
         let overdue = self.shared.missing().overdue(now);
         for page in overdue {
-            if !self.shared.node.anchors().values().any(|anchor| *anchor == page) {
+            let node = &self.shared.node;
+            let is_anchor = node.anchors().values().any(|anchor| *anchor == page);
+            if !is_anchor && !node.retention().is_kept_subpage(&page) {
                 self.handle(Input::Unwant { page });
             }
         }
@@ -162,6 +165,7 @@ impl Driver {
             network.peers().iter().for_each(|peer| network.close(&peer.key, "restarting"));
         }
         self.shared.fetch_anchors();
+        self.shared.subpages.due.notify_one();
     }
 }
 

@@ -160,6 +160,7 @@ impl Shared {
             self.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers()).unwrap_or_default();
         let reported = peers.iter().filter_map(|peer| peer.seen_as);
         self.renew_beacon_at(&self.own_addresses(&observed(reported)));
+        self.node.follower.due.notify_one();
     }
 
     /// Signs the first beacon, before any peer has reported an address of this node.

@@ -69,6 +69,14 @@ impl Shared {
         state.ips.iter().filter_map(with_port).collect()
     }
 
+    /// The setting `public-address`, if it is an IP address.
+    pub(super) fn configured_ip(&self) -> Option<IpAddr> {
+        match lock(&self.public_address.state).setting {
+            Some(PublicAddress { host: Host::Ip(ip), .. }) => Some(ip),
+            _ => None,
+        }
+    }
+
     /// Why the host name of `public-address` has no current address.
     pub(super) fn public_address_failure(&self) -> Option<String> {
         lock(&self.public_address.state).failure.clone()

@@ -51,6 +51,8 @@ pub(super) struct Outside {
 #[derive(Default)]
 struct State {
     seen: Option<Seen>,
+    /// The address that at least two DHT nodes reported at the last check (U1).
+    confirmed: Option<Ipv4Addr>,
     /// The address that peers probed last, and whether they reached it.
     tested: Option<(SocketAddr, bool)>,
     /// When that test is repeated, in ticks.
@@ -174,6 +176,11 @@ impl Shared {
         Some(SocketAddr::new(ip.into(), port.unwrap_or_else(|| self.listening_port())))
     }
 
+    /// The public address, unless it is only remembered from the last run or reported by a single DHT node.
+    pub(super) fn confirmed_ip(&self) -> Option<Ipv4Addr> {
+        lock(&self.outside.state).confirmed
+    }
+
     /// The port that this node announces in the DHT.
     pub(super) fn public_port(&self) -> u16 {
         let beacon = self.own_beacon();
@@ -219,7 +226,8 @@ impl Shared {
             let is_same = |(seen, at): (Seen, SocketAddrV4)| {
                 seen.ip == *at.ip() && seen.port.is_none_or(|port| port == at.port())
             };
-            if (has_moved || !seen.zip(reported).is_some_and(is_same))
+            let is_unconfirmed = nodes.len() > 1 && self.confirmed_ip().is_none();
+            if (has_moved || is_unconfirmed || !seen.zip(reported).is_some_and(is_same))
                 && !self.check_address(dht).await
                 && !dht.has_joined().await
             {
@@ -239,6 +247,10 @@ impl Shared {
         nodes.truncate(ADDRESS_WITNESSES);
         let asked = nodes.iter().map(|node| self.ask_for_address(Some(*node)));
         let reported: Vec<SocketAddrV4> = join_all(asked).await.into_iter().flatten().collect();
+        let confirmed = agree(&reported, ADDRESS_WITNESSES).map(|seen| seen.ip);
+        if std::mem::replace(&mut lock(&self.outside.state).confirmed, confirmed) != confirmed {
+            self.node.follower.due.notify_one();
+        }
         let Some(seen) = agree(&reported, nodes.len()) else { return !reported.is_empty() };
         // The last measurement may date from a time without a way to the internet.
         lock(&self.outside.state).hops = Arc::default();

@@ -40,8 +40,16 @@ const NODE_KEY: &str = "node.key";
 const SETTINGS: [&str; 7] = ["anchors", "wishes", "keeps", "announced", "asked", "peers", "dht"];
 /// What the first start of a node makes, and what it learns by itself.
 const NEW: [&str; 5] = ["anchors", "asked", "peers", "dht", NODE_KEY];
-/// The password of players, the certificate of encrypted DNS with its key, and agents with their messages.
-const SECRETS: [&str; 5] = ["player-password", "dns-cert.pem", "dns-key.pem", "agents", "mail"];
+/// Name keys with their secrets for updates, the password of players, the certificate of encrypted DNS with its key, and agents with their messages.
+const SECRETS: [&str; 7] = [
+    "name-keys",
+    "update-secrets",
+    "player-password",
+    "dns-cert.pem",
+    "dns-key.pem",
+    "agents",
+    "mail",
+];
 
 /// The meaning of a file in a data directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

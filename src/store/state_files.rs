@@ -22,6 +22,9 @@ const NAME_KEYS_MAGIC: Magic = *b"djdnsnk1";
 /// The file of the secrets for dynamic updates (U2). It is treated like the name keys.
 const UPDATE_SECRETS: &str = "update-secrets";
 const UPDATE_SECRETS_MAGIC: Magic = *b"djdnsus1";
+/// The file of this machine's current and lost addresses.
+const ADDRESSES: &str = "addresses";
+const ADDRESSES_MAGIC: Magic = *b"djdnsad1";
 /// The file of the port that the router mapped last.
 const PORT: &str = "port";
 const PORT_MAGIC: Magic = *b"djdnspo1";
@@ -148,6 +151,16 @@ impl Store {
         self.write_state_file(UPDATE_SECRETS, &UPDATE_SECRETS_MAGIC, content)
     }
 
+    /// [`Store::note`] for this machine's addresses.
+    pub(crate) fn addresses(&self) -> Result<Vec<u8>, StoreError> {
+        self.read_state_file(ADDRESSES, &ADDRESSES_MAGIC, "this machine's earlier addresses")
+    }
+
+    /// [`Store::set_note`] for this machine's addresses.
+    pub(crate) fn set_addresses(&self, content: &[u8]) -> Result<(), StoreError> {
+        self.write_state_file(ADDRESSES, &ADDRESSES_MAGIC, content)
+    }
+
     /// [`Store::note`] for the mapped port.
     pub(crate) fn mapped_port(&self) -> Result<Vec<u8>, StoreError> {
         self.read_state_file(PORT, &PORT_MAGIC, "the saved port mappings")
@@ -230,6 +243,7 @@ pub fn tidy(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
     for name in StateFile::ALL.map(StateFile::name).into_iter().chain([
         CLOCK,
         NAME_KEYS,
+        ADDRESSES,
         UPDATE_SECRETS,
         PORT,
         BEACON,

@@ -57,10 +57,9 @@ impl PageContext {
         self.look_at = self.look_at.min(at);
     }
 
-    /// Bytes that the state may have: the person's limit, or that of a page wanted only by a DNS query.
+    /// Bytes that the state may have: the person's limit, or that of a page that no person has chosen.
     pub fn bytes_max(&self) -> Option<u64> {
-        let lookup = self.lookup.as_ref().filter(|lookup| lookup.why == Want::Resolve);
-        self.wish.bytes_max.or(lookup.map(|_| ASKED_PAGE_BYTES_MAX))
+        self.wish.bytes_max.or_else(|| self.lookup.as_ref()?.bytes_max())
     }
 
     /// Why a state that is larger than this is not fetched, and what to do.

@@ -12,6 +12,8 @@ use crate::{
 pub struct PageLookup {
     pub name: Name,
     pub why: Want,
+    /// Whether a DNS query has asked for it.
+    is_queried: bool,
     /// Nodes that may have it, named by the pages that link to it.
     pub beacons: Vec<Beacon>,
     /// When the search ends, in ticks; none: never.
@@ -33,18 +35,39 @@ impl PageLookup {
     ) -> PageLookup {
         let until = (why == Want::Resolve)
             .then(|| manager.now.ticks + WANT_RESOLVE_TIME.as_millis() as u64);
-        PageLookup { name, why, beacons, until, ask_at: 0, rounds: 0, rests_until: 0, rests: 0 }
+        let is_queried = why == Want::Resolve;
+        PageLookup {
+            name,
+            why,
+            is_queried,
+            beacons,
+            until,
+            ask_at: 0,
+            rounds: 0,
+            rests_until: 0,
+            rests: 0,
+        }
     }
 
     /// Notes that the page is wanted again, maybe for a stronger reason.
     pub fn want(&mut self, why: Want) {
         self.why = self.why.max(why);
+        self.is_queried |= why == Want::Resolve;
         if why != Want::Resolve {
             self.until = None;
         }
         // A person wants it now, whether there was room for it or not.
         if why == Want::Anchor {
             (self.rests_until, self.rests) = (0, 0);
+        }
+    }
+
+    /// Bytes that the page's state may have, unless the user has set a limit (N2, U1).
+    pub fn bytes_max(&self) -> Option<u64> {
+        match self.why {
+            Want::Anchor => None,
+            _ if self.is_queried => Some(ASKED_PAGE_BYTES_MAX),
+            _ => Some(KEPT_SUBPAGE_BYTES_MAX),
         }
     }
 
@@ -133,6 +156,7 @@ mod tests {
         check(Want::Resolve, Some(5), Some(5));
         check(Want::Resolve, Some(u64::MAX), Some(u64::MAX));
         check(Want::Anchor, None, None);
+        check(Want::Link, None, Some(KEPT_SUBPAGE_BYTES_MAX));
         check(Want::Anchor, Some(5), Some(5));
     }
 }

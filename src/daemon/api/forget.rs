@@ -20,6 +20,14 @@ use crate::{
 pub fn forget(api: Api<'_>, selector: &PageSelector, untrust: bool) -> Result<Forgotten, Failure> {
     let node = api.node;
     let stored = node.retention().select_stored(selector);
+    let is_sound = |id: &&Id| node.page(id).is_some();
+    if let Some(key) = stored.as_ref().ok().filter(is_sound).and_then(|id| node.name_keys().get(id))
+    {
+        return Err(Failure::refused(format!(
+            "this machine has claimed {0}\nRun `djdns name release {0}` first",
+            crate::control::shell_word::typed_page(key.name())
+        )));
+    }
     let mut anchors = node.anchors().into_iter();
     let known_as = anchors.find(|(_, page)| stored.as_ref().is_ok_and(|id| id == page));
     if untrust && let Some(forgotten) = remove_anchors(api, selector, stored.as_ref().ok())? {

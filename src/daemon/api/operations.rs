@@ -248,6 +248,10 @@ pub fn operation(page: &Governance, seats: &Seats, proposal: &Proposal) -> Opera
     };
     let expires = proposal.base_time() + OPERATION_LIFE.as_secs();
     let counts = proposal.cast().filter(|(_, cast)| cast.choice != Choice::Withdraw);
+    let mut outline = outline(page, proposal.statement(), proposal.operation(), proposal.tally());
+    if let (Change::SetEntry(set), Some(sets)) = (&proposal.operation().change, proposal.sets()) {
+        outline.diff.extend(super::grant::notes(page, &set.owner, sets));
+    }
     OperationReport {
         excludes: rivals_of(page, proposal, &state),
         state: open_word(proposal, &state).to_owned(),
@@ -269,7 +273,7 @@ pub fn operation(page: &Governance, seats: &Seats, proposal: &Proposal) -> Opera
             _ => String::new(),
         },
         ballots: counts.map(ballot).collect(),
-        ..outline(page, proposal.statement(), proposal.operation(), proposal.tally())
+        ..outline
     }
 }
 

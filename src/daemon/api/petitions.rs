@@ -381,11 +381,12 @@ pub fn petition_report(
     let (change, diff, words) = match &joining {
         Some(joining) if joining.name.is_empty() => ("join".to_owned(), Vec::new(), ""),
         Some(joining) => (format!("join as {}", joining.name), Vec::new(), ""),
-        None => (
-            operations::describe_entry(&asking.owner, &before, &asking.sets),
-            operations::diff(&asking.owner, &before, &after.unwrap_or_default()),
-            &*asking.words,
-        ),
+        None => {
+            let after = after.unwrap_or_default();
+            let mut diff = operations::diff(&asking.owner, &before, &after);
+            diff.extend(super::grant::notes(page, &asking.owner, &after));
+            (operations::describe_entry(&asking.owner, &before, &asking.sets), diff, &*asking.words)
+        }
     };
     PetitionReport {
         id: petition.id().to_string(),

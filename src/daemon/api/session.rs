@@ -165,6 +165,7 @@ impl Session for NodeSession {
                 crate::node::petitions::early::put(&node, &petition.0)?;
                 Answer::Staged
             }
+            Request::Name(request) => super::names::handle(api, request)?,
             Request::OwnPetitions => petitions::own(&node, node.now())?,
             Request::Refuse { refusal } => petitions::refuse(&node, &refusal, node.now())?,
             Request::Inbox { key } => api.awaiting(key, node.now())?,

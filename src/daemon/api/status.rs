@@ -56,9 +56,9 @@ impl Api<'_> {
         let unused = unused_addresses(node).into_iter().chain(settings).collect();
         let repairs = node.repairs().messages();
         let is_repairing = !repairs.is_empty();
+        let reminders = [beacon::reminders(node), super::names::notices(node)].concat();
         let notices =
-            [node.notices(), repairs, node.publisher().hidden(), beacon::reminders(node), unused]
-                .concat();
+            [node.notices(), repairs, node.publisher().hidden(), reminders, unused].concat();
         let demonstration = root
             .and_then(|id| pages.iter().find(|page| page.page().id() == *id))
             .is_some_and(|page| page.page().is_demonstration());

@@ -28,8 +28,8 @@ pub struct Row {
     pub bytes: u64,
     /// Whether it is kept for another reason than queries.
     pub stays: bool,
-    /// Whether participants named this node. Such a page goes after all others, and never for its
-    /// age.
+    /// Whether participants named this node, or it is a kept subpage (U1). Such a page goes after
+    /// all others, and never for its age.
     pub is_hosted: bool,
     /// Whether it is being fetched. It takes space, and cannot be removed yet.
     pub is_fetched: bool,

@@ -1,0 +1,297 @@
+//! `djdns name claim`, `list`, `follow` and `release`.
+
+use std::net::IpAddr;
+
+use clap::Args;
+use serde::Serialize;
+
+use crate::{
+    cli::{
+        args::{self, Author},
+        context::Context,
+        output, propose,
+        table::{Table, text},
+    },
+    client::{
+        ClaimOptions, ClaimState, ClaimedName, FollowedName, Name, Proposal, ReleaseOptions,
+        Result, Scope,
+    },
+    control::shell_word::typed_page,
+};
+
+/// Claim a name, so that this machine can change it without further votes.
+///
+/// This founds a subpage whose only participant is a new name key, which the daemon keeps. Then it proposes to link the
+/// subpage, or sends a request if you are not a participant. The usual votes grant the name and all names below it.
+/// Records that the name has move into the subpage. The participants can take the name back with 70 % of the votes.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns name claim --page homelab")]
+pub struct Claim {
+    /// A name directly below a page, such as home.ourclub
+    #[arg(value_name = "NAME", value_parser = args::name)]
+    name: Name,
+    /// Found a whole page instead, and trust it on this machine. No vote is needed
+    #[arg(long, conflicts_with = "reason")]
+    page: bool,
+    /// A message for the voters
+    #[arg(long, value_name = "TEXT")]
+    reason: Option<String>,
+    #[command(flatten)]
+    author: Author,
+}
+
+/// List the names that this machine has claimed, and the addresses that they follow.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns name list")]
+pub struct List {}
+
+/// Keep the A and AAAA records of a claimed name at this machine's addresses.
+///
+/// The daemon changes the records whenever the addresses change, with a TTL of 60 seconds. While an address is unknown,
+/// its record stays. The setting survives restarts.
+#[derive(Args)]
+#[command(
+    after_help = "EXAMPLE\n  djdns name claim --page homelab\n  djdns name follow nas.homelab --lan"
+)]
+pub struct Follow {
+    /// A claimed name, or a name below it
+    #[arg(value_name = "NAME", value_parser = args::name)]
+    name: Name,
+    /// Follow the addresses in the local network instead of the public addresses
+    #[arg(long)]
+    lan: bool,
+    /// Stop following. The records stay as they are
+    #[arg(long, conflicts_with = "lan")]
+    stop: bool,
+}
+
+/// Give up a claimed name.
+///
+/// This deletes the name key, and the records of a subpage. If you are a participant of the page above, it also proposes
+/// to remove the link. A whole page keeps its records, and can never change again.
+#[derive(Args)]
+#[command(
+    after_help = "EXAMPLE\n  djdns name claim --page homelab\n  djdns name release homelab --yes"
+)]
+pub struct Release {
+    /// A claimed name
+    #[arg(value_name = "NAME", value_parser = args::name)]
+    name: Name,
+    /// Do not ask for a confirmation
+    #[arg(long)]
+    yes: bool,
+    #[command(flatten)]
+    author: Author,
+}
+
+/// The JSON output of a claimed name.
+#[derive(Serialize)]
+struct Row<'a> {
+    name: String,
+    page_id: String,
+    key: String,
+    state: ClaimState,
+    proposal: Option<String>,
+    petition: Option<String>,
+    followed: Vec<FollowedRow<'a>>,
+    trouble: Option<&'a str>,
+}
+
+#[derive(Serialize)]
+struct FollowedRow<'a> {
+    name: String,
+    scope: Scope,
+    addresses: &'a [IpAddr],
+    trouble: Option<&'a str>,
+}
+
+impl<'a> Row<'a> {
+    fn of(claimed: &'a ClaimedName) -> Row<'a> {
+        let followed = claimed.followed.iter().map(|one| FollowedRow {
+            name: one.name.to_string(),
+            scope: one.scope,
+            addresses: &one.addresses,
+            trouble: one.trouble.as_deref(),
+        });
+        Row {
+            name: claimed.name.to_string(),
+            page_id: claimed.page.to_string(),
+            key: claimed.key.to_string(),
+            state: claimed.state,
+            proposal: claimed.proposal.map(|id| id.to_string()),
+            petition: None,
+            followed: followed.collect(),
+            trouble: claimed.trouble.as_deref(),
+        }
+    }
+}
+
+impl Claim {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let name = typed_page(&self.name);
+        if self.page {
+            let claimed = context.claim_page(&self.name)?;
+            if context.json {
+                return output::print_json(&Row::of(&claimed));
+            }
+            output::print(&format!("{}\n", claimed.page))?;
+            context.note(format!(
+                "{name} is a page that this machine changes without votes, and it resolves here\n\
+                 For octoDNS, external-dns or nsupdate: `djdns name secret {name}`\n\
+                 For other machines: `djdns page invite {name}`"
+            ));
+            return Ok(());
+        }
+        let options = ClaimOptions { key: self.author.key, reason: self.reason };
+        let claim = context.claim_name(&self.name, &options)?;
+        let proposal = claim.proposal.as_ref().map(|proposal| proposal.id);
+        let petition = claim.petition.as_ref().map(|petition| petition.id);
+        if context.json {
+            return output::print_json(&Row {
+                proposal: proposal.map(|id| id.to_string()),
+                petition: petition.map(|id| id.to_string()),
+                ..Row::of(&claim.claimed)
+            });
+        }
+        let parent = typed_page(self.name.parent().unwrap_or(Name::root()));
+        if let Some(proposal) = &claim.proposal {
+            propose::show(context, &parent, &proposal.report)?;
+        }
+        if let Some(id) = petition {
+            output::print(&format!("{id}\n"))?;
+        }
+        let state = match (claim.claimed.state, proposal, petition) {
+            (ClaimState::Granted, ..) => format!("{name} belongs to this machine"),
+            (_, Some(id), _) => format!(
+                "{name} belongs to this machine once enough participants run `djdns vote {parent} {}`",
+                id.short()
+            ),
+            _ => format!(
+                "the participants of {parent} get your request for {name}. `djdns request status` shows their decision"
+            ),
+        };
+        context.note(format!(
+            "{state}\nTo give it this machine's address: `djdns name follow {name}`\n\
+             For a router or an ACME client: `djdns name secret {name}`"
+        ));
+        Ok(())
+    }
+}
+
+impl List {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let List {} = self;
+        let names = context.claimed_names()?;
+        if context.json {
+            return output::print_json(&names.iter().map(Row::of).collect::<Vec<_>>());
+        }
+        if names.is_empty() {
+            context
+                .note("this machine has claimed no names. `djdns name claim NAME` claims a name");
+            return Ok(());
+        }
+        let mut table = Table::new(["NAME", "STATE", "FOLLOWS", "ADDRESSES"]);
+        let follows = |one: &FollowedName| {
+            let scope = if one.scope == Scope::Lan { "lan" } else { "public" };
+            [text(scope), text(addresses(one))]
+        };
+        for claimed in &names {
+            let (own, below): (Vec<_>, Vec<_>) =
+                claimed.followed.iter().partition(|one| one.name == claimed.name);
+            let [scope, list] =
+                own.first().map_or_else(|| [text("-"), text("-")], |one| follows(one));
+            table.row([text(&claimed.name), text(state_words(claimed)), scope, list]);
+            for one in below {
+                let [scope, list] = follows(one);
+                table.row([text(&one.name), text(format!("in {}", claimed.name)), scope, list]);
+            }
+        }
+        output::print(&table.render(context.style))?;
+        for claimed in &names {
+            match &claimed.trouble {
+                Some(trouble) => context.note(format!("warning: {trouble}")),
+                None => claimed.followed.iter().for_each(|one| warn(context, one)),
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Follow {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let scope = if self.lan { Scope::Lan } else { Scope::Public };
+        let claimed = context.follow_name(&self.name, (!self.stop).then_some(scope))?;
+        if context.json {
+            return output::print_json(&Row::of(&claimed));
+        }
+        let Some(followed) = claimed.followed.iter().find(|one| one.name == self.name) else {
+            return output::print(&format!(
+                "{} no longer follows this machine's addresses. Its records stay as they are\n",
+                self.name
+            ));
+        };
+        let which = if self.lan { "local" } else { "public" };
+        let has_daemon = context.daemon_runs()?;
+        let is_current = has_daemon && followed.trouble.is_none();
+        let list = if is_current { format!(": {}", addresses(followed)) } else { String::new() };
+        output::print(&format!("{} follows this machine's {which} addresses{list}\n", self.name))?;
+        warn(context, followed);
+        if !has_daemon {
+            context.note("note: the records are set once `djdns serve` runs");
+        }
+        if matches!(claimed.state, ClaimState::Waiting | ClaimState::NotGranted) {
+            context.note(format!("note: {} resolves once the participants grant it", claimed.name));
+        }
+        Ok(())
+    }
+}
+
+impl Release {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let options = ReleaseOptions { key: self.author.key, force: self.yes };
+        let release = context.release_name(&self.name, &options)?;
+        if context.json {
+            let proposal = release.proposal.as_ref().map(|proposal| proposal.id.to_string());
+            return output::print_json(&Row { proposal, ..Row::of(&release.released) });
+        }
+        output::print(&format!("released {}\n", self.name))?;
+        if let Some(Proposal { id, report, .. }) = &release.proposal {
+            let parent = typed_page(self.name.parent().unwrap_or(Name::root()));
+            context.note(format!("proposed {}: {}", id.short(), propose::tally(report)));
+            if report.votes_needed.is_some() {
+                context.note(format!(
+                    "Participants approve with `djdns vote {parent} {}`",
+                    id.short()
+                ));
+            }
+        }
+        if release.released.state == ClaimState::Trusted {
+            context.note(format!(
+                "Its page still resolves here. `djdns page forget {} --untrust` removes it",
+                typed_page(&self.name)
+            ));
+        }
+        Ok(())
+    }
+}
+
+fn state_words(claimed: &ClaimedName) -> String {
+    match (claimed.state, claimed.proposal) {
+        (ClaimState::Granted, _) => "granted".to_owned(),
+        (ClaimState::Trusted, _) => "whole page".to_owned(),
+        (ClaimState::Waiting, Some(id)) => format!("proposed ({})", id.short()),
+        (ClaimState::Waiting, None) => "requested".to_owned(),
+        (ClaimState::NotGranted, _) => "not granted".to_owned(),
+    }
+}
+
+fn addresses(followed: &FollowedName) -> String {
+    let texts: Vec<String> = followed.addresses.iter().map(IpAddr::to_string).collect();
+    if texts.is_empty() { "none".to_owned() } else { texts.join(", ") }
+}
+
+fn warn(context: &Context, followed: &FollowedName) {
+    if let Some(trouble) = &followed.trouble {
+        context.note(format!("note: {} may be out of date: {trouble}", followed.name));
+    }
+}

@@ -1,0 +1,319 @@
+//! Names that this machine keeps current without further votes (U1).
+
+use super::{
+    Change, Choice, Client, ClientError, Petition, Proposal, ProposeOptions, Result, dht_entry,
+    pages::{create, join},
+    participant,
+    propose::entry,
+    signing,
+};
+use crate::{
+    control::{
+        names::{ClaimReport, ClaimState, FollowedName, NameRequest, Scope},
+        request::{Answer, Request},
+        shell_word::{typed, typed_page},
+    },
+    id::Id,
+    key::{PublicKey, SecretKey},
+    page::{name::Name, record::RecordType},
+};
+
+/// A name whose page has only one participant: a name key that this machine keeps.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ClaimedName {
+    /// The name, which is also the name of its page.
+    pub name: Name,
+    /// The id of its page.
+    pub page: Id,
+    /// The public half of the name key.
+    pub key: PublicKey,
+    /// Whether the name resolves to that page.
+    pub state: ClaimState,
+    /// The open proposal that would grant the name.
+    pub proposal: Option<Id>,
+    /// The names of the page that follow this machine's addresses.
+    pub followed: Vec<FollowedName>,
+    /// Why this machine cannot change the page.
+    pub trouble: Option<String>,
+    parent: Option<Id>,
+}
+
+/// Options of [`Client::claim_name`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct ClaimOptions {
+    /// The identity key that signs the proposal or the petition. Default: the user's key that is a participant of the
+    /// page above, or else the user's only key. A user without a key gets a new key.
+    pub key: Option<String>,
+    /// A message for the voters.
+    pub reason: Option<String>,
+}
+
+/// The result of [`Client::claim_name`]. It has neither a proposal nor a petition if the name was granted before.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Claim {
+    /// The name.
+    pub claimed: ClaimedName,
+    /// The proposal of a participant.
+    pub proposal: Option<Proposal>,
+    /// The petition of a user who is not a participant.
+    pub petition: Option<Petition>,
+}
+
+/// Options of [`Client::release_name`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct ReleaseOptions {
+    /// The identity key that proposes to remove the link. Default: the user's key that is a participant.
+    pub key: Option<String>,
+    /// Releases the name without a confirmation.
+    pub force: bool,
+}
+
+/// The result of [`Client::release_name`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Release {
+    /// The name as it was before.
+    pub released: ClaimedName,
+    /// The proposal to remove the link, if the user is a participant of the page above.
+    pub proposal: Option<Proposal>,
+}
+
+/// What voters read if the user gives no reason.
+const DEFAULT_REASON: &str = "a name that my machine keeps current";
+
+impl ClaimedName {
+    fn of(report: ClaimReport) -> Result<ClaimedName> {
+        let ClaimReport { name, page, key, state, parent, proposal, followed, trouble } = report;
+        let key = PublicKey::admit(key).map_err(|_| ClientError::UnexpectedResponse)?;
+        Ok(ClaimedName { name, page, key, state, proposal, followed, trouble, parent })
+    }
+}
+
+impl Client {
+    /// Claims a name directly below a page: founds a subpage with a new name key, and requests the link to it.
+    ///
+    /// A participant proposes the link, and any other user sends a petition. Records that the name has move into the
+    /// subpage. Another call repeats only the missing steps, and moves the page to this node after a restore.
+    ///
+    /// ```
+    /// use djdns::client::{ClaimOptions, ClaimState, Client, Name, NewPage, Options};
+    ///
+    /// # let dir = tempfile::tempdir()?;
+    /// # let mut client = Client::new(Options::default().data_dir(dir.path().join("data")).key_dir(dir.path().join("keys")));
+    /// let (ann, ben) = (client.new_key("ann", None)?, client.new_key("ben", None)?);
+    /// client.create_page(&NewPage::new(Name::parse("ourclub")?).participant(ann.key, 1).participant(ben.key, 1))?;
+    ///
+    /// let mut options = ClaimOptions::default();
+    /// options.key = Some("ann".to_owned());
+    /// let claim = client.claim_name(&Name::parse("home.ourclub")?, &options)?;
+    /// assert_eq!(claim.claimed.state, ClaimState::Waiting);
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
+    /// # Errors
+    /// If the page above is not on this machine, or the name is taken.
+    pub fn claim_name(&mut self, name: &Name, options: &ClaimOptions) -> Result<Claim> {
+        let parent = self.parent_page(name)?;
+        let request = NameRequest::Claim { name: name.clone(), parent: Some(parent.clone()) };
+        let earlier = self.claimed_names()?.into_iter().find(|claimed| claimed.name == *name);
+        if earlier.is_some_and(|claimed| claimed.state == ClaimState::Granted) {
+            return Ok(Claim {
+                claimed: self.ask_about_name(request)?,
+                proposal: None,
+                petition: None,
+            });
+        }
+        let key = match options.key.is_some() || !participant::members(self, &parent)?.is_empty() {
+            true => participant::signer(self, &parent, options.key.as_deref())?,
+            false => join::signer_or_new_key(self, None, None)?.0,
+        };
+        let page = self.ask_about_name(request)?.page;
+        let reason = options.reason.as_deref().unwrap_or(DEFAULT_REASON);
+        let (proposal, petition) = self.request_link(&parent, name, page, key, reason)?;
+        dht_entry::permit(self, Some(page), false);
+        Ok(Claim { claimed: self.claimed_name(name)?, proposal, petition })
+    }
+
+    /// Founds a page whose only participant is a new name key, and trusts it for its name on this machine.
+    ///
+    /// # Errors
+    /// If the name comes from another page.
+    pub fn claim_page(&mut self, name: &Name) -> Result<ClaimedName> {
+        self.allow_creating();
+        let claimed =
+            self.ask_about_name(NameRequest::Claim { name: name.clone(), parent: None })?;
+        if let Some(taken) = create::taken(name) {
+            self.note(format!("warning: {taken}"));
+        }
+        Ok(claimed)
+    }
+
+    /// Lists the names that this machine has claimed.
+    ///
+    /// # Errors
+    /// If the node cannot be reached, or cannot read its name keys.
+    pub fn claimed_names(&mut self) -> Result<Vec<ClaimedName>> {
+        self.ask_about_names(NameRequest::List)
+    }
+
+    /// Lets the A and AAAA records of a claimed name, or of a name below it, follow this machine's addresses.
+    ///
+    /// `None` stops that, and leaves the records as they are. Only a running daemon changes records.
+    ///
+    /// # Errors
+    /// If the name is not claimed, or cannot have addresses.
+    pub fn follow_name(&mut self, name: &Name, scope: Option<Scope>) -> Result<ClaimedName> {
+        let claimed = self.ask_about_name(NameRequest::Follow { name: name.clone(), scope })?;
+        if scope == Some(Scope::Public) {
+            // DHT nodes report the public address (D9).
+            dht_entry::permit(self, Some(claimed.page), false);
+        }
+        Ok(claimed)
+    }
+
+    /// Gives up a claimed name: deletes its name key, and the records of a subpage.
+    ///
+    /// A participant of the page above also proposes to remove the link, or withdraws the open claim.
+    ///
+    /// # Errors
+    /// [`ClientError::OnlyCopy`] if neither `force` nor the user allows it, or if the name is not claimed.
+    pub fn release_name(&mut self, name: &Name, options: &ReleaseOptions) -> Result<Release> {
+        let claimed = self.claimed_name(name)?;
+        if !options.force {
+            self.confirm_release(&claimed)?;
+        }
+        let released = self.ask_about_name(NameRequest::Release { name: name.clone() })?;
+        let proposal = self.give_back(&released, options.key.clone()).unwrap_or_else(|error| {
+            self.note(format!("warning: the page above was not changed: {error}"));
+            None
+        });
+        Ok(Release { released, proposal })
+    }
+
+    /// The id of the page that can grant a name.
+    fn parent_page(&mut self, name: &Name) -> Result<String> {
+        let parent =
+            name.parent().ok_or_else(|| ClientError::invalid("the root cannot be claimed"))?;
+        let whole_page =
+            format!("For a page of your own: `djdns name claim --page {}`", typed_page(name));
+        match self.page_report(&parent.to_string()) {
+            Ok(report) if parent.is_root() && report.summary.demonstration => {
+                Err(ClientError::refused(format!(
+                    "{name} is not below a page that could grant it\n\
+                     Claim a name such as `home.ourclub`. {whole_page}"
+                )))
+            }
+            Ok(report) => Ok(report.summary.page_id),
+            Err(error) if error.kind() == super::ErrorKind::NotFound => {
+                Err(ClientError::not_found(format!(
+                    "{error}\nOnly a name directly below a page can be claimed. {whole_page}"
+                )))
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Proposes the link to a subpage, or sends a petition for it. The link replaces the name's records.
+    fn request_link(
+        &mut self,
+        parent: &str,
+        name: &Name,
+        page: Id,
+        key: SecretKey,
+        reason: &str,
+    ) -> Result<(Option<Proposal>, Option<Petition>)> {
+        let link = |sets: &mut entry::Sets| {
+            sets.retain(|set| matches!(set.rtype, RecordType::BEACON | RecordType::PAGE));
+            entry::link(sets, page)
+        };
+        let draft = signing::drafted(self, parent, &key.public(), Vec::new(), 0)?;
+        if draft.takes_part {
+            let (options, name) = (ProposeOptions::default().reason(reason), name.to_string());
+            let proposal = self.edit_with(parent, &name, &options, &key, &|sets, _| link(sets))?;
+            return Ok((Some(proposal), None));
+        }
+        let mut earlier = self.own_petitions()?.into_iter();
+        if let Some(open) = earlier.find(|petition| petition.report.awaits_link_to(&page)) {
+            return Ok((None, Some(open)));
+        }
+        let owner = name.relative_to(&draft.name).map_err(ClientError::invalid)?;
+        Ok((None, Some(self.request_edit(parent, owner, key, reason, &link)?)))
+    }
+
+    fn confirm_release(&mut self, claimed: &ClaimedName) -> Result<()> {
+        let loss = match claimed.state {
+            ClaimState::Trusted => "its name key is deleted, so its page can never change again",
+            _ => "its name key and its records are deleted",
+        };
+        let message = format!("if you release {}, {loss}", claimed.name);
+        if !self.ui().can_confirm() {
+            let message = format!("{message}\nGive --yes to release the name");
+            return Err(ClientError::OnlyCopy { message });
+        }
+        match self.confirm(&format!("{message}.\nRelease the name now?"))? {
+            true => Ok(()),
+            false => Err(ClientError::refused("nothing was released")),
+        }
+    }
+
+    /// Proposes to remove the link to a released name, or withdraws the proposal that would create it.
+    fn give_back(
+        &mut self,
+        released: &ClaimedName,
+        key: Option<String>,
+    ) -> Result<Option<Proposal>> {
+        let (Some(parent), Some(above)) = (released.parent, released.name.parent()) else {
+            return Ok(None);
+        };
+        let (parent, name) = (parent.to_string(), &released.name);
+        let label = name.relative_to(&above).map_err(ClientError::invalid)?;
+        let is_participant = key.is_some() || !participant::members(self, &parent)?.is_empty();
+        let reason = Some("I have released this name".to_owned());
+        match (released.state, released.proposal) {
+            (ClaimState::Granted, _) if is_participant => {
+                let options = ProposeOptions { key, reason, ..ProposeOptions::default() };
+                let unlink = Change::Unlink { label: name.to_string() };
+                return self.propose(&parent, &unlink, &options).map(Some);
+            }
+            (ClaimState::Granted, _) => self.note(format!(
+                "{name} stays linked to its empty page until a participant runs `djdns propose {} unlink {}`",
+                typed_page(above),
+                typed(label)
+            )),
+            (ClaimState::Waiting, Some(proposal)) if is_participant => {
+                let options = super::SignOptions { key, reason };
+                self.vote(&parent, &[proposal.to_string()], Choice::Withdraw, &options)?;
+            }
+            (ClaimState::Waiting, _) => self.note(format!(
+                "the request for {name} is still open. Ask the participants of {above} to refuse it"
+            )),
+            _ => {}
+        }
+        Ok(None)
+    }
+
+    fn claimed_name(&mut self, name: &Name) -> Result<ClaimedName> {
+        let found = self.claimed_names()?.into_iter().find(|claimed| claimed.name == *name);
+        found.ok_or_else(|| {
+            ClientError::not_found(format!(
+                "this machine has not claimed {name}\n`djdns name list` shows the claimed names"
+            ))
+        })
+    }
+
+    fn ask_about_name(&mut self, request: NameRequest) -> Result<ClaimedName> {
+        self.ask_about_names(request)?.pop().ok_or(ClientError::UnexpectedResponse)
+    }
+
+    fn ask_about_names(&mut self, request: NameRequest) -> Result<Vec<ClaimedName>> {
+        match self.ask(Request::Name(request)) {
+            Ok(Answer::Claims(claims)) => claims.into_iter().map(ClaimedName::of).collect(),
+            Ok(_) => Err(ClientError::UnexpectedResponse),
+            Err(error) => Err(self.explain_old_daemon(error, "cannot keep names current")),
+        }
+    }
+}

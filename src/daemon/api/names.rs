@@ -1,0 +1,302 @@
+//! The responses to `djdns name`, and what the status says about names and addresses (U1).
+
+use super::{Api, open_already::is_taken_back};
+use crate::{
+    control::{
+        names::{ClaimReport, ClaimState, FollowedName, NameRequest, Scope},
+        request::{Answer, Failure, PageSelector},
+        shell_word::{typed, typed_page},
+    },
+    daemon::follower::evidence,
+    governance::{Governance, State},
+    id::Id,
+    limits::OPEN_OPERATIONS_DEFAULT,
+    node::{
+        Node,
+        addresses::{self, OutdatedName},
+        follower,
+        name_keys::NameKey,
+        sentence,
+    },
+    page::{
+        entry::RecordSets,
+        name::{Name, Owner},
+        record::RecordType,
+    },
+    time,
+    update::Change,
+};
+
+/// Handles a request. The response lists the claimed names that it concerns.
+pub(super) fn handle(api: Api<'_>, request: NameRequest) -> Result<Answer, Failure> {
+    let node = api.node;
+    Ok(Answer::Claims(match request {
+        NameRequest::Claim { name, parent } => vec![claim(node, &name, parent.as_ref())?],
+        NameRequest::Release { name } => vec![release(node, &name)?],
+        NameRequest::Follow { name, scope } => vec![follow(api, &name, scope)?],
+        NameRequest::List => {
+            let mut all: Vec<_> =
+                node.name_keys().list()?.iter().map(|key| report(node, key)).collect();
+            all.sort_by_cached_key(|claim| claim.name.to_string());
+            all
+        }
+    }))
+}
+
+fn claim(node: &Node, name: &Name, parent: Option<&PageSelector>) -> Result<ClaimReport, Failure> {
+    let keys = node.name_keys();
+    let _one_at_a_time = keys.claiming();
+    if name.is_root() || name.labels().any(|label| label == b"*") {
+        return Err(Failure::refused(format!(
+            "{name} cannot be claimed: a page needs a name without `*`, such as `home.ourclub`"
+        )));
+    }
+    let earlier = keys.covering(name)?;
+    if let Some(above) = earlier.as_ref().filter(|key| key.name() != name && parent.is_some()) {
+        return Err(Failure::refused(format!(
+            "{name} needs no claim: it is below {}, which this machine has claimed",
+            above.name()
+        )));
+    }
+    let earlier = earlier.filter(|key| key.name() == name);
+    let own = earlier.as_ref().map_or(Id::ZERO, |key| key.page());
+    let records = match parent {
+        Some(parent) => records_to_move(node, &node.select(parent)?, name, &own)?,
+        None if node.name_sources().replaced_by(name, &own).is_some() => {
+            return Err(Failure::refused(format!(
+                "{name} comes from another page, which a new page would hide on this machine\n\
+                 `djdns explain {0}` shows that page. Without `--page`, the name is claimed by a vote",
+                typed_page(name)
+            )));
+        }
+        None => RecordSets::default(),
+    };
+    let key = match earlier {
+        Some(key) => key,
+        None => keys.found(name, records)?,
+    };
+    keys.host(&key)?;
+    if parent.is_none() {
+        node.join(name, &key.page())?;
+    }
+    Ok(report(node, &key))
+}
+
+/// The records that a name has in its parent page. They move into the subpage, so that the name keeps resolving.
+fn records_to_move(
+    node: &Node,
+    parent: &Governance,
+    name: &Name,
+    own: &Id,
+) -> Result<RecordSets, Failure> {
+    let owner =
+        name.relative_to(parent.page().name()).ok().filter(|owner| owner.label_count() == 1);
+    let page = typed_page(parent.page().name());
+    let owner = owner
+        .ok_or_else(|| Failure::refused(format!("{name} is not directly below the page {page}")))?;
+    let (sets, label) = (parent.ratified(&owner).0, typed(&owner));
+    match sets.page_link() {
+        Some(link) if link.page == *own => return Ok(RecordSets::default()),
+        Some(link) => {
+            return Err(Failure::refused(format!(
+                "{name} is taken: it belongs to the subpage {}\n\
+                 Choose another name. Participants can free this name with `djdns propose {page} unlink {label}`",
+                link.page.short()
+            )));
+        }
+        None => {}
+    }
+    let view = node.view().load_full();
+    let served = view.page(&parent.page().id()).and_then(|page| page.node(owner.wire()));
+    if served.is_some_and(|served| served.children() > 0) {
+        return Err(Failure::refused(format!(
+            "{page} has names below {name}, which the claim would hide\n\
+             Delete them first. `djdns page export {page}` lists all names"
+        )));
+    }
+    let moved = sets.into_vec().into_iter().filter(|set| set.rtype != RecordType::BEACON);
+    RecordSets::admit(moved.collect(), &Owner::apex(), name).map_err(|refusal| {
+        Failure::refused(format!(
+            "the records of {name} cannot move into a page of their own\n{refusal}\n\
+             Delete them first: `djdns propose {page} delete {label}`"
+        ))
+    })
+}
+
+/// Deletes a name key. A subpage is emptied first, because its link stays until the participants remove it.
+fn release(node: &Node, name: &Name) -> Result<ClaimReport, Failure> {
+    let keys = node.name_keys();
+    let _one_at_a_time = keys.claiming();
+    let key =
+        keys.covering(name)?.filter(|key| key.name() == name).ok_or_else(|| unclaimed(name))?;
+    let before = report(node, &key);
+    if before.state != ClaimState::Trusted && keys.own_page(&key).is_ok() {
+        key.followed().keys().try_for_each(|name| keys.follow(&key.page(), name, None))?;
+        // Waits for a pass that has read the followed names already.
+        follower::wait_for_pass(node);
+        empty(node, &key)?;
+    }
+    keys.remove(&key.page())?;
+    if before.state == ClaimState::NotGranted && node.store.has(&key.page()) {
+        node.retention().remove_page(&key.page()).map_err(sentence)?;
+    }
+    Ok(before)
+}
+
+/// Deletes all names of a page, except the links to its own subpages.
+fn empty(node: &Node, key: &NameKey) -> Result<(), Failure> {
+    let contents = node.page(&key.page()).map(|page| page.contents()).unwrap_or_default();
+    let owners = contents.iter().filter(|(_, sets)| sets.page_link().is_none());
+    let names: Vec<Name> = owners.filter_map(|(owner, _)| owner.at(key.name()).ok()).collect();
+    for part in names.chunks(OPEN_OPERATIONS_DEFAULT as usize) {
+        let changes = part.iter().cloned().map(Change::DeleteName).collect();
+        node.updater().apply(&key.page(), changes).map_err(|refusal| {
+            Failure::refused(format!(
+                "{} is not released, because its records cannot be deleted\n{refusal}",
+                key.name()
+            ))
+        })?;
+    }
+    Ok(())
+}
+
+fn follow(api: Api<'_>, name: &Name, scope: Option<Scope>) -> Result<ClaimReport, Failure> {
+    let (node, keys) = (api.node, api.node.name_keys());
+    let key = keys.covering(name)?.ok_or_else(|| unclaimed(name))?;
+    match scope {
+        Some(_) => check_can_follow(&keys.own_page(&key).map_err(Failure::refused)?, name)?,
+        None if key.followed().contains_key(name) => {}
+        None => {
+            return Err(Failure::not_found(format!(
+                "{name} does not follow this machine's addresses. `djdns name list` shows the names that do"
+            )));
+        }
+    }
+    keys.follow(&key.page(), name, scope)?;
+    if api.daemon.is_some() {
+        follower::follow(node, &|| evidence(api.peers()));
+        // The daemon's task sets the timers.
+        node.follower.due.notify_one();
+    }
+    Ok(report(node, &keys.get(&key.page()).unwrap_or(key)))
+}
+
+/// Refuses a name whose address records would be invalid or never served.
+fn check_can_follow(page: &Governance, name: &Name) -> Result<(), Failure> {
+    let owner = name.relative_to(page.page().name()).map_err(Failure::refused)?;
+    for above in std::iter::successors(Some(owner.clone()), Owner::parent) {
+        let is_in_the_way = |rtype: &RecordType| match *rtype {
+            RecordType::PAGE | RecordType::NS => !above.is_apex(),
+            RecordType::CNAME => above == owner,
+            RecordType::DNAME => above != owner,
+            _ => false,
+        };
+        if let Some(rtype) = page.ratified(&above).0.iter().map(|set| set.rtype).find(is_in_the_way)
+        {
+            return Err(Failure::refused(format!(
+                "{name} cannot have addresses, because of the {rtype} record at `{above}`"
+            )));
+        }
+    }
+    Ok(())
+}
+
+fn unclaimed(name: &Name) -> Failure {
+    Failure::not_found(format!(
+        "this machine has not claimed {name}\n\
+         `djdns name list` shows the claimed names. To claim it: `djdns name claim {}`",
+        typed_page(name)
+    ))
+}
+
+fn report(node: &Node, key: &NameKey) -> ClaimReport {
+    let (id, name) = (key.page(), key.name());
+    let parent = name.parent().and_then(|parent| node.select(&parent.to_string()).ok());
+    let links = |sets: &RecordSets| sets.page_link().is_some_and(|link| link.page == id);
+    let is_linked = parent.as_ref().is_some_and(|parent| {
+        name.relative_to(parent.page().name()).is_ok_and(|owner| links(&parent.ratified(&owner).0))
+    });
+    let proposal = parent.as_ref().and_then(|parent| {
+        let mut all = parent.proposals().filter(|one| one.sets().is_some_and(links));
+        let open = all.find(|one| matches!(parent.state(one), State::Open) && !is_taken_back(one));
+        Some(open?.statement().id())
+    });
+    let state = match () {
+        () if is_linked => ClaimState::Granted,
+        () if node.anchors().get(name) == Some(&id) => ClaimState::Trusted,
+        () if proposal.is_some() || is_petitioned(node, &id) => ClaimState::Waiting,
+        () => ClaimState::NotGranted,
+    };
+    let page = node.page(&id);
+    let followed = key.followed().iter().map(|(followed, scope)| {
+        let entry = page.as_ref().zip(followed.relative_to(name).ok());
+        let sets = entry.map(|(page, owner)| page.ratified(&owner).0).unwrap_or_default();
+        FollowedName {
+            name: followed.clone(),
+            scope: *scope,
+            addresses: addresses::in_records(&sets).collect(),
+            trouble: follower::trouble(node, followed),
+        }
+    });
+    ClaimReport {
+        name: name.clone(),
+        page: id,
+        key: key.public().raw(),
+        state,
+        parent: parent.as_ref().map(|parent| parent.page().id()),
+        proposal,
+        followed: followed.collect(),
+        trouble: node.name_keys().own_page(key).err(),
+    }
+}
+
+/// Whether an undecided petition of this machine requests a link to the page.
+fn is_petitioned(node: &Node, page: &Id) -> bool {
+    let Ok(Answer::Petitions { petitions, .. }) = super::petitions::own(node, node.now()) else {
+        return false;
+    };
+    petitions.iter().any(|petition| petition.awaits_link_to(page))
+}
+
+/// Notices about claimed names that cannot be kept current, and about names that have a lost address.
+pub(super) fn notices(node: &Node) -> Vec<String> {
+    let mut notices = Vec::new();
+    match node.name_keys().list() {
+        Err(failure) => notices.push(failure.message),
+        Ok(keys) => {
+            for key in keys.iter().filter(|key| !node.loading.has(&key.page())) {
+                if let Err(why) = node.name_keys().own_page(key) {
+                    notices.push(why);
+                    continue;
+                }
+                notices.extend(key.followed().keys().filter_map(|name| {
+                    Some(format!("{name} may be out of date: {}", follower::trouble(node, name)?))
+                }));
+            }
+        }
+    }
+    let outdated = addresses::outdated_names(node);
+    notices.extend(outdated.iter().filter_map(|name| outdated_notice(node, name)));
+    notices
+}
+
+fn outdated_notice(node: &Node, outdated: &OutdatedName) -> Option<String> {
+    let OutdatedName { page, owner, address, lost_at, successor } = outdated;
+    let name = owner.at(page.page().name()).ok()?;
+    let rtype = if address.is_ipv4() { "A" } else { "AAAA" };
+    let verb = if page.is_named(&node.key()) { "propose" } else { "request" };
+    let mut notice = format!(
+        "{name} still has the address {address}, which this machine lost {} ago\n\
+         If the name means this machine: `djdns {verb} {} set {} {rtype} {successor}`",
+        time::lasted(node.now().saturating_sub(*lost_at)),
+        typed_page(page.page().name()),
+        typed(owner),
+    );
+    if owner.label_count() == 1 && !owner.is_wildcard() {
+        let name = typed_page(&name);
+        notice += &format!(
+            "\nTo keep it current without further votes: `djdns name claim {name}`, then `djdns name follow {name}`"
+        );
+    }
+    Some(notice)
+}

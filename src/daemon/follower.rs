@@ -1,0 +1,35 @@
+//! Runs [`crate::node::follower`] when this machine's addresses may have changed (U1).
+
+use std::sync::Arc;
+
+use tokio::{task::spawn_blocking, time::sleep};
+
+use crate::{
+    discovery::{self, NetworkChanges},
+    node::{Node, addresses::Evidence, follower},
+    peers::{Peers, handle::PeersHandle},
+};
+
+/// Keeps followed names current. The peers wake it after each check of the public address.
+pub(super) async fn run(node: Arc<Node>, peers: Arc<PeersHandle>) {
+    let network = NetworkChanges::subscribe();
+    loop {
+        let (following, peers) = (node.clone(), peers.clone());
+        let pass = move || {
+            following.wait_until_loaded();
+            follower::follow(&following, &|| evidence(peers.get()))
+        };
+        let again = spawn_blocking(pass).await.ok().flatten();
+        tokio::select! {
+            () = node.follower.due.notified() => {}
+            () = network.next() => {}
+            () = sleep(again.unwrap_or_default()), if again.is_some() => {}
+        }
+    }
+}
+
+/// What the interfaces and the peers say about this machine's addresses.
+pub(super) fn evidence(peers: Option<&Peers>) -> Evidence {
+    let outside = peers.map(Peers::address_evidence).unwrap_or_default();
+    Evidence { interfaces: discovery::lasting_addresses(), ..outside }
+}

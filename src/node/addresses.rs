@@ -1,0 +1,362 @@
+//! This machine's addresses: which to believe, and which it has lost (U1).
+//!
+//! [`Evidence`] and [`History`] are pure. The file `addresses` has the history, as one line for each address:
+//!
+//! ```text
+//! <address> public|lan <when it was lost, in seconds since 1970 (UTC); 0 for a current address>
+//! ```
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::{IpAddr, Ipv4Addr, SocketAddr},
+    sync::Mutex,
+};
+
+use super::{
+    Node,
+    entry_index::{EntryIndex, Filter},
+    sentence,
+};
+use crate::{
+    beacon::scope::is_global,
+    control::{names::Scope, report::Kept},
+    governance::Governance,
+    id::Id,
+    limits::{LOST_ADDRESS_LIFE, LOST_ADDRESSES_MAX, LOST_NAMES_LISTED},
+    mutex::lock,
+    page::{entry::RecordSets, name::Owner, record::RecordType},
+    sync::Group,
+};
+
+/// The types of address records, in the order of [`Addresses::of`].
+pub(crate) const ADDRESS_TYPES: [RecordType; 2] = [RecordType::A, RecordType::AAAA];
+
+/// What is known about one address of this machine.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Reading {
+    Known(IpAddr),
+    /// The machine may have such an address, but no trusted source names it.
+    #[default]
+    Unknown,
+    /// The machine has no such address.
+    Absent,
+}
+
+impl Reading {
+    pub(crate) fn known(self) -> Option<IpAddr> {
+        match self {
+            Reading::Known(ip) => Some(ip),
+            _ => None,
+        }
+    }
+}
+
+/// The best address of each scope, for IPv4 and IPv6.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Addresses {
+    pub public: [Reading; 2],
+    pub lan: [Reading; 2],
+}
+
+impl Addresses {
+    /// The IPv4 and the IPv6 address of a scope.
+    pub(crate) fn of(&self, scope: Scope) -> [Reading; 2] {
+        match scope {
+            Scope::Public => self.public,
+            Scope::Lan => self.lan,
+        }
+    }
+}
+
+/// What all sources say about this machine's addresses.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Evidence {
+    /// The lasting addresses of the interfaces, the best first.
+    pub interfaces: Vec<IpAddr>,
+    /// The address in the setting `public-address`. A host name there does not count: it may be a followed name.
+    pub configured: Option<IpAddr>,
+    /// The address on which several DHT nodes agree (D9).
+    pub dht: Option<Ipv4Addr>,
+    /// The external address of the router's port mapping (D7).
+    pub router: Option<IpAddr>,
+    /// The address of each peer, with the address at which it sees this node.
+    pub peers: Vec<(SocketAddr, IpAddr)>,
+}
+
+impl Evidence {
+    /// The addresses that the evidence supports.
+    pub(crate) fn addresses(&self) -> Addresses {
+        let own = |is_ipv4: bool, is_public: bool| {
+            let mut all = self.interfaces.iter().copied();
+            all.find(|ip| ip.is_ipv4() == is_ipv4 && is_global(*ip) == is_public)
+        };
+        let configured = |is_ipv4: bool| self.configured.filter(|ip| ip.is_ipv4() == is_ipv4);
+        let reading = |ip: Option<IpAddr>| ip.map_or(Reading::Absent, Reading::Known);
+        let lan_ipv4 = own(true, false).or(own(true, true));
+        let outside = [self.dht.map(IpAddr::V4), self.router, self.reported()];
+        let outside = outside.into_iter().flatten().find(|ip| ip.is_ipv4() && is_global(*ip));
+        let public_ipv4 = match (configured(true).or(own(true, true)), lan_ipv4) {
+            (None, Some(_)) => outside.map_or(Reading::Unknown, Reading::Known),
+            (ip, _) => reading(ip),
+        };
+        // A network without private addresses reaches its machines at their public addresses.
+        let lan_ipv6 = own(false, false).or(own(false, true).filter(|_| lan_ipv4.is_none()));
+        Addresses {
+            public: [public_ipv4, reading(configured(false).or(own(false, true)))],
+            lan: [reading(lan_ipv4), reading(lan_ipv6)],
+        }
+    }
+
+    /// The IPv4 address that peers in at least two networks report, if no other address has as many networks. One
+    /// machine can run many nodes, so peers count by network (N7).
+    fn reported(&self) -> Option<IpAddr> {
+        let mut networks: BTreeMap<IpAddr, BTreeSet<Group>> = BTreeMap::new();
+        for (peer, seen) in &self.peers {
+            let (from, seen) = (peer.ip().to_canonical(), seen.to_canonical());
+            if is_global(from) && seen.is_ipv4() && is_global(seen) {
+                networks.entry(seen).or_default().insert(Group::of(peer));
+            }
+        }
+        let most = networks.values().map(BTreeSet::len).max().filter(|most| *most >= 2)?;
+        let mut leaders = networks.iter().filter(|(_, networks)| networks.len() == most);
+        leaders.next().filter(|_| leaders.next().is_none()).map(|(ip, _)| *ip)
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Row {
+    ip: IpAddr,
+    scope: Scope,
+    /// In seconds since 1970 (UTC). `None` for a current address.
+    lost_at: Option<u64>,
+}
+
+/// The current and the lost addresses of this machine, the oldest first.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct History(Vec<Row>);
+
+impl History {
+    /// Adds the present addresses. An address is lost when another has taken its place, and no interface has it.
+    fn note(&mut self, addresses: &Addresses, interfaces: &[IpAddr], now: u64) {
+        let present = [Scope::Public, Scope::Lan].into_iter().flat_map(|scope| {
+            let known = addresses.of(scope).into_iter().filter_map(Reading::known);
+            known.map(move |ip| Row { ip, scope, lost_at: None })
+        });
+        let present: Vec<Row> = present.collect();
+        let is_here =
+            |ip: IpAddr| interfaces.contains(&ip) || present.iter().any(|row| row.ip == ip);
+        self.0.retain(|row| {
+            row.lost_at.is_none_or(|at| !is_here(row.ip) && now < at + LOST_ADDRESS_LIFE.as_secs())
+        });
+        for new in &present {
+            let is_replaced = |old: &&mut Row| {
+                old.scope == new.scope && old.ip.is_ipv4() == new.ip.is_ipv4() && !is_here(old.ip)
+            };
+            for old in self.0.iter_mut().filter(is_replaced) {
+                old.lost_at.get_or_insert(now);
+            }
+            if !self.0.contains(new) {
+                self.0.push(*new);
+            }
+        }
+        self.0.drain(..self.0.len().saturating_sub(LOST_ADDRESSES_MAX));
+    }
+
+    /// Each lost address, with the time of the loss and the address that has its place now.
+    fn lost(&self) -> BTreeMap<IpAddr, (u64, IpAddr)> {
+        let successor = |old: &Row| {
+            let mut current = self.0.iter().rev().filter(|row| row.lost_at.is_none());
+            current.find(|row| row.scope == old.scope && row.ip.is_ipv4() == old.ip.is_ipv4())
+        };
+        self.0.iter().filter_map(|old| Some((old.ip, (old.lost_at?, successor(old)?.ip)))).collect()
+    }
+
+    fn write(&self) -> String {
+        let line = |Row { ip, scope, lost_at }: &Row| {
+            let scope = if *scope == Scope::Lan { "lan" } else { "public" };
+            format!("{ip} {scope} {}\n", lost_at.unwrap_or_default())
+        };
+        self.0.iter().map(line).collect()
+    }
+
+    /// Invalid lines are left out.
+    fn read(text: &str) -> History {
+        let row = |line: &str| {
+            let mut words = line.split(' ');
+            let ip = words.next()?.parse().ok()?;
+            let scope = if words.next()? == "lan" { Scope::Lan } else { Scope::Public };
+            let lost_at = u64::from(words.next()?.parse::<u32>().ok()?);
+            Some(Row { ip, scope, lost_at: Some(lost_at).filter(|at| *at > 0) })
+        };
+        History(text.lines().filter_map(row).collect())
+    }
+}
+
+/// A name that still has an address that this machine has lost.
+pub(crate) struct OutdatedName {
+    pub page: Governance,
+    pub owner: Owner,
+    pub address: IpAddr,
+    /// In seconds since 1970 (UTC).
+    pub lost_at: u64,
+    /// The address that this machine has in its place.
+    pub successor: IpAddr,
+}
+
+/// The address history of a node. Lock `search` before the node's state, and nothing while `history` is locked.
+#[derive(Default)]
+pub(super) struct Cached {
+    /// `None` before the file is read.
+    history: Mutex<Option<History>>,
+    search: Mutex<Search>,
+}
+
+/// The entries of each page that have one of these addresses.
+#[derive(Default)]
+struct Search {
+    addresses: Vec<IpAddr>,
+    pages: BTreeMap<Id, EntryIndex>,
+}
+
+fn with_history<T>(node: &Node, call: impl FnOnce(&mut History) -> T) -> T {
+    // A damaged file only loses notices.
+    let read =
+        || History::read(&String::from_utf8_lossy(&node.store.addresses().unwrap_or_default()));
+    call(lock(&node.addresses.history).get_or_insert_with(read))
+}
+
+/// Records the present addresses of this machine.
+pub(crate) fn note(node: &Node, addresses: &Addresses, interfaces: &[IpAddr]) {
+    with_history(node, |history| {
+        let before = history.clone();
+        history.note(addresses, interfaces, node.now());
+        if *history != before
+            && let Err(error) = node.store.set_addresses(history.write().as_bytes())
+        {
+            tracing::debug!("cannot save this machine's addresses: {}", sentence(error));
+        }
+    });
+}
+
+/// Names that change by vote and have a lost address, in the pages that a user of this machine chose or hosts.
+pub(crate) fn outdated_names(node: &Node) -> Vec<OutdatedName> {
+    let lost = with_history(node, |history| history.lost());
+    let mut search = lock(&node.addresses.search);
+    if !search.addresses.iter().eq(lost.keys()) {
+        *search = Search { addresses: lost.keys().copied().collect(), pages: BTreeMap::new() };
+    }
+    if lost.is_empty() {
+        return Vec::new();
+    }
+    let mut chosen = node.retention().all_kept();
+    chosen.retain(|id, kept| {
+        !matches!(kept, Kept::Demonstration | Kept::Asked | Kept::Way)
+            && node.name_keys().get(id).is_none()
+    });
+    search.pages.retain(|id, _| chosen.contains_key(id));
+    let filter = Filter {
+        types: &ADDRESS_TYPES,
+        matches: &|sets| in_records(sets).any(|ip| lost.contains_key(&ip)),
+        max: LOST_NAMES_LISTED,
+    };
+    let mut names = Vec::new();
+    let pages = chosen.keys().filter_map(|id| node.page(id));
+    for page in pages.filter(|page| node.is_linked(page.page())) {
+        for (owner, sets) in search.pages.entry(page.page().id()).or_default().find(&page, &filter)
+        {
+            for address in in_records(&sets) {
+                let Some(&(lost_at, successor)) = lost.get(&address) else { continue };
+                let (page, owner) = (page.clone(), owner.clone());
+                names.push(OutdatedName { page, owner, address, lost_at, successor });
+            }
+        }
+    }
+    names.truncate(LOST_NAMES_LISTED);
+    names
+}
+
+/// The addresses in the A and AAAA records of an entry.
+pub(crate) fn in_records(sets: &RecordSets) -> impl Iterator<Item = IpAddr> {
+    let sets = sets.iter().filter(|set| ADDRESS_TYPES.contains(&set.rtype));
+    sets.flat_map(|set| &set.rdata).filter_map(|data| {
+        let ipv4 = <[u8; 4]>::try_from(&*data.0).map(IpAddr::from);
+        ipv4.or_else(|_| <[u8; 16]>::try_from(&*data.0).map(IpAddr::from)).ok()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Reading::*, *};
+
+    fn ip(text: &str) -> IpAddr {
+        text.parse().unwrap()
+    }
+
+    fn machine(interfaces: &[&str]) -> Evidence {
+        Evidence {
+            interfaces: interfaces.iter().map(|text| ip(text)).collect(),
+            ..Evidence::default()
+        }
+    }
+
+    /// U1 accepts: an address that peers in two networks report.
+    /// U1 refuses: the report of one peer, of one network, or of one half of the peers.
+    #[test]
+    fn peers_are_not_believed_singly() {
+        let check = |reports: &[(&str, &str)], expect| {
+            let peers = reports.iter().map(|(peer, seen)| (SocketAddr::new(ip(peer), 1), ip(seen)));
+            let evidence = Evidence { peers: peers.collect(), ..machine(&["192.168.1.2"]) };
+            assert_eq!(evidence.addresses().public[0], expect, "{reports:?}");
+        };
+        let (real, false_address) = ("9.9.9.9", "6.6.6.6");
+        check(&[], Unknown);
+        check(&[("1.1.0.1", false_address)], Unknown);
+        check(&[("1.1.0.1", false_address), ("1.1.7.1", false_address)], Unknown);
+        check(&[("1.1.0.1", false_address), ("192.168.1.9", false_address)], Unknown);
+        let honest = [("2.2.0.1", real), ("3.3.0.1", real)];
+        check(&[honest[0], honest[1], ("1.1.0.1", false_address)], Known(ip(real)));
+        let liars = [("1.1.0.1", false_address), ("4.4.0.1", false_address)];
+        check(&[honest, liars].concat(), Unknown);
+    }
+
+    #[test]
+    fn each_scope_has_its_best_address() {
+        let home = machine(&["192.168.1.2", "2001:db8::2", "fd00::2"]);
+        assert_eq!(home.addresses().lan, [Known(ip("192.168.1.2")), Known(ip("fd00::2"))]);
+        assert_eq!(home.addresses().public, [Unknown, Known(ip("2001:db8::2"))]);
+        let mut home = Evidence { router: Some(ip("8.8.8.8")), ..home };
+        assert_eq!(home.addresses().public[0], Known(ip("8.8.8.8")));
+        home.dht = Some(Ipv4Addr::new(9, 9, 9, 9));
+        assert_eq!(home.addresses().public[0], Known(ip("9.9.9.9")));
+        home.configured = Some(ip("7.7.7.7"));
+        assert_eq!(home.addresses().public[0], Known(ip("7.7.7.7")));
+        let server = Evidence { dht: home.dht, ..machine(&["5.5.5.5"]) }.addresses();
+        assert_eq!([server.public, server.lan], [[Known(ip("5.5.5.5")), Absent]; 2]);
+        // An address from an earlier network does not count.
+        let moved = Evidence { dht: home.dht, ..machine(&["2001:db8::2"]) }.addresses();
+        assert_eq!([moved.public, moved.lan], [[Absent, Known(ip("2001:db8::2"))]; 2]);
+    }
+
+    #[test]
+    fn an_address_is_lost_when_another_replaces_it() {
+        let mut history = History::default();
+        let mut check = |interfaces: &[&str], now, expect: &[(&str, u64, &str)]| {
+            let evidence = machine(interfaces);
+            history.note(&evidence.addresses(), &evidence.interfaces, now);
+            let expect = expect.iter().map(|(old, at, new)| (ip(old), (*at, ip(new))));
+            assert_eq!(history.lost(), expect.collect(), "{interfaces:?}");
+            assert_eq!(History::read(&history.write()), history);
+        };
+        check(&["10.0.0.1"], 1, &[]);
+        check(&[], 2, &[]);
+        check(&["10.0.0.2", "10.0.0.1"], 3, &[]);
+        check(&["10.0.0.2"], 4, &[("10.0.0.1", 4, "10.0.0.2")]);
+        check(&["10.0.0.1"], 5, &[("10.0.0.2", 5, "10.0.0.1")]);
+        check(&["10.0.0.1"], 5 + LOST_ADDRESS_LIFE.as_secs(), &[]);
+        for n in 0..200 {
+            let evidence = machine(&[&format!("10.0.1.{n}")]);
+            history.note(&evidence.addresses(), &evidence.interfaces, 9);
+        }
+        assert_eq!(history.0.len(), LOST_ADDRESSES_MAX);
+    }
+}

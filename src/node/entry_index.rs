@@ -1,0 +1,46 @@
+//! Finds the entries of a page that have certain records, without reading the whole page again after each change.
+
+use std::collections::BTreeSet;
+
+use crate::{
+    governance::Governance,
+    page::{Page, entry::RecordSets, name::Owner, record::RecordType, trie::Trie},
+};
+
+/// What to find. An [`EntryIndex`] is always used with the same filter.
+pub(super) struct Filter<'a> {
+    /// An entry without a record of these types is not decoded.
+    pub types: &'a [RecordType],
+    pub matches: &'a dyn Fn(&RecordSets) -> bool,
+    /// Further entries are left out.
+    pub max: usize,
+}
+
+/// The matching entries of a page's sealed state.
+#[derive(Default)]
+pub(super) struct EntryIndex {
+    state: Trie,
+    owners: BTreeSet<Owner>,
+}
+
+impl EntryIndex {
+    /// The matching entries as they are served, including changes that are not sealed yet.
+    pub(super) fn find(&mut self, page: &Governance, filter: &Filter) -> Vec<(Owner, RecordSets)> {
+        let (before, owners) = (&self.state, &mut self.owners);
+        let entry = |value: Option<&[u8]>| Page::entry_with(value?, filter.types);
+        before.diff(page.page().state(), &mut |difference| {
+            if let Some((owner, _)) = entry(difference.left) {
+                owners.remove(&owner);
+            }
+            if owners.len() < filter.max {
+                let new = entry(difference.right).filter(|(_, sets)| (filter.matches)(sets));
+                owners.extend(new.map(|(owner, _)| owner));
+            }
+        });
+        self.state = page.page().state().clone();
+        let soft = page.soft_owners().filter(|owner| !self.owners.contains(owner));
+        let served = self.owners.iter().chain(soft).map(|owner| (owner, page.ratified(owner).0));
+        let found = served.filter(|(_, sets)| (filter.matches)(sets)).take(filter.max);
+        found.map(|(owner, sets)| (owner.clone(), sets)).collect()
+    }
+}

@@ -1,0 +1,152 @@
+//! Sets the A and AAAA records of followed names to this machine's addresses (U1).
+//!
+//! An unknown address changes nothing, and neither does a machine without any address. The record of a missing address
+//! family is removed after [`FOLLOW_ABSENCE`].
+
+use std::{collections::BTreeMap, net::IpAddr, sync::Mutex, time::Duration};
+
+use tokio::sync::Notify;
+
+use super::{
+    Node,
+    addresses::{self, ADDRESS_TYPES, Addresses, Evidence, Reading},
+    name_keys::NameKey,
+};
+use crate::{
+    control::names::Scope,
+    limits::{FOLLOW_ABSENCE, FOLLOW_RETRY, FOLLOW_TTL_SECONDS},
+    mutex::lock,
+    page::{entry::RecordSets, name::Name},
+    time::millis,
+    update::Change,
+};
+
+/// The state of following.
+#[derive(Default)]
+pub(crate) struct Follower {
+    /// Notified when this machine's addresses may have changed.
+    pub due: Notify,
+    /// Locked during a whole pass, so that an older reading cannot overwrite a newer one.
+    absences: Mutex<Absences>,
+    /// Lock nothing else while this is locked.
+    troubles: Mutex<BTreeMap<Name, String>>,
+}
+
+/// Since when each address is missing while the scope's other address is not, in ticks. Indexed by scope and family.
+#[derive(Default)]
+struct Absences([[Option<u64>; 2]; 2]);
+
+impl Absences {
+    /// Returns the addresses to publish, in which a short absence counts as unknown, and when that changes.
+    fn settle(&mut self, mut addresses: Addresses, now: u64) -> (Addresses, Option<u64>) {
+        let mut next: Option<u64> = None;
+        for (readings, since) in
+            [&mut addresses.public, &mut addresses.lan].into_iter().zip(&mut self.0)
+        {
+            let has_address = readings.iter().any(|reading| reading.known().is_some());
+            for (reading, since) in readings.iter_mut().zip(since) {
+                let is_absent = *reading == Reading::Absent;
+                *since = (is_absent && has_address).then(|| since.unwrap_or(now));
+                let end = since.map(|since| since + millis(FOLLOW_ABSENCE));
+                if is_absent && end.is_none_or(|end| now < end) {
+                    *reading = Reading::Unknown;
+                    next = next.into_iter().chain(end).min();
+                }
+            }
+        }
+        (addresses, next)
+    }
+}
+
+/// Records this machine's addresses, and changes the followed names that differ from them. Waits for the disk.
+///
+/// Returns the time after which it has to be called again, even if no address changes.
+pub(crate) fn follow(node: &Node, gather: &dyn Fn() -> Evidence) -> Option<Duration> {
+    let mut absences = lock(&node.follower.absences);
+    let (evidence, now) = (gather(), node.ticks());
+    let present = evidence.addresses();
+    addresses::note(node, &present, &evidence.interfaces);
+    let (settled, absence_ends) = absences.settle(present, now);
+    let (mut troubles, mut again) = (BTreeMap::new(), None);
+    for key in node.name_keys().list().unwrap_or_default() {
+        for (name, scope) in key.followed() {
+            again = again.or(absence_ends.map(|end| Duration::from_millis(end - now)));
+            let readings = settled.of(*scope);
+            let trouble = match publish(node, &key, name, readings) {
+                Err(why) => {
+                    again =
+                        Some(again.map_or(FOLLOW_RETRY, |again: Duration| again.min(FOLLOW_RETRY)));
+                    Some(why)
+                }
+                Ok(()) => unknown_address(*scope, present.of(*scope)).map(str::to_owned),
+            };
+            troubles.extend(trouble.map(|trouble| (name.clone(), trouble)));
+        }
+    }
+    *lock(&node.follower.troubles) = troubles;
+    again
+}
+
+/// Waits until a running call of [`follow`] has ended.
+pub(crate) fn wait_for_pass(node: &Node) {
+    drop(lock(&node.follower.absences));
+}
+
+/// Why a followed name may not have this machine's addresses.
+pub(crate) fn trouble(node: &Node, name: &Name) -> Option<String> {
+    lock(&node.follower.troubles).get(name).cloned()
+}
+
+fn unknown_address(scope: Scope, readings: [Reading; 2]) -> Option<&'static str> {
+    match (readings, scope) {
+        ([Reading::Unknown, _], _) => Some(
+            "this machine's public IPv4 address is not known yet\n\
+             It comes from the DHT, the router, two peers, or the setting `public-address`",
+        ),
+        ([Reading::Absent, Reading::Absent], Scope::Public) => {
+            Some("this machine has no connection to the internet")
+        }
+        ([Reading::Absent, Reading::Absent], Scope::Lan) => Some("this machine is in no network"),
+        _ => None,
+    }
+}
+
+fn publish(node: &Node, key: &NameKey, name: &Name, readings: [Reading; 2]) -> Result<(), String> {
+    let page = node.name_keys().own_page(key)?;
+    let owner = name.relative_to(key.name()).map_err(|refusal| refusal.to_string())?;
+    let changes = changes(name, &page.ratified(&owner).0, readings);
+    if changes.is_empty() {
+        return Ok(());
+    }
+    node.updater().apply(&key.page(), changes).map_err(|refusal| refusal.to_string())?;
+    let addresses: Vec<IpAddr> = readings.into_iter().filter_map(Reading::known).collect();
+    tracing::info!(%name, ?addresses, "a followed name has new addresses");
+    Ok(())
+}
+
+/// The changes that give an entry these addresses. Empty if it has them.
+fn changes(name: &Name, present: &RecordSets, readings: [Reading; 2]) -> Vec<Change> {
+    let mut changes = Vec::new();
+    for (rtype, reading) in ADDRESS_TYPES.into_iter().zip(readings) {
+        let rdata = match reading {
+            Reading::Unknown => continue,
+            Reading::Absent => None,
+            Reading::Known(IpAddr::V4(ip)) => Some(ip.octets().to_vec()),
+            Reading::Known(IpAddr::V6(ip)) => Some(ip.octets().to_vec()),
+        };
+        let is_right = match (present.get(rtype), &rdata) {
+            (Some(set), Some(rdata)) => {
+                set.ttl == FOLLOW_TTL_SECONDS
+                    && matches!(&set.rdata[..], [only] if *only.0 == **rdata)
+            }
+            (set, rdata) => set.is_none() && rdata.is_none(),
+        };
+        if !is_right {
+            changes.push(Change::DeleteSet(name.clone(), rtype));
+            let add =
+                |rdata| Change::Add { name: name.clone(), rtype, ttl: FOLLOW_TTL_SECONDS, rdata };
+            changes.extend(rdata.map(add));
+        }
+    }
+    changes
+}

@@ -1,0 +1,121 @@
+//! Chooses the small subpages that a host keeps, so that their names resolve while their own nodes are off (U1).
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Mutex,
+};
+
+use super::Retention;
+use crate::{
+    control::report::Kept,
+    dns::Lacking,
+    governance::{Governance, State as Standing, operation::Change},
+    id::Id,
+    limits::*,
+    mutex::lock,
+    node::entry_index::{EntryIndex, Filter},
+    page::{name::Owner, record::RecordType},
+};
+
+/// The kept subpages of a node.
+#[derive(Default)]
+pub(in crate::node) struct Subpages {
+    /// The links of each hosted page.
+    links: Mutex<BTreeMap<Id, EntryIndex>>,
+    /// The last choice. Lock nothing else while this is locked.
+    kept: Mutex<BTreeSet<Id>>,
+}
+
+impl Retention<'_> {
+    /// Chooses the subpages to keep, and returns the chosen pages that are missing. The pages in `refused` cannot be
+    /// fetched now, and take no place.
+    pub(crate) fn choose_subpages(&self, refused: &BTreeSet<Id>) -> Vec<Lacking> {
+        let node = self.node;
+        let (mut kept, mut missing) = (BTreeSet::new(), Vec::new());
+        for link in self.links_of_hosted_pages() {
+            if kept.len() == KEPT_SUBPAGES_MAX {
+                break;
+            }
+            match node.page(&link.page) {
+                Some(held) if *held.page().name() == link.name && self.is_small(&held) => {
+                    kept.insert(link.page);
+                }
+                Some(_) => {}
+                None => {
+                    let is_stored =
+                        node.loading.has(&link.page) || node.damaged_pages().is_damaged(&link.page);
+                    if !is_stored && !refused.contains(&link.page) && kept.insert(link.page) {
+                        missing.push(link);
+                    }
+                }
+            }
+        }
+        *lock(&node.subpages.kept) = kept;
+        missing
+    }
+
+    /// Whether a page is kept, or wanted, as a subpage of a hosted page.
+    pub(crate) fn is_kept_subpage(&self, id: &Id) -> bool {
+        lock(&self.node.subpages.kept).contains(id)
+    }
+
+    fn is_small(&self, page: &Governance) -> bool {
+        let log = self.node.store.bytes(&page.page().id()).unwrap_or_default();
+        let state = page.page().state();
+        // Each leaf also has a key, which the limit of a download counts (N8).
+        (state.bytes() + state.len() * size_of::<Id>()) as u64 <= KEPT_SUBPAGE_BYTES_MAX
+            && log <= KEPT_SUBPAGE_LOG_BYTES_MAX
+    }
+
+    /// The links of all hosted pages, in the order in which they get a place.
+    ///
+    /// Any page can name this node, so the pages that a user chose come first. Links come before proposed links. The
+    /// rest of the order depends on the node key, so that the hosts of a large page keep different subpages.
+    fn links_of_hosted_pages(&self) -> Vec<Lacking> {
+        let (node, key) = (self.node, self.node.key());
+        let hosted: Vec<(Governance, bool)> = {
+            let state = node.state();
+            let pages = state.held().map(|(_, page)| page);
+            let hosted =
+                pages.filter(|page| page.is_named(&key) && !page.page().is_demonstration());
+            let is_foreign =
+                |page| matches!(self.own_reason(&state, page), None | Some(Kept::Hosted));
+            hosted.map(|page| (page.clone(), is_foreign(page))).collect()
+        };
+        let mut indexes = lock(&node.subpages.links);
+        indexes.retain(|id, _| hosted.iter().any(|(page, _)| page.page().id() == *id));
+        let filter = Filter {
+            types: &[RecordType::PAGE],
+            matches: &|sets| sets.page_link().is_some(),
+            max: SUBPAGE_LINKS_MAX,
+        };
+        let mut ranked = Vec::new();
+        for (page, is_foreign) in &hosted {
+            let entries = indexes.entry(page.page().id()).or_default().find(page, &filter);
+            let linked = entries.into_iter();
+            let linked = linked.filter_map(|(owner, sets)| Some((owner, sets.page_link()?.page)));
+            let proposed = proposed_links(page).take(KEPT_SUBPAGES_MAX);
+            let all = linked.map(|link| (link, false)).chain(proposed.map(|link| (link, true)));
+            for ((owner, id), is_proposed) in all {
+                let Ok(name) = owner.at(page.page().name()) else { continue };
+                let turn = Id::hash(&[key.as_bytes(), id.as_bytes()]);
+                ranked.push(((*is_foreign, is_proposed, turn), Lacking { page: id, name }));
+            }
+        }
+        ranked.sort_by_key(|(rank, _)| *rank);
+        ranked.into_iter().map(|(_, link)| link).collect()
+    }
+}
+
+/// The subpages that open proposals would link. Their owners may be off by the time of the last vote.
+fn proposed_links(page: &Governance) -> impl Iterator<Item = (Owner, Id)> {
+    page.proposals().filter_map(move |proposal| {
+        let link = match &proposal.operation().change {
+            Change::SetEntry(set) => (&set.owner, proposal.sets()?.page_link()?.page),
+            Change::SetLink(link) => (&link.owner, *link.page.first()?),
+            Change::SetRoster(_) => return None,
+        };
+        matches!(page.state(proposal), Standing::Open | Standing::Passed)
+            .then(|| (link.0.clone(), link.1))
+    })
+}

@@ -1,0 +1,84 @@
+//! Fetches the small subpages of the pages that this node hosts (U1).
+//!
+//! [`crate::node::retention`] chooses them. The search for a missing subpage lasts as long as its link.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Arc, Mutex},
+};
+
+use tokio::{
+    sync::Notify,
+    task::spawn_blocking,
+    time::{sleep, timeout},
+};
+
+use super::{Shared, lock};
+use crate::{
+    id::Id,
+    limits::{PEERS_LOOK_PATIENCE, SUBPAGE_LINKS_MAX, SUBPAGE_REST, SUBPAGE_RETRY},
+    sync::{Input, Want},
+    system,
+    time::millis,
+};
+
+/// The state of the task that fetches subpages.
+#[derive(Default)]
+pub(super) struct SubpageFetcher {
+    /// Notified when a page has changed, or a search has ended.
+    pub due: Notify,
+    /// Subpages that were too large or invalid, and when each is requested again, in ticks.
+    refused: Mutex<BTreeMap<Id, u64>>,
+}
+
+impl Shared {
+    /// Chooses the subpages again after each change of a page.
+    pub(super) async fn keep_subpages(self: Arc<Self>) {
+        loop {
+            let shared = self.clone();
+            let _ = spawn_blocking(move || shared.request_subpages()).await;
+            sleep(SUBPAGE_REST).await;
+            let _ = timeout(SUBPAGE_RETRY, self.subpages.due.notified()).await;
+        }
+    }
+
+    /// Notes that the search for a page has failed.
+    pub(super) fn subpage_failed(&self, page: Id) {
+        if !self.node.retention().is_kept_subpage(&page) {
+            return;
+        }
+        let mut refused = lock(&self.subpages.refused);
+        // Beyond the limit, the page keeps its place until the next change.
+        if refused.len() < SUBPAGE_LINKS_MAX {
+            refused.insert(page, system::ticks() + millis(SUBPAGE_RETRY));
+            self.subpages.due.notify_one();
+        }
+    }
+
+    fn request_subpages(&self) {
+        let refused: BTreeSet<Id> = {
+            let mut refused = lock(&self.subpages.refused);
+            refused.retain(|_, retry_at| *retry_at > system::ticks());
+            refused.keys().copied().collect()
+        };
+        let missing = self.node.retention().choose_subpages(&refused);
+        let Some(sources) = self.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.sources())
+        else {
+            return self.subpages.due.notify_one();
+        };
+        let wanted: BTreeMap<Id, Want> =
+            sources.into_iter().filter_map(|(page, why, _)| Some((page, why?))).collect();
+        let queried = self.missing().searching();
+        for (&page, why) in &wanted {
+            let is_needed = queried.contains(&page) || missing.iter().any(|link| link.page == page);
+            if *why == Want::Link && !is_needed {
+                self.queue.push(Input::Unwant { page });
+            }
+        }
+        for link in missing {
+            if wanted.get(&link.page).is_none_or(|why| *why == Want::Resolve) {
+                self.queue.want(link, Want::Link);
+            }
+        }
+    }
+}
