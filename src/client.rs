@@ -173,6 +173,7 @@ pub use peers::{Connected, Peer, Peers};
 pub use status::Status;
 pub use system::{
     NameserverOptions, SystemChange, SystemOptions, SystemPlan,
+    https::{HttpsOptions, HttpsStatus},
     record::FileState,
     show::{ChangedFile, SystemState, SystemStatus},
 };

@@ -15,6 +15,7 @@ pub mod effect;
 pub(crate) mod excerpt;
 pub(crate) mod gateway;
 pub mod history;
+pub(crate) mod https;
 pub(crate) mod names;
 pub mod peers;
 pub(crate) mod people;

@@ -46,6 +46,7 @@ mod follower;
 pub mod handle;
 mod hours;
 mod http;
+pub(crate) mod https;
 mod live_config;
 pub mod log_buffer;
 pub(crate) mod log_output;
@@ -274,8 +275,9 @@ pub(crate) fn serve_with(
         let players =
             players.map(|http| content::serve(node, &daemon, http, config.access.clone()));
         let _players = players.transpose().context("serving content")?;
-        let _gateway =
+        let (gateway, _gateway_threads) =
             web::start(node, &daemon, web, config.access.clone()).context("serving sites")?;
+        daemon.set_https(https::Https::start(node, gateway));
         let (served, serving_daemon) = (node.clone(), daemon.clone());
         let mut new_session = move || -> Box<dyn Session> {
             Box::new(NodeSession::new(served.clone(), Some(serving_daemon.clone())))

@@ -18,6 +18,7 @@ use crate::{
     control::{
         attention::QUERY_LOG_IS_ON,
         connections::{Connections, WithConnections},
+        https::HttpsReport,
         report,
         running::{EncryptedDoors, Forwarding, Mirror},
         shell_word::typed,
@@ -45,16 +46,16 @@ pub struct Status {}
 
 impl Status {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let client::Status { report: status, connections, web, .. } = context.status()?;
+        let client::Status { report: status, connections, web, https, .. } = context.status()?;
         if context.json {
             let connections = connections.as_ref();
             let status = WithConnections { report: &status, connections };
-            return output::print_json(&WithWeb { status, web });
+            return output::print_json(&WithWeb { status, web, https });
         }
         let known = Acquaintances::of(context);
         let text = pages(&context.attendance()?, system::now(), context.style)
             + "\n"
-            + &render(context.style, &status, &connections.unwrap_or_default(), web, &known);
+            + &render(context.style, &status, &connections.unwrap_or_default(), web, https, &known);
         context.print_paged(&text)
     }
 }
@@ -66,6 +67,8 @@ struct WithWeb<'a> {
     status: WithConnections<'a, report::Status>,
     #[serde(skip_serializing_if = "Option::is_none")]
     web: Option<SocketAddr>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    https: Option<HttpsReport>,
 }
 
 /// Peers that are listed by name (choice: a club fits into two lines).
@@ -138,6 +141,7 @@ fn render(
     status: &report::Status,
     connections: &Connections,
     web: Option<SocketAddr>,
+    https: Option<HttpsReport>,
     known: &Acquaintances,
 ) -> String {
     let mut table = Table::new(["", ""]);
@@ -196,6 +200,9 @@ fn render(
     }
     if let Some(address) = web {
         row("sites", introduction_url(address.port()));
+    }
+    if let Some(HttpsReport { address: Some(address), labels, .. }) = https {
+        row("https", format!("for names below {}, at {address}", labels.join(", ")));
     }
     if let Some(forwarding) = &status.forwarding {
         row("other names", usual_upstreams(forwarding));
@@ -368,7 +375,7 @@ ourclub.  4 participants, 1 entry, 2 open proposals
             });
             let status = serde_json::from_value(status).unwrap();
             let known = Acquaintances::just(SecretKey::from_seed(&[1; 32]).public(), "ann");
-            render(Style::plain(), &status, &Connections::default(), None, &known)
+            render(Style::plain(), &status, &Connections::default(), None, None, &known)
         };
         let trying = shown("127.0.0.1:5300");
         assert_eq!(trying.lines().filter(|line| line.contains("port 53")).count(), 1, "{trying}");

@@ -2,17 +2,17 @@
 
 use std::{
     io::IsTerminal,
-    net::{IpAddr, SocketAddr},
+    net::{IpAddr, Ipv4Addr, SocketAddr},
     path::PathBuf,
 };
 
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, ValueEnum};
 
 use super::{args, context::Context, output};
 use crate::{
     client::{
-        ClientError, NameserverOptions, Result, SystemChange, SystemOptions, SystemPlan,
-        session::environment,
+        ClientError, HttpsOptions, NameserverOptions, Result, SystemChange, SystemOptions,
+        SystemPlan, session::environment, system::https::ports,
     },
     page::name::Name,
     system, time,
@@ -41,6 +41,7 @@ enum Action {
     Status(Status),
     Pause(Pause),
     Resume(Resume),
+    Https(Https),
 }
 
 /// Make djdns the nameserver of this machine.
@@ -48,6 +49,8 @@ enum Action {
 /// First checks that djdns answers, and changes nothing if it does not. Also finishes an interrupted
 /// change, and ends a pause. Without options, the previous options stay in effect. To change an option,
 /// give all options again.
+///
+/// Afterwards it offers `djdns system https` for your pages. It installs no certificate unless you agree.
 #[derive(Args)]
 #[command(
     after_help = "EXAMPLE\n  djdns system enable --dry-run\n  sudo djdns system enable\n  sudo \
@@ -73,7 +76,7 @@ struct Enable {
 
 /// Restore the nameservers from before djdns.
 ///
-/// Can be repeated, also after an interruption. If a DHCP client has replaced resolv.conf in the
+/// Also undoes `djdns system https`. Can be repeated, also after an interruption. If a DHCP client has replaced resolv.conf in the
 /// meantime and the systemd units of djdns have noticed it, the DHCP client's last version is restored.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns system disable --dry-run\n  sudo djdns system disable")]
@@ -115,7 +118,8 @@ struct Pause {
 /// End a pause, or make djdns the nameserver again after a DHCP client replaced resolv.conf.
 ///
 /// The systemd units of djdns run this when the machine starts and when /etc/resolv.conf changes. They never end a
-/// pause early. If nothing is due, nothing happens.
+/// pause early. If nothing is due, nothing happens. Without systemd, run this after a reboot to restore the address and
+/// ports of `djdns system https`.
 ///
 /// After a DHCP client replaced the file, djdns uses the servers of the DHCP client as its resolvers,
 /// and `disable` restores the DHCP client's file. A resolv.conf that you edited yourself stays.
@@ -125,6 +129,55 @@ struct Resume {
     /// Wait for the end of the pause
     #[arg(long)]
     wait: bool,
+}
+
+/// Make https:// work for the sites and services below a label, or undo it.
+///
+/// Creates a root certificate on this machine that can sign only names below LABEL, and installs it for Chromium,
+/// Firefox and the system's store, which curl uses. Labels of the public DNS, such as `com`, are refused.
+///
+/// The daemon then serves these names on ports 80 and 443 of an address that only this machine can reach. It needs no
+/// restart. The daemon is yours if you run this with sudo, or else the system service; --data-dir chooses another.
+///
+/// Browsers find the names once djdns is the nameserver: see `djdns system enable`.
+#[derive(Args)]
+#[command(
+    after_help = "EXAMPLE\n  djdns system https --off --dry-run\n  sudo djdns system https ourclub\n  \
+                        sudo djdns system https --off ourclub"
+)]
+struct Https {
+    /// The last label of the names: `ourclub` for www.ourclub
+    #[arg(value_name = "LABEL", value_parser = label, required_unless_present_any = ["off", "address", "ports"])]
+    labels: Vec<Name>,
+    /// Remove the roots of these labels, or of all labels
+    #[arg(long)]
+    off: bool,
+    /// The gateway's address on the loopback interface [default: the present address, or 198.18.0.53]
+    #[arg(long, value_name = "ADDR", conflicts_with = "off")]
+    address: Option<Ipv4Addr>,
+    /// Also overwrite files that were edited since the last change
+    #[arg(long)]
+    force: bool,
+    /// Show every file and command, and change nothing
+    #[arg(long)]
+    dry_run: bool,
+    /// Control the helper that opens ports 80 and 443 for the daemon
+    #[arg(long, value_name = "ACTION", hide = true, conflicts_with_all = ["labels", "off", "address", "dry_run"])]
+    ports: Option<Ports>,
+}
+
+#[derive(Clone, Copy, ValueEnum)]
+enum Ports {
+    Serve,
+    Start,
+    Stop,
+}
+
+/// The most labels for which `system enable` offers https (choice: a person is in a few clubs).
+const OFFERS_MAX: usize = 3;
+
+fn label(text: &str) -> Result<Name, String> {
+    args::name(text.trim_start_matches("*.")).map_err(|refusal| refusal.to_string())
 }
 
 fn domain(text: &str) -> Result<Name, String> {
@@ -168,7 +221,31 @@ impl System {
                         context.plan_system_enable(&nameserver, &options(force))?,
                     ));
                 }
-                context.system_enable(&nameserver, &options(force))
+                report(context.system_enable(&nameserver, &options(force)))?;
+                return offer_https(context, &options(false));
+            }
+            Action::Https(Https { ports: Some(action), .. }) => {
+                return match action {
+                    Ports::Serve => ports::serve(),
+                    Ports::Start => ports::start(options(false).program()),
+                    Ports::Stop => ports::stop(),
+                };
+            }
+            Action::Https(Https { labels, off: true, force, dry_run: true, .. }) => {
+                return match context.plan_system_https_off(&labels, &options(force))? {
+                    None => output::print("nothing would change: https is not enabled\n"),
+                    plan => show_plan(plan),
+                };
+            }
+            Action::Https(Https { labels, off: true, force, .. }) => {
+                context.system_https_off(&labels, &options(force))
+            }
+            Action::Https(Https { labels, address, force, dry_run, .. }) => {
+                let https = HttpsOptions { labels, address };
+                if dry_run {
+                    return show_plan(Some(context.plan_system_https(&https, &options(force))?));
+                }
+                context.system_https(&https, &options(force))
             }
             Action::Disable(Disable { force, dry_run: true }) => {
                 return show_plan(context.plan_system_disable(&options(force))?);
@@ -181,7 +258,7 @@ impl System {
                     return Err(ClientError::invalid(format!("`{duration}` is not in the future")));
                 }
                 if dry_run {
-                    return show_plan(context.plan_system_disable(&options(force))?);
+                    return show_plan(context.plan_system_pause(&options(force))?);
                 }
                 context.system_pause(until, &options(force))
             }
@@ -195,8 +272,31 @@ impl System {
                 context.system_resume(!is_unit, &options(false))
             }
         };
-        output::print(&(describe(&change.map_err(with_sudo_command)?) + "\n"))
+        report(change)
     }
+}
+
+fn report(change: Result<SystemChange>) -> Result<()> {
+    output::print(&(describe(&change.map_err(with_sudo_command)?) + "\n"))
+}
+
+/// Asks whether to enable https for the user's pages. Without a terminal it only names the command.
+fn offer_https(context: &mut Context, options: &SystemOptions) -> Result<()> {
+    for name in context.system_https_candidates(options).into_iter().take(OFFERS_MAX) {
+        let label = name.to_string().trim_end_matches('.').to_owned();
+        let question = format!(
+            "Open sites below `{label}` by https? This installs a root certificate for that label only"
+        );
+        if context.ui().can_confirm() && context.confirm(&question)? {
+            let https = HttpsOptions { labels: vec![name], address: None };
+            report(context.system_https(&https, options))?;
+        } else {
+            context.note(format!(
+                "note: to open sites below `{label}` by https, run `sudo djdns system https {label}`"
+            ));
+        }
+    }
+    Ok(())
 }
 
 fn show_plan(plan: Option<SystemPlan>) -> Result<()> {
@@ -216,17 +316,34 @@ fn describe(change: &SystemChange) -> String {
             let now = if *already { "already" } else { "now" };
             format!("this machine {now} uses djdns at {} for {what}", addresses.join(", "))
         }
-        SystemChange::Disabled { already: true } => {
-            "nothing to undo: this machine does not use djdns".to_owned()
+        SystemChange::Disabled { already, https } => {
+            let restored =
+                (!already).then(|| "the nameservers from before djdns are restored".to_owned());
+            let lines: Vec<String> = restored.into_iter().chain(https_is_off(https)).collect();
+            match lines.is_empty() {
+                true => "nothing to undo: this machine does not use djdns".to_owned(),
+                false => lines.join("\n"),
+            }
         }
-        SystemChange::Disabled { .. } => {
-            "the nameservers from before djdns are restored".to_owned()
+        SystemChange::HttpsEnabled { labels, address, already } => {
+            let now = if *already { "already" } else { "now" };
+            format!(
+                "https is {now} enabled for {}, through the gateway at {address}",
+                labels.join(", ")
+            )
         }
+        SystemChange::HttpsDisabled { labels } => https_is_off(labels)
+            .unwrap_or_else(|| "nothing to undo: https is not enabled".to_owned()),
         SystemChange::Paused { until, ending } => {
             format!("paused until {}. {ending}", time::date(*until))
         }
         SystemChange::NothingDue => "nothing to do".to_owned(),
     }
+}
+
+fn https_is_off(labels: &[String]) -> Option<String> {
+    let is_off = || format!("https is off for {}: root and key are removed", labels.join(", "));
+    (!labels.is_empty()).then(is_off)
 }
 
 /// Adds the command line, with `sudo`, to [`ClientError::RootRequired`].

@@ -159,8 +159,8 @@ pub enum ClientError {
         /// backup, or the node hosts a participant whose key is missing.
         is_elsewhere: bool,
     },
-    /// Changing the machine's nameserver requires root.
-    #[error("only root can change the nameserver")]
+    /// Changing the machine's nameserver or its trusted roots requires root.
+    #[error("only root can change this machine's settings")]
     RootRequired,
     /// The node or the client refused the action for another reason. The node reports its reasons as text.
     #[error(transparent)]

@@ -17,6 +17,7 @@ use crate::{
     control::{
         attention,
         connections::Connections,
+        https::{HttpsReport, HttpsRequest},
         report,
         request::{Answer, Request},
     },
@@ -58,6 +59,8 @@ pub struct Status {
     pub is_demonstration: bool,
     pub(crate) report: report::Status,
     pub(crate) connections: Option<Connections>,
+    /// `None` unless the daemon serves https.
+    pub(crate) https: Option<HttpsReport>,
 }
 
 impl Client {
@@ -72,6 +75,7 @@ impl Client {
         let known = Acquaintances::of(self);
         let connections = report.peers.as_ref().and_then(|_| self.connections(&known));
         let web = report.daemon.and_then(|_| self.gateway_address());
+        let https = report.daemon.and_then(|_| https(self));
         let anchor = |one: &report::Anchor| Ok((field::name(&one.name)?, field::id(&one.page_id)?));
         Ok(Status {
             health: report.health.clone(),
@@ -95,8 +99,19 @@ impl Client {
             is_demonstration: report.demonstration,
             report,
             connections,
+            https,
         })
     }
+}
+
+/// What the daemon serves by https, if anything.
+fn https(client: &mut Client) -> Option<HttpsReport> {
+    if let Ok(Answer::Https(https)) = client.ask_daemon(&Request::Https(HttpsRequest::Report)) {
+        return https.address.map(|_| https);
+    }
+    // An older daemon closes the connection on an unknown request.
+    client.disconnect();
+    None
 }
 
 /// Adds what concerns the user's keys: superseded proposals, pages that wait for `djdns host`, pages from which a key

@@ -4,13 +4,14 @@
 
 use std::{
     fmt,
-    net::{Ipv6Addr, SocketAddr},
+    net::{Ipv4Addr, Ipv6Addr, SocketAddr},
     path::{Path, PathBuf},
 };
 
 mod apply;
 mod detect;
 mod files;
+pub(crate) mod https;
 mod later;
 mod managers;
 mod network_manager;
@@ -74,8 +75,10 @@ pub enum SystemChange {
     /// The machine uses its previous nameservers.
     #[non_exhaustive]
     Disabled {
-        /// Whether nothing had to be changed.
+        /// Whether the nameservers did not have to be changed.
         already: bool,
+        /// The labels for which https was turned off.
+        https: Vec<String>,
     },
     /// The machine uses its previous nameservers for a while.
     #[non_exhaustive]
@@ -87,13 +90,29 @@ pub enum SystemChange {
     },
     /// There was nothing to resume.
     NothingDue,
+    /// The web names below these labels open by https.
+    #[non_exhaustive]
+    HttpsEnabled {
+        /// All enabled labels.
+        labels: Vec<String>,
+        /// The gateway's address.
+        address: Ipv4Addr,
+        /// Whether nothing had to be changed.
+        already: bool,
+    },
+    /// The roots of these labels are removed.
+    #[non_exhaustive]
+    HttpsDisabled {
+        /// Empty if https was not enabled for any of the labels.
+        labels: Vec<String>,
+    },
 }
 
 /// The changes that an action would make. `Display` lists them.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct SystemPlan {
-    /// The program that manages /etc/resolv.conf.
+    /// The program that manages /etc/resolv.conf. Empty if the nameservers would not change.
     pub manager: String,
     /// The files with their new lines. `None` removes the file.
     pub files: Vec<(PathBuf, Option<Vec<String>>)>,
@@ -119,7 +138,7 @@ impl SystemOptions {
         }
     }
 
-    fn program(&self) -> &Path {
+    pub(crate) fn program(&self) -> &Path {
         self.program.as_deref().unwrap_or(Path::new("djdns"))
     }
 }
@@ -135,6 +154,7 @@ impl Client {
         if root.is_real() {
             show::add_silence(&mut status, probe::silence);
         }
+        show::add_https(&mut status, &root)?;
         Ok(status)
     }
 
@@ -176,21 +196,43 @@ impl Client {
         Ok(SystemPlan { obstacle, ..SystemPlan::of(&root, &record.manager, &plan) })
     }
 
-    /// Restores the nameservers that the machine used before djdns.
+    /// Restores the nameservers that the machine used before djdns, and undoes [`Client::system_https`].
     ///
     /// # Errors
     /// [`ClientError::RootRequired`], or if a file was edited or cannot be written.
     pub fn system_disable(&self, options: &SystemOptions) -> Result<SystemChange> {
         let root = options.writable_root()?;
+        // An edited file stops both parts. With `force` no fault of https keeps the nameservers from being restored.
+        if !options.force {
+            self.plan_system_https_off(&[], options)?;
+        }
         let done = apply::disable(&root, options.force, &mut runner(self, &root))?;
-        finish(self, &done).map(|()| SystemChange::Disabled { already: done.already })
+        let https = self.turn_https_off(&root, &[], options);
+        finish(self, &done)?;
+        Ok(SystemChange::Disabled { already: done.already, https: https? })
     }
 
-    /// Returns what [`Client::system_disable`] or [`Client::system_pause`] would change. `None` if djdns is not in use.
+    /// Returns what [`Client::system_disable`] would change. `None` if there is nothing to undo.
     ///
     /// # Errors
     /// If a file was edited or cannot be read.
     pub fn plan_system_disable(&self, options: &SystemOptions) -> Result<Option<SystemPlan>> {
+        Ok(match (self.plan_system_pause(options)?, self.plan_system_https_off(&[], options)?) {
+            (Some(mut plan), Some(https)) => {
+                plan.files.extend(https.files);
+                plan.commands.extend(https.commands);
+                plan.notes.extend(https.notes);
+                Some(plan)
+            }
+            (nameserver, https) => nameserver.or(https),
+        })
+    }
+
+    /// Returns what [`Client::system_pause`] would change. `None` if djdns is not the nameserver.
+    ///
+    /// # Errors
+    /// If a file was edited or cannot be read.
+    pub fn plan_system_pause(&self, options: &SystemOptions) -> Result<Option<SystemPlan>> {
         let root = options.root();
         let undone = apply::undone(&root, options.force)?;
         Ok(undone.map(|(record, plan)| SystemPlan::of(&root, &record.manager, &plan)))
@@ -213,29 +255,43 @@ impl Client {
 
     /// Makes djdns the nameserver again after a pause, or after a DHCP client replaced resolv.conf.
     ///
-    /// A pause that is not over is ended if `early` is set. Otherwise its end is scheduled again.
+    /// A pause that is not over is ended if `early` is set. Otherwise its end is scheduled again. On a machine
+    /// without systemd it also restores the address and ports of [`Client::system_https`] after a reboot.
     ///
     /// # Errors
     /// As [`Client::system_enable`].
     pub fn system_resume(&self, early: bool, options: &SystemOptions) -> Result<SystemChange> {
         let root = options.writable_root()?;
-        match apply::due(&root, system::now())? {
+        let https = self.resume_https(&root, options);
+        match (self.resume_nameserver(&root, early, options)?, https?) {
+            (SystemChange::NothingDue, Some(https)) => Ok(https),
+            (nameserver, _) => Ok(nameserver),
+        }
+    }
+
+    fn resume_nameserver(
+        &self,
+        root: &Root,
+        early: bool,
+        options: &SystemOptions,
+    ) -> Result<SystemChange> {
+        match apply::due(root, system::now())? {
             Due::Nothing => Ok(SystemChange::NothingDue),
             Due::Later(_) if early => {
-                let Some(record) = record::Record::load(&root)? else {
+                let Some(record) = record::Record::load(root)? else {
                     return Ok(SystemChange::NothingDue);
                 };
-                may_enable(&root, &record.wish)?;
-                enable(self, &root, record.wish, false)
+                may_enable(root, &record.wish)?;
+                enable(self, root, record.wish, false)
             }
             Due::Later(until) => {
-                let ending = later::schedule(&root, options.program(), until)?;
+                let ending = later::schedule(root, options.program(), until)?;
                 Ok(SystemChange::Paused { until, ending })
             }
             Due::Enable(wish) => {
-                may_enable(&root, &wish)?;
-                apply::adopt(&root)?;
-                enable(self, &root, wish, false)
+                may_enable(root, &wish)?;
+                apply::adopt(root)?;
+                enable(self, root, wish, false)
             }
         }
     }
@@ -248,7 +304,7 @@ impl Client {
         let root = options.writable_root()?;
         loop {
             later::wait(&root)?;
-            if let Ok(change) = self.system_resume(false, options) {
+            if let Ok(change) = self.resume_nameserver(&root, false, options) {
                 return Ok(change);
             }
             system::pause(later::AGAIN);
@@ -375,7 +431,12 @@ impl SystemPlan {
 
 impl fmt::Display for SystemPlan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "resolv.conf is managed by {}. These changes would be made:", self.manager)?;
+        if !self.manager.is_empty() {
+            write!(f, "resolv.conf is managed by {}. ", self.manager)?;
+        } else if self.files.is_empty() && self.commands.is_empty() {
+            return writeln!(f, "nothing would change");
+        }
+        writeln!(f, "These changes would be made:")?;
         for (path, lines) in &self.files {
             writeln!(f, "{} {}", if lines.is_some() { "write" } else { "remove" }, path.display())?;
             lines.iter().flatten().try_for_each(|line| writeln!(f, "    {line}"))?;

@@ -13,6 +13,7 @@ use super::{
     excerpt::{Excerpt, ExcerptOf},
     gateway::GatewayReport,
     history::{AuditRow, Event},
+    https::{HttpsReport, HttpsRequest},
     peers::{Connected, Joining, OfferedPage, Peers},
     replacement::Comparison,
     report::*,
@@ -163,6 +164,8 @@ pub enum Request {
     Gateway { name: Option<Name> },
     /// A request about claimed names. The response is [`Answer::Claims`].
     Name(super::names::NameRequest),
+    /// A request about the gateway's ports 80 and 443 (W3).
+    Https(HttpsRequest),
 }
 
 /// The answer to a request.
@@ -277,6 +280,7 @@ pub enum Answer {
     Secret(SecretAnswer),
     Gateway(GatewayReport),
     Claims(Vec<super::names::ClaimReport>),
+    Https(HttpsReport),
 }
 
 /// The settings to change (see [`Request::Follow`]). `None` keeps a setting.

@@ -12,11 +12,11 @@ use std::{
 use arc_swap::ArcSwap;
 use tokio::runtime::Handle;
 
-use super::hours::Hours;
 use super::{
     certificate::Certificate, log_buffer::LogBuffer, log_output, secondaries::Notifier,
     unused_settings::UnusedSettings,
 };
+use super::{hours::Hours, https::Https};
 use crate::{
     beacon::Beacon,
     config::settings::Settings,
@@ -53,6 +53,8 @@ pub struct DaemonHandle {
     content: OnceLock<SocketAddr>,
     /// The address at which the gateway serves `NAME.localhost`.
     web: OnceLock<SocketAddr>,
+    /// The gateway's ports 80 and 443.
+    https: OnceLock<Https>,
     /// The certificate of the encrypted listeners, if there are any.
     certificate: Mutex<Option<Arc<Certificate>>>,
     /// Notices about sockets that could not be opened, and what is used instead.
@@ -110,6 +112,7 @@ impl DaemonHandle {
             http: Mutex::default(),
             content: OnceLock::new(),
             web: OnceLock::new(),
+            https: OnceLock::new(),
             certificate: Mutex::default(),
             doors: Mutex::default(),
             notifier: OnceLock::new(),
@@ -163,6 +166,7 @@ impl DaemonHandle {
         all.extend(lock(&self.refused).clone());
         all.extend(self.certificate().iter().flat_map(|one| one.troubles(system::now())));
         all.extend(self.mirrors().into_iter().flatten().flat_map(|mirror| mirror.troubles));
+        all.extend(self.https().into_iter().flat_map(|https| https.report().problems));
         all.extend(log_output::notice());
         all
     }
@@ -200,6 +204,15 @@ impl DaemonHandle {
 
     pub fn set_http(&self, address: Option<SocketAddr>) {
         *lock(&self.http) = address;
+    }
+
+    pub(super) fn set_https(&self, https: Https) {
+        // This is called once, before the first request.
+        let _ = self.https.set(https);
+    }
+
+    pub(super) fn https(&self) -> Option<&Https> {
+        self.https.get()
     }
 
     pub fn set_certificate(&self, certificate: Option<Arc<Certificate>>) {

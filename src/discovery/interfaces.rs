@@ -10,7 +10,10 @@ use crate::{
         scope::{is_global, is_public},
     },
     limits::{BEACON_ADDRESSES_MAX, BEACON_ADDRESSES_SURE},
-    os::interfaces::{default_routes, ipv6_states},
+    os::{
+        interfaces::{default_routes, ipv6_states},
+        port_helper::ADDRESS_LABEL,
+    },
 };
 
 /// The interface addresses on which this node listens, for its beacon. The most useful address comes first.
@@ -248,7 +251,9 @@ fn up() -> Vec<Interface> {
         tracing::debug!("cannot list the network interfaces: {error}");
         Vec::new()
     });
-    interfaces.into_iter().filter(Interface::is_oper_up).collect()
+    // No other machine can reach the gateway's address.
+    let is_usable = |one: &Interface| one.is_oper_up() && one.name != ADDRESS_LABEL;
+    interfaces.into_iter().filter(is_usable).collect()
 }
 
 #[cfg(test)]

@@ -45,6 +45,12 @@ impl Publisher<'_> {
         self.node.view.rcu(|view| view.with_network_zones(zones.clone()));
     }
 
+    /// Sets the gateway's address, and the labels whose web names get it (W5).
+    pub(crate) fn set_gateway(&self, address: std::net::IpAddr, labels: &[Name]) {
+        let _alone = self.node.state();
+        self.node.view.rcu(|view| view.with_gateway(address, labels));
+    }
+
     /// Sets the names that this machine gives itself, in the configuration and the hosts file.
     pub(crate) fn set_own_names(&self, own_names: Overrides) {
         let own_names = Arc::new(own_names);

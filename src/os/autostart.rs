@@ -81,12 +81,17 @@ fn quoted(command: &[String], escape: impl Fn(char) -> String) -> String {
     command.iter().map(quote).collect::<Vec<_>>().join(" ")
 }
 
-fn unit(command: &[String]) -> String {
-    let command = quoted(command, |c| match c {
+/// A command as the value of `ExecStart=`.
+pub(crate) fn unit_command(command: &[String]) -> String {
+    quoted(command, |c| match c {
         '"' | '\\' => format!("\\{c}"),
         '%' | '$' => format!("{c}{c}"),
         _ => c.to_string(),
-    });
+    })
+}
+
+fn unit(command: &[String]) -> String {
+    let command = unit_command(command);
     format!(
         "[Unit]\nDescription=djdns\n\n[Service]\nType=notify\nExecStart={command}\nRestart=on-failure\nRestartSec=2s\n\
          TimeoutStartSec=300s\n\n[Install]\nWantedBy=default.target\n"

@@ -51,6 +51,11 @@ pub(crate) fn make_dir_private(path: &Path) -> io::Result<()> {
     fs::set_permissions(path, Permissions::from_mode(0o700))
 }
 
+/// Lets every user enter and list a directory.
+pub(crate) fn make_dir_public(path: &Path) -> io::Result<()> {
+    fs::set_permissions(path, Permissions::from_mode(0o755))
+}
+
 /// Lets every user read a file.
 pub(crate) fn make_public(path: &Path) -> io::Result<()> {
     fs::set_permissions(path, Permissions::from_mode(0o644))

@@ -229,7 +229,11 @@ fn rewritten(root: &Root, held: &Record) -> Result<Option<Thing>> {
 }
 
 fn refuse_edits(root: &Root, held: &Record, force: bool) -> Result<()> {
-    let edits = held.edits(root)?;
+    refuse_differences(&held.edits(root)?, force)
+}
+
+/// Fails with these lines about edited files, unless there are none or the edits are to be overwritten.
+pub fn refuse_differences(edits: &[String], force: bool) -> Result<()> {
     if edits.is_empty() || force {
         return Ok(());
     }

@@ -5,19 +5,24 @@
 use std::{
     io::ErrorKind,
     net::{SocketAddr, ToSocketAddrs, UdpSocket},
-    path::Path,
+    path::{Path, PathBuf},
     process::{Command, Stdio},
     time::Duration,
 };
 
 use super::plan::Wish;
 use crate::{
-    client::{Client, ClientError, Result, session::SERVICE},
+    client::{
+        Client, ClientError, Result,
+        session::{SERVICE, environment},
+    },
+    config::{self, Config},
     control::{
         client::Client as Connection,
         report::Status,
         request::{Answer, Request},
     },
+    os::users,
     system,
 };
 
@@ -31,11 +36,33 @@ const PATIENCE: Duration = Duration::from_secs(2);
 
 /// The status of the running daemon, and the top-level domains of its pages.
 pub fn daemon(client: &Client) -> Option<(Status, Vec<String>)> {
-    let own = client.data_dir().ok();
-    let dirs = own.iter().map(|dir| &**dir).chain([Path::new(SERVICE)]);
-    let mut client = dirs.filter_map(|dir| Connection::connect(dir).ok().flatten()).next()?;
+    let mut dirs =
+        client.data_dir().ok().into_iter().chain([SERVICE.into()]).chain(sudo_data_dir());
+    dirs.find_map(|dir| daemon_at(&dir))
+}
+
+/// The data directory of the user who ran `sudo`, which removes that user's variables.
+pub fn sudo_data_dir() -> Option<PathBuf> {
+    let id: u32 = environment("SUDO_UID")?.to_str()?.parse().ok()?;
+    let home = users::find(|user| user.id == id)?.home;
+    let env = |name: &str| (name == "HOME").then(|| home.clone().into_os_string());
+    let configured = Config::load(None, &env).ok().and_then(|config| config.data_dir);
+    configured.or_else(|| config::default_data_dir(&env).ok())
+}
+
+/// The status of the daemon of a data directory, if it runs.
+pub fn status_at(data_dir: &Path) -> Option<Status> {
+    match Connection::connect(data_dir).ok()??.ask(&Request::Status, &mut |_, _, _| {}) {
+        Ok(Answer::Status(status)) => Some(status),
+        _ => None,
+    }
+}
+
+/// [`daemon`] for one data directory.
+pub fn daemon_at(data_dir: &Path) -> Option<(Status, Vec<String>)> {
+    let status = status_at(data_dir)?;
+    let mut client = Connection::connect(data_dir).ok()??;
     let mut silent = |_: &str, _, _| {};
-    let Ok(Answer::Status(status)) = client.ask(&Request::Status, &mut silent) else { return None };
     let anchors = status.anchors.iter().map(|anchor| anchor.name.trim_end_matches('.').to_owned());
     let mut domains: Vec<String> = anchors.filter(|name| !name.is_empty()).collect();
     let mut after = None;

@@ -3,7 +3,7 @@
 //! It is synced before the first change. It belongs to root, can be read by all users, and is not part
 //! of a data directory.
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use super::{
     files::{Root, Thing},
@@ -72,35 +72,49 @@ pub enum FileState {
     Edited,
 }
 
+/// Reads a record of version 1, if there is one.
+pub fn load<R: DeserializeOwned>(
+    root: &Root,
+    path: &str,
+    version: fn(&R) -> u32,
+) -> Result<Option<R>> {
+    let Thing::File { content, .. } = root.read(path)? else { return Ok(None) };
+    let record: R = serde_json::from_slice(&content.bytes()).map_err(|error| {
+        ClientError::refused(format!(
+            "{} is damaged ({error})\n\
+                 It contains the files from before djdns. Restore them by hand, then delete it",
+            root.at(path).display()
+        ))
+    })?;
+    if version(&record) != 1 {
+        return Err(ClientError::refused(format!(
+            "{} was written by another version of djdns\n\
+                 Use that version to undo its changes",
+            root.at(path).display()
+        )));
+    }
+    Ok(Some(record))
+}
+
+/// A file with a record or settings as JSON.
+pub fn json(value: &impl Serialize) -> Result<Thing> {
+    let text = serde_json::to_string_pretty(value).map_err(|error| {
+        ClientError::refused(format!(
+            "cannot save the list of changed system files as JSON: {error}"
+        ))
+    })?;
+    Ok(Thing::text(text + "\n"))
+}
+
 impl Record {
     /// The record, if there is one.
     pub fn load(root: &Root) -> Result<Option<Record>> {
-        let Thing::File { content, .. } = root.read(RECORD)? else { return Ok(None) };
-        let record: Record = serde_json::from_slice(&content.bytes()).map_err(|error| {
-            ClientError::refused(format!(
-                "{} is damaged ({error})\n\
-                     It contains the files from before djdns. Restore them by hand, then delete it",
-                root.at(RECORD).display()
-            ))
-        })?;
-        if record.version != 1 {
-            return Err(ClientError::refused(format!(
-                "{} was written by another version of djdns\n\
-                     Use that version to undo its changes",
-                root.at(RECORD).display()
-            )));
-        }
-        Ok(Some(record))
+        load(root, RECORD, |record: &Record| record.version)
     }
 
     /// Writes the record, synced.
     pub fn save(&self, root: &Root) -> Result<()> {
-        let text = serde_json::to_string_pretty(self).map_err(|error| {
-            ClientError::refused(format!(
-                "cannot save the list of changed system files as JSON: {error}"
-            ))
-        })?;
-        root.put(RECORD, &Thing::text(text + "\n"))
+        root.put(RECORD, &json(self)?)
     }
 
     /// Deletes the record.
@@ -142,7 +156,7 @@ impl Change {
         self.path.clone()
     }
 
-    fn standing(&self, now: &Thing) -> FileState {
+    pub fn standing(&self, now: &Thing) -> FileState {
         if now.says_as(&self.after) {
             FileState::AsWritten
         } else if now.says_as(&self.before) {
@@ -152,7 +166,7 @@ impl Change {
         }
     }
 
-    fn difference(&self, now: &Thing) -> Vec<String> {
+    pub fn difference(&self, now: &Thing) -> Vec<String> {
         let mut lines = vec![format!("{} was edited since:", self.path)];
         if *now == Thing::Absent {
             lines.push("  it was removed".to_owned());

@@ -8,6 +8,7 @@ use super::{
     apply,
     detect::{Governor, RESOLV_CONF, Sight, detect, nameservers},
     files::{Root, Thing},
+    https::{self, HttpsStatus},
     record::{FileState, Phase, Record},
 };
 use crate::{client::Result, time::date};
@@ -38,6 +39,9 @@ pub struct SystemStatus {
     pub changes: Vec<ChangedFile>,
     /// What the user can do next, as sentences.
     pub advice: Vec<String>,
+    /// The setup of `djdns system https`, if there is one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub https: Option<HttpsStatus>,
 }
 
 /// Whether djdns is the nameserver of this machine.
@@ -112,10 +116,20 @@ pub fn status(root: &Root, now: u64) -> Result<SystemStatus> {
         paused_until: held.as_ref().and_then(|held| held.paused_until),
         changes,
         advice: Vec::new(),
+        https: None,
     };
     let rewritten = held.is_some() && apply::due(root, now)? != apply::Due::Nothing;
     status.advice = advice(&status, rewritten, now);
     Ok(status)
+}
+
+/// Adds the https setup and its advice.
+pub fn add_https(status: &mut SystemStatus, root: &Root) -> Result<()> {
+    if let Some((https, advice)) = https::status(root)? {
+        status.https = Some(https);
+        status.advice.extend(advice);
+    }
+    Ok(())
 }
 
 /// Adds a line of advice if djdns does not answer. `silence` queries an address and returns the reason.
@@ -235,7 +249,12 @@ pub fn render(status: &SystemStatus) -> String {
             some => format!("nameserver {}", some.join(", ")),
         }
     );
-    for change in &status.changes {
+    if let Some(HttpsStatus { labels, address, data_dir, .. }) = &status.https {
+        let (labels, data_dir) = (labels.join(", "), data_dir.display());
+        out += &format!("https        for {labels}; at {address}, by the daemon of {data_dir}\n");
+    }
+    let for_https = status.https.iter().flat_map(|https| &https.changes);
+    for change in status.changes.iter().chain(for_https) {
         let state = match change.state {
             FileState::AsWritten => "written by djdns",
             FileState::AsBefore => "as before djdns",

@@ -69,7 +69,7 @@ fn wish(split: bool) -> Wish {
 }
 
 /// Every file, link and directory of a machine.
-fn picture(dir: &Path) -> BTreeMap<String, String> {
+pub(super) fn picture(dir: &Path) -> BTreeMap<String, String> {
     fn walk(dir: &Path, found: &mut BTreeMap<String, String>) {
         for entry in fs::read_dir(dir).unwrap() {
             let at = entry.unwrap().path();

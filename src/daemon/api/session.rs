@@ -94,6 +94,10 @@ impl Session for NodeSession {
                 let patience = if wait { LOG_WAIT } else { Duration::ZERO };
                 Answer::Log(running(api)?.recent.read(from, patience))
             }
+            Request::Https(request) => {
+                let https = running(api)?.https();
+                Answer::Https(https.map(|https| https.handle(&node, request)).unwrap_or_default())
+            }
             Request::FlushCache => {
                 Answer::CacheFlushed { removed: running(api)?.forward().flush() as u64 }
             }
