@@ -156,7 +156,7 @@ impl Backend for NodeBackend {
     ) -> Result<Box<dyn Stream>, Box<Response<Body>>> {
         let caller = services::caller(&self.node, visitor.peer, visitor.local);
         let target = Target { node: record.node, page: name.page, name: name.name.clone() };
-        match services::open(&self.node, self.daemon.peers_handle(), target, caller).await {
+        match services::open(&self.node, &self.daemon, target, caller).await {
             Ok(stream) => Ok(Box::new(stream)),
             Err(error) => {
                 let status = StatusCode::from_u16(error.http_status());

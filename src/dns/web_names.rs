@@ -197,3 +197,6 @@ pub(super) fn gateway_answer(
     }
     Some(answer)
 }
+
+#[cfg(test)]
+mod tests;

@@ -91,3 +91,21 @@ pub(crate) fn is_never_remote(address: IpAddr) -> bool {
         IpAddr::V6(ip) => ip.to_ipv4().is_some() || ip.is_unicast_link_local() || ip.is_multicast(),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// W5 refuses: addresses that lead to the visitor's machine or link.
+    #[test]
+    fn local_addresses_are_never_remote() {
+        let v4 = "127.0.0.1 127.9.9.9 0.0.0.0 0.1.2.3 169.254.7.7 224.0.0.1 255.255.255.255";
+        let v6 = ":: ::1 ::ffff:127.0.0.1 ::ffff:169.254.7.7 ::127.0.0.1 fe80::1 ff02::1";
+        for address in v4.split(' ').chain(v6.split(' ')) {
+            assert!(is_never_remote(address.parse().unwrap()), "{address}");
+        }
+        for address in ["192.0.2.1", "192.168.1.9", "::ffff:192.0.2.1", "2001:db8::1", "fd00::1"] {
+            assert!(!is_never_remote(address.parse().unwrap()), "{address}");
+        }
+    }
+}
