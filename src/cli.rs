@@ -39,6 +39,7 @@ mod out;
 mod output;
 mod page;
 mod peers;
+mod pipe;
 mod presence;
 mod proposals;
 mod propose;
@@ -48,6 +49,7 @@ mod requests;
 mod resolve;
 mod restore;
 mod serve;
+mod share;
 mod shell;
 mod simulate;
 mod stats;
@@ -142,6 +144,9 @@ enum Command {
     Name(name::NameCommand),
     #[command(visible_alias = "music")]
     Track(music::Track),
+    Share(share::Share),
+    Unshare(share::Unshare),
+    Pipe(pipe::Pipe),
     Agent(agent::Agent),
     Beacon(beacon::Beacon),
     Config(config::Config),
@@ -186,7 +191,11 @@ pub fn main() -> ExitCode {
     let reminds = !cli.global.quiet
         && !matches!(
             cli.command,
-            Command::Confine(_) | Command::Inbox(_) | Command::Status(_) | Command::Serve(_)
+            Command::Confine(_)
+                | Command::Pipe(_)
+                | Command::Inbox(_)
+                | Command::Status(_)
+                | Command::Serve(_)
         );
     if let Err(error) = cli.command.run(&mut context) {
         return output::report(&error);
@@ -277,6 +286,9 @@ impl Command {
             Command::Requests(command) => command.run(context),
             Command::Name(command) => command.run(context),
             Command::Track(command) => command.run(context),
+            Command::Share(command) => command.run(context),
+            Command::Unshare(command) => command.run(context),
+            Command::Pipe(command) => command.run(context),
             Command::Agent(command) => command.run(context),
             Command::Confine(command) => command.run(),
             Command::Beacon(command) => command.run(context),

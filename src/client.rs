@@ -11,6 +11,7 @@
 //! | change names | [`Client::propose`], [`Client::vote`], [`Client::proposals`], [`Client::inbox`] |
 //! | keep a name current | [`Client::claim_name`], [`Client::follow_name`], [`Client::release_name`] |
 //! | follow a page | [`Client::trust_page`], [`Client::page`], [`Client::watch_page`] |
+//! | share a service | [`Client::share`], [`Client::unshare`], [`Client::pipe`] |
 //! | look after the node | [`Client::status`], [`Client::peers`], [`Client::keys`] |
 //!
 //! An argument `page: &str` is the page's name, or at least six digits of its id. An id of a proposal or a petition may be
@@ -92,6 +93,7 @@ pub(crate) mod propose;
 mod report_fields;
 mod restore;
 mod secrets;
+mod services;
 pub(crate) mod session;
 mod sign_options;
 pub(crate) mod signing;
@@ -170,6 +172,7 @@ pub use lookup::{AnswerRecord, AnswerStatus, Explanation, ProvenPage, Resolution
 pub use monitoring::{Log, LogLevel, LogLine, Stats};
 pub use names::{Claim, ClaimOptions, ClaimedName, Release, ReleaseOptions};
 pub use peers::{Connected, Peer, Peers};
+pub use services::{PipeReader, PipeWriter, ShareChange, ShareOptions, SharedService};
 pub use status::Status;
 pub use system::{
     NameserverOptions, SystemChange, SystemOptions, SystemPlan,

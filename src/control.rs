@@ -26,6 +26,7 @@ pub mod request;
 pub mod running;
 pub(crate) mod secrets;
 pub mod server;
+pub(crate) mod services;
 pub(crate) mod shares;
 pub(crate) mod shell_word;
 pub(crate) mod states;

@@ -52,6 +52,7 @@ pub mod log_buffer;
 pub(crate) mod log_output;
 mod output_queue;
 mod secondaries;
+mod services;
 pub mod sockets;
 pub(crate) mod systemd;
 mod unused_settings;

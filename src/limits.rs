@@ -20,6 +20,7 @@ mod places;
 mod relay;
 mod routers;
 mod sealing;
+mod services;
 mod sites;
 mod updates;
 
@@ -39,6 +40,7 @@ pub(crate) use places::*;
 pub(crate) use relay::*;
 pub(crate) use routers::*;
 pub(crate) use sealing::*;
+pub(crate) use services::*;
 pub(crate) use sites::*;
 pub(crate) use updates::*;
 

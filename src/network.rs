@@ -49,6 +49,7 @@ mod handshake;
 mod punch;
 pub(crate) mod relay;
 mod reset;
+pub(crate) mod service;
 mod shared_socket;
 mod slow_readers;
 mod sockets;
@@ -177,6 +178,7 @@ struct Shared {
     places: ConnectionLimits,
     table: Table,
     relaying: relay::Relaying,
+    services: service::Services,
     /// Requests being handled.
     worked_on: Arc<Semaphore>,
     /// Bytes of answers being sent.
@@ -220,6 +222,7 @@ impl Network {
             places: ConnectionLimits::new(&bounds, ticks()),
             answers: Arc::new(Semaphore::new(bounds.answers_bytes)),
             relaying: relay::Relaying::new(&key, &bounds, ticks)?,
+            services: service::Services::new(&key)?,
             bounds,
             ticks,
             client,

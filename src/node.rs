@@ -84,6 +84,7 @@ mod seal_clock;
 pub(crate) mod seal_delay;
 mod seal_time;
 pub(crate) mod select;
+pub(crate) mod services;
 pub(crate) mod state;
 pub(crate) mod submit;
 pub(crate) mod updater;
@@ -149,6 +150,8 @@ pub struct Node {
     dht_memory: dht_memory::Cached,
     /// Agents of this node, and messages for others.
     pub(crate) agents: agents::AgentRoom,
+    /// The local ports that are shared (W4).
+    pub(crate) services: services::SharedServices,
     /// Pages that are answered from an image while their log is not read yet.
     pub(crate) loading: Loading,
     /// When each page that was fetched for queries was queried last.
@@ -278,6 +281,8 @@ impl Node {
         notices.extend(damaged.map(NodeNotice::from));
         let (seal_clock, damaged) = seal_time::open(&store, &env)?;
         notices.extend(damaged.map(NodeNotice::from));
+        let (services, damaged) = services::SharedServices::open(&store)?;
+        notices.extend(damaged.map(NodeNotice::from));
         // Only sealing needs the key. No participant names a replacement, so it signs nothing.
         let (key, has_key) = match key::load_or_create(&env, data_dir) {
             Ok(key) => (key, true),
@@ -318,6 +323,7 @@ impl Node {
             subpages: retention::subpages::Subpages::default(),
             dht_memory: dht_memory::Cached::default(),
             agents: agents::AgentRoom::default(),
+            services,
             loading,
             last_queried: Mutex::new(last_queried),
             verified: Mutex::default(),
@@ -509,6 +515,7 @@ impl Node {
         if page.is_named(&self.key.public()) {
             held.next_seal = Some(0);
         }
+        self.services.note_page(&page.page().id(), Some(&page));
         held.governance = Some(page);
         held.is_changed = true;
         held.changed_at = self.now();

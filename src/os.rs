@@ -25,6 +25,7 @@ pub(crate) mod service_manager;
 pub(crate) mod signals;
 pub(crate) mod sockets;
 pub(crate) mod stdio;
+pub(crate) mod tcp_owner;
 pub(crate) mod terminal;
 pub(crate) mod udp;
 pub(crate) mod udp_batch;

@@ -68,6 +68,7 @@ mod relay;
 mod report;
 mod retention;
 mod routes;
+pub(crate) mod services;
 pub mod sightings;
 pub mod sockets;
 mod subpages;
@@ -224,6 +225,7 @@ impl Peers {
             };
             Network::open(options, Arc::new(connections::PeerConnections(shared.clone())))?
         };
+        network.set_service_host(Arc::new(services::LocalPorts::new(node)));
         let _ = shared.network.set(network);
         let changed = shared.clone();
         node.on_change(Box::new(move |page| changed.queue.changed(*page)));

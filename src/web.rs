@@ -4,6 +4,7 @@
 
 pub(crate) mod host;
 pub(crate) mod origin;
+pub(crate) mod service;
 pub(crate) mod site;
 
 pub(crate) use origin::Origin;

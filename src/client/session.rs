@@ -355,6 +355,14 @@ impl Client {
         *lock(&self.link) = None;
     }
 
+    /// Takes the connection to the daemon out of this client. The next request connects again.
+    pub(crate) fn take_daemon_connection(&mut self) -> Option<Connection> {
+        match lock(&self.link).take()? {
+            Link::Daemon(connection) => Some(connection),
+            Link::Direct(_) => None,
+        }
+    }
+
     /// Opens a session in this process.
     ///
     /// It makes no seal that became due meanwhile. Otherwise every copy of a data directory that a command

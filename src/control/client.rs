@@ -5,6 +5,7 @@ use std::{io, path::Path, time::Duration};
 use super::{
     Reply, read_message,
     request::{Answer, Failure, FailureKind, Request},
+    services::PipeEnd,
     socket_path, write_message,
 };
 use crate::{
@@ -30,6 +31,11 @@ impl Client {
     fn connect_within(data_dir: &Path, silence: Duration) -> io::Result<Option<Client>> {
         Ok(control_socket::connect(&socket_path(data_dir), silence)?
             .map(|stream| Client { stream }))
+    }
+
+    /// The connection after the daemon has answered the request for a pipe.
+    pub(crate) fn into_pipe(self) -> io::Result<PipeEnd> {
+        PipeEnd::new(self.stream)
     }
 
     /// Sends a request, passes progress on, and returns the answer.

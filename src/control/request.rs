@@ -19,6 +19,7 @@ use super::{
     report::*,
     running::{LogPart, Stats},
     secrets::{SecretAnswer, SecretRequest},
+    services::{ServiceRequest, ShareReport},
 };
 use crate::{
     governance::presence::Presence,
@@ -166,6 +167,8 @@ pub enum Request {
     Name(super::names::NameRequest),
     /// A request about the gateway's ports 80 and 443 (W3).
     Https(HttpsRequest),
+    /// A request about shared services.
+    Service(ServiceRequest),
 }
 
 /// The answer to a request.
@@ -281,6 +284,7 @@ pub enum Answer {
     Gateway(GatewayReport),
     Claims(Vec<super::names::ClaimReport>),
     Https(HttpsReport),
+    Services(Vec<ShareReport>),
 }
 
 /// The settings to change (see [`Request::Follow`]). `None` keeps a setting.

@@ -16,6 +16,7 @@ use std::{
 use super::{
     Reply, read_message,
     request::{Answer, Failure, Request},
+    services::{PipeEnd, Takeover},
     socket_path, write_message,
 };
 use crate::{
@@ -41,6 +42,11 @@ pub trait Session: Send {
         request: Request,
         progress: &mut dyn FnMut(&str, u64, u64),
     ) -> Result<Answer, Failure>;
+
+    /// The work to which the last request has handed the connection, if any.
+    fn takeover(&mut self) -> Option<Takeover> {
+        None
+    }
 }
 
 /// Binds the control socket for the same user and group.
@@ -81,10 +87,16 @@ pub fn serve(listener: &Listener, session: &mut dyn FnMut() -> Box<dyn Session>)
             }
         }
         thread::spawn(move || {
-            if let Err(error) = converse(&mut stream, &mut *session, CONTROL_ALIVE) {
+            let conversed = converse(&mut stream, &mut *session, CONTROL_ALIVE);
+            // Pipes last long, and have a limit of their own.
+            drop((permit, session));
+            let ended = conversed.and_then(|takeover| match takeover {
+                Some(Takeover(work)) => PipeEnd::new(stream).map(work),
+                None => Ok(()),
+            });
+            if let Err(error) = ended {
                 tracing::debug!(%error, "a djdns command disconnected from the daemon");
             }
-            drop(permit);
         });
     }
 }
@@ -142,7 +154,12 @@ fn answer_with(out: &mut Stream, answer: Result<Answer, Failure>) -> io::Result<
     }
 }
 
-fn converse(stream: &mut Stream, session: &mut dyn Session, alive: Duration) -> io::Result<()> {
+/// Answers requests until the client disconnects, or a request takes the connection over.
+fn converse(
+    stream: &mut Stream,
+    session: &mut dyn Session,
+    alive: Duration,
+) -> io::Result<Option<Takeover>> {
     let out = Mutex::new(stream.try_clone()?);
     while let Some(request) = read_message(stream)? {
         if matches!(request, Request::Stage { genesis: Some(_), .. }) {
@@ -154,8 +171,11 @@ fn converse(stream: &mut Stream, session: &mut dyn Session, alive: Duration) -> 
             })
         });
         answer_with(&mut lock(&out), answer)?;
+        if let Some(takeover) = session.takeover() {
+            return Ok(Some(takeover));
+        }
     }
-    Ok(())
+    Ok(None)
 }
 
 /// Runs `work` and sends keep-alive replies meanwhile. Much of the long work has no steps to count, and

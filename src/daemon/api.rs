@@ -34,6 +34,7 @@ pub(crate) mod resolve;
 mod seal_progress;
 pub(crate) mod sealed_nodes;
 mod secrets;
+mod services;
 pub(crate) mod session;
 pub(crate) mod stats;
 pub mod status;

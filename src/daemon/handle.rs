@@ -68,6 +68,8 @@ pub struct DaemonHandle {
     pub recent: LogBuffer,
     /// The peers. Empty if no socket is open for them.
     peers: Arc<PeersHandle>,
+    /// The streams of this machine's programs to shared services.
+    pub(super) streams: super::services::Streams,
 }
 
 #[doc(hidden)]
@@ -120,6 +122,7 @@ impl DaemonHandle {
             unused: ArcSwap::default(),
             recent,
             peers,
+            streams: super::services::Streams::default(),
         }
     }
 

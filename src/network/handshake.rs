@@ -17,7 +17,7 @@ use super::{
     connection::{Live, Notices},
     connection_limits::{ConnectionPermit, HalfOpen, Verdict},
     fault::{CloseReason, Code, ConnectError, Misbehaviour, close, connect_error, is_closed_for},
-    sockets,
+    service, sockets,
     table::News,
     tls, wire,
 };
@@ -81,7 +81,13 @@ pub(super) async fn welcome(
     relayed: Option<Relayed>,
 ) {
     let begun = (shared.ticks)();
-    let Ok(connecting) = incoming.accept() else { return };
+    let service_config = shared.services.config_for(&incoming, relayed.is_some());
+    let is_for_services = service_config.is_some();
+    let accepted = match service_config {
+        Some(config) => incoming.accept_with(config),
+        None => incoming.accept(),
+    };
+    let Ok(connecting) = accepted else { return };
     let time = shared.bounds.handshake_time;
     let Ok(Ok(connection)) = timeout(time, connecting).await else { return };
     // The handshake has proved the key.
@@ -100,6 +106,9 @@ pub(super) async fn welcome(
             Code::NotAdmitted,
             "this node does not accept connections from your node",
         );
+    }
+    if is_for_services {
+        return drop(tokio::spawn(service::visitors::serve(shared, connection, key, from)));
     }
     let Some(place) = take_place(&shared, Some(&key), from, false) else {
         return close(&connection, Code::NotAdmitted, "it accepts no more connections for now");

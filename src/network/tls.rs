@@ -72,6 +72,10 @@ pub enum CryptoError {
 
 impl Crypto {
     pub(super) fn of(key: &SecretKey) -> Result<Crypto, CryptoError> {
+        Crypto::with_protocol(key, ALPN)
+    }
+
+    pub(super) fn with_protocol(key: &SecretKey, alpn: &[u8]) -> Result<Crypto, CryptoError> {
         let provider = Arc::new(ring::default_provider());
         let verifier = Arc::new(Verifier(provider.clone()));
         let certificate = certificate(key)?;
@@ -81,14 +85,14 @@ impl Crypto {
             .dangerous()
             .with_custom_certificate_verifier(verifier.clone())
             .with_client_auth_cert(vec![certificate.clone()], pkcs8())?;
-        client.alpn_protocols = vec![ALPN.to_vec()];
+        client.alpn_protocols = vec![alpn.to_vec()];
         client.enable_sni = false;
         client.resumption = Resumption::disabled();
         let mut server = rustls::ServerConfig::builder_with_provider(provider)
             .with_protocol_versions(&[&TLS13])?
             .with_client_cert_verifier(verifier)
             .with_single_cert(vec![certificate], pkcs8())?;
-        server.alpn_protocols = vec![ALPN.to_vec()];
+        server.alpn_protocols = vec![alpn.to_vec()];
         server.session_storage = Arc::new(NoServerSessionStorage {});
         server.send_tls13_tickets = 0;
         Ok(Crypto {

@@ -51,8 +51,9 @@ impl Retention<'_> {
         gone.map(|()| damage)
     }
 
-    /// Takes a page out of the view.
+    /// Takes a page out of the view, and ends the admission of its participants to services.
     pub(crate) fn hide(&self, state: &State, id: &Id) {
+        self.node.services.note_page(id, None);
         if state.is_shown {
             self.node.view.store(Arc::new(self.node.view.load().without_page(id)));
         }

@@ -58,6 +58,18 @@ impl Stream {
         self.0.set_write_timeout(Some(timeout))
     }
 
+    /// Lets reads and writes wait without a limit.
+    pub fn clear_timeout(&self) -> io::Result<()> {
+        self.0.set_read_timeout(None)?;
+        self.0.set_write_timeout(None)
+    }
+
+    /// Ends the connection for all its handles.
+    pub fn shut_down(&self) {
+        // This fails if the other end has closed it already.
+        let _ = self.0.shutdown(std::net::Shutdown::Both);
+    }
+
     /// A second handle to the same connection.
     pub fn try_clone(&self) -> io::Result<Stream> {
         self.0.try_clone().map(Stream)
@@ -135,6 +147,25 @@ pub(crate) fn connect(path: &Path, timeout: Duration) -> io::Result<Option<Strea
         true => Ok(Some(Stream(stream))),
         false => Err(io::Error::other(OTHER_USER)),
     }
+}
+
+/// Whether a user may connect to this process's socket at this path, according to the modes of the file and its directories.
+pub(crate) fn is_open_to(path: &Path, user: u32) -> bool {
+    const WRITE: u32 = 2;
+    const SEARCH: u32 = 1;
+    if may_connect(user, geteuid().as_raw()) {
+        return true;
+    }
+    let Ok(path) = path.canonicalize() else { return false };
+    let groups = super::users::groups(user);
+    let permits = |path: &Path, access: u32| {
+        path.metadata().is_ok_and(|file| {
+            let of_group = if groups.contains(&file.gid()) { 3 } else { 0 };
+            let shift = if file.uid() == user { 6 } else { of_group };
+            (file.mode() >> shift) & access != 0
+        })
+    };
+    permits(&path, WRITE) && path.ancestors().skip(1).all(|dir| permits(dir, SEARCH))
 }
 
 fn may_connect(client: u32, daemon: u32) -> bool {

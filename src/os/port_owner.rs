@@ -41,8 +41,22 @@ pub fn of(transport: &str, address: SocketAddr) -> Option<Holder> {
     Some(Holder { name, pid })
 }
 
+/// Whether this process has the socket with this inode, or a visible process with the same program name.
+pub(super) fn is_held_by_this_program(inode: u64) -> bool {
+    let (own, socket) = (Path::new("/proc/self"), [format!("socket:[{inode}]")]);
+    let name = |process: &Path| fs::read(process.join("comm")).ok();
+    let own_name = name(own);
+    let mut processes = fs::read_dir("/proc").into_iter().flatten().flatten();
+    holds(own, &socket)
+        || processes.any(|process| {
+            is_number(&process.file_name())
+                && name(&process.path()) == own_name
+                && holds(&process.path(), &socket)
+        })
+}
+
 /// The inodes of listening sockets that block this address, from a table as in `proc(5)`.
-fn inodes(table: &str, address: SocketAddr) -> Vec<String> {
+pub(super) fn inodes(table: &str, address: SocketAddr) -> Vec<String> {
     let inode = |line: &str| {
         let fields: Vec<&str> = line.split_whitespace().collect();
         let (ip, port) = fields.get(1)?.rsplit_once(':')?;
@@ -62,7 +76,7 @@ fn conflicts(held: IpAddr, wanted: IpAddr) -> bool {
 }
 
 /// Parses an address as the kernel prints it: 32-bit words in native byte order.
-fn read_ip(hex: &str) -> Option<IpAddr> {
+pub(super) fn read_ip(hex: &str) -> Option<IpAddr> {
     let word = |at: usize| u32::from_str_radix(hex.get(at..at + 8)?, 16).ok().map(u32::to_ne_bytes);
     match hex.len() {
         8 => word(0).map(|bytes| Ipv4Addr::from(bytes).into()),

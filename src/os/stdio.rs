@@ -22,6 +22,13 @@ pub(crate) fn output_file() -> io::Result<File> {
     io::stdout().as_fd().try_clone_to_owned().map(File::from)
 }
 
+/// Shows the reader of standard output the end of the data. Later output is discarded.
+pub(crate) fn close_output() -> io::Result<()> {
+    // A socket may be standard input as well, and would stay open. This fails for other files.
+    let _ = rustix::net::shutdown(io::stdout(), rustix::net::Shutdown::Write);
+    Ok(rustix::stdio::dup2_stdout(File::options().write(true).open("/dev/null")?)?)
+}
+
 /// Whether standard input is a pipe.
 pub(crate) fn is_input_piped() -> bool {
     fs::metadata("/dev/stdin").is_ok_and(|input| input.file_type().is_fifo())

@@ -31,6 +31,24 @@ pub(crate) fn find(is_wanted: impl Fn(&User) -> bool) -> Option<User> {
     String::from_utf8_lossy(&fs::read("/etc/passwd").ok()?).lines().filter_map(user).find(is_wanted)
 }
 
+/// The ids of a user's groups, from passwd(5) and group(5). Groups of a directory service are not found.
+pub(super) fn groups(user: u32) -> Vec<u32> {
+    let read = |path| String::from_utf8_lossy(&fs::read(path).unwrap_or_default()).into_owned();
+    let (accounts, groups) = (read("/etc/passwd"), read("/etc/group"));
+    let account = accounts.lines().find_map(|line| {
+        let fields: Vec<&str> = line.split(':').collect();
+        let [name, _, id, primary, ..] = fields[..] else { return None };
+        (id.parse() == Ok(user)).then_some((name, primary))
+    });
+    let Some((name, primary)) = account else { return Vec::new() };
+    let listed = groups.lines().filter_map(|line| {
+        let fields: Vec<&str> = line.split(':').collect();
+        let [_, _, id, members] = fields[..] else { return None };
+        members.split(',').any(|member| member == name).then_some(id)
+    });
+    listed.chain([primary]).filter_map(|id| id.parse().ok()).collect()
+}
+
 /// The name of a user for messages.
 pub(crate) fn name(id: u32) -> String {
     format!("user {}", find(|user| user.id == id).map_or_else(|| id.to_string(), |user| user.name))

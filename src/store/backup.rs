@@ -37,7 +37,8 @@ const CONTENT: &str = "content";
 const NODE_KEY: &str = "node.key";
 
 /// Settings that a person made here, and what the node has learned.
-const SETTINGS: [&str; 7] = ["anchors", "wishes", "keeps", "announced", "asked", "peers", "dht"];
+const SETTINGS: [&str; 8] =
+    ["anchors", "wishes", "keeps", "announced", "services", "asked", "peers", "dht"];
 /// What the first start of a node makes, and what it learns by itself.
 const NEW: [&str; 5] = ["anchors", "asked", "peers", "dht", NODE_KEY];
 /// Name keys with their secrets for updates, the password of players, the certificate of encrypted DNS with its key, and agents with their messages.

@@ -32,6 +32,10 @@ const PORT_MAGIC: Magic = *b"djdnspo1";
 const BEACON: &str = "beacon";
 const BEACON_MAGIC: Magic = *b"djdnsbe1";
 
+/// The file of the ports that this machine shares (W4).
+const SERVICES: &str = "services";
+const SERVICES_MAGIC: Magic = *b"djdnssv1";
+
 /// The file of requests to join pages that have not arrived yet.
 const JOINS: &str = "joins";
 const JOINS_MAGIC: Magic = *b"djdnsjo1";
@@ -161,6 +165,16 @@ impl Store {
         self.write_state_file(ADDRESSES, &ADDRESSES_MAGIC, content)
     }
 
+    /// [`Store::note`] for the shared services.
+    pub(crate) fn shared_services(&self) -> Result<Vec<u8>, StoreError> {
+        self.read_state_file(SERVICES, &SERVICES_MAGIC, "the ports of shared services")
+    }
+
+    /// [`Store::set_note`] for the shared services.
+    pub(crate) fn set_shared_services(&self, content: &[u8]) -> Result<(), StoreError> {
+        self.write_state_file(SERVICES, &SERVICES_MAGIC, content)
+    }
+
     /// [`Store::note`] for the mapped port.
     pub(crate) fn mapped_port(&self) -> Result<Vec<u8>, StoreError> {
         self.read_state_file(PORT, &PORT_MAGIC, "the saved port mappings")
@@ -247,6 +261,7 @@ pub fn tidy(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
         UPDATE_SECRETS,
         PORT,
         BEACON,
+        SERVICES,
     ]) {
         let new = dir.join(format!("{name}{NEW_SUFFIX}"));
         if disk.exists(&new).map_err(failed("look for", &new))? {

@@ -14,6 +14,7 @@ use crate::{
         report::{Carried, Chosen},
         request::{Answer, Draft, Failure, PageSelector, Request},
         server::Session,
+        services::Takeover,
     },
     daemon::handle::DaemonHandle,
     governance::{
@@ -56,11 +57,17 @@ pub struct NodeSession {
     incoming: Option<Incoming>,
     /// The user of the client, by number.
     user: u32,
+    /// The pipe that the last request has opened.
+    takeover: Option<Takeover>,
 }
 
 impl Session for NodeSession {
     fn set_user(&mut self, user: u32) {
         self.user = user;
+    }
+
+    fn takeover(&mut self) -> Option<Takeover> {
+        self.takeover.take()
     }
 
     fn handle(&mut self, request: Request, progress: Progress) -> Result<Answer, Failure> {
@@ -213,6 +220,9 @@ impl Session for NodeSession {
                 Answer::Content(content::handle(api, &mut self.incoming, request, progress)?)
             }
             Request::Agent(request) => Answer::Agent(agents::handle(&node, self.user, request)?),
+            Request::Service(request) => {
+                Answer::Services(super::services::handle(api, request, &mut self.takeover)?)
+            }
             Request::Field { page } => {
                 Answer::Field(attestations::report(api, &node.select(&page)?))
             }
@@ -246,6 +256,7 @@ impl NodeSession {
             exporting: None,
             incoming,
             user,
+            takeover: None,
         }
     }
 

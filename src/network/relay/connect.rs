@@ -11,7 +11,7 @@ use std::{
 
 use bytes::Bytes;
 use futures_util::{FutureExt, Stream, StreamExt, future::ready, stream};
-use quinn::Connection;
+use quinn::{Connection, Endpoint};
 use tokio::time::{sleep, timeout};
 
 use super::{
@@ -99,36 +99,65 @@ impl Network {
         answers.filter_map(|answer| ready(answer.ok().flatten()))
     }
 
-    /// Checks the relay of a connection until the connection ends.
-    async fn supervise(self, live: Arc<Live>) {
-        let (shared, connection) = (&self.0, &live.connection);
+    /// The endpoint and address for another connection with a relayed peer, through the same relay (W4).
+    pub(in crate::network) fn relayed_way(
+        &self,
+        key: &PublicKey,
+    ) -> Option<(&Endpoint, SocketAddr)> {
+        let (address, _) = self.0.relaying.switch.route(self.relay_of(key)?, key)?;
+        Some((&self.0.relaying.endpoint, address))
+    }
+
+    /// Checks and replaces the relay of a service connection, as for an N1 connection.
+    pub(in crate::network) fn supervise_relayed(
+        &self,
+        connection: Connection,
+        key: PublicKey,
+        is_caller: bool,
+    ) {
+        tokio::spawn(self.clone().supervise(connection, key, is_caller, None));
+    }
+
+    /// Checks the relay of a connection until the connection ends. `live` is `None` for a service connection.
+    async fn supervise(
+        self,
+        connection: Connection,
+        key: PublicKey,
+        is_caller: bool,
+        live: Option<Arc<Live>>,
+    ) {
+        let (shared, connection) = (&self.0, &connection);
+        let give_up = || match &live {
+            Some(live) => live.close(Code::Enough, NO_RELAY),
+            None => close(connection, Code::Enough, NO_RELAY),
+        };
         let (mut health, mut down_at, mut poor_at) = (Health::default(), 0, 0);
         while timeout(RELAY_CHECKED_EVERY, connection.closed()).await.is_err() {
             let Some(path) = shared.relaying.switch.path(connection.remote_address()) else {
-                return live.close(Code::Enough, NO_RELAY);
+                return give_up();
             };
             let now = (shared.ticks)();
             let mut condition = health.check(shared.sample(connection, &path), now);
             // Only the sender sees losses. So the callee complains, with a datagram.
             while let Some(Ok(_)) = connection.read_datagram().now_or_never() {
-                if live.peer.outbound && condition == Condition::Good {
+                if is_caller && condition == Condition::Good {
                     condition = Condition::Poor;
                 }
             }
-            if health.is_answering() {
+            if let Some(live) = live.as_ref().filter(|_| health.is_answering()) {
                 live.note_heard(now);
             }
             let (due, pause) = match condition {
                 Condition::Good => continue,
-                Condition::Lost => return live.close(Code::Enough, NO_RELAY),
+                Condition::Lost => return give_up(),
                 Condition::Down => (&mut down_at, RELAY_STALLED),
                 Condition::Poor => (&mut poor_at, RELAY_POOR_PAUSE),
             };
             if now < *due {
                 continue;
             }
-            if live.peer.outbound {
-                if self.replace_relay(&live, &path, condition).await {
+            if is_caller {
+                if self.replace_relay(connection, key, &path, condition).await {
                     health.relay_changed();
                 }
             } else if !path.is_broken {
@@ -139,8 +168,14 @@ impl Network {
     }
 
     /// Moves a connection to another relay. False: there is none. A poor relay is left only for one that has not failed.
-    async fn replace_relay(&self, live: &Live, old: &Path, condition: Condition) -> bool {
-        let (switch, key, now) = (&self.0.relaying.switch, live.peer.key, (self.0.ticks)());
+    async fn replace_relay(
+        &self,
+        connection: &Connection,
+        key: PublicKey,
+        old: &Path,
+        condition: Condition,
+    ) -> bool {
+        let (switch, now) = (&self.0.relaying.switch, (self.0.ticks)());
         if !old.is_broken {
             switch.note_failure(&old.relay);
         }
@@ -155,7 +190,7 @@ impl Network {
         tracing::debug!(peer = %key, old = %old.relay, new = %new.relay, ?condition, "relay replaced");
         // Any new packet moves the callee to the new relay.
         switch.repeat(address);
-        let _ = live.connection.send_datagram(Bytes::new());
+        let _ = connection.send_datagram(Bytes::new());
         true
     }
 }
@@ -213,10 +248,16 @@ impl Shared {
 
     /// Starts what an accepted connection needs: a direct one carries packets, and a relayed one is checked.
     pub(in crate::network) fn begin_relaying(self: &Arc<Shared>, live: &Arc<Live>) {
-        match live.peer.is_relayed() {
-            true => drop(tokio::spawn(Network(self.clone()).supervise(live.clone()))),
-            false => self.relaying.switch.attach(live.peer.key, live.connection.clone()),
+        let (connection, Peer { key, outbound, .. }) = (live.connection.clone(), live.peer.clone());
+        if !live.peer.is_relayed() {
+            return self.relaying.switch.attach(key, connection);
         }
+        tokio::spawn(Network(self.clone()).supervise(
+            connection,
+            key,
+            outbound,
+            Some(live.clone()),
+        ));
     }
 
     /// Answers a request to relay. `None`: it is another request.

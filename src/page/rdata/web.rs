@@ -27,8 +27,6 @@ pub(crate) struct SiteRecord {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ServiceRecord {
     pub node: RawKey,
-    /// A beacon of the node (D1), as text. It helps to find the node, and proves nothing.
-    pub beacon: Option<String>,
 }
 
 impl SiteRecord {
@@ -69,15 +67,13 @@ impl ServiceRecord {
     pub(crate) fn read(rdata: &[u8]) -> Option<ServiceRecord> {
         let strings = read_strings(rdata)?;
         let node = PublicKey::parse(strings.first()?).ok()?.raw();
-        let beacon = strings.get(1).filter(|beacon| !beacon.is_empty());
-        Some(ServiceRecord { node, beacon: beacon.map(|beacon| (*beacon).to_owned()) })
+        Some(ServiceRecord { node })
     }
 
-    /// The record's data. A beacon that is too long for a string is left out.
+    /// The record's data.
     pub(crate) fn to_rdata(&self) -> Vec<u8> {
         let node = PublicKey::admit(self.node).map(|key| key.to_string()).unwrap_or_default();
-        let beacon = self.beacon.clone().filter(|beacon| u8::try_from(beacon.len()).is_ok());
-        write_strings(&[node].into_iter().chain(beacon).collect::<Vec<_>>())
+        write_strings(&[node])
     }
 }
 
@@ -117,7 +113,7 @@ mod tests {
     fn site_and_service_records_round_trip() {
         let site = SiteRecord { root: Id::hash(&[b"a"]), manifest_bytes: 80, files: 2, bytes: 9 };
         let node = SecretKey::from_seed(&[1; 32]).public().raw();
-        let service = ServiceRecord { node, beacon: Some("dj1:abc".to_owned()) };
+        let service = ServiceRecord { node };
         assert_eq!(SiteRecord::read(&site.to_rdata()), Some(site));
         assert_eq!(SiteRecord::read(&[&site.to_rdata()[..], b"\x03new"].concat()), Some(site));
         assert_eq!(ServiceRecord::read(&service.to_rdata()).as_ref(), Some(&service));

@@ -1,0 +1,150 @@
+//! Handles requests about shared services (W4).
+
+use std::net::SocketAddr;
+
+use super::{Api, resolve};
+use crate::{
+    control::{
+        request::Failure,
+        services::{ServiceRequest, Share, ShareReport, Takeover},
+    },
+    daemon::services,
+    dns::web_names,
+    node::{Node, select},
+    os::tcp_owner::{self, ListenerId},
+    page::{name::Name, record::RecordType},
+    peers::services::LOOPBACK,
+    web::{Destination, Lookup, WebName, service::Target},
+};
+
+/// Handles a request. A pipe leaves its work in `takeover`.
+pub(super) fn handle(
+    api: Api<'_>,
+    request: ServiceRequest,
+    takeover: &mut Option<Takeover>,
+) -> Result<Vec<ShareReport>, Failure> {
+    let node = api.node;
+    let shares = match request {
+        ServiceRequest::Check { name, port, is_public } => {
+            vec![check(node, name, port, is_public)?]
+        }
+        ServiceRequest::Share(share) => {
+            if check(node, share.name.clone(), share.port, share.is_public)? != share {
+                return Err(Failure::refused(format!(
+                    "{} has just moved to another page. Run the command again",
+                    share.name
+                )));
+            }
+            node.services.set(node, &share.name, Some(share.clone()))?;
+            vec![share]
+        }
+        ServiceRequest::Unshare { name } => {
+            let removed = node.services.set(node, &name, None)?;
+            vec![removed.ok_or_else(|| {
+                Failure::not_found(format!(
+                    "this machine shares nothing as {name}\n`djdns share list` shows what it shares"
+                ))
+            })?]
+        }
+        ServiceRequest::List => node.services.list(),
+        ServiceRequest::Pipe { name } => {
+            let daemon = api.daemon.ok_or_else(|| Failure::unreachable("no daemon runs"))?;
+            *takeover = Some(services::open_pipe(node, daemon, target(api, &name)?)?);
+            Vec::new()
+        }
+    };
+    Ok(shares.into_iter().map(|share| report(node, share)).collect())
+}
+
+fn look_up(node: &Node, name: &Name) -> Lookup {
+    web_names::look_up(&node.view().load(), name)
+}
+
+fn page_missing(page: &Name) -> Failure {
+    Failure::unreachable(format!(
+        "the page {page} is not on this machine yet\n`djdns status` shows why it is missing"
+    ))
+}
+
+/// The share for a name, on the page that answers for the name.
+fn check(node: &Node, name: Name, port: u16, is_public: bool) -> Result<Share, Failure> {
+    if node.nameable_key().is_none() {
+        return Err(Failure::refused(
+            "this machine has no usable node key, so it cannot share a service\n`djdns status` shows why",
+        ));
+    }
+    if name.is_root() || name.labels().any(|label| label == b"*") {
+        return Err(Failure::refused(format!(
+            "a service cannot be shared as {name}\nChoose a single name, such as films.ourclub"
+        )));
+    }
+    if let Lookup::PageMissing { name: page, .. } = look_up(node, &name) {
+        return Err(page_missing(&page));
+    }
+    let (page, _) = select::locate(node, &node.view().load(), &name).ok_or_else(|| {
+        Failure::not_found(format!(
+            "no page on this machine answers for {name}\n`djdns page list` shows all pages"
+        ))
+    })?;
+    if page.page().is_demonstration() && !is_public {
+        return Err(Failure::refused(format!(
+            "{name} belongs to the demonstration page {}, whose keys are public\n\
+             Everybody can act as its participant. Choose a name of your own page, or add --public",
+            page.page().name()
+        )));
+    }
+    if port == 0 {
+        return Err(Failure::refused("0 is not a port. Give the TCP port of the service"));
+    }
+    if listeners(port).any(ListenerId::is_of_this_program) {
+        return Err(Failure::refused(format!(
+            "port {port} belongs to djdns itself, and cannot be shared\n\
+             Visitors would get the rights of this machine's users. Give the port of another program"
+        )));
+    }
+    Ok(Share { name, page: page.page().id(), port, is_public })
+}
+
+/// The sockets that a stream to this port could reach.
+fn listeners(port: u16) -> impl Iterator<Item = ListenerId> {
+    LOOPBACK
+        .into_iter()
+        .filter_map(move |ip| tcp_owner::listener(SocketAddr::new(ip, port)).ok()?)
+}
+
+fn report(node: &Node, share: Share) -> ShareReport {
+    let key = node.key().raw();
+    let is_named = match look_up(node, &share.name) {
+        Lookup::Found(WebName { name, page, destination: Destination::Service(record) }) => {
+            name == share.name && page == share.page && record.node == key
+        }
+        _ => false,
+    };
+    ShareReport {
+        page_name: node.page(&share.page).map(|page| page.page().name().clone()),
+        node: key,
+        is_named,
+        is_listening: listeners(share.port).next().is_some(),
+        share,
+    }
+}
+
+/// The service that a name leads to.
+fn target(api: Api<'_>, name: &Name) -> Result<Target, Failure> {
+    if matches!(look_up(api.node, name), Lookup::PageMissing { .. }) {
+        // A query fetches the page.
+        resolve::resolve(api, name, RecordType::SERVICE, false);
+    }
+    match look_up(api.node, name) {
+        Lookup::Found(WebName { name, page, destination: Destination::Service(record) }) => {
+            Ok(Target { node: record.node, page, name })
+        }
+        Lookup::PageMissing { name: page, .. } => Err(page_missing(&page)),
+        Lookup::NoSuchName => Err(Failure::not_found(format!(
+            "no page has the name {name}\nIf it was just shared, its proposal may still need votes: see `djdns inbox`"
+        ))),
+        Lookup::Found(_) | Lookup::NotAWebName => Err(Failure::not_found(format!(
+            "{name} is not a shared service\n`djdns share PORT --at NAME` on the machine with the service proposes it"
+        ))),
+    }
+}

@@ -1,0 +1,134 @@
+//! The visitor's end of a stream to a service (W4).
+
+use std::{
+    io,
+    pin::Pin,
+    task::{Context, Poll},
+};
+
+use futures_util::future::BoxFuture;
+use quinn::{ReadError, RecvStream, SendStream, WriteError};
+use tokio::{
+    io::{AsyncRead, AsyncWrite, ReadBuf},
+    net::TcpStream,
+};
+
+use super::{Admitted, BROKEN, InUse, REVOKED};
+use crate::network::fault::why_ended;
+
+/// A byte stream to a service. Like a TCP connection, it can be shut down for writing, and dropping it closes it.
+pub(crate) struct ServiceStream(Kind);
+
+enum Kind {
+    Remote {
+        send: SendStream,
+        recv: RecvStream,
+        _in_use: InUse,
+    },
+    /// The service is on this machine. `revoked` is `None` after it has completed.
+    Local {
+        socket: TcpStream,
+        revoked: Option<BoxFuture<'static, ()>>,
+    },
+}
+
+impl ServiceStream {
+    pub(super) fn remote(send: SendStream, recv: RecvStream, in_use: InUse) -> ServiceStream {
+        ServiceStream(Kind::Remote { send, recv, _in_use: in_use })
+    }
+
+    pub(crate) fn local(Admitted { socket, revoked }: Admitted) -> ServiceStream {
+        ServiceStream(Kind::Local { socket, revoked: Some(revoked) })
+    }
+
+    /// Resets the stream, so that the service does not take what it has received for complete.
+    pub(crate) fn abort(mut self) {
+        match &mut self.0 {
+            Kind::Remote { send, .. } => drop(send.reset(BROKEN)),
+            Kind::Local { socket, .. } => super::visitors::reset_on_close(socket),
+        }
+    }
+
+    fn writer(&mut self, cx: &mut Context<'_>) -> io::Result<Pin<&mut (dyn AsyncWrite + Unpin)>> {
+        let writer: &mut (dyn AsyncWrite + Unpin) = match &mut self.0 {
+            Kind::Remote { send, .. } => send,
+            Kind::Local { socket, revoked } => check(revoked, cx).map(|()| socket)?,
+        };
+        Ok(Pin::new(writer))
+    }
+}
+
+/// Fails once a local stream is revoked.
+fn check(revoked: &mut Option<BoxFuture<'static, ()>>, cx: &mut Context<'_>) -> io::Result<()> {
+    if revoked.as_mut().is_some_and(|revoked| revoked.as_mut().poll(cx).is_pending()) {
+        return Ok(());
+    }
+    *revoked = None;
+    Err(revocation())
+}
+
+fn revocation() -> io::Error {
+    let text = "the service is no longer shared with this machine";
+    io::Error::new(io::ErrorKind::PermissionDenied, text)
+}
+
+/// Replaces an error of QUIC by its meaning for the visitor.
+fn explain(error: io::Error) -> io::Error {
+    let read = error.get_ref().and_then(|inner| inner.downcast_ref::<ReadError>());
+    let write = error.get_ref().and_then(|inner| inner.downcast_ref::<WriteError>());
+    match (read, write) {
+        (Some(ReadError::Reset(code)), _) | (_, Some(WriteError::Stopped(code)))
+            if *code == REVOKED =>
+        {
+            revocation()
+        }
+        (Some(ReadError::Reset(_)), _) => {
+            io::Error::new(io::ErrorKind::ConnectionReset, "the service reset the connection")
+        }
+        (_, Some(WriteError::Stopped(_))) => {
+            io::Error::new(io::ErrorKind::BrokenPipe, "the service has stopped reading")
+        }
+        (Some(ReadError::ConnectionLost(lost)), _)
+        | (_, Some(WriteError::ConnectionLost(lost))) => {
+            let text = format!("the connection to the sharing machine ended: {}", why_ended(lost));
+            io::Error::new(io::ErrorKind::ConnectionAborted, text)
+        }
+        _ => error,
+    }
+}
+
+impl AsyncRead for ServiceStream {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        match &mut self.0 {
+            Kind::Remote { recv, .. } => {
+                AsyncRead::poll_read(Pin::new(recv), cx, buffer).map_err(explain)
+            }
+            Kind::Local { socket, revoked } => {
+                check(revoked, cx)?;
+                Pin::new(socket).poll_read(cx, buffer)
+            }
+        }
+    }
+}
+
+impl AsyncWrite for ServiceStream {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        self.writer(cx)?.poll_write(cx, bytes).map_err(explain)
+    }
+
+    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.writer(cx)?.poll_shutdown(cx)
+    }
+}
