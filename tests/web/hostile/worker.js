@@ -1,0 +1,1 @@
+onmessage = event => fetch(event.data, {mode: "no-cors"}).then(() => postMessage("reached"), () => postMessage("failed"));

@@ -1,0 +1,177 @@
+"""A site is a stranger's code (W2). The site in hostile/ attacks this machine's other ports and sites, in Chromium and Firefox."""
+
+import functools
+import http.server
+import pathlib
+import subprocess
+import threading
+
+import app
+import lab
+
+HOSTILE = pathlib.Path(__file__).parent / "hostile"
+EVIL, GOOD, FILMS = (f"http://{label}.ourclub.localhost:8055/" for label in ("evil", "good", "films"))
+# The same hostile files without a policy, as any other server on this machine would send them.
+UNCONFINED = "http://unconfined.ourclub.localhost:9001/"
+OTHER_PORT = "http://127.0.0.1:9000/"
+
+
+class Files(http.server.SimpleHTTPRequestHandler):
+    def log_message(self, *_):
+        pass
+
+
+def serve_files(home, port):
+    with home.network():
+        server = http.server.ThreadingHTTPServer(("127.0.0.1", port), functools.partial(Files, directory=HOSTILE))
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+
+
+def attack(browser, base, has_policy=True):
+    return browser.js("return (window.wrappedJSObject ?? window).attack(...args)", base, has_policy)
+
+
+def arrive(browser, url):
+    """Waits until a navigation that a script began has reached this address."""
+
+    def page():
+        try:
+            page = browser.page()
+            return page.url.startswith(url) and page.status and page.text and page
+        except lab.browsers.BrowserError:
+            return None
+
+    return lab.wait_for(page, url)
+
+
+class Isolation(lab.Test):
+    @classmethod
+    def setUpClass(cls):
+        cls.home = home = lab.Home("ann")
+        lab.Club("ourclub", home)
+        good = home.folder / "good"
+        good.mkdir()
+        (good / "index.html").write_text("<title>Good</title><script>document.title = `Good ${document.cookie}`</script>secret")
+        (good / "logo.svg").write_text('<svg xmlns="http://www.w3.org/2000/svg" width="1" height="1"/>')
+        home.run("site", "publish", good, "good.ourclub")
+        home.run("site", "publish", HOSTILE, "evil.ourclub")
+        cls.other, cls.films = app.App(home, 9000), app.App(home, 8096)
+        home.run("share", "8096", "--at", "films.ourclub")
+        serve_files(home, 9001)
+        serve_files(home, 9002)
+        home.run("share", "9002", "--at", "evilservice.ourclub")
+
+    def setUp(self):
+        self.other.requests.clear()
+        self.films.requests.clear()
+
+    def test_the_attacks_work_without_the_policy(self):
+        for browser in self.home.browsers:
+            with self.subTest(browser):
+                browser.open(UNCONFINED)
+                names = set(attack(browser, f"{OTHER_PORT}echo/{browser}/", has_policy=False))
+                # These two frames depend on the server's error pages.
+                names -= {"badPathFrame", "longUrlFrame"}
+                missing = lambda: names - {line.rpartition("/")[2] for line in self.other.requests if f"/{browser}/" in line}
+                lab.homes.wait_for(lambda: not missing(), 10)
+                self.assertEqual(missing(), set())
+
+    def test_a_site_reaches_no_other_port_and_no_other_site(self):
+        for browser in self.home.browsers:
+            for target in (f"{OTHER_PORT}echo/", "http://127.0.0.1:8053/metrics?", f"{GOOD}?", f"{FILMS}echo/"):
+                with self.subTest(browser, target=target):
+                    browser.open(EVIL)
+                    outcomes = attack(browser, target)
+                    self.assertEqual([name for name in outcomes if outcomes[name] != "failed"], [])
+        self.assertEqual(self.other.requests + self.films.requests, [])
+
+    def test_a_hostile_service_is_confined_too(self):
+        for browser in self.home.browsers:
+            with self.subTest(browser):
+                self.assertEqual(browser.open("http://evilservice.ourclub.localhost:8055/").title, "Hostile")
+                self.assertEqual(set(attack(browser, f"{OTHER_PORT}echo/").values()), {"failed"})
+        self.assertEqual(self.other.requests, [])
+
+    def test_a_site_can_use_its_own_files(self):
+        for browser in self.home.browsers:
+            with self.subTest(browser):
+                browser.open(EVIL)
+                script = """localStorage.kept = 1;
+                            const image = new Image(); image.src = "image.svg"; await image.decode().catch(() => {});
+                            return [isSecureContext, (await fetch("worker.js")).status, image.complete, localStorage.kept]"""
+                self.assertEqual(browser.js(script), [True, 200, True, "1"])
+
+    def test_the_gateway_refuses_pages_without_the_policy(self):
+        shows = "const image = new Image(); image.src = args[0]; return image.decode().then(() => true, () => false)"
+        for browser in self.home.browsers:
+            with self.subTest(browser):
+                browser.open(UNCONFINED)
+                attack(browser, f"{FILMS}echo/", has_policy=False)
+                self.assertFalse(browser.js(shows, f"{GOOD}logo.svg"))
+                browser.open(GOOD)
+                self.assertTrue(browser.js(shows, f"{GOOD}logo.svg"))
+        self.assertEqual(self.films.requests, [])
+
+    def test_no_service_worker_is_installed(self):
+        register = "return navigator.serviceWorker.register('worker.js').then(() => true, () => false)"
+        for browser in self.home.browsers:
+            for url, installs in ((UNCONFINED, True), (EVIL, False), ("http://evilservice.ourclub.localhost:8055/", False)):
+                with self.subTest(browser, url=url):
+                    browser.open(url)
+                    self.assertEqual(browser.js(register), installs)
+
+    def test_cookies_and_storage_stay_with_their_site(self):
+        for browser in self.home.browsers:
+            with self.subTest(browser):
+                browser.open(GOOD)
+                browser.js("document.cookie = 'own=good'; localStorage.secret = 'good'")
+                browser.open("http://localhost:8053/health")
+                browser.js("document.cookie = 'console=secret'")
+                browser.open(EVIL)
+                self.assertEqual(browser.js("return [document.cookie, localStorage.secret ?? null]"), ["", None])
+                browser.js("for (const domain of ['ourclub.localhost', 'localhost']) document.cookie = `own=evil; domain=${domain}`")
+                self.assertEqual(browser.js("return document.cookie"), "own=evil")
+                self.assertEqual(browser.open(GOOD).title, "Good own=good")
+                browser.open("http://localhost:8053/health")
+                self.assertEqual(browser.js("return document.cookie"), "console=secret")
+
+    def test_a_window_of_another_site_cannot_be_read_or_steered(self):
+        script = """try { document.domain = "ourclub.localhost" } catch {}
+                    const other = open(args[0]);
+                    while (!other.closed) await new Promise(resolve => setTimeout(resolve, 50));
+                    try { return other.document.body?.innerText ?? "" } catch { return "" }"""
+        # The handle counts as closed once the browser has cut it off from the window.
+        for browser in self.home.browsers:
+            for target in (GOOD, "http://127.0.0.1:8053/"):
+                with self.subTest(browser, target=target):
+                    browser.open(EVIL)
+                    self.assertEqual(browser.js(script, target), "")
+
+    def test_a_link_cannot_drive_the_console_or_the_daemon(self):
+        """No policy stops a navigation, so its target has to refuse it."""
+        console = self.home.spawn("djdns", "open", "--print", stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+        self.addCleanup(console.kill)
+        entrance = console.stdout.readline().strip()
+        browser = self.home.chromium
+        inside = browser.open(entrance)
+        self.assertEqual(inside.status, 200)
+        # The site is even given the console's secret folder.
+        refused = ((inside.url, 403), ("http://127.0.0.1:8054/tracks", 403), ("http://evil.ourclub.localhost:8053/metrics", 421))
+        for browser in self.home.browsers:
+            for target, status in refused:
+                with self.subTest(browser, target=target):
+                    browser.open(EVIL)
+                    browser.js("setTimeout(() => location = args[0])", target)
+                    self.assertEqual(arrive(browser, target).status, status)
+        for method in ("POST", "PUT", "DELETE"):
+            self.assertEqual(self.home.curl("http://127.0.0.1:8053/do", "-X", method).status, 405)
+
+    def test_a_link_to_another_site_works(self):
+        for browser in self.home.browsers:
+            with self.subTest(browser):
+                browser.open(EVIL)
+                browser.js("setTimeout(() => location = args[0])", GOOD)
+                self.assertEqual(arrive(browser, GOOD).text, "secret")
+
+
+lab.main()
