@@ -24,6 +24,7 @@ need() {
             ip | tc) packages+=(iproute2) ;;
             kdig) packages+=(knot-dnsutils) ;;
             knotc | knotd) packages+=(knot) ;;
+            named) packages+=(bind9) ;;
             pdns_server) packages+=(pdns-server pdns-backend-bind) ;;
             taskset | unshare) packages+=(util-linux) ;;
             *) packages+=("$tool") ;;

@@ -64,9 +64,13 @@ pub(super) fn all(new: &NewSecret, places: &Places) -> Vec<Recipe> {
         recipes.extend(dyndns(new, places, families));
     }
     if allows(RecordType::TXT) {
+        // lego checks the challenge at port 53 of the zone's nameserver, which is localhost.
+        let check = if ip.is_loopback() && port == 53 { "" } else { " --dns.disable-cp" };
         recipes.push(recipe(
             "lego",
-            &format!("lego: set these variables, and pass --dns rfc2136 --dns.resolvers {dns}"),
+            &format!(
+                "lego: set these variables, and pass --dns rfc2136 --dns.resolvers {dns}{check}"
+            ),
             format!(
                 "export RFC2136_NAMESERVER='{dns}' RFC2136_TSIG_ALGORITHM={ALGORITHM}.\n\
                  export RFC2136_TSIG_KEY={id} RFC2136_TSIG_SECRET={secret}\n"
