@@ -5,7 +5,7 @@ use std::fmt::Write;
 use clap::{Command, builder::StyledStr};
 
 /// The groups in order, with their commands. The first two fill the first screen.
-const GROUPS: [(&str, &[&str]); 7] = [
+const GROUPS: [(&str, &[&str]); 8] = [
     ("Start here", &["found", "join", "admit", "status", "open", "serve"]),
     ("Every day", &["inbox", "propose", "vote", "proposals", "resolve", "system"]),
     (
@@ -24,6 +24,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
             "attestations",
         ],
     ),
+    ("Sites and services", &["share", "unshare", "pipe"]),
     ("Music and agents", &["track", "agent"]),
     ("Peers", &["peers", "connect", "beacon"]),
     ("This machine", &["config", "backup", "restore", "logs", "stats", "cache", "clock"]),

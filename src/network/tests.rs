@@ -3,6 +3,7 @@
 mod hostile;
 mod relayed;
 mod reserved;
+mod services;
 
 use std::{
     net::SocketAddr,

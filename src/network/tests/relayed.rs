@@ -16,7 +16,7 @@ const UNLIMITED: RelayLimits = RelayLimits {
 };
 
 /// A relay that these nodes are connected to.
-async fn relay(n: u8, of: &[&Node]) -> Node {
+pub(super) async fn relay(n: u8, of: &[&Node]) -> Node {
     let mut relay = node(n);
     relay.network.set_relay_limits(Some(UNLIMITED));
     for node in of {
