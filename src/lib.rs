@@ -38,7 +38,7 @@
 //! | P1 | `page::codec`, `governance::envelope`, `governance::statement` | built |
 //! | P2 | `id` | built |
 //! | P3 | `id`, `key`, `governance::envelope` | partly |
-//! | P4 | `key` | partly |
+//! | P4 | `key`, `node::name_keys` | partly |
 //! | P5 | `limits`, `governance`, `governance::statement` | built |
 //! | P6 | `page`, `page::genesis`, `dns::view`, `node::add_page` | built |
 //! | P7 | `page::record`, `page::rdata`, `page::entry` | built |
@@ -103,6 +103,7 @@
 //! | A3 | `agent::exchange`, `agent::holding`, `agent::outgoing`, `peers::agents` | built |
 //! | A4 | `agent::task`, `agent::jobs`, `agent::attachment`, `daemon::agents` | built |
 //! | A5 | `agent::asked` | built |
+//! | U1 | `node::name_keys`, `node::follower`, `node::addresses`, `node::retention::subpages`, `peers::subpages`, `daemon::api::names` | built |
 
 // Here and not in Cargo.toml: the helpers of integration tests may unwrap.
 #![warn(clippy::unwrap_used)]

@@ -76,6 +76,7 @@ fn claim(node: &Node, name: &Name, parent: Option<&PageSelector>) -> Result<Clai
         None => keys.found(name, records)?,
     };
     keys.host(&key)?;
+    node.follower.due.notify_one();
     if parent.is_none() {
         node.join(name, &key.page())?;
     }
@@ -300,3 +301,6 @@ fn outdated_notice(node: &Node, outdated: &OutdatedName) -> Option<String> {
     }
     Some(notice)
 }
+
+#[cfg(test)]
+mod tests;
