@@ -65,7 +65,8 @@ impl Home {
     fn serve_on_loopback(&self) -> Command {
         let mut command = self.program(Path::new(env!("CARGO_BIN_EXE_djdns")));
         command
-            .args(["serve", "--dns", "127.0.0.1:0", "--http", "127.0.0.1:0", "--data-dir"])
+            .args(["serve", "--dns", "127.0.0.1:0", "--http", "127.0.0.1:0"])
+            .args(["--web", "127.0.0.1:0", "--data-dir"])
             .arg(self.data_dir());
         command
     }

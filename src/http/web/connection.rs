@@ -241,3 +241,43 @@ impl hyper::body::Body for TrackedBody {
         self.body.size_hint()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use tokio::{
+        io::{AsyncReadExt, AsyncWriteExt, duplex},
+        time::Instant,
+    };
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_client_that_reads_nothing_is_disconnected() {
+        let (server, mut client) = duplex(1);
+        let mut connection = Connections::new(1).admit(Box::new(server)).await;
+        connection.activity.begin_request();
+        let began = Instant::now();
+        let read_once = async {
+            sleep(WEB_STALL_TIME / 2).await;
+            client.read_u8().await.unwrap();
+        };
+        let (written, ()) = tokio::join!(connection.write_all(b"abc"), read_once);
+        assert_eq!(written.unwrap_err().kind(), io::ErrorKind::TimedOut);
+        assert_eq!(began.elapsed().as_secs(), WEB_STALL_TIME.as_secs() * 3 / 2);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_an_idle_connection_makes_way() {
+        let all = Connections::new(2);
+        let admit = || all.admit(Box::new(duplex(1).0));
+        let (busy, idle) = (admit().await, admit().await);
+        busy.activity.begin_request();
+        let evicted = async move {
+            idle.activity.evicted().await;
+            drop(idle);
+        };
+        let (third, ()) = tokio::join!(admit(), evicted);
+        third.activity.begin_request();
+        assert!(timeout(WEB_STALL_TIME, admit()).await.is_err());
+    }
+}

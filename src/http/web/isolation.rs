@@ -120,6 +120,40 @@ pub(super) fn expire_shared_cookies<B>(request: &Request<B>, host: &str, respons
 mod tests {
     use super::*;
 
+    fn is_refused(method: &str, headers: &[(&str, &str)]) -> bool {
+        let request = Request::builder().method(method).header("host", "a.localhost:1");
+        let request = headers.iter().fold(request, |all, (name, value)| all.header(*name, *value));
+        is_foreign(&request.body(()).unwrap(), Scheme::Http)
+    }
+
+    /// W2 accepts: a site's own requests, links from other sites, and clients that are no browsers.
+    #[test]
+    fn own_requests_and_links_are_served() {
+        assert!(!is_refused("GET", &[]));
+        assert!(!is_refused("GET", &[("origin", "http://a.localhost:1")]));
+        assert!(!is_refused("POST", &[("sec-fetch-site", "same-origin"), ("origin", "null")]));
+        assert!(!is_refused(
+            "GET",
+            &[("sec-fetch-site", "cross-site"), ("sec-fetch-dest", "document")]
+        ));
+    }
+
+    /// W2 refuses: what another origin loads or submits, also below the same top-level label.
+    #[test]
+    fn requests_of_other_origins_are_refused() {
+        let (sibling, window) = (("sec-fetch-site", "same-site"), ("sec-fetch-dest", "document"));
+        assert!(is_refused("POST", &[sibling, window]));
+        assert!(is_refused("GET", &[sibling, window, ("sec-purpose", "prefetch")]));
+        for destination in ["empty", "iframe", "image", "script"] {
+            assert!(is_refused("GET", &[sibling, ("sec-fetch-dest", destination)]));
+        }
+        for origin in
+            ["null", "http://b.localhost:1", "http://a.localhost:2", "https://a.localhost:1"]
+        {
+            assert!(is_refused("GET", &[("origin", origin)]), "{origin}");
+        }
+    }
+
     #[test]
     fn a_server_cannot_have_reports_sent() {
         let mut headers = HeaderMap::new();
