@@ -103,6 +103,7 @@
 //! | A3 | `agent::exchange`, `agent::holding`, `agent::outgoing`, `peers::agents` | built |
 //! | A4 | `agent::task`, `agent::jobs`, `agent::attachment`, `daemon::agents` | built |
 //! | A5 | `agent::asked` | built |
+//! | W2 | `http::web`, `http::web::router`, `http::web::isolation`, `http::web::owners`, `web::host`, `daemon::web` | built |
 //! | U1 | `node::name_keys`, `node::follower`, `node::addresses`, `node::retention::subpages`, `peers::subpages`, `daemon::api::names` | built |
 
 // Here and not in Cargo.toml: the helpers of integration tests may unwrap.
