@@ -28,6 +28,7 @@ const ELSEWHERE: [&str; 30] = [
     "djdns open",
     "djdns peers",
     "djdns connect",
+    "djdns pipe",
     "djdns track player",
     "beacon publish",
     "| man",
