@@ -160,7 +160,7 @@ class Home(homes.Home):
     def spawn(self, *command, user=None, env=None, **options):
         """Starts a program on this machine. The other options are those of `subprocess.Popen`."""
         account = pwd.getpwnam(user or self.user)
-        inside = ["nsenter", "--target", self.holder.pid, "--net", "--mount", "--wdns", self.folder]
+        inside = ["nsenter", "--target", self.holder.pid, "--net", "--mount", f"--wdns={self.folder}"]
         if account.pw_uid != 0:
             inside += ["setpriv", "--reuid", account.pw_uid, "--regid", account.pw_gid, "--clear-groups"]
         options.setdefault("stdin", subprocess.DEVNULL)
@@ -267,6 +267,9 @@ class Club:
         if voter:
             vote = lambda: voter.execute("djdns", "vote", self.name, proposal, check=False).returncode == 0
             wait_for(vote, f"{voter.name}'s vote for {proposal}")
+            # The proposer's ballot may arrive after the proposal.
+            is_open = lambda row: row["id"].startswith(proposal) and row["state"] == "open"
+            wait_for(lambda: not any(map(is_open, voter.json("proposals", self.name)["operations"])), f"two votes for {proposal}")
         records = lambda home: [line for line in home.run("page", "export", self.name).splitlines() if "SOA" not in line and line[:1] != ";"]
         expected = records(voter or self.members[0])
         for home in (*self.members, *self.followers):
