@@ -1,0 +1,199 @@
+"""What passes the gateway's reverse proxy, and what another site can do to a service through a browser (W5)."""
+
+import hashlib
+import http.client
+import json
+import os
+import socket
+import urllib.parse
+
+import app
+import lab
+
+HOST = "films.ourclub.localhost:8055"
+LOCAL, PLAIN, SECURE = f"http://{HOST}", "http://films.ourclub", "https://films.ourclub"
+# Every way in which a page causes a request without leaving the window. Returns when all have ended.
+ATTEMPTS = """
+    const target = way => `${args[0]}/echo?${way}`;
+    const element = (tag, properties) => new Promise(done =>
+        document.body.append(Object.assign(document.createElement(tag), {onload: done, onerror: done, ...properties})));
+    const options = {mode: "no-cors", referrerPolicy: "no-referrer", credentials: "include"};
+    await Promise.allSettled([
+        fetch(target("get"), options),
+        fetch(target("post"), {...options, method: "POST", body: "a"}),
+        fetch(target("cors")),
+        fetch(target("agent"), {headers: {"User-Agent": "curl"}}),
+        element("img", {referrerPolicy: "no-referrer", src: target("image")}),
+        element("script", {referrerPolicy: "no-referrer", src: target("script")}),
+        element("iframe", {referrerPolicy: "no-referrer", src: target("frame")}),
+        new Promise(done => new WebSocket(args[0].replace("http", "ws") + "/socket").onerror = done),
+    ])"""
+SUBMIT = """const form = Object.assign(document.createElement("form"), {action: args[0], method: "post"});
+            document.body.append(form); setTimeout(() => form.submit())"""
+
+
+def reply(*headers):
+    return "/reply?" + urllib.parse.urlencode(headers)
+
+
+def wait_for_title(browser, title):
+    def has_title():
+        try:
+            return browser.page().title == title
+        # The page has changed under the script.
+        except lab.browsers.BrowserError:
+            return False
+
+    lab.wait_for(has_title, f"`{title}` in {browser}")
+
+
+class Proxy(lab.Test):
+    """Ann shares an application with the participants. Ben visits it, and a stranger's site on Ann's public address."""
+
+    @classmethod
+    def setUpClass(cls):
+        ann, ben = cls.ann, cls.ben = lab.Home("ann"), lab.Home("ben")
+        cls.club = lab.Club("ourclub", ann, ben)
+        cls.app, cls.stranger = app.App(ann, 8096), app.App(ann, 8080, ann.ipv4)
+        cls.club.approve(ann.run("share", "8096", "--at", "films.ourclub", "-q"))
+        cls.club.change("set", "movies", "CNAME", "films")
+        ben.enable_https("ourclub")
+        lab.wait_for(lambda: ben.curl(LOCAL).status == 200, "the service")
+
+    def connect(self):
+        with self.ben.network():
+            connection = http.client.HTTPConnection("127.0.0.1", 8055, timeout=lab.PATIENCE)
+            connection.connect()
+        connection.auto_open = False
+        self.addCleanup(connection.close)
+        return connection
+
+    def request(self, connection, method, path, body=None, **headers):
+        connection.request(method, path, body, {"Host": HOST, **headers})
+        return connection.getresponse()
+
+    def test_a_visitor_cannot_speak_for_a_proxy(self):
+        sent = ["Forwarded: for=127.0.0.1", "X-Forwarded-For: ::1", "X_Forwarded_For: ::1", "X-Forwarded-User: ann", "X-Real-IP: ::1",
+                "Remote-User: ann", "Connection: X-Hop, Forwarded, Host, Upgrade", "X-Hop: 1", "Upgrade: h2c", "TE: trailers",
+                "Keep-Alive: 5", "Proxy-Authorization: a", "Authorization: Basic YQ==", "Cookie: a=1"]
+        for base in (LOCAL, PLAIN, SECURE):
+            # The first visit of a host gets no cookies.
+            self.ben.curl(base)
+            echo = self.ben.curl(f"{base}/echo/a%2Fb?c=%20", *(f"-H{header}" for header in sent)).json()
+            scheme, host = base.split("://")
+            del echo["headers"]["accept"], echo["headers"]["user-agent"]
+            self.assertEqual(echo["path"], "/echo/a%2Fb?c=%20")
+            self.assertEqual(echo["headers"], {
+                "host": host, "authorization": "Basic YQ==", "cookie": "a=1", "x-forwarded-for": "192.0.2.1", "x-forwarded-host": host,
+                "x-forwarded-proto": scheme, "forwarded": f'for=192.0.2.1;host="{host}";proto={scheme}'})
+
+    def test_response_headers(self):
+        path = reply(("Set-Cookie", "a=1; Domain=ourclub.localhost"), ("Set-Cookie", "b=2"), ("Connection", "X-Hop"), ("X-Hop", "1"),
+                     ("Strict-Transport-Security", "max-age=9"), ("Clear-Site-Data", '"*"'), ("X-Kept", "1"), ("status", 418))
+        response = self.ben.curl(LOCAL + path)
+        self.assertEqual((response.status, response.headers["set-cookie"], response.headers["x-kept"]), (418, "a=1\nb=2", "1"))
+        self.assertFalse({"x-hop", "strict-transport-security", "clear-site-data"} & set(response.headers))
+        self.assertEqual(self.ben.curl(f"{LOCAL}/bytes/5000", "--head").headers["content-length"], "5000")
+        for target in (PLAIN, SECURE, "http://localhost:8096"):
+            moved = self.ben.curl(LOCAL + reply(("status", 302), ("Location", f"{target}/a?b")))
+            self.assertEqual(moved.headers["location"], f"{LOCAL}/a?b")
+
+    def test_large_bodies(self):
+        data = os.urandom(1 << 20) * 24
+        (self.ben.folder / "upload").write_bytes(data)
+        for options in ([], ["-HTransfer-Encoding: chunked"]):
+            echo = self.ben.curl(f"{SECURE}/echo", "--upload-file", "upload", *options).json()
+            self.assertEqual((echo["size"], echo["sha256"]), (len(data), hashlib.sha256(data).hexdigest()))
+        self.assertEqual(self.ben.curl(f"{SECURE}/bytes/{len(data)}").body, bytes(len(data)))
+
+    def test_both_directions_stream(self):
+        connection = self.connect()
+        connection.putrequest("POST", "/duplex", skip_host=True)
+        connection.putheader("Host", HOST)
+        connection.putheader("Transfer-Encoding", "chunked")
+        connection.endheaders(b"3\r\none\r\n")
+        response = connection.getresponse()
+        self.assertEqual(response.read(3), b"one")
+        connection.send(b"3\r\ntwo\r\n")
+        self.assertEqual(response.read(3), b"two")
+        connection.send(b"0\r\n\r\n")
+        self.assertEqual(response.read(), b"")
+
+    def test_connections_are_reused_where_safe(self):
+        number = lambda *arguments: json.load(self.request(*arguments))["connection"]
+        one, other = self.connect(), self.connect()
+        first = number(one, "GET", "/echo")
+        self.assertNotEqual(number(other, "GET", "/echo"), first)
+        self.assertEqual(number(one, "GET", "/echo"), first)
+        self.app.disconnect()
+        second = number(one, "GET", "/echo")
+        self.assertNotIn(number(one, "POST", "/echo", b"a"), (first, second))
+        self.app.requests.clear()
+        self.assertEqual(self.request(one, "POST", "/broken").status, 502)
+        self.assertEqual(self.app.requests, ["POST /broken"])
+
+    def test_faults_are_not_hidden(self):
+        self.assertIn("ended before a response", self.ben.curl(f"{LOCAL}/broken").text)
+        with self.assertRaises((http.client.IncompleteRead, http.client.RemoteDisconnected)):
+            self.request(self.connect(), "GET", "/cut").read()
+        self.assertEqual(self.ben.curl(LOCAL + reply(("status", 101), ("Upgrade", "h2c"))).status, 502)
+        self.assertEqual(self.ben.curl(f"{LOCAL}/echo", "-HTransfer-Encoding: gzip, chunked", "-da").status, 501)
+
+    def test_a_visitor_who_leaves_frees_the_service(self):
+        self.app.disconnect()
+        lab.wait_for(lambda: not self.app.connections, "no connections")
+        connection = self.connect()
+        self.request(connection, "GET", "/echo").read()
+        self.assertEqual(len(self.app.connections), 1)
+        connection.sock.shutdown(socket.SHUT_RDWR)
+        lab.wait_for(lambda: not self.app.connections, "the end of the kept connection")
+
+    def test_browsers_get_events_and_sockets(self):
+        next_message = "return await new Promise((done, fail) => { source.onmessage = event => done(event.data); source.onerror = fail })"
+        for browser in self.ben.browsers:
+            for base in (LOCAL, SECURE):
+                self.assertEqual(browser.open(base).title, "App", (browser, base))
+                self.app.release.clear()
+                self.assertEqual(browser.js(f"const source = window.events = new EventSource('/events'); {next_message}"), "first")
+                browser.js("window.second = new Promise(done => events.onmessage = event => done(event.data))")
+                self.app.release.set()
+                self.assertEqual(browser.js("const data = await window.second; events.close(); return data"), "second")
+                opening = "const source = new WebSocket(args[0]); source.onopen = () => source.send('hello');"
+                self.assertEqual(browser.js(opening + next_message, base.replace("http", "ws") + "/socket"), "hello")
+                upload = "return (await (await fetch('/echo', {method: 'POST', body: new Uint8Array(3e6)})).json()).size"
+                self.assertEqual(browser.js(upload), 3e6)
+
+    def test_a_service_cannot_reach_local_ports(self):
+        private = app.App(self.ben, 7000)
+        for browser in self.ben.browsers:
+            browser.open(LOCAL)
+            browser.js(ATTEMPTS, "http://127.0.0.1:7000")
+        self.assertEqual(private.requests, [])
+
+    def test_another_site_cannot_drive_a_service(self):
+        home = f"http://{self.ann.ipv4}:8080/"
+        for browser in self.ben.browsers:
+            self.app.requests.clear()
+            for base in (LOCAL, PLAIN, SECURE, "https://movies.ourclub"):
+                browser.open(home)
+                browser.js(ATTEMPTS, base)
+                browser.js(SUBMIT, f"{base}/echo?form")
+                wait_for_title(browser, "Request from another site")
+                browser.open(home)
+                browser.js("setTimeout(() => location = args[0])", f"{base}/echo?link")
+                wait_for_title(browser, "Open films.ourclub?")
+            self.assertEqual([request for request in self.app.requests if "favicon" not in request], [], browser)
+            browser.js("setTimeout(() => document.querySelector('a').click())")
+            lab.wait_for(lambda: "GET /echo?link" in self.app.requests, "the confirmed link")
+
+    def test_links_to_the_front_page_open(self):
+        for browser in self.ben.browsers:
+            for base, lands in ((LOCAL, LOCAL), (PLAIN, SECURE), ("https://movies.ourclub", SECURE)):
+                self.assertEqual(browser.open(f"{base}/?typed").url, f"{lands}/?typed", browser)
+                browser.open(f"http://{self.ann.ipv4}:8080/reply")
+                browser.js("setTimeout(() => location = args[0])", base)
+                wait_for_title(browser, "App")
+                self.assertEqual(browser.page().url, f"{lands}/", browser)
+
+
+lab.main()
