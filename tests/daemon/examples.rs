@@ -15,12 +15,14 @@ use super::commands::with_data;
 use crate::support::daemon::Home;
 
 /// Examples with one of these parts cannot run in a test.
-const ELSEWHERE: [&str; 30] = [
+const ELSEWHERE: &[&str] = &[
     "…",
     "/media/",
     "--passphrase",
     "--follow",
     "djdns serve",
+    // This needs a shared port: tests/web/test_services.py runs it.
+    "djdns unshare",
     // These need a daemon.
     "djdns stats",
     "djdns cache",
