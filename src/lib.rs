@@ -106,6 +106,7 @@
 //! | W2 | `http::web`, `http::web::router`, `http::web::isolation`, `http::web::owners`, `web::host`, `daemon::web` | built |
 //! | W4 | `web::service`, `network::service`, `node::services`, `peers::services`, `daemon::services` | built |
 //! | U1 | `node::name_keys`, `node::follower`, `node::addresses`, `node::retention::subpages`, `peers::subpages`, `daemon::api::names` | built |
+//! | U2 | `update`, `update::evaluate`, `update::credential`, `node::updater`, `http::dyndns` | built |
 
 // Here and not in Cargo.toml: the helpers of integration tests may unwrap.
 #![warn(clippy::unwrap_used)]

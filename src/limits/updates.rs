@@ -8,6 +8,8 @@ pub(crate) const UPDATES_WAITING_MAX: usize = 1024;
 pub(crate) const UPDATE_GROUP_NAMES: usize = 256;
 /// Unsealed operations at which a name key's page is sealed early (choice: a seal of so many takes a tenth of a second).
 pub(crate) const UPDATE_UNSEALED_TARGET: usize = 1024;
+/// Unsealed operations at which updates wait for a seal (choice: bounds the time that the seal takes).
+pub(crate) const UPDATE_UNSEALED_MAX: usize = 16 * UPDATE_UNSEALED_TARGET;
 /// How far ahead of the clock an early seal may be dated (choice: half of what other nodes accept, S4).
 pub(crate) const UPDATE_SEAL_LEAD: Duration = Duration::from_secs(300);
 /// Seconds that an update waits for a seal before it fails (choice: clients retry after 3 to 10 s).

@@ -317,6 +317,6 @@ impl<'a> NameKeys<'a> {
 }
 
 /// The node that a key's newest presence names.
-fn named_node(page: &Governance, key: &NameKey) -> Option<PublicKey> {
+pub(super) fn named_node(page: &Governance, key: &NameKey) -> Option<PublicKey> {
     page.presence(&key.public()).and_then(Statement::as_presence).and_then(Presence::node)
 }

@@ -11,7 +11,7 @@ use super::{
         append::PendingAppend,
         replay::{Cause, Note},
     },
-    name_keys::NameKey,
+    name_keys::{NameKey, named_node},
     pages_towards, sentence,
     submit::check_not_forked,
 };
@@ -25,7 +25,7 @@ use crate::{
     id::{Id, Kind},
     limits::{
         BALLOT_ROWS_MAX, BATCH_ROWS_MAX, BATCH_SLOTS, SOFT_CHAIN_MAX, UPDATE_GROUP_NAMES,
-        UPDATE_SEAL_LEAD, UPDATE_UNSEALED_TARGET, UPDATE_WAITS_MAX,
+        UPDATE_SEAL_LEAD, UPDATE_UNSEALED_MAX, UPDATE_UNSEALED_TARGET, UPDATE_WAITS_MAX,
     },
     page::{Changes, Page, name::Name},
     store::Record,
@@ -38,6 +38,8 @@ use crate::{
 
 pub(crate) mod credentials;
 pub(crate) mod queue;
+#[cfg(test)]
+mod tests;
 
 /// An update, with the credential of its sender. The daemon's own updates have none.
 struct Job {
@@ -177,9 +179,13 @@ impl Updater<'_> {
             });
         };
         let roster = page.page().roster();
-        match roster.len() == 1 && roster.power(&key.public()).is_some() {
+        if roster.len() != 1 || roster.power(&key.public()).is_none() {
+            return Err(WriteError::Refused(UpdateRefusal::ChangesByVote(name.clone())));
+        }
+        // After a restore two machines may have the key, and would sign conflicting statements (G11).
+        match named_node(page, key) == Some(self.node.key()) {
             true => Ok(page),
-            false => Err(WriteError::Refused(UpdateRefusal::ChangesByVote(name.clone()))),
+            false => Err(format!("another node seals {name}: see `djdns name list`").into()),
         }
     }
 
@@ -226,6 +232,7 @@ impl Updater<'_> {
         let slots = page.page().parameters().open_operations_max as usize;
         let (open, sealed_at) = (page.operation_count(), page.page().head().time);
         let is_full = chain >= SOFT_CHAIN_MAX
+            || open >= UPDATE_UNSEALED_MAX
             || open + entries.len() > slots
             || entries.len() > BALLOT_ROWS_MAX && page.batches().count() >= BATCH_SLOTS as usize;
         let is_filling =

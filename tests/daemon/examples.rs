@@ -107,7 +107,7 @@ fn has_an_id(line: &str) -> bool {
             && word.bytes().all(|byte| byte.is_ascii_hexdigit())
             && word.bytes().any(|byte| byte.is_ascii_digit())
     };
-    line.split_whitespace().any(is_id)
+    line.split([' ', '-']).any(is_id)
 }
 
 fn examples(help: &str) -> Vec<&str> {

@@ -26,20 +26,10 @@ class BadInput(lab.Test):
 
     @contextlib.contextmanager
     def nothing_written(self):
-        """The log may grow only by a seal of earlier changes."""
-
-        def state():
-            while True:
-                before, size, after = (ann.json("page", "show", HOME)["height"], log_bytes(ann, HOME), ann.json("page", "show", HOME)["height"])
-                if before == after:
-                    return before, size, len(ann.json("proposals", HOME, "--all")["proposals"])
-
-        height, size, operations = state()
+        lab.wait_for(lambda: not ann.json("page", "show", HOME)["open_operations"], "the seal of earlier changes")
+        before = log_bytes(ann, HOME)
         yield
-        after = state()
-        self.assertEqual(after[2], operations)
-        if after[0] == height:
-            self.assertEqual(after[1], size)
+        self.assertEqual(log_bytes(ann, HOME), before)
 
     def test_wrong_signatures(self):
         change = f"update add wrong.{HOME} 60 A 192.0.2.66"
@@ -180,7 +170,7 @@ class BadInput(lab.Test):
         lab.wait_for(lambda: records(ben, f"n999.{HOME}", "A") == ["10.0.3.231"], "the names at ben's")
 
     def test_a_client_that_never_stops_changing(self):
-        """Only 64 changes of one name can wait for a seal, and the page's interval is a minute."""
+        """Only 64 changes of one name can wait for a seal."""
         for n in range(200):
             message = secret.message()
             message.replace("busy", 60, "A", f"10.1.0.{n}")

@@ -27,7 +27,7 @@ use crate::{
 /// shown only once, with lines to paste for nsupdate, ddclient, a router, lego, certbot and octoDNS.
 #[derive(Args)]
 #[command(
-    after_help = "EXAMPLE\n  djdns name secret home.ourclub --types A,AAAA\n  djdns name secret _acme-challenge.home.ourclub --types TXT"
+    after_help = "EXAMPLE\n  djdns name claim --page homelab\n  djdns name secret nas.homelab --types A,AAAA\n  djdns name secret _acme-challenge.nas.homelab --types TXT"
 )]
 pub struct Secret {
     /// A name that this machine has claimed, or a name below it
@@ -45,7 +45,7 @@ pub struct Secrets {}
 
 /// Revoke a secret. The records that were set with it stay.
 #[derive(Args)]
-#[command(after_help = "EXAMPLE\n  djdns name revoke home-3f9a21")]
+#[command(after_help = "EXAMPLE\n  djdns name revoke nas-3f9a21")]
 pub struct Revoke {
     /// The id that `djdns name secrets` shows
     #[arg(value_name = "ID")]
