@@ -4,8 +4,9 @@
 //!
 //! - [`Listeners`] receive it over UDP or TCP, [`Encrypted`] over TLS, HTTPS or QUIC.
 //! - [`fast_path`] answers common queries by copying prebuilt records, without allocating.
-//! - [`Face`], a request handler of hickory, gets every other query. [`Service`] checks that the client may ask
-//!   ([`Access`]) and picks the source of the answer: [`Answer::of`] has those of the [`View`].
+//! - [`Service`] gets every other message, which hickory parses. It checks that the client may ask ([`Access`]) and
+//!   picks the source of the answer: [`Answer::of`] looks in the [`View`]. [`Face`] offers it to hickory's own server.
+//! - [`transfer`] serves zone transfers, and `updates` takes dynamic updates. Both need TSIG signatures.
 //! - [`Forward`] asks upstream resolvers for names outside the pages, and [`Fetch`] waits a short while for a
 //!   page that is being downloaded.
 //!
@@ -15,7 +16,7 @@
 //! Special names ([`Special`]) are answered at once. Names below [`suffix::SUFFIX`] are always answered from
 //! pages. A page whose name also exists in the public DNS is hidden there ([`View::collides`]).
 //!
-//! This module does not know governance, storage or signatures. The daemon builds a new view after each
+//! This module does not know governance, or how pages are stored and signed. The daemon builds a new view after each
 //! change and swaps it in, so that no query waits for an update.
 
 pub mod access;
@@ -26,6 +27,7 @@ pub mod batch;
 mod batch_context;
 mod bind;
 mod connection_limit;
+mod convert;
 pub mod cookie;
 pub mod counters;
 pub mod encrypted;
@@ -57,6 +59,7 @@ mod stream;
 pub mod suffix;
 mod table;
 pub mod transfer;
+pub(crate) mod updates;
 pub mod upstream;
 pub mod view;
 pub(crate) mod web_names;

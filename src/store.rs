@@ -37,6 +37,7 @@ mod read_only;
 mod report;
 pub(crate) mod salvage;
 mod scan;
+pub(crate) mod signature_times;
 mod state_files;
 
 use std::collections::{BTreeMap, BTreeSet};

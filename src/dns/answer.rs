@@ -95,7 +95,10 @@ impl fmt::Display for Rcode {
             Rcode::NOTIMP => "NOTIMP",
             Rcode::REFUSED => "REFUSED",
             Rcode::YXDOMAIN => "YXDOMAIN",
+            Rcode(7) => "YXRRSET",
+            Rcode(8) => "NXRRSET",
             Rcode::NOTAUTH => "NOTAUTH",
+            Rcode(10) => "NOTZONE",
             Rcode::BADVERS => "BADVERS",
             Rcode::BADCOOKIE => "BADCOOKIE",
             Rcode(other) => return write!(f, "RCODE{other}"),
@@ -166,8 +169,8 @@ impl<'v> Answer<'v> {
     pub(super) fn add_error(&mut self, code: u16, text: impl Into<Cow<'static, str>>) {
         let mut text = text.into();
         if text.len() > EDE_TEXT_BYTES_MAX {
-            // Long texts are long because of names, which are printed in ASCII.
-            text.to_mut().truncate(EDE_TEXT_BYTES_MAX);
+            let end = text.floor_char_boundary(EDE_TEXT_BYTES_MAX);
+            text.to_mut().truncate(end);
         }
         self.errors.push(ExtendedError { code, text });
     }

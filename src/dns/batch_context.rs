@@ -1,9 +1,6 @@
 //! Answers the queries of one UDP batch: by the fast path, from responses of the last seconds, or the general way.
 
-use std::{
-    net::{IpAddr, SocketAddr},
-    sync::Arc,
-};
+use std::{net::SocketAddr, sync::Arc};
 
 use arc_swap::Guard;
 use tokio::sync::Semaphore;
@@ -17,13 +14,14 @@ use super::{
     options::Client,
     query_name::QueryName,
     response_cache::ResponseCache,
-    service::{Answering, Begun},
+    service::{Answering, Begun, Started, Via},
+    shutdown::Shutdown,
     view::{Authority, Group},
     web_names,
 };
 
-/// Takes a query that must wait, with its source address.
-type Later<'a> = dyn FnMut(Answering, &[u8], SocketAddr, ReturnPath) + 'a;
+/// Takes a query that must wait, with the way back to its client.
+type Later<'a> = dyn FnMut(Answering, ReturnPath) + 'a;
 
 /// Buffers for the queried names of a group.
 pub(super) type Paths = [QueryName; Group::NAMES];
@@ -40,6 +38,7 @@ pub(super) struct BatchContext<'s> {
     replies: &'s mut ResponseCache,
     /// Permits for queries that are forwarded.
     waiting: &'s Arc<Semaphore>,
+    shutdown: &'s Shutdown,
 }
 
 /// Why a query has no answer yet.
@@ -55,6 +54,7 @@ impl<'s> BatchContext<'s> {
         service: &'s Service,
         replies: &'s mut ResponseCache,
         waiting: &'s Arc<Semaphore>,
+        shutdown: &'s Shutdown,
     ) -> BatchContext<'s> {
         let is_logging = service.0.observer.as_ref().is_some_and(QueryObserver::is_logging);
         replies.set_epoch(service.0.outside.as_ref().map_or(0, |outside| outside.epoch()));
@@ -68,10 +68,11 @@ impl<'s> BatchContext<'s> {
             tally: Tally::default(),
             replies,
             waiting,
+            shutdown,
         }
     }
 
-    /// Answers all queries of a batch. `later` gets the queries that must wait, with their source addresses.
+    /// Answers all queries of a batch. `later` gets the queries that must wait.
     pub(super) fn answer_all(
         &mut self,
         batch: &mut Batch,
@@ -109,17 +110,14 @@ impl<'s> BatchContext<'s> {
                 let answered = match &mut usuals[n] {
                     Some(usual) => {
                         let place = group.place(n, usual.path, usual.qtype);
-                        self.answer(&view, place, usual, from.ip(), datagram)
+                        self.answer(&view, place, usual, from, datagram)
                     }
-                    None => {
-                        begin(self.service, self.waiting, datagram.query, from.ip(), datagram.room)
-                            .map(|(len, _)| len)
-                    }
+                    None => self.begin(datagram.query, from, datagram.room).map(|(len, _)| len),
                 };
                 match answered {
                     Ok(len) => datagram.answer(len),
                     Err(NotNow::Later(answering)) => {
-                        later(answering, datagram.query, from, datagram.return_path());
+                        later(answering, datagram.return_path());
                     }
                     Err(NotNow::Never) => {}
                 }
@@ -135,12 +133,12 @@ impl<'s> BatchContext<'s> {
         view: &View,
         place: Authority<'_>,
         usual: &mut SimpleQuery<'_>,
-        client: IpAddr,
+        from: SocketAddr,
         Datagram { query: message, room, .. }: &mut Datagram<'_>,
     ) -> Result<usize, NotNow> {
-        let service = self.service;
+        let (service, client) = (self.service, from.ip());
         if web_names::may_lead_to_gateway(view, usual.path, usual.qtype, client) {
-            return begin(service, self.waiting, message, client, room).map(|(len, _)| len);
+            return self.begin(message, from, room).map(|(len, _)| len);
         }
         service.give_cookie(usual, client, &mut self.moment);
         let recursive = service.0.outside.is_some();
@@ -153,7 +151,7 @@ impl<'s> BatchContext<'s> {
             self.tally.add(written.rcode, written.source);
             return Ok(written.len);
         }
-        let (len, source) = begin(service, self.waiting, message, client, room)?;
+        let (len, source) = self.begin(message, from, room)?;
         // Without a clock stored responses would never expire.
         if is_outside && source == Source::Cache && service.0.observer.is_some() {
             self.replies.keep(usual, &room[..len], self.arrival);
@@ -170,26 +168,28 @@ impl<'s> BatchContext<'s> {
             observer.answered_together(self.tally, self.arrival);
         }
     }
-}
 
-/// Answers a query the general way. Returns the length of the answer and where it comes from.
-fn begin(
-    service: &Service,
-    waiting: &Arc<Semaphore>,
-    message: &[u8],
-    client: IpAddr,
-    room: &mut Room,
-) -> Result<(usize, Source), NotNow> {
-    let client = Client { address: client, transport: Transport::Udp };
-    let permit = waiting.clone().try_acquire_owned().ok();
-    let may_wait = permit.is_some();
-    let (answer, source) = match service.begin(message, client, permit) {
-        Begun::Silence => return Err(NotNow::Never),
-        Begun::Now(answer, source) => (answer, source),
-        Begun::Later(answering) if may_wait => return Err(NotNow::Later(answering)),
-        Begun::Later(_) => (service.overloaded(message, client), Source::Failed),
-        Begun::Transfer(_) => (service.refuse_transfer(message, client), Source::Nowhere),
-    };
-    room[..answer.len()].copy_from_slice(&answer);
-    Ok((answer.len(), source))
+    /// Answers a query the general way. Returns the length of the answer and where it comes from.
+    #[inline(never)]
+    fn begin(
+        &self,
+        message: &[u8],
+        from: SocketAddr,
+        room: &mut Room,
+    ) -> Result<(usize, Source), NotNow> {
+        let client = Client { address: from.ip(), transport: Transport::Udp };
+        let (answer, source) = match self.service.begin(message, client, Via::Datagram(from.port()))
+        {
+            Begun::Silence(_) | Begun::Transfer(_) => return Err(NotNow::Never),
+            Begun::Now(answer, source) => (answer, source),
+            Begun::WouldBlock(waiting) => {
+                match waiting.start(self.waiting.clone().try_acquire_owned().ok(), self.shutdown) {
+                    Started::Now(finished) => finished.into_response(),
+                    Started::Later(answering) => return Err(NotNow::Later(answering)),
+                }
+            }
+        };
+        room[..answer.len()].copy_from_slice(&answer);
+        Ok((answer.len(), source))
+    }
 }

@@ -21,7 +21,7 @@ use super::{
     bind::{self, ListenError},
     connection_limit::{ConnectionLimit, ConnectionSlot},
     options::Client,
-    service::Begun,
+    service::{Begun, Started, Via},
     shutdown::Shutdown,
 };
 use crate::limits::{DNS_TLS_HANDSHAKE, DNS_TLS_HANDSHAKES_MAX};
@@ -176,30 +176,34 @@ impl Streams {
         }
     }
 
-    /// Answers a message; `None` when it is not a query. Waits while too many answers of this client are
-    /// unsent.
-    async fn answer(&self, message: &[u8]) -> Option<Answered> {
-        // The semaphore is never closed.
-        let turn = self.turns.clone().acquire_owned().await.ok()?;
+    /// Answers a message. Waits while too many answers of this client are unsent.
+    ///
+    /// # Errors
+    /// Why the message gets no response.
+    async fn answer(&self, message: &[u8]) -> Result<Answered, &'static str> {
+        let turn = self.turn().await?;
         if let Some(bytes) = self.service.answer_fast(message, self.client) {
-            return Some(Answered { bytes, turn });
+            return Ok(Answered { bytes, turn });
         }
-        let room = self.waiting.clone().try_acquire_owned().ok();
-        let may_wait = room.is_some();
-        let bytes = match self.service.begin(message, self.client, room) {
-            Begun::Silence => return None,
-            Begun::Now(bytes, _) => bytes,
-            Begun::Later(answering) if may_wait => {
-                drop(turn);
-                let shutdown = self.shutdown.clone();
-                let bytes = shutdown.finish(answering, &self.service, message, self.client).await;
-                let turn = self.turns.clone().acquire_owned().await.ok()?;
-                return Some(Answered { bytes, turn });
-            }
-            Begun::Later(_) => self.service.overloaded(message, self.client),
-            Begun::Transfer(_) => self.service.refuse_transfer(message, self.client),
+        let waiting = match self.service.begin(message, self.client, Via::Request) {
+            Begun::Silence(reason) => return Err(reason),
+            Begun::Transfer(_) => return Err("zone transfers need TCP"),
+            Begun::Now(bytes, _) => return Ok(Answered { bytes, turn }),
+            Begun::WouldBlock(waiting) => waiting,
         };
-        Some(Answered { bytes, turn })
+        match waiting.start(self.waiting.clone().try_acquire_owned().ok(), &self.shutdown) {
+            Started::Now(finished) => Ok(Answered { bytes: finished.into_response().0, turn }),
+            Started::Later(answering) => {
+                drop(turn);
+                let (bytes, _) = answering.await.into_response();
+                Ok(Answered { bytes, turn: self.turn().await? })
+            }
+        }
+    }
+
+    async fn turn(&self) -> Result<OwnedSemaphorePermit, &'static str> {
+        // The semaphore is never closed.
+        self.turns.clone().acquire_owned().await.map_err(|_| "the connection is closing")
     }
 }
 

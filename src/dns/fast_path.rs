@@ -109,11 +109,6 @@ pub fn answer(
     }
 }
 
-/// Whether a message is a common query, which has no option but a cookie.
-pub(super) fn is_common(message: &[u8]) -> bool {
-    SimpleQuery::read(message, &mut QueryName::ROOT.clone()).is_some()
-}
-
 /// [`answer`] for a query that is parsed already.
 pub(super) fn look<const ROOM: usize>(
     view: &View,

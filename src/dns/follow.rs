@@ -4,16 +4,12 @@
 //! are replaced by the page's records, since an upstream resolver is not authoritative for pages or special
 //! names.
 
-use std::{
-    future::{pending, ready},
-    net::SocketAddr,
-    pin::{Pin, pin},
-};
+use std::pin::{Pin, pin};
 
 use tokio::time::{Sleep, sleep};
 
 use super::{
-    Answer, Rcode, Resolver, Seeking, View, Wanted,
+    Answer, Rcode, Resolver, View, Wanted,
     answer::{EDE_NO_REACHABLE_AUTHORITY, EDE_OTHER, Part},
     lookup::CIRCLE,
     query_name::QueryName,
@@ -30,7 +26,7 @@ pub(crate) fn leads_out(answer: &Answer<'_>, asked: &QueryName) -> bool {
 }
 
 /// An answer in the making.
-pub(super) type Following<'a, 'v> = Pin<Box<dyn Future<Output = Answer<'v>> + Send + 'a>>;
+type Following<'a, 'v> = Pin<Box<dyn Future<Output = Answer<'v>> + Send + 'a>>;
 
 /// Continues the answer `begun`, whose aliases lead out of the pages. `wanted` is the query.
 pub(crate) fn follow<'a, 'v: 'a>(
@@ -41,29 +37,6 @@ pub(crate) fn follow<'a, 'v: 'a>(
 ) -> Following<'a, 'v> {
     // One step alone needs no timer: the resolver has a deadline.
     let over = sleep(FORWARD_DEADLINE.saturating_sub(FORWARD_FAREWELL));
-    follow_until(view, begun, wanted, outside, Some(over))
-}
-
-/// Does the same with what the resolver knows. Where that is not enough, the future never ends.
-pub(super) fn follow_known<'a, 'v: 'a>(
-    view: &'v View,
-    begun: Answer<'v>,
-    wanted: Wanted,
-    outside: &'a dyn Resolver,
-) -> Following<'a, 'v> {
-    Box::pin(async move {
-        let known = Known(outside);
-        follow_until(view, begun, wanted, &known, None).await
-    })
-}
-
-fn follow_until<'a, 'v: 'a>(
-    view: &'v View,
-    begun: Answer<'v>,
-    wanted: Wanted,
-    outside: &'a dyn Resolver,
-    over: Option<Sleep>,
-) -> Following<'a, 'v> {
     let is_forwarded = begun.outside.is_some_and(|name| name.wire() == wanted.name.wire())
         && !Referral::is_in(&begun, &wanted.name);
     if !is_forwarded {
@@ -85,28 +58,25 @@ fn follow_until<'a, 'v: 'a>(
     })
 }
 
-/// Resolves only what the resolver knows without waiting. Every other query stays pending for ever.
-struct Known<'o>(&'o dyn Resolver);
-
-impl Resolver for Known<'_> {
-    fn at_once(&self, wanted: &Wanted) -> Option<Answer<'static>> {
-        self.0.at_once(wanted)
-    }
-
-    fn has_other_servers(&self, name: &QueryName, target: &QueryName) -> bool {
-        self.0.has_other_servers(name, target)
-    }
-
-    fn resolve(&self, wanted: Wanted) -> Seeking<'_> {
-        match self.at_once(&wanted) {
-            Some(answer) => Box::pin(ready(answer)),
-            None => Box::pin(pending()),
+/// Does the same as [`follow`] with what the resolver knows. `None`: the rest of the answer needs waiting.
+pub(super) fn follow_known<'v>(
+    view: &'v View,
+    begun: Answer<'v>,
+    wanted: Wanted,
+    outside: &dyn Resolver,
+) -> Option<Answer<'v>> {
+    let mut chase = Chase { view, wanted, outside, answer: begun, passed: Vec::new() };
+    while let Some((name, referral)) = chase.next_step() {
+        if referral.is_some() {
+            return None;
         }
+        chase.add(outside.at_once(&Wanted { name, ..wanted })?, &name, None);
+        if !leads_out(&chase.answer, &wanted.name) {
+            break;
+        }
+        chase.passed.push(name);
     }
-
-    fn resolve_at(&self, _: Wanted, _: Vec<SocketAddr>) -> Seeking<'_> {
-        Box::pin(pending())
-    }
+    Some(chase.answer)
 }
 
 /// Follows the aliases of an answer.
@@ -134,24 +104,27 @@ impl<'v, 'o> Chase<'v, 'o> {
         chase
     }
 
+    /// The next name to resolve, with the referral to its servers if a page has one. `None` at the end.
+    fn next_step(&mut self) -> Option<(QueryName, Option<Referral>)> {
+        let answer = &mut self.answer;
+        let referral = Referral::take(answer, &self.wanted.name);
+        let name = referral.as_ref().map(|it| it.name).or(answer.outside.take())?;
+        if self.passed.iter().any(|passed| passed.wire() == name.wire()) {
+            answer.add_error(EDE_OTHER, CIRCLE);
+            return None;
+        }
+        if self.passed.len() >= CNAME_CHAIN_MAX {
+            answer.add_error(EDE_OTHER, "the chain of aliases (CNAME) is too long");
+            return None;
+        }
+        Some((name, referral))
+    }
+
     /// Takes the remaining steps, until `over`.
-    async fn run(mut self, over: Option<Sleep>) -> Answer<'v> {
+    async fn run(mut self, over: Sleep) -> Answer<'v> {
         let Chase { view, wanted, outside, .. } = self;
         let mut over = pin!(over);
-        loop {
-            let answer = &mut self.answer;
-            let referral = Referral::take(answer, &wanted.name);
-            let Some(name) = referral.as_ref().map(|it| it.name).or(answer.outside.take()) else {
-                break;
-            };
-            if self.passed.iter().any(|passed| passed.wire() == name.wire()) {
-                answer.add_error(EDE_OTHER, CIRCLE);
-                break;
-            }
-            if self.passed.len() >= CNAME_CHAIN_MAX {
-                answer.add_error(EDE_OTHER, "the chain of aliases (CNAME) is too long");
-                break;
-            }
+        while let Some((name, referral)) = self.next_step() {
             let next = Wanted { name, ..wanted };
             let seeking = async {
                 match &referral {
@@ -162,15 +135,15 @@ impl<'v, 'o> Chase<'v, 'o> {
                     }
                 }
             };
-            let found = match over.as_mut().as_pin_mut() {
-                Some(over) if referral.is_some() || !self.passed.is_empty() => tokio::select! {
+            let found = match referral.is_some() || !self.passed.is_empty() {
+                true => tokio::select! {
                     found = seeking => found,
-                    () = over => {
+                    () = &mut over => {
                         let text = "timeout while following aliases";
                         return Answer::failed(Rcode::SERVFAIL, EDE_NO_REACHABLE_AUTHORITY, text);
                     }
                 },
-                _ => seeking.await,
+                false => seeking.await,
             };
             let zone = referral.map(|referral| referral.zone);
             self.add(found, &name, zone.as_ref());

@@ -119,6 +119,7 @@ pub const KEEPALIVE_OPTION: u16 = 11;
 pub const PADDING_OPTION: u16 = 12;
 const HEADER: usize = 12;
 const OPCODE_QUERY: u8 = 0;
+const OPCODE_UPDATE: u8 = 5;
 
 impl<'q> Query<'q> {
     /// Parses a message. `None` when it must not be answered: it is shorter than a header, or it is a
@@ -169,6 +170,27 @@ impl<'q> Query<'q> {
     /// Whether this is a standard query (opcode 0).
     pub fn is_question(&self) -> bool {
         self.opcode == OPCODE_QUERY
+    }
+
+    /// Whether this is a dynamic update (RFC 2136). Its zone section is read as the question.
+    pub(super) fn is_update(&self) -> bool {
+        self.opcode == OPCODE_UPDATE
+    }
+
+    /// Whether this asks for a zone transfer.
+    pub(super) fn is_transfer(&self) -> bool {
+        let qtype = self.question.as_ref().map(|question| question.qtype);
+        self.is_question() && matches!(qtype, Some(RecordType::AXFR | RecordType::IXFR))
+    }
+
+    /// The same query, whose question is stored in `raw`. This lets a query outlive its message.
+    pub(super) fn with_raw<'r>(&self, raw: &'r [u8]) -> Query<'r> {
+        let Query { id, opcode, recursion_desired, checking_disabled, edns, fault, .. } = *self;
+        let question = self.question.as_ref().map(|question| {
+            let Question { path, qtype, class, .. } = *question;
+            Question { raw, path, qtype, class }
+        });
+        Query { id, opcode, recursion_desired, checking_disabled, question, edns, fault }
     }
 
     /// Takes over question and OPT. `None` where the message is malformed.

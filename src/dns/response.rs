@@ -5,30 +5,23 @@
 use hickory_proto::{
     ProtoError,
     op::{Edns, EmitAndCount, MessageType, Metadata, OpCode, ResponseCode, emit_message_parts},
-    rr::{
-        Name, RData, Record, RecordType as Type,
-        rdata::{CNAME, NS, NULL, PTR, opt::EdnsOption::Unknown},
-    },
-    serialize::binary::{BinDecodable, BinDecoder, BinEncodable, BinEncoder},
+    rr::{Name, Record, rdata::opt::EdnsOption::Unknown},
+    serialize::binary::{BinDecoder, BinEncodable, BinEncoder},
 };
-use hickory_server::{
-    server::ResponseInfo,
-    zone_handler::{MessageResponse, MessageResponseBuilder, Queries},
-};
+use hickory_server::zone_handler::{MessageResponse, MessageResponseBuilder, Queries};
 
 use super::{
     answer::{Answer, Part},
+    convert::{read_name, to_data},
     query::{PADDING_OPTION, Query},
     source::Source,
     wire::{EDE_OPTION, EdnsOption, Transport},
 };
-use crate::{
-    limits::{DNS_PADDING_BLOCK, UDP_ANSWER_BYTES_MAX},
-    page::record::RecordType,
-};
+use crate::limits::{DNS_PADDING_BLOCK, UDP_ANSWER_BYTES_MAX};
 
 mod long;
 
+pub(super) use long::COMPRESSED_NAMES_MAX;
 use long::{Question, SHORT_RECORDS_MAX, Section};
 
 const HEADER: usize = 12;
@@ -47,7 +40,7 @@ pub(super) struct Response {
     additional: Vec<Record>,
     edns: Option<Edns>,
     /// Whether it has so many records that only [`Response::write`] fits them into the client's size.
-    pub(super) is_long: bool,
+    is_long: bool,
     pub(super) source: Source,
 }
 
@@ -168,70 +161,58 @@ impl Response {
     /// Writes the message as the response to this query.
     pub(super) fn write(&self, query: &Query<'_>) -> Vec<u8> {
         let raw = query.question.as_ref().map_or(&[][..], |question| question.raw);
-        // The question was read before, so this never fails.
-        let Some(queries) = read_queries(raw) else { return Vec::new() };
         let asked = query.question.as_ref().and_then(|question| read_name(question.path.wire()));
-        if self.is_long {
-            return self.write_long(raw, asked.as_ref()).unwrap_or_default();
-        }
-        encode(self.message(&queries), asked.as_ref())
-            .map_or_else(|_| Vec::new(), |(_, bytes)| bytes)
-    }
-
-    fn write_long(&self, question: &[u8], asked: Option<&Name>) -> Result<Vec<u8>, ProtoError> {
-        let mut bytes = Vec::new();
-        let mut encoder = encoder(&mut bytes, asked);
-        encoder.set_offset(0);
-        emit_message_parts(
-            &self.metadata,
-            &mut Question(question),
-            &mut Section(&self.answer),
-            &mut Section(&self.authority),
-            &mut Section(&self.additional),
-            self.edns.as_ref(),
-            None,
-            &mut encoder,
-        )?;
-        if let Some(options) = self.edns.as_ref().and_then(padded_options) {
-            pad(&mut bytes, options);
-        }
-        Ok(bytes)
+        let sections = [&self.answer, &self.authority, &self.additional];
+        let (question, edns) = ((raw, asked.as_ref()), self.edns.as_ref());
+        let written = match self.is_long {
+            true => emit(&self.metadata, question, sections.map(|it| Section(it)), edns),
+            false => emit(&self.metadata, question, sections.map(|it| it.iter()), edns),
+        };
+        written.unwrap_or_default()
     }
 }
 
-/// The question section of a response: one question, or none.
-pub(super) fn read_queries(raw: &[u8]) -> Option<Queries> {
-    Queries::read(&mut BinDecoder::new(raw), usize::from(!raw.is_empty())).ok()
+/// An empty question section.
+pub(super) fn no_queries() -> Option<Queries> {
+    Queries::read(&mut BinDecoder::new(&[]), 0).ok()
 }
 
-fn read_name(wire: &[u8]) -> Option<Name> {
-    Name::read(&mut BinDecoder::new(wire)).ok()
+/// Writes a message that has records in its answer section alone: part of a zone transfer, or a NOTIFY. Names are
+/// compressed against the question as it is spelled, so that names in record data keep their case.
+pub(super) fn write_answers(
+    metadata: &Metadata,
+    question: &[u8],
+    answers: &[Record],
+    edns: Option<&Edns>,
+) -> Result<Vec<u8>, ProtoError> {
+    let sections = [answers, &[], &[]].map(<[Record]>::iter);
+    emit(metadata, (question, read_name(question).as_ref()), sections, edns)
 }
 
-/// Writes a response to a question for `asked`, which is in lower case.
-///
-/// # Errors
-/// Those of hickory.
-pub(super) fn encode<'a>(
-    response: MessageResponse<
-        '_,
-        'a,
-        impl Iterator<Item = &'a Record> + Send + 'a,
-        impl Iterator<Item = &'a Record> + Send + 'a,
-        impl Iterator<Item = &'a Record> + Send + 'a,
-        impl Iterator<Item = &'a Record> + Send + 'a,
-    >,
-    asked: Option<&Name>,
-) -> Result<(ResponseInfo, Vec<u8>), ProtoError> {
-    let padded = response.edns().and_then(padded_options);
+/// Writes a message with the question as it was received. Later names point to the question if they end in `asked`.
+fn emit(
+    metadata: &Metadata,
+    (question, asked): (&[u8], Option<&Name>),
+    [mut answer, mut authority, mut additional]: [impl EmitAndCount; 3],
+    edns: Option<&Edns>,
+) -> Result<Vec<u8>, ProtoError> {
     let mut bytes = Vec::with_capacity(512);
     let mut encoder = encoder(&mut bytes, asked);
     encoder.set_offset(0);
-    let info = response.destructive_emit(&mut encoder)?;
-    if let Some(options) = padded {
+    emit_message_parts(
+        metadata,
+        &mut Question(question),
+        &mut answer,
+        &mut authority,
+        &mut additional,
+        edns,
+        None,
+        &mut encoder,
+    )?;
+    if let Some(options) = edns.and_then(padded_options) {
         pad(&mut bytes, options);
     }
-    Ok((info, bytes))
+    Ok(bytes)
 }
 
 /// An encoder that has written the queried name after the header. hickory 0.26.3 itself does not compress owner names
@@ -285,20 +266,6 @@ fn to_records(part: &Part<'_>, asked: &[u8], to: &mut Vec<Record>) {
         Record::from_rdata(name.clone(), record.ttl, to_data(part.rtype, record.rdata))
     };
     to.extend(part.iter().map(record));
-}
-
-/// The data of a record. Names that may be compressed (RFC 3597 section 4) are read, everything else is copied.
-fn to_data(rtype: RecordType, rdata: &[u8]) -> RData {
-    let code = Type::from(rtype.0);
-    let target = || read_name(rdata);
-    let read = match rtype {
-        RecordType::CNAME => target().map(|name| RData::CNAME(CNAME(name))),
-        RecordType::NS => target().map(|name| RData::NS(NS(name))),
-        RecordType::PTR => target().map(|name| RData::PTR(PTR(name))),
-        _ if rdata.is_empty() => Some(RData::Update0(code)),
-        _ => None,
-    };
-    read.unwrap_or_else(|| RData::Unknown { code, rdata: NULL::with(rdata.to_vec()) })
 }
 
 /// The OPT with these options, and then the extended errors (RFC 8914 section 2), as far as there is room.

@@ -1,44 +1,49 @@
 //! Answers DNS messages: from pages at once, and from a resolver for names outside the pages.
 //!
-//! Every message takes the same way, whatever transport it came by. [`Face`] has hickory's part of it. The order is:
-//! access, cookies and zone transfers, then pages, own names, special names, and last the resolver.
+//! Every message takes the same way, whatever transport it came by, and hickory parses it once. The order is: signatures,
+//! zone transfers and updates (`signed`), then access and cookies, pages, own names, special names, and last the resolver.
 //!
-//! Answers from pages never wait. A query for a page that is being downloaded waits a short while.
+//! Answers from pages never wait. A message that has to wait becomes a value (`waiting`), and its transport decides
+//! whether there is capacity for it.
 
 use std::{
-    future::{Future, pending},
     net::{IpAddr, SocketAddr},
-    pin::Pin,
     sync::Arc,
-    task::{Context, Poll, Waker},
 };
 
 use arc_swap::ArcSwap;
-use hickory_server::{
-    net::{runtime::TokioTime, xfer::Protocol},
-    server::{Request, RequestHandler},
-};
+use hickory_server::{net::xfer::Protocol, server::Request};
 use tokio::time::{sleep, timeout};
 
 use super::{
-    Access, Answer, Cookies, Face, Fetch, Query, QueryObserver, Rcode, Source, Transport, View,
-    answer::{EDE_NOT_READY, EDE_NOT_SUPPORTED, EDE_OTHER, EDE_PROHIBITED, Lacking},
+    Access, Answer, Cookies, Fetch, Query, QueryObserver, Rcode, Source, Transport, View,
+    answer::{EDE_NOT_READY, EDE_OTHER, EDE_PROHIBITED, Lacking},
     cookie::Moment,
-    face::Responder,
     fast_path::{self, FastPathOutcome, SimpleQuery, Written},
-    follow::{self, Following},
+    follow,
     lookup::{CIRCLE, HOSTS_LOADING},
     options::{self, Client},
     query::{Fault, Keepalive},
     query_name::QueryName,
     response::Response,
-    transfer::{Handled, Signing, Transfer, Transfers},
+    transfer::{Transfer, Transfers, tsig::Signing},
+    updates::UpdateService,
     web_names, wire,
 };
-use crate::limits::{
-    HOSTS_PATIENCE, HOSTS_POLL_INTERVAL, MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE,
-    UDP_ANSWER_BYTES_MAX,
+use crate::{
+    limits::{
+        HOSTS_PATIENCE, HOSTS_POLL_INTERVAL, MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE,
+        UDP_ANSWER_BYTES_MAX,
+    },
+    update::Credential,
 };
+
+mod signed;
+mod waiting;
+
+use signed::Route;
+pub(super) use waiting::{Answering, Finished, Started};
+use waiting::{Waiting, Work};
 
 #[doc(hidden)]
 pub use super::resolver::Resolver as Outside;
@@ -58,18 +63,44 @@ pub enum Reply {
 
 /// What a transport has to do with a message.
 pub(super) enum Begun {
-    /// Nothing: it is not a query.
-    Silence,
+    /// Nothing, for this reason.
+    Silence(&'static str),
     /// Send this response, which comes from this source.
     Now(Vec<u8>, Source),
-    /// Wait for the response.
-    Later(Answering),
-    /// Send the messages of a zone transfer.
+    /// The response takes time. Nothing happens before [`Waiting::start`].
+    WouldBlock(Box<Waiting>),
+    /// Send the messages of a zone transfer. Only for [`Via::Stream`].
     Transfer(Box<Transfer>),
 }
 
-/// A response that takes time, and where it comes from.
-pub(super) type Answering = Pin<Box<dyn Future<Output = (Vec<u8>, Source)> + Send>>;
+/// How a message reaches the service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Via {
+    /// A UDP datagram from this port.
+    Datagram(u16),
+    /// A TCP or TLS connection, which can carry a zone transfer.
+    Stream,
+    /// A request over HTTPS or QUIC, which has one response.
+    Request,
+    /// A function call that returns one response.
+    Call,
+}
+
+/// What a response depends on, apart from the query.
+pub(super) struct Exchange {
+    client: Client,
+    signing: Signing,
+    /// The credential that has signed the query.
+    credential: Option<Arc<Credential>>,
+    /// The query has the AD flag.
+    wants_ad: bool,
+    /// For the latency.
+    arrival: u64,
+}
+
+/// The text of the extended error for a query that cannot wait.
+const OVERLOADED: &str = "too many queries are waiting for upstream resolvers";
+const STOPPING: &str = "the server is shutting down";
 
 /// Answers DNS messages. Cheap to clone.
 #[derive(Clone)]
@@ -85,14 +116,24 @@ pub(super) struct Parts {
     cookies: Option<Cookies>,
     pub(super) observer: Option<QueryObserver>,
     transfers: Option<Transfers>,
+    updates: Option<Arc<UpdateService>>,
 }
 
 impl Service {
     /// Answers loopback clients from the newest of `views`. Without a resolver, names outside the pages are
     /// REFUSED.
     pub fn new(views: Arc<ArcSwap<View>>, outside: Option<Arc<dyn Resolver>>) -> Service {
-        let (access, fetch, cookies, observer, transfers) = Default::default();
-        Service(Arc::new(Parts { views, outside, fetch, access, cookies, observer, transfers }))
+        let (access, fetch, cookies, observer, transfers, updates) = Default::default();
+        Service(Arc::new(Parts {
+            views,
+            outside,
+            fetch,
+            access,
+            cookies,
+            observer,
+            transfers,
+            updates,
+        }))
     }
 
     fn with(self, change: impl FnOnce(&mut Parts)) -> Service {
@@ -131,6 +172,12 @@ impl Service {
         self.with(|parts| parts.transfers = Some(transfers))
     }
 
+    /// Adds dynamic updates, and signed queries and transfers with their credentials.
+    #[must_use]
+    pub(crate) fn with_updates(self, updates: UpdateService) -> Service {
+        self.with(|parts| parts.updates = Some(Arc::new(updates)))
+    }
+
     /// Answers a message if that needs no waiting. No input makes this panic.
     pub fn reply(&self, message: &[u8], client: Client) -> Reply {
         if client.transport != Transport::Udp
@@ -138,12 +185,7 @@ impl Service {
         {
             return Reply::Now(answer);
         }
-        match self.begin(message, client, None::<()>) {
-            Begun::Silence => Reply::Silence,
-            Begun::Now(answer, _) => Reply::Now(answer),
-            Begun::Later(_) => Reply::Later,
-            Begun::Transfer(_) => Reply::Now(self.refuse_transfer(message, client)),
-        }
+        self.begin(message, client, Via::Call).into_reply().unwrap_or(Reply::Silence)
     }
 
     /// Does the same as [`Service::reply`], for transports that can carry a zone transfer.
@@ -155,31 +197,20 @@ impl Service {
         message: &[u8],
         client: Client,
     ) -> Result<Reply, Box<Transfer>> {
-        match self.begin(message, client, None::<()>) {
-            Begun::Silence => Ok(Reply::Silence),
-            Begun::Now(answer, _) => Ok(Reply::Now(answer)),
-            Begun::Later(_) => Ok(Reply::Later),
-            Begun::Transfer(transfer) => Err(transfer),
-        }
+        self.begin(message, client, Via::Stream).into_reply()
     }
 
     /// The response to a query for which [`Service::reply`] returned [`Reply::Later`].
     pub async fn outside(&self, message: &[u8], client: Client) -> Vec<u8> {
-        match self.begin(message, client, Some(())) {
+        match self.begin(message, client, Via::Call) {
             Begun::Now(answer, _) => answer,
-            Begun::Later(answering) => answering.await.0,
-            Begun::Silence | Begun::Transfer(_) => Vec::new(),
+            Begun::WouldBlock(waiting) => waiting.unlimited().await.into_response().0,
+            Begun::Silence(_) | Begun::Transfer(_) => Vec::new(),
         }
     }
 
-    /// Answers a message, and goes on in the returned future if that takes time. `room` is the permit for waiting, which
-    /// the future holds. Without one, the future of an answer that is not known yet never ends.
-    pub(super) fn begin(
-        &self,
-        message: &[u8],
-        client: Client,
-        room: Option<impl Send + 'static>,
-    ) -> Begun {
+    /// Parses a message, and answers it if that needs no waiting.
+    pub(super) fn begin(&self, message: &[u8], client: Client, via: Via) -> Begun {
         let from = SocketAddr::new(client.address, 0);
         let protocol = match client.transport {
             Transport::Udp => Protocol::Udp,
@@ -188,85 +219,51 @@ impl Service {
         let request = Request::from_bytes(message.to_vec(), from, protocol).ok();
         let Some(query) = Query::of(message, request.as_ref()) else {
             self.0.observer.iter().for_each(QueryObserver::silent);
-            return Begun::Silence;
+            return Begun::Silence("not a DNS query");
         };
-        let Some(request) = request else {
-            let view = self.0.views.load();
-            let answer = self.at_once(&view, &query, client);
-            let bytes = self.write(&query, &answer, client, self.arrival());
-            return Begun::Now(bytes, answer.source);
-        };
-        let signing = match self.handled(&request, &query, client) {
-            Handled::Not => Signing::None,
-            Handled::Signed(signer) => Signing::Signer(signer),
-            Handled::Answer(answer, signing) => {
-                let bytes = self.write(&query, &answer, client, self.arrival());
-                return Begun::Now(self.signed(&query, bytes, client, signing), answer.source);
-            }
-            Handled::Transfer(transfer) => {
-                self.saw_transfer(&query, client);
+        // A protocol error, which closes the connection (RFC 9250 section 5.5.2).
+        if (via, client.transport) == (Via::Request, Transport::Quic)
+            && query.edns.is_some_and(|edns| edns.keepalive != Keepalive::NotAsked)
+        {
+            return Begun::Silence("edns-tcp-keepalive is not allowed over QUIC");
+        }
+        let mut exchange = self.exchange(message, client);
+        let response = match self.route(message, request.as_ref(), &query, &mut exchange, via) {
+            Route::Query => self.find_now(&query, &exchange).ok_or(Work::Query),
+            Route::Answer(answer) => Ok(self.respond(&query, &answer, &exchange)),
+            Route::Wait(work) => Err(work),
+            Route::Transfer(transfer) => {
+                self.saw_transfer(&query, &exchange);
                 return Begun::Transfer(transfer);
             }
         };
-        let service = self.clone();
-        let mut answering: Answering = Box::pin(async move {
-            let handler = Face::of(service.clone(), client.transport, room.is_some());
-            let responder = Responder::new(&request);
-            handler.handle_request::<_, TokioTime>(&request, responder.clone()).await;
-            let (answer, source) = handler.finish(responder);
-            if matches!(signing, Signing::None) {
-                return (answer, source);
-            }
-            match Query::of(request.as_slice(), Some(&request)) {
-                Some(query) => (service.signed(&query, answer, client, signing), source),
-                None => (answer, source),
-            }
-        });
-        match answering.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
-            Poll::Ready((answer, source)) => Begun::Now(answer, source),
-            Poll::Pending => Begun::Later(answering),
+        match response {
+            Ok(response) => Begun::Now(
+                self.write(&query, &response, client, &exchange.signing),
+                response.source,
+            ),
+            Err(work) => Begun::WouldBlock(Waiting::new(self.clone(), &query, exchange, work)),
         }
     }
 
+    /// The exchange of an unsigned message that arrives now.
+    pub(super) fn exchange(&self, message: &[u8], client: Client) -> Exchange {
+        let wants_ad = message.get(3).is_some_and(|flags| flags & 0x20 != 0);
+        let arrival = self.arrival();
+        Exchange { client, signing: Signing::None, credential: None, wants_ad, arrival }
+    }
+
     /// Counts a zone transfer as one answer.
-    fn saw_transfer(&self, query: &Query<'_>, client: Client) {
+    fn saw_transfer(&self, query: &Query<'_>, exchange: &Exchange) {
         let answer = Answer { source: Source::Page, ..Answer::default() };
         if let Some(observer) = &self.0.observer {
-            observer.answered(query, &answer, client, false, self.arrival());
+            observer.answered(query, &answer, exchange.client, false, exchange.arrival);
         }
     }
 
     /// The next message of a zone transfer; `None` after the last one.
     pub fn next_of(&self, transfer: &mut Transfer) -> Option<Vec<u8>> {
         self.0.transfers.as_ref()?.next(transfer)
-    }
-
-    /// The response to a request for a zone transfer, for transports that carry none.
-    pub(super) fn refuse_transfer(&self, message: &[u8], client: Client) -> Vec<u8> {
-        let answer = Answer::failed(Rcode::REFUSED, EDE_NOT_SUPPORTED, "zone transfers need TCP");
-        self.write_to(message, &answer, client)
-    }
-
-    fn handled(&self, request: &Request, query: &Query<'_>, client: Client) -> Handled {
-        let transfers = self.0.transfers.as_ref();
-        transfers.map_or(Handled::Not, |it| it.handle(&self.0.views.load(), request, query, client))
-    }
-
-    /// Adds the TSIG record. If it does not fit, the response is truncated.
-    fn signed(
-        &self,
-        query: &Query<'_>,
-        mut answer: Vec<u8>,
-        client: Client,
-        signing: Signing,
-    ) -> Vec<u8> {
-        let Some(transfers) = &self.0.transfers else { return answer };
-        if answer.len() + signing.octets() > client.transport.answer_bytes_max(query) {
-            let question = query.question.as_ref();
-            wire::truncate(&mut answer, question.map_or(0, |question| question.raw.len()));
-        }
-        transfers.sign(signing, &mut answer);
-        answer
     }
 
     /// Answers a common query about a page by [`fast_path`], for all transports but UDP, whose workers do the same.
@@ -333,58 +330,61 @@ impl Service {
     /// SERVFAIL, for a query that is refused because too many are waiting.
     pub fn overloaded(&self, message: &[u8], client: Client) -> Vec<u8> {
         self.0.observer.iter().for_each(QueryObserver::overloaded);
-        self.failed(
-            message,
-            client,
-            EDE_OTHER,
-            "too many queries are waiting for upstream resolvers",
-        )
+        self.failed(message, client, EDE_OTHER, OVERLOADED)
     }
 
     /// SERVFAIL, for a query that is still open when the server shuts down.
     pub fn stopping(&self, message: &[u8], client: Client) -> Vec<u8> {
-        self.failed(message, client, EDE_NOT_READY, "the server is shutting down")
+        self.failed(message, client, EDE_NOT_READY, STOPPING)
     }
 
     fn failed(&self, message: &[u8], client: Client, code: u16, text: &'static str) -> Vec<u8> {
-        let mut answer = Answer::failed(Rcode::SERVFAIL, code, text);
-        answer.recursive = true;
-        self.write_to(message, &answer, client)
-    }
-
-    fn write_to(&self, message: &[u8], answer: &Answer<'_>, client: Client) -> Vec<u8> {
-        let arrival = self.arrival();
+        let exchange = self.exchange(message, client);
         let query = Query::read(message);
-        query.map_or_else(Vec::new, |query| self.write(&query, answer, client, arrival))
+        query.map_or_else(Vec::new, |query| self.server_failure(&query, &exchange, code, text))
     }
 
-    /// Finds the response to a query, which `message` is. Without `may_wait` it stays pending where that takes time.
-    pub(super) async fn find(
+    fn server_failure(
         &self,
         query: &Query<'_>,
-        message: &[u8],
-        client: Client,
-        may_wait: bool,
-    ) -> Response {
-        let arrival = self.arrival();
-        let mut view = self.0.views.load_full();
-        if view.awaits_hosts() && self.needs_hosts(&view, query, client) {
-            if !may_wait {
-                pending::<()>().await;
-            }
-            view = Box::pin(self.view_with_hosts()).await;
+        exchange: &Exchange,
+        code: u16,
+        text: &'static str,
+    ) -> Vec<u8> {
+        let answer = Answer { recursive: true, ..Answer::failed(Rcode::SERVFAIL, code, text) };
+        let response = self.respond(query, &answer, exchange);
+        self.write(query, &response, exchange.client, &exchange.signing)
+    }
+
+    /// The response to a query. `None`: it depends on the hosts file, a missing page or an upstream resolver, and
+    /// [`Service::find`] has to wait for it.
+    fn find_now(&self, query: &Query<'_>, exchange: &Exchange) -> Option<Response> {
+        let view = exchange.view_of(self.0.views.load_full(), query);
+        let mut answer = self.at_once(&view, query, exchange);
+        if (view.awaits_hosts() && answer.needs_hosts()) || self.may_come(&answer, query) {
+            return None;
+        }
+        if let Some((outside, wanted)) = self.sought(&answer, query) {
+            answer = follow::follow_known(&view, answer, wanted, outside)?;
+            answer = answer.for_client(query, exchange);
+        }
+        Some(self.respond(query, &self.without_circle(answer, query), exchange))
+    }
+
+    /// The response to a query, however long it takes.
+    pub(super) async fn find(&self, query: &Query<'_>, exchange: &Exchange) -> Response {
+        let mut view = exchange.view_of(self.0.views.load_full(), query);
+        if view.awaits_hosts() && self.at_once(&view, query, exchange).needs_hosts() {
+            view = exchange.view_of(Box::pin(self.view_with_hosts()).await, query);
         }
         let mut patience = None;
         let mut pages_left = MISS_PAGES_ON_THE_WAY_MAX;
         let answer = loop {
-            let begun = self.at_once(&view, query, client);
+            let begun = self.at_once(&view, query, exchange);
             let (fetch, lacking) = match self.awaited(begun, query, pages_left) {
                 Ok(whole) => break whole,
                 Err(awaited) => awaited,
             };
-            if !may_wait {
-                pending::<()>().await;
-            }
             // A page that arrives may lead to another missing page. After a timeout the query is answered from the pages
             // that have arrived.
             let patience = patience.get_or_insert_with(|| Box::pin(sleep(MISS_PATIENCE)));
@@ -393,22 +393,10 @@ impl Service {
                 () = patience => false,
             };
             pages_left = if has_come { pages_left - 1 } else { 0 };
-            view = self.0.views.load_full();
+            view = exchange.view_of(self.0.views.load_full(), query);
         };
-        let following = match self.followed(&view, answer, query, may_wait) {
-            Ok(answer) => {
-                let answer = self.without_circle(answer, query);
-                return self.respond(query, &answer, client, arrival);
-            }
-            Err(following) => following,
-        };
-        let answer = self.without_circle(following.await.for_client(query, message), query);
-        self.respond(query, &answer, client, arrival)
-    }
-
-    /// Whether the answer depends on the hosts file, which is still being loaded.
-    fn needs_hosts(&self, view: &View, query: &Query<'_>, client: Client) -> bool {
-        self.at_once(view, query, client).errors.iter().any(|error| error.text == HOSTS_LOADING)
+        let answer = self.complete(&view, answer, query, exchange).await;
+        self.respond(query, &answer, exchange)
     }
 
     /// The first view with the hosts file, or the newest one after [`HOSTS_PATIENCE`].
@@ -447,30 +435,23 @@ impl Service {
         message: &[u8],
         client: Client,
     ) -> Answer<'v> {
-        match self.followed(view, self.at_once(view, query, client), query, true) {
-            Ok(answer) => self.without_circle(answer, query),
-            Err(following) => {
-                self.without_circle(following.await.for_client(query, message), query)
-            }
-        }
+        let exchange = self.exchange(message, client);
+        self.complete(view, self.at_once(view, query, &exchange), query, &exchange).await
     }
 
-    /// The answer itself if it is whole.
-    ///
-    /// # Errors
-    /// What resolves the rest of it, if it leads out of the pages.
-    fn followed<'a, 'v: 'a>(
-        &'a self,
+    /// Resolves the rest of an answer that leads out of the pages.
+    async fn complete<'v>(
+        &self,
         view: &'v View,
         answer: Answer<'v>,
         query: &Query<'_>,
-        may_wait: bool,
-    ) -> Result<Answer<'v>, Following<'a, 'v>> {
-        let Some((outside, wanted)) = self.sought(&answer, query) else { return Ok(answer) };
-        Err(match may_wait {
-            true => follow::follow(view, answer, wanted, outside),
-            false => follow::follow_known(view, answer, wanted, outside),
-        })
+        exchange: &Exchange,
+    ) -> Answer<'v> {
+        let following = match self.sought(&answer, query) {
+            Some((outside, wanted)) => follow::follow(view, answer, wanted, outside),
+            None => return self.without_circle(answer, query),
+        };
+        self.without_circle(following.await.for_client(query, exchange), query)
     }
 
     /// Fails where aliases go in a circle: an authoritative server sends them, a resolver has nothing to say.
@@ -512,19 +493,18 @@ impl Service {
         &self.0.views
     }
 
-    pub(super) fn at_once<'v>(
-        &self,
-        view: &'v View,
-        query: &Query<'_>,
-        client: Client,
-    ) -> Answer<'v> {
+    fn at_once<'v>(&self, view: &'v View, query: &Query<'_>, exchange: &Exchange) -> Answer<'v> {
+        let client = exchange.client;
         if !self.0.access.load().allows(client.address) {
             let text = "queries from your address are not allowed";
             return Answer::failed(Rcode::REFUSED, EDE_PROHIBITED, text);
         }
+        // Clients that sign manage or copy the page, so they get its own records.
+        let is_signed = !matches!(exchange.signing, Signing::None);
+        let gateway = || web_names::gateway_answer(view, query, client.address);
         let mut answer = self
             .by_options(query, client)
-            .or_else(|| web_names::gateway_answer(view, query, client.address))
+            .or_else(|| if is_signed { None } else { gateway() })
             .unwrap_or_else(|| Answer::of(view, query));
         answer.recursive = self.0.outside.is_some();
         answer
@@ -557,24 +537,9 @@ impl Service {
         self.0.observer.as_ref().map_or(0, QueryObserver::arrival)
     }
 
-    /// Writes the response to a query, and counts it with the latency since `arrival`.
-    fn write(
-        &self,
-        query: &Query<'_>,
-        answer: &Answer<'_>,
-        client: Client,
-        arrival: u64,
-    ) -> Vec<u8> {
-        self.respond(query, answer, client, arrival).write(query)
-    }
-
-    fn respond(
-        &self,
-        query: &Query<'_>,
-        answer: &Answer<'_>,
-        client: Client,
-        arrival: u64,
-    ) -> Response {
+    /// Makes the response to a query, and counts it.
+    fn respond(&self, query: &Query<'_>, answer: &Answer<'_>, exchange: &Exchange) -> Response {
+        let Exchange { client, arrival, .. } = *exchange;
         let options = self.options(query, client);
         let response = Response::new(query, answer, client.transport, &options);
         if let Some(observer) = &self.0.observer {
@@ -582,15 +547,69 @@ impl Service {
         }
         response
     }
+
+    /// Writes and signs a response. If the TSIG record does not fit, the response is truncated (RFC 8945 section 5.3).
+    fn write(
+        &self,
+        query: &Query<'_>,
+        response: &Response,
+        client: Client,
+        signing: &Signing,
+    ) -> Vec<u8> {
+        let mut bytes = response.write(query);
+        if matches!(signing, Signing::None) {
+            return bytes;
+        }
+        if bytes.len() + signing.octets() > client.transport.answer_bytes_max(query) {
+            let question = query.question.as_ref();
+            wire::truncate(&mut bytes, question.map_or(0, |question| question.raw.len()));
+        }
+        // Only these two sign responses.
+        let now = self.0.updates.as_ref().map(|updates| updates.now());
+        let now = now.or_else(|| self.0.transfers.as_ref().map(Transfers::now));
+        signing.apply(&mut bytes, now.unwrap_or_default());
+        bytes
+    }
+}
+
+impl Begun {
+    fn into_reply(self) -> Result<Reply, Box<Transfer>> {
+        match self {
+            Begun::Silence(_) => Ok(Reply::Silence),
+            Begun::Now(answer, _) => Ok(Reply::Now(answer)),
+            Begun::WouldBlock(_) => Ok(Reply::Later),
+            Begun::Transfer(transfer) => Err(transfer),
+        }
+    }
+}
+
+impl Exchange {
+    /// The view for this query. A credential reads its names from the page that it changes, also if this node serves
+    /// another page under that name, or none.
+    fn view_of(&self, view: Arc<View>, query: &Query<'_>) -> Arc<View> {
+        let (Some(credential), Some(question)) = (&self.credential, &query.question) else {
+            return view;
+        };
+        let Credential { page, zone, name, .. } = &**credential;
+        let is_served = || view.walk(zone).last().is_some_and(|served| served.meta().id == *page);
+        if question.path.cut_at(name.wire()).is_none() || view.page(page).is_none() || is_served() {
+            return view;
+        }
+        Arc::new(view.with_anchor(zone, *page))
+    }
 }
 
 impl Answer<'_> {
     /// Clears AD, unless the client asked for it by AD or DO (RFC 6840 section 5.7).
-    fn for_client(mut self, query: &Query<'_>, message: &[u8]) -> Self {
-        let says_ad = message.get(3).is_some_and(|flags| flags & 0x20 != 0);
-        self.authentic &= says_ad || query.edns.is_some_and(|edns| edns.dnssec_ok);
+    fn for_client(mut self, query: &Query<'_>, exchange: &Exchange) -> Self {
+        self.authentic &= exchange.wants_ad || query.edns.is_some_and(|edns| edns.dnssec_ok);
         self.recursive = true;
         self
+    }
+
+    /// Whether the answer depends on the hosts file, which is still being loaded.
+    fn needs_hosts(&self) -> bool {
+        self.errors.iter().any(|error| error.text == HOSTS_LOADING)
     }
 }
 

@@ -2,7 +2,6 @@
 
 use tokio::{sync::watch, time::sleep};
 
-use super::{Service, options::Client, service::Answering};
 use crate::limits::DNS_FAREWELL;
 
 /// Signals the shutdown. Cheap to clone.
@@ -20,23 +19,9 @@ impl Shutdown {
         while self.0.changed().await.is_ok() {}
     }
 
-    /// Waits for the answer to the query in `message`. If the shutdown begins, it waits at most [`DNS_FAREWELL`] longer, and
-    /// then returns SERVFAIL.
-    pub(super) async fn finish(
-        mut self,
-        answering: Answering,
-        service: &Service,
-        message: &[u8],
-        client: Client,
-    ) -> Vec<u8> {
-        let over = async {
-            self.begun().await;
-            sleep(DNS_FAREWELL).await;
-        };
-        tokio::select! {
-            biased;
-            (answer, _) = answering => answer,
-            () = over => service.stopping(message, client),
-        }
+    /// Returns [`DNS_FAREWELL`] after the shutdown has begun. Queries that are still open then get SERVFAIL.
+    pub(super) async fn is_over(mut self) {
+        self.begun().await;
+        sleep(DNS_FAREWELL).await;
     }
 }

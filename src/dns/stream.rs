@@ -21,7 +21,7 @@ use super::{
     connection_limit::ConnectionLimit,
     encrypted::{Handshaker, Session, TcpProtocol, doh},
     options::Client,
-    service::Begun,
+    service::{Begun, Finished, Started, Via},
     shutdown::Shutdown,
     transfer::Transfer,
 };
@@ -145,7 +145,7 @@ struct Connection {
     unread: BytesMut,
     /// Octets of `unread` that the client must take before its deadline; 0: there is no deadline.
     due: usize,
-    in_flight: JoinSet<Vec<u8>>,
+    in_flight: JoinSet<Finished>,
     /// The zone transfer that is being sent. No query is read until it ends.
     transfer: Option<Box<Transfer>>,
     /// No more queries are read: the client closed its side, or the server is closing.
@@ -186,7 +186,7 @@ enum Event {
     Taken(io::Result<usize>),
     /// All buffered data is flushed.
     Sent(io::Result<()>),
-    Resolved(Option<Vec<u8>>),
+    Resolved(Option<Finished>),
     Received(io::Result<usize>),
     Stopping,
     /// A deadline has passed, or the connection is evicted.
@@ -231,10 +231,11 @@ impl Connection {
                 continue;
             }
             let open = !self.last && self.may_write();
+            let may_finish = self.may_write() && self.transfer.is_none();
             let is_untaken = self.is_untaken();
             let event = tokio::select! {
                 event = hand_over(&mut write, &self.unread), if is_untaken => event,
-                Some(resolved) = self.in_flight.join_next(), if self.may_write() => {
+                Some(resolved) = self.in_flight.join_next(), if may_finish => {
                     Event::Resolved(resolved.ok())
                 }
                 received = receive(&mut read, &mut self.received), if open => {
@@ -296,7 +297,7 @@ impl Connection {
                 self.unsent = self.holds_back;
             }
             Event::Sent(Ok(())) => (self.unsent, self.due) = (false, 0),
-            Event::Resolved(Some(answer)) => push(&mut self.unread, &answer),
+            Event::Resolved(Some(finished)) => self.send(finished),
             Event::Received(Ok(0)) | Event::Stopping => self.last = true,
             Event::Received(Ok(_)) | Event::Resolved(None) => {}
             Event::Taken(_) | Event::Sent(Err(_)) | Event::Received(Err(_)) | Event::Leave => {
@@ -337,21 +338,25 @@ impl Connection {
         if let Some(answer) = service.answer_fast(message, *client) {
             return push(&mut self.unread, &answer);
         }
-        let may_wait = self.in_flight.len() < DNS_TCP_IN_FLIGHT_MAX;
-        let room = may_wait.then(|| waiting.clone().try_acquire_owned().ok()).flatten();
-        let may_wait = room.is_some();
-        match service.begin(message, *client, room) {
-            Begun::Silence => {}
+        match service.begin(message, *client, Via::Stream) {
+            Begun::Silence(_) => {}
             Begun::Now(answer, _) => push(&mut self.unread, &answer),
-            Begun::Later(answering) if may_wait => {
-                let (service, client) = (service.clone(), *client);
-                let (message, shutdown) = (message.to_vec(), shutdown.clone());
-                self.in_flight.spawn(async move {
-                    shutdown.finish(answering, &service, &message, client).await
-                });
-            }
-            Begun::Later(_) => push(&mut self.unread, &service.overloaded(message, *client)),
             Begun::Transfer(transfer) => self.transfer = Some(transfer),
+            Begun::WouldBlock(blocked) => {
+                let may_wait = self.in_flight.len() < DNS_TCP_IN_FLIGHT_MAX;
+                let permit = may_wait.then(|| waiting.clone().try_acquire_owned().ok()).flatten();
+                match blocked.start(permit, shutdown) {
+                    Started::Now(finished) => self.send(finished),
+                    Started::Later(answering) => drop(self.in_flight.spawn(answering)),
+                }
+            }
+        }
+    }
+
+    fn send(&mut self, finished: Finished) {
+        match finished {
+            Finished::Response(answer, _) => push(&mut self.unread, &answer),
+            Finished::Transfer(transfer) => self.transfer = Some(transfer),
         }
     }
 

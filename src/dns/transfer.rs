@@ -3,13 +3,11 @@
 //! A request needs an allowed address and a TSIG signature with the configured key (RFC 8945). Transfers
 //! contain sealed state only, so secondaries lag behind changes that are ratified but not final yet. The
 //! module decides from bytes and an injected clock. The listeners send what it returns, and the daemon
-//! reports each new seal.
+//! reports each new seal. A client with a credential for updates gets the unsealed state of its own page.
 
 use std::{collections::BTreeMap, net::IpAddr, sync::Arc};
 
 use arc_swap::ArcSwap;
-use hickory_proto::rr::RData;
-use hickory_server::server::Request;
 use imbl::OrdMap;
 use tokio::sync::Semaphore;
 
@@ -23,10 +21,12 @@ use crate::{
     id::Id,
     limits::TRANSFERS_MAX,
     page::{
+        Page,
         apex::{self, Nameservers},
         name::Name,
         record::RecordType,
     },
+    update::Credential,
 };
 
 mod ixfr;
@@ -58,7 +58,7 @@ pub use self::{
 use ixfr::Diff;
 use metrics::Course;
 use refusal::Refusal;
-use tsig::{Fault, Signed, Signer};
+use tsig::{Fault, Malformed, Signed, Signer, Signing};
 
 /// Which clients may transfer pages.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -111,32 +111,13 @@ struct Shared {
 
 /// How transfers and TSIG handle a message.
 pub(super) enum Handled {
-    /// It is neither signed nor a transfer.
+    /// No key is configured, or the message needs none.
     Not,
     /// A signed query that is answered like any other. The answer is signed as well.
     Signed(Signer),
     Answer(Box<Answer<'static>>, Signing),
     /// A zone transfer, answered with several messages.
     Transfer(Box<Transfer>),
-}
-
-/// How an answer is signed.
-pub(super) enum Signing {
-    None,
-    Signer(Signer),
-    /// The request's signature was invalid. The answer carries a TSIG error.
-    Fault(Box<Signed>, Fault, Arc<Key>),
-}
-
-impl Signing {
-    /// Upper bound of the octets that signing adds to an answer.
-    pub(super) fn octets(&self) -> usize {
-        match self {
-            Signing::None => 0,
-            Signing::Signer(signer) => signer.octets(),
-            Signing::Fault(signed, ..) => signed.octets(),
-        }
-    }
 }
 
 impl Transfers {
@@ -200,45 +181,35 @@ impl Transfers {
         transfer.next(self.now())
     }
 
-    /// Signs an answer, or adds the TSIG error for the request's signature.
-    pub(super) fn sign(&self, signing: Signing, answer: &mut Vec<u8>) {
-        match signing {
-            Signing::None => {}
-            Signing::Signer(mut signer) => {
-                signer.sign(answer, self.now());
-            }
-            Signing::Fault(signed, fault, key) => signed.refuse(fault, &key, self.now(), answer),
-        }
-    }
-
-    fn now(&self) -> u64 {
+    pub(super) fn now(&self) -> u64 {
         (self.clock)()
     }
 
-    /// Handles one message.
+    /// Whether transfers are enabled, and this holds for their rules.
+    pub(super) fn has_rules(&self, check: impl FnOnce(&Rules) -> bool) -> bool {
+        self.shared.rules.load().as_ref().as_ref().is_some_and(check)
+    }
+
+    /// Handles a signed message, or a request for a transfer. `serial` is the serial of an IXFR client.
     pub(super) fn handle(
         &self,
         view: &View,
-        request: &Request,
         query: &Query<'_>,
+        taken: Result<Option<Signed>, Malformed>,
+        serial: Option<u32>,
         client: Client,
     ) -> Handled {
         let rules = self.shared.rules.load();
-        let Some(rules) = rules.as_ref().as_ref().filter(|_| query.is_question()) else {
-            return Handled::Not;
-        };
-        let taken = tsig::take(request.as_slice());
-        let qtype = query.question.as_ref().map(|question| question.qtype);
-        let is_transfer = matches!(qtype, Some(RecordType::AXFR | RecordType::IXFR));
-        // The resolver reports faults of other messages.
-        if !matches!(taken, Ok(Some(_))) && !is_transfer {
-            return Handled::Not;
-        }
+        let Some(rules) = rules.as_ref() else { return Handled::Not };
+        let key = rules.key.clone();
         if !rules.allows(client.address) {
             self.refuse(client, query, &Refusal::NotAllowed);
-            return unsigned(refused("zone transfers are not allowed from this address"));
+            // Such a client learns nothing about the key, unless it has the key.
+            let valid = taken.ok().flatten().filter(|it| it.check(&key, &[], self.now()).is_ok());
+            let signing = valid.map_or(Signing::None, |it| Signing::Signer(it.signer(key)));
+            let answer = refused("zone transfers are not allowed from this address");
+            return Handled::Answer(answer.into(), signing);
         }
-        let key = rules.key.clone();
         let signed = match taken {
             Err(error) => {
                 self.refuse(client, query, &Refusal::Malformed);
@@ -256,14 +227,48 @@ impl Transfers {
             return faulty(signed, fault, key);
         }
         let signer = signed.signer(key);
-        self.authorized(view, request, query, client, signer)
+        self.authorized(view, serial, query, client, signer)
+    }
+
+    /// Takes one of the limited slots for a transfer.
+    ///
+    /// # Errors
+    /// The answer, if no slot is free.
+    pub(super) fn reserve(
+        &self,
+        query: &Query<'_>,
+        client: Client,
+    ) -> Result<Course, Box<Answer<'static>>> {
+        let slot = self.slots.clone().try_acquire_owned().map_err(|_| {
+            self.refuse(client, query, &Refusal::Busy);
+            Answer::failed(Rcode::SERVFAIL, EDE_OTHER, "too many transfers: try again later")
+        })?;
+        Ok(Course::new(self.seen.clone(), client.address, slot))
+    }
+
+    /// Starts the transfer of the records of `page` that a credential may change. IXFR gets the whole page too, because
+    /// changes that are not sealed have no serial of their own.
+    pub(super) fn for_credential(
+        &self,
+        query: &Query<'_>,
+        page: &Page,
+        credential: Arc<Credential>,
+        signer: Signer,
+        course: Course,
+    ) -> Transfer {
+        // A zone's serial has 32 bits and wraps around (RFC 1982).
+        let state = Sealed { serial: page.height() as u32, state: page.state().clone() };
+        let zone = Arc::new(ZoneHistory::new(page.name().clone(), state));
+        let servers = self.servers(&zone);
+        Transfer::whole(query, (zone, servers), signer, course).limited_to(credential)
     }
 
     /// Counts and reports a refused request.
     fn refuse(&self, client: Client, query: &Query<'_>, refusal: &Refusal) {
         let of_page = [RecordType::AXFR, RecordType::IXFR, RecordType::SOA];
         // Other signed queries do not come from secondaries.
-        let question = query.question.as_ref().filter(|question| of_page.contains(&question.qtype));
+        let question = query.question.as_ref().filter(|_| query.is_question());
+        let question = question.filter(|question| of_page.contains(&question.qtype));
         question.inspect(|question| self.refuse_page(client, question, refusal));
     }
 
@@ -275,7 +280,7 @@ impl Transfers {
     fn authorized(
         &self,
         view: &View,
-        request: &Request,
+        serial: Option<u32>,
         query: &Query<'_>,
         client: Client,
         signer: Signer,
@@ -303,7 +308,7 @@ impl Transfers {
             }
             // A client with an older serial retries over TCP (RFC 1995 section 4).
             (RecordType::SOA, _) | (_, Transport::Udp) => self.soa(client, &zone),
-            _ => match self.transfer(request, query, zone, client, &signer) {
+            _ => match self.transfer(serial, query, zone, client, &signer) {
                 Ok(transfer) => return Handled::Transfer(Box::new(transfer)),
                 Err(answer) => *answer,
             },
@@ -313,7 +318,7 @@ impl Transfers {
 
     fn transfer(
         &self,
-        request: &Request,
+        serial: Option<u32>,
         query: &Query<'_>,
         zone: Arc<ZoneHistory>,
         client: Client,
@@ -330,16 +335,12 @@ impl Transfers {
         let is_whole = query.question.as_ref().is_some_and(|q| q.qtype == RecordType::AXFR);
         let lacking = match is_whole {
             true => Diff::Everything,
-            false => zone.since(serial(request).ok_or_else(malformed)?),
+            false => zone.since(serial.ok_or_else(malformed)?),
         };
         if let Diff::Nothing = lacking {
             return Err(self.soa(client, &zone).into());
         }
-        let slot = self.slots.clone().try_acquire_owned().map_err(|_| {
-            self.refuse(client, query, &Refusal::Busy);
-            Answer::failed(Rcode::SERVFAIL, EDE_OTHER, "too many transfers: try again later")
-        })?;
-        let course = Course::new(self.seen.clone(), client.address, slot);
+        let course = self.reserve(query, client)?;
         let servers = self.servers(&zone);
         let zone = (zone, servers);
         Ok(match lacking {
@@ -384,7 +385,7 @@ impl Transfers {
 }
 
 impl Rules {
-    fn allows(&self, client: IpAddr) -> bool {
+    pub(super) fn allows(&self, client: IpAddr) -> bool {
         self.access.allows(client)
     }
 }
@@ -405,16 +406,5 @@ fn unsigned(answer: Answer<'static>) -> Handled {
 fn faulty(signed: Signed, fault: Fault, key: Arc<Key>) -> Handled {
     let rcode = if fault == Fault::Form { Rcode::FORMERR } else { Rcode::NOTAUTH };
     let answer = Answer::failed(rcode, EDE_OTHER, fault.to_string());
-    Handled::Answer(answer.into(), Signing::Fault(signed.into(), fault, key))
-}
-
-/// The serial that an IXFR client has, from the SOA in the authority section (RFC 1995 section 3).
-fn serial(request: &Request) -> Option<u32> {
-    match request.authorities.as_slice() {
-        [soa] => match &soa.data {
-            RData::SOA(soa) => Some(soa.serial),
-            _ => None,
-        },
-        _ => None,
-    }
+    Handled::Answer(answer.into(), Signing::Fault(signed.into(), fault, Some(key)))
 }

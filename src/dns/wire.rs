@@ -113,7 +113,7 @@ pub fn smallest_ttl(response: &[u8]) -> u32 {
         let mut smallest = None;
         for _ in 0..count(response, counter) {
             let Some((mut ttl, end)) = ttl_at(response, at) else { return 0 };
-            if is_soa(response, at)
+            if has_type(response, at, RecordType::SOA)
                 && let Some(minimum) = response[..end].last_chunk()
             {
                 ttl = ttl.min(u32::from_be_bytes(*minimum));
@@ -128,9 +128,9 @@ pub fn smallest_ttl(response: &[u8]) -> u32 {
     0
 }
 
-fn is_soa(response: &[u8], at: usize) -> bool {
-    let rtype = response.get(at..).and_then(skip_name).map(|name| at + name);
-    rtype.and_then(|at| response.get(at..at + 2)) == Some(&RecordType::SOA.0.to_be_bytes())
+fn has_type(message: &[u8], at: usize, rtype: RecordType) -> bool {
+    let field = message.get(at..).and_then(skip_name).map(|name| at + name);
+    field.and_then(|at| message.get(at..at + 2)) == Some(&rtype.0.to_be_bytes())
 }
 
 /// Offset of the first record.
@@ -156,6 +156,31 @@ pub(super) fn last_record(response: &[u8]) -> Option<usize> {
         (_, at) = ttl_at(response, at)?;
     }
     (records > 0).then_some(at)
+}
+
+/// Offset of the TSIG record, if the message has one. The outer `None`: the records do not fill the message exactly, or
+/// a TSIG record is not the last additional record (RFC 8945 section 5.2).
+pub(super) fn tsig_record(message: &[u8]) -> Option<Option<usize>> {
+    message.get(..HEADER)?;
+    let mut at = question_end(message)?;
+    let counts = [ANCOUNT, NSCOUNT, ARCOUNT].map(|counter| u32::from(count(message, counter)));
+    let mut found = None;
+    for _ in 0..counts.iter().sum::<u32>() {
+        if found.is_some() {
+            return None;
+        }
+        found = has_type(message, at, RecordType::TSIG).then_some(at);
+        (_, at) = ttl_at(message, at)?;
+    }
+    (at == message.len() && (found.is_none() || counts[2] > 0)).then_some(found)
+}
+
+/// Adds `change` to the number of additional records.
+pub(super) fn count_additional(message: &mut [u8], change: i16) {
+    let changed = count(message, ARCOUNT).saturating_add_signed(change);
+    if let Some(field) = message.get_mut(ARCOUNT..HEADER) {
+        field.copy_from_slice(&changed.to_be_bytes());
+    }
 }
 
 /// Offsets of the TTLs of all records but an OPT.

@@ -9,7 +9,7 @@
 use std::{
     future::poll_fn,
     io,
-    net::{SocketAddr, UdpSocket},
+    net::UdpSocket,
     panic::{AssertUnwindSafe, catch_unwind},
     sync::Arc,
     task::{Context, Poll},
@@ -28,10 +28,9 @@ use tokio::{
 };
 
 use super::{
-    Service, Transport,
+    Service,
     batch::{Batch, ReturnPath},
     batch_context::{BatchContext, Paths},
-    options::Client,
     query_name::QueryName,
     response_cache::ResponseCache,
     service::Answering,
@@ -252,10 +251,10 @@ impl Worker {
         Buffers { batch, paths, replies }: &mut Buffers,
         alive: &Alive,
     ) {
-        let WorkerContext { service, waiting, .. } = &self.context;
-        let mut batch_context = BatchContext::new(service, replies, waiting);
-        batch_context.answer_all(batch, paths, &mut |answering, query, from, path| {
-            self.answer_later(answering, query, from, path, socket, alive.clone());
+        let WorkerContext { service, waiting, shutdown } = &self.context;
+        let mut batch_context = BatchContext::new(service, replies, waiting, shutdown);
+        batch_context.answer_all(batch, paths, &mut |answering, path| {
+            answer_later(answering, path, socket.clone(), alive.clone());
         });
         batch_context.finish();
         let lost = batch.send_on(socket);
@@ -263,30 +262,19 @@ impl Worker {
             tracing::debug!(lost, "could not send some responses");
         }
     }
+}
 
-    /// Sends the response to a query when it is ready.
-    fn answer_later(
-        &self,
-        answering: Answering,
-        query: &[u8],
-        from: SocketAddr,
-        mut path: ReturnPath,
-        socket: &Arc<UdpSocket>,
-        alive: Alive,
-    ) {
-        let client = Client { address: from.ip(), transport: Transport::Udp };
-        let (context, query, socket) = (self.context.clone(), query.to_vec(), socket.clone());
-        tokio::spawn(async move {
-            let WorkerContext { service, shutdown, .. } = context;
-            let mut answer = shutdown.finish(answering, &service, &query, client).await;
-            while let Err(error) = path.send(&socket, &mut answer)
-                && error.kind() == io::ErrorKind::WouldBlock
-            {
-                sleep(RETRY_PAUSE).await;
-            }
-            drop(alive);
-        });
-    }
+/// Sends the response to a query when it is ready.
+fn answer_later(answering: Answering, mut path: ReturnPath, socket: Arc<UdpSocket>, alive: Alive) {
+    tokio::spawn(async move {
+        let (mut answer, _) = answering.await.into_response();
+        while let Err(error) = path.send(&socket, &mut answer)
+            && error.kind() == io::ErrorKind::WouldBlock
+        {
+            sleep(RETRY_PAUSE).await;
+        }
+        drop(alive);
+    });
 }
 
 /// The first socket from `next` on that has datagrams.

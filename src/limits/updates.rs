@@ -26,3 +26,13 @@ pub(crate) const DYNDNS_HOSTS_MAX: usize = 20;
 pub(crate) const DYNDNS_ADDRESSES_MAX: usize = 16;
 /// TTL of the addresses that dyndns2 sets, in seconds (choice: as dynamic DNS providers).
 pub(crate) const DYNDNS_TTL: u32 = 60;
+/// How much older than its credential's newest update an update may be (choice: parallel requests overtake each other,
+/// and nsupdate retransmits for nine seconds. RFC 8945 section 5.2.3 allows no difference).
+pub(crate) const UPDATE_REORDERING: Duration = Duration::from_secs(10);
+/// How long a repeated UDP update gets the first response again (choice: longer than clients retry).
+pub(crate) const UPDATE_RETRANSMISSION: Duration = Duration::from_secs(30);
+/// Signatures that are remembered against replays, for all credentials together (choice: more than the updates of a
+/// second, in a few megabytes).
+pub(crate) const UPDATE_SIGNATURES_MAX: usize = 32_768;
+/// Credentials that have sent an update in the last ten minutes (choice: 64 KiB on disk).
+pub(crate) const UPDATE_KEYS_MAX: usize = 4096;

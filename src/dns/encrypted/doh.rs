@@ -119,7 +119,7 @@ async fn exchange(streams: Streams, request: Request<RecvStream>, respond: SendR
     // HEAD gets the headers alone (RFC 9110 section 9.3.2).
     let is_bare = head.method == Method::HEAD;
     match read(&head, &mut body).await {
-        Ok(message) => match streams.answer(&message).await {
+        Ok(message) => match streams.answer(&message).await.ok() {
             Some(answered) => send(respond, answered, is_bare).await,
             None => refuse(respond, &Refusal::NO_QUESTION, is_bare),
         },

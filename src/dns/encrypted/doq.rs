@@ -19,12 +19,7 @@ use tokio::{
 use super::{Answered, Handshaker, Session, Streams};
 use crate::{
     dns::{
-        Service, Transport,
-        connection_limit::ConnectionLimit,
-        fast_path,
-        options::Client,
-        query::{Keepalive, Query},
-        shutdown::Shutdown,
+        Service, Transport, connection_limit::ConnectionLimit, options::Client, shutdown::Shutdown,
     },
     limits::{
         DNS_FAREWELL, DNS_FAREWELL_SENDING, DNS_QUIC_IDLE, DNS_QUIC_TURNS, DNS_QUIC_UNREAD_BYTES,
@@ -183,7 +178,7 @@ async fn exchange(
         return Ok(());
     };
     let answered = match message(&content) {
-        Ok(message) => streams.answer(message).await.ok_or(Violation("not a DNS query")),
+        Ok(message) => streams.answer(message).await.map_err(Violation),
         Err(violation) => Err(violation),
     };
     let answered = match answered {
@@ -211,7 +206,7 @@ async fn write(send: &mut SendStream, Answered { bytes, turn }: Answered) {
     drop(turn);
 }
 
-/// Reads the only message of a stream (RFC 9250 section 4.2), and checks the rules that are specific to QUIC.
+/// Reads the only message of a stream (RFC 9250 section 4.2), and checks its id.
 fn message(content: &[u8]) -> Result<&[u8], Violation> {
     let Some((length, message)) = content.split_first_chunk::<LENGTH>() else {
         return Err(Violation("the QUIC stream ended without a DNS query"));
@@ -222,12 +217,7 @@ fn message(content: &[u8]) -> Result<&[u8], Violation> {
     if message.first_chunk::<2>().is_none_or(|id| *id != [0, 0]) {
         return Err(Violation("a DNS query over QUIC must have the message ID 0"));
     }
-    let asks_to_stay =
-        |query: Query<'_>| query.edns.is_some_and(|edns| edns.keepalive != Keepalive::NotAsked);
-    match !fast_path::is_common(message) && Query::read(message).is_some_and(asks_to_stay) {
-        true => Err(Violation("edns-tcp-keepalive is not allowed over QUIC")),
-        false => Ok(message),
-    }
+    Ok(message)
 }
 
 #[cfg(test)]
@@ -259,12 +249,8 @@ mod tests {
         check(&[], "the QUIC stream ended without a DNS query");
         check(&[0], "the QUIC stream ended without a DNS query");
         check(&[0, 0], "a DNS query over QUIC must have the message ID 0");
-        let mut other = query.clone();
+        let mut other = query;
         other[1] = 7;
         check(&framed(&other), "a DNS query over QUIC must have the message ID 0");
-        let mut staying = query;
-        staying[11] = 1;
-        staying.extend([0, 0, 41, 4, 208, 0, 0, 0, 0, 0, 4, 0, 11, 0, 0]);
-        check(&framed(&staying), "edns-tcp-keepalive is not allowed over QUIC");
     }
 }

@@ -12,8 +12,10 @@ use hickory_proto::{
     serialize::binary::{BinEncodable, BinEncoder},
 };
 
-/// Most records that hickory surely compresses: each has up to two names, and the question has one.
-pub(super) const SHORT_RECORDS_MAX: usize = 59;
+/// Names after the question that hickory compresses.
+pub(in crate::dns) const COMPRESSED_NAMES_MAX: usize = 119;
+/// Most records that hickory surely compresses: each has up to two names.
+pub(super) const SHORT_RECORDS_MAX: usize = COMPRESSED_NAMES_MAX / 2;
 
 /// The bits that mark a pointer.
 const POINTER: u16 = 0xc000;

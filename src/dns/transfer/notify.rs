@@ -5,12 +5,14 @@
 
 use std::{collections::BTreeMap, net::SocketAddr, sync::Arc};
 
+use hickory_proto::op::{MessageType, Metadata, OpCode};
+
 use super::{
     records::soa,
     tsig::{self, Key, Signer},
 };
 use crate::{
-    dns::Rcode,
+    dns::{Rcode, convert, response},
     limits::{NOTIFY_FIRST_WAIT, NOTIFY_LATER_WAIT, NOTIFY_PENDING_MAX, NOTIFY_TRIES_MAX},
     page::{apex::Nameservers, name::Name, record::RecordType},
 };
@@ -72,7 +74,6 @@ pub type Messages = Vec<(SocketAddr, Vec<u8>)>;
 const HEADER: usize = 12;
 /// QR, opcode NOTIFY and AA, in the third octet of a message (RFC 1996 section 3.3).
 const NOTIFY: u8 = 4 << 3;
-const AA: u8 = 0x04;
 const QR: u8 = 0x80;
 
 impl Notifier {
@@ -178,17 +179,12 @@ impl Notifier {
 fn message(page: &Name, serial: u32, id: u16) -> Vec<u8> {
     // A hint, of which the serial counts.
     let soa = soa(&Nameservers::default(), page, serial);
-    let [high, low] = id.to_be_bytes();
-    let mut message = vec![high, low, NOTIFY | AA, 0, 0, 1, 0, 1, 0, 0, 0, 0];
-    message.extend_from_slice(page.wire());
-    message.extend_from_slice(&RecordType::SOA.0.to_be_bytes());
-    message.extend_from_slice(&[0, 1, 0xc0, HEADER as u8]);
-    message.extend_from_slice(&RecordType::SOA.0.to_be_bytes());
-    message.extend_from_slice(&[0, 1]);
-    message.extend_from_slice(&soa.ttl.to_be_bytes());
-    message.extend_from_slice(&(soa.rdata.len() as u16).to_be_bytes());
-    message.extend_from_slice(&soa.rdata);
-    message
+    let mut metadata = Metadata::new(id, MessageType::Query, OpCode::Notify);
+    metadata.authoritative = true;
+    let question = [page.wire(), &RecordType::SOA.0.to_be_bytes(), &[0, 1]].concat();
+    let record = convert::to_record(page.wire(), soa.rtype, soa.ttl, &soa.rdata);
+    // One record always fits.
+    response::write_answers(&metadata, &question, record.as_slice(), None).unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -106,14 +106,18 @@ impl RecentRefusals {
     /// Whether a refusal should be logged. It should not if the same address had the same reason within
     /// [`REFUSAL_SAID_EVERY`], for any page, or if [`REFUSALS_SAID_MAX`] others were logged in that time.
     pub fn is_due(&mut self, from: IpAddr, refusal: &Refusal, now: u64) -> bool {
+        self.is_reason_due(from, refusal.index(), now)
+    }
+
+    /// Does the same for a reason that the caller has numbered.
+    pub(in crate::dns) fn is_reason_due(&mut self, from: IpAddr, reason: usize, now: u64) -> bool {
         // A clock that was set back must not suppress messages for longer.
         self.0.retain(|(.., at)| now.abs_diff(*at) < REFUSAL_SAID_EVERY.as_secs());
-        let is_it =
-            |(one, reason, _): &(IpAddr, usize, u64)| *one == from && *reason == refusal.index();
+        let is_it = |logged: &(IpAddr, usize, u64)| (logged.0, logged.1) == (from, reason);
         if self.0.len() >= REFUSALS_SAID_MAX || self.0.iter().any(is_it) {
             return false;
         }
-        self.0.push((from, refusal.index(), now));
+        self.0.push((from, reason, now));
         true
     }
 }

@@ -2,9 +2,15 @@
 //!
 //! Each message is built when the previous one has been sent, from the state at the start of the transfer.
 //! Memory therefore holds one message at a time. Each message repeats the question, so that owner names can
-//! point to it, and has its own signature. The time is an argument.
+//! point to it, and has its own signature. hickory writes the messages. It compresses a limited number of names
+//! in each, so a message ends when that number is reached. The time is an argument.
 
 use std::{collections::VecDeque, sync::Arc};
+
+use hickory_proto::{
+    op::{Edns, MessageType, Metadata, OpCode},
+    rr::{RData, Record},
+};
 
 use super::{
     ixfr::{Sealed, ZoneHistory},
@@ -13,10 +19,14 @@ use super::{
     tsig::Signer,
 };
 use crate::{
-    dns::{Query, answer::target_at},
+    dns::{
+        Query, convert,
+        response::{self, COMPRESSED_NAMES_MAX},
+    },
     id::Id,
     limits::{TRANSFER_BATCH, UDP_ANSWER_BYTES_MAX},
-    page::{apex::Nameservers, record::RecordType},
+    page::{apex::Nameservers, name::Name, record::RecordType},
+    update::Credential,
 };
 
 /// A zone transfer in progress.
@@ -26,10 +36,12 @@ pub struct Transfer {
     stage: Stage,
     /// Records to send next.
     items: VecDeque<Item>,
-    /// Header and question of every message, without the record counts.
-    head: Vec<u8>,
-    /// The OPT record that ends each message before its signature.
-    opt: Vec<u8>,
+    /// Header, question and OPT record of every message.
+    metadata: Metadata,
+    question: Box<[u8]>,
+    edns: Option<Edns>,
+    /// Limits the transfer to the records that this credential may change.
+    grant: Option<Arc<Credential>>,
     signer: Signer,
     /// Holds a transfer slot until the end.
     course: Course,
@@ -48,13 +60,13 @@ enum Stage {
 }
 
 const HEADER: usize = 12;
-const ANCOUNT: usize = 6;
-const ARCOUNT: usize = 10;
 const MESSAGE_MAX: usize = u16::MAX as usize;
-/// Compression pointer to the name in the question.
-const ZONE: [u8; 2] = [0xc0, HEADER as u8];
+/// Octets of a compression pointer.
+const POINTER: usize = 2;
 /// Octets of a record without its owner and data.
 const RECORD: usize = 10;
+/// Octets of an OPT record without options.
+const OPT: usize = 11;
 
 impl Transfer {
     /// Starts a transfer of the whole page.
@@ -108,63 +120,102 @@ impl Transfer {
             (false, _) => End::Changes,
         };
         course.begin(zone.name(), zone.now().serial, end);
-        let mut head = query.id.to_be_bytes().to_vec();
-        // QR and AA are set, RD is copied from the request (RFC 5936 section 2.2.1).
-        head.extend_from_slice(&[0x84 | u8::from(query.recursion_desired), 0]);
-        head.extend_from_slice(&[0, 1, 0, 0, 0, 0, 0, 0]);
-        head.extend_from_slice(query.question.as_ref().map_or(&[][..], |question| question.raw));
-        let mut opt = Vec::new();
-        if query.edns.is_some() {
-            opt.extend_from_slice(&[0, 0, 41]);
-            opt.extend_from_slice(&UDP_ANSWER_BYTES_MAX.to_be_bytes());
-            opt.extend_from_slice(&[0; 6]);
-            head[ARCOUNT + 1] = 1;
-        }
-        Transfer { zone, servers, stage, items, head, opt, signer, course }
+        // AA is set, RD is copied from the request (RFC 5936 section 2.2.1).
+        let mut metadata = Metadata::new(query.id, MessageType::Response, OpCode::Query);
+        metadata.authoritative = true;
+        metadata.recursion_desired = query.recursion_desired;
+        let question = query.question.as_ref().map_or(&[][..], |question| question.raw).into();
+        let edns = query.edns.map(|_| {
+            let mut edns = Edns::new();
+            edns.set_max_payload(UDP_ANSWER_BYTES_MAX);
+            edns
+        });
+        let grant = None;
+        Transfer { zone, servers, stage, items, metadata, question, edns, grant, signer, course }
+    }
+
+    /// Leaves out the records that this credential may not change.
+    pub(super) fn limited_to(self, credential: Arc<Credential>) -> Transfer {
+        Transfer { grant: Some(credential), ..self }
+    }
+
+    /// Signs a response that is sent in place of the transfer.
+    pub(in crate::dns) fn into_signer(self) -> Signer {
+        self.signer
     }
 
     /// Returns the next message, signed at `now`, or `None` after the last.
     pub fn next(&mut self, now: u64) -> Option<Vec<u8>> {
-        let limit = MESSAGE_MAX - self.opt.len() - self.signer.octets();
-        let mut message = Vec::with_capacity(MESSAGE_MAX);
-        message.extend_from_slice(&self.head);
-        let mut count: u16 = 0;
-        while let Some(item) = self.next_item() {
-            let begin = message.len();
-            self.push(&item, &mut message);
-            if message.len() > limit {
-                message.truncate(begin);
-                // A record that does not fit into an empty message cannot be sent over DNS (RFC 1035 section
-                // 4.2.2). It is skipped.
-                if count > 0 {
-                    self.items.push_front(item);
-                    break;
-                }
-                continue;
-            }
-            count += 1;
-            if count == u16::MAX {
-                break;
-            }
-        }
-        if count == 0 {
+        let records = self.next_records();
+        if records.is_empty() {
             self.course.end();
             return None;
         }
-        message[ANCOUNT..ANCOUNT + 2].copy_from_slice(&count.to_be_bytes());
-        message.extend_from_slice(&self.opt);
+        let edns = self.edns.as_ref();
+        let mut message =
+            response::write_answers(&self.metadata, &self.question, &records, edns).ok()?;
         self.signer.sign(&mut message, now);
-        self.course.sent(count, message.len());
+        self.course.sent(records.len() as u16, message.len());
         Some(message)
+    }
+
+    /// The records of the next message.
+    fn next_records(&mut self) -> Vec<Record> {
+        let opt = if self.edns.is_some() { OPT } else { 0 };
+        let mut free = MESSAGE_MAX - HEADER - self.question.len() - opt - self.signer.octets();
+        let zone = self.zone.name().wire().len().min(self.question.len());
+        let (mut records, mut names) = (Vec::with_capacity(COMPRESSED_NAMES_MAX), 0);
+        let mut owner = Vec::new();
+        while names + 2 <= COMPRESSED_NAMES_MAX
+            && let Some(item) = self.next_item()
+        {
+            // hickory writes a name in full before it compresses the name. The first owner always has space for that.
+            let suffix = if records.is_empty() { zone.min(POINTER) } else { zone };
+            let octets = item.owner.len() + suffix + RECORD + item.rdata.len();
+            if octets > free {
+                // A record that does not fit into an empty message cannot be sent over DNS (RFC 1035 section
+                // 4.2.2). It is skipped.
+                if records.is_empty() {
+                    continue;
+                }
+                self.items.push_front(item);
+                break;
+            }
+            owner.clear();
+            owner.extend_from_slice(&item.owner);
+            owner.extend_from_slice(&self.question[..zone]);
+            let Some(record) = convert::to_record(&owner, item.rtype, item.ttl, &item.rdata) else {
+                continue;
+            };
+            free -= octets;
+            names += if matches!(record.data, RData::Unknown { .. }) { 1 } else { 2 };
+            records.push(record);
+        }
+        records
     }
 
     fn next_item(&mut self) -> Option<Item> {
         loop {
-            if let Some(item) = self.items.pop_front() {
-                return Some(item);
+            match self.items.pop_front() {
+                Some(item) if self.is_granted(&item) => return Some(item),
+                Some(_) => {}
+                None => self.go_on()?,
             }
-            self.go_on()?;
         }
+    }
+
+    /// Whether the client may have this record. A zone is not valid without SOA and NS.
+    fn is_granted(&self, item: &Item) -> bool {
+        let Some(grant) = &self.grant else { return true };
+        if item.owner.is_empty() && [RecordType::SOA, RecordType::NS].contains(&item.rtype) {
+            return true;
+        }
+        let zone = self.zone.name();
+        let is_below = || {
+            let name = Name::from_wire(&[&item.owner[..], zone.wire()].concat());
+            name.is_ok_and(|name| name.is_at_or_below(&grant.name))
+        };
+        grant.allows(item.rtype) && (grant.name == *zone || is_below())
     }
 
     /// Queues more records, or returns `None` at the end.
@@ -212,42 +263,6 @@ impl Transfer {
             }
         };
         Some(())
-    }
-
-    fn push(&self, item: &Item, message: &mut Vec<u8>) {
-        let Item { owner, rtype, ttl, rdata } = item;
-        message.extend_from_slice(owner);
-        message.extend_from_slice(&ZONE);
-        message.extend_from_slice(&rtype.0.to_be_bytes());
-        message.extend_from_slice(&[0, 1]);
-        message.extend_from_slice(&ttl.to_be_bytes());
-        let begin = message.len();
-        message.extend_from_slice(&[0; RECORD - 8]);
-        match self.cut(*rtype, rdata) {
-            Some(cut) => {
-                message.extend_from_slice(&rdata[..cut]);
-                message.extend_from_slice(&ZONE);
-            }
-            None => message.extend_from_slice(rdata),
-        }
-        let len = (message.len() - begin - 2) as u16;
-        message[begin..begin + 2].copy_from_slice(&len.to_be_bytes());
-    }
-
-    /// Offset of the zone's name in record data, if the data ends with it and its type allows compression
-    /// (RFC 3597 section 4). The case has to match.
-    fn cut(&self, rtype: RecordType, rdata: &[u8]) -> Option<usize> {
-        let may_point = [RecordType::NS, RecordType::CNAME, RecordType::PTR, RecordType::MX];
-        if !may_point.contains(&rtype) {
-            return None;
-        }
-        let zone = &self.head[HEADER..self.head.len().checked_sub(4)?];
-        let (begin, end) = (target_at(rtype, rdata)?, rdata.len().checked_sub(zone.len())?);
-        let mut at = begin;
-        while at < end {
-            at += 1 + usize::from(rdata[at]);
-        }
-        (at == end && zone.len() > 2 && rdata[end..] == *zone).then_some(end)
     }
 }
 

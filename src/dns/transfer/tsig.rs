@@ -1,18 +1,24 @@
 //! Transaction signatures (TSIG, RFC 8945), which authenticate messages with a shared secret.
 //!
-//! A signature covers the message and the time. The module does no I/O: bytes and the time (seconds since
-//! 1970) are arguments. Callers decide what a signed request may do.
+//! hickory reads and writes TSIG records, encodes the variables that a MAC covers, and computes and verifies the MAC.
+//! This module adds what hickory leaves to a server: the order of the checks, the error responses, and the chain of
+//! signatures in a zone transfer. It does no I/O: bytes and the time (seconds since 1970) are arguments.
 
 use std::{fmt, str::FromStr, sync::Arc};
 
-use hmac::{Hmac, KeyInit, Mac};
-use sha2::{Sha256, Sha384, Sha512};
+use hickory_proto::{
+    rr::{
+        self, DNSClass, RecordData,
+        rdata::tsig::{TSIG, TsigAlgorithm, TsigError, make_tsig_record},
+    },
+    serialize::binary::{BinDecodable, BinDecoder, BinEncoder},
+};
 use zeroize::Zeroizing;
 
 use crate::{
-    dns::query_name::{QueryName, name_len},
-    limits::{NAME_BYTES_MAX, TSIG_FUDGE, TSIG_SECRET_BYTES_MAX, TSIG_SECRET_BYTES_MIN},
-    page::{name::Name, record::RecordType},
+    dns::{convert, query, wire},
+    limits::{TSIG_FUDGE, TSIG_SECRET_BYTES_MAX, TSIG_SECRET_BYTES_MIN},
+    page::name::Name,
 };
 
 /// MAC algorithms (RFC 8945 section 6). MD5 and SHA-1 are not supported, because they are considered weak.
@@ -35,6 +41,14 @@ impl Algorithm {
     fn row(self) -> (&'static str, &'static [u8]) {
         let row = Algorithm::ALL.iter().find(|(algorithm, ..)| *algorithm == self);
         row.map_or(("", &[]), |(_, text, wire)| (text, wire))
+    }
+
+    fn in_hickory(self) -> TsigAlgorithm {
+        match self {
+            Algorithm::Sha256 => TsigAlgorithm::HmacSha256,
+            Algorithm::Sha384 => TsigAlgorithm::HmacSha384,
+            Algorithm::Sha512 => TsigAlgorithm::HmacSha512,
+        }
     }
 
     /// Octets of an untruncated MAC.
@@ -64,7 +78,7 @@ impl FromStr for Algorithm {
     }
 }
 
-/// A named secret that this node shares with its secondaries.
+/// A named secret that this node shares with its secondaries, or with a client that sends updates.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Key {
     name: Name,
@@ -98,19 +112,26 @@ impl Key {
 
     /// The name without the final dot, as in configuration files.
     pub fn called(&self) -> String {
-        called(self.name.wire())
+        called(&self.name)
     }
 
     pub fn algorithm(&self) -> Algorithm {
         self.algorithm
     }
 
-    fn mac(&self, parts: &[&[u8]]) -> Vec<u8> {
-        match self.algorithm {
-            Algorithm::Sha256 => mac::<Hmac<Sha256>>(&self.secret, parts),
-            Algorithm::Sha384 => mac::<Hmac<Sha384>>(&self.secret, parts),
-            Algorithm::Sha512 => mac::<Hmac<Sha512>>(&self.secret, parts),
+    fn mac(&self, covered: &[u8]) -> Vec<u8> {
+        // hickory supports every `Algorithm`.
+        self.algorithm.in_hickory().mac_data(&self.secret, covered).unwrap_or_default()
+    }
+
+    /// Whether `mac` is the MAC of these octets, or the start of it. Takes constant time.
+    fn verifies(&self, covered: &[u8], mac: &[u8]) -> bool {
+        // hickory verifies only whole MACs, so a truncated MAC is completed with the right octets.
+        let mut whole = mac.to_vec();
+        if mac.len() < self.algorithm.octets() {
+            whole.extend(self.mac(covered).iter().skip(mac.len()));
         }
+        self.algorithm.in_hickory().verify_mac(&self.secret, covered, &whole).is_ok()
     }
 }
 
@@ -121,26 +142,11 @@ impl fmt::Debug for Key {
     }
 }
 
-fn mac<M: Mac + KeyInit>(secret: &[u8], parts: &[&[u8]]) -> Vec<u8> {
-    // HMAC accepts keys of any length.
-    let Ok(mut mac) = <M as KeyInit>::new_from_slice(secret) else { return Vec::new() };
-    parts.iter().for_each(|part| mac.update(part));
-    mac.finalize().into_bytes().to_vec()
-}
-
-/// Compares octets in constant time.
-fn same(one: &[u8], other: &[u8]) -> bool {
-    let differs = one.iter().zip(other).fold(0, |all, (a, b)| all | (a ^ b));
-    one.len() == other.len() && differs == 0
-}
-
 /// The content of a TSIG record (RFC 8945 section 4.2).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
-    /// The key's name, lower-case wire form.
-    key: Vec<u8>,
-    /// The algorithm's name, lower-case wire form.
-    algorithm: Vec<u8>,
+    key: Name,
+    algorithm: Name,
     /// Seconds since 1970. The wire format has 48 bits.
     time: u64,
     /// Seconds.
@@ -181,9 +187,6 @@ pub enum Fault {
 }
 
 const HEADER: usize = 12;
-const ARCOUNT: usize = 10;
-/// The class of a TSIG record.
-const ANY: u16 = 255;
 /// Octets of a TSIG record without names, MAC and other data.
 const FIXED: usize = 10 + 16;
 
@@ -192,101 +195,39 @@ const FIXED: usize = 10 + 16;
 /// # Errors
 /// [`Malformed`].
 pub fn take(message: &[u8]) -> Result<Option<Signed>, Malformed> {
-    read(message).ok_or(Malformed)
+    let Some(start) = wire::tsig_record(message).ok_or(Malformed)? else { return Ok(None) };
+    let mut decoder = BinDecoder::new(message).clone(start.try_into().map_err(|_| Malformed)?);
+    let record = rr::Record::read(&mut decoder).map_err(|_| Malformed)?;
+    let record = record.map(|data| TSIG::try_borrow(&data).cloned()).ok_or(Malformed)?;
+    split(message, start, &record).map(Some)
 }
 
-fn read(message: &[u8]) -> Option<Option<Signed>> {
-    let header = message.first_chunk::<HEADER>()?;
-    let count = |at: usize| u32::from(u16::from_be_bytes([header[at], header[at + 1]]));
-    let mut at = HEADER;
-    for _ in 0..count(4) {
-        at = skip_name(message, at)? + 4;
-    }
-    let records = count(6) + count(8) + count(ARCOUNT);
-    for n in 0..records {
-        let begin = at;
-        let fixed = skip_name(message, at)?;
-        let head = message.get(fixed..fixed + 10)?;
-        let (rtype, class) = (be16(head, 0), be16(head, 2));
-        let data = fixed + 10;
-        at = data + usize::from(be16(head, 8));
-        let rdata = message.get(data..at)?;
-        if RecordType(rtype) == RecordType::TSIG {
-            let is_last = n + 1 == records && count(ARCOUNT) > 0 && at == message.len();
-            let record = (is_last && class == ANY).then(|| record(message, begin, rdata))??;
-            let mut plain = message[..begin].to_vec();
-            let left = (count(ARCOUNT) - 1) as u16;
-            plain[ARCOUNT..HEADER].copy_from_slice(&left.to_be_bytes());
-            return Some(Some(Signed { message: plain, record }));
-        }
-    }
-    (at == message.len()).then_some(None)
+/// Does the same as [`take`], with the TSIG record that hickory has parsed already.
+pub(in crate::dns) fn take_parsed(
+    message: &[u8],
+    record: &rr::Record<TSIG>,
+) -> Result<Signed, Malformed> {
+    split(message, wire::tsig_record(message).flatten().ok_or(Malformed)?, record)
 }
 
-fn record(message: &[u8], owner: usize, rdata: &[u8]) -> Option<Record> {
-    let key = expand(message, owner)?;
-    let (algorithm, rest) = rdata.split_at_checked(name_len(rdata)?)?;
-    let algorithm = QueryName::read(algorithm)?.wire().to_vec();
-    let (head, rest) = rest.split_first_chunk::<10>()?;
-    let time = head[..6].iter().fold(0, |time, octet| time << 8 | u64::from(*octet));
-    let (mac, rest) = rest.split_at_checked(usize::from(be16(head, 8)))?;
-    let (tail, other) = rest.split_first_chunk::<6>()?;
-    (other.len() == usize::from(be16(tail, 4))).then(|| Record {
-        key,
-        algorithm,
-        time,
-        fudge: be16(head, 6),
-        mac: mac.to_vec(),
-        id: be16(tail, 0),
-        error: be16(tail, 2),
-        other: other.to_vec(),
-    })
+fn split(message: &[u8], start: usize, record: &rr::Record<TSIG>) -> Result<Signed, Malformed> {
+    let record = Record::of(record).ok_or(Malformed)?;
+    let mut message = message[..start].to_vec();
+    wire::count_additional(&mut message, -1);
+    Ok(Signed { message, record })
 }
 
 /// Offset after a name, which may end in a compression pointer.
-pub fn skip_name(message: &[u8], mut at: usize) -> Option<usize> {
-    loop {
-        match usize::from(*message.get(at)?) {
-            0 => return Some(at + 1),
-            len if len >= 0xc0 => return Some(at + 2),
-            len if len > 63 => return None,
-            len => at += 1 + len,
-        }
-    }
-}
-
-/// Reads a name with its compression pointers, in lower case. Pointers have to lead backwards, which rules
-/// out loops.
-fn expand(message: &[u8], mut at: usize) -> Option<Vec<u8>> {
-    let mut name = Vec::new();
-    let mut before = at;
-    while name.len() < NAME_BYTES_MAX {
-        match usize::from(*message.get(at)?) {
-            0 => {
-                name.push(0);
-                return QueryName::read(&name).map(|path| path.wire().to_vec());
-            }
-            len if len >= 0xc0 => {
-                at = (len & 0x3f) << 8 | usize::from(*message.get(at + 1)?);
-                if at >= before {
-                    return None;
-                }
-                before = at;
-            }
-            len if len > 63 => return None,
-            len => {
-                name.extend_from_slice(message.get(at..at + 1 + len)?);
-                at += 1 + len;
-            }
-        }
-    }
-    None
+#[doc(hidden)]
+#[deprecated(note = "hickory parses signed messages")]
+pub fn skip_name(message: &[u8], at: usize) -> Option<usize> {
+    Some(at + query::skip_name(message.get(at..)?)?)
 }
 
 /// Formats the name of a key or an algorithm without the final dot.
-fn called(wire: &[u8]) -> String {
-    let name = Name::from_wire(wire).map(|name| name.to_string());
-    name.map_or_else(|_| "?".into(), |name| name.strip_suffix('.').unwrap_or(&name).to_owned())
+fn called(name: &Name) -> String {
+    let name = name.to_string();
+    name.strip_suffix('.').unwrap_or(&name).to_owned()
 }
 
 /// The id of a message.
@@ -294,58 +235,65 @@ fn id(message: &[u8]) -> u16 {
     message.first_chunk().map_or(0, |id| u16::from_be_bytes(*id))
 }
 
-fn be16(bytes: &[u8], at: usize) -> u16 {
-    u16::from_be_bytes([bytes[at], bytes[at + 1]])
+/// What a MAC covers: the previous MAC of the exchange if there is one, the message with its original id, and the
+/// variables (RFC 8945 section 4.3).
+fn covered(previous: &[u8], id: u16, message: &[u8], variables: &[u8]) -> Vec<u8> {
+    let length = (previous.len() as u16).to_be_bytes();
+    let length = if previous.is_empty() { &[][..] } else { &length };
+    [length, previous, &id.to_be_bytes(), message.get(2..).unwrap_or_default(), variables].concat()
 }
 
 impl Record {
+    fn of(record: &rr::Record<TSIG>) -> Option<Record> {
+        let data = &record.data;
+        (record.dns_class == DNSClass::ANY).then_some(Record {
+            key: convert::own_name(&record.name)?,
+            algorithm: convert::own_name(&data.algorithm.to_name())?,
+            time: data.time,
+            fudge: data.fudge,
+            mac: data.mac.clone(),
+            id: data.oid,
+            error: data.error.map_or(0, u16::from),
+            other: data.other.clone(),
+        })
+    }
+
+    fn in_hickory(&self) -> rr::Record<TSIG> {
+        // Both names are valid.
+        let name = |name: &Name| convert::read_name(name.wire()).unwrap_or_default();
+        let algorithm = TsigAlgorithm::Unknown(name(&self.algorithm));
+        let error = (self.error != 0).then(|| TsigError::from(self.error));
+        let (mac, other) = (self.mac.clone(), self.other.clone());
+        let data = TSIG::new(algorithm, self.time, self.fudge, mac, self.id, error, other);
+        make_tsig_record(name(&self.key), data)
+    }
+
     /// Whether name and algorithm match the key.
     fn is_of(&self, key: &Key) -> bool {
-        self.key == key.name.wire() && self.algorithm == key.algorithm.row().1
+        self.key == key.name && self.algorithm.wire() == key.algorithm.row().1
     }
 
     /// The TSIG variables that a MAC covers (RFC 8945 section 4.3.3).
     fn variables(&self) -> Vec<u8> {
-        let mut bytes = self.key.clone();
-        bytes.extend_from_slice(&ANY.to_be_bytes());
-        bytes.extend_from_slice(&[0; 4]);
-        bytes.extend_from_slice(&self.algorithm);
-        bytes.extend_from_slice(&self.timers());
-        bytes.extend_from_slice(&self.error.to_be_bytes());
-        bytes.extend_from_slice(&(self.other.len() as u16).to_be_bytes());
-        bytes.extend_from_slice(&self.other);
+        let (record, mut bytes) = (self.in_hickory(), Vec::new());
+        // The variables are shorter than the record, which fits into a message.
+        let _ = record.data.emit_tsig_for_mac(&mut BinEncoder::new(&mut bytes), &record.name);
         bytes
     }
 
     /// The timers, which the MAC of later messages of an answer covers (RFC 8945 section 5.3.1).
-    fn timers(&self) -> [u8; 8] {
-        let mut timers = [0; 8];
-        timers[..6].copy_from_slice(&self.time.to_be_bytes()[2..]);
-        timers[6..].copy_from_slice(&self.fudge.to_be_bytes());
-        timers
+    fn timers(&self) -> Vec<u8> {
+        [&self.time.to_be_bytes()[2..], &self.fudge.to_be_bytes()].concat()
     }
 
     /// Appends the record to a message.
     fn push(&self, message: &mut Vec<u8>) {
-        if message.len() < HEADER {
-            return;
+        if message.len() >= HEADER
+            && let Some(record) = convert::uncompressed(&self.in_hickory())
+        {
+            message.extend_from_slice(&record);
+            wire::count_additional(message, 1);
         }
-        let data = self.algorithm.len() + 16 + self.mac.len() + self.other.len();
-        message.extend_from_slice(&self.key);
-        message.extend_from_slice(&RecordType::TSIG.0.to_be_bytes());
-        message.extend_from_slice(&ANY.to_be_bytes());
-        message.extend_from_slice(&[0; 4]);
-        message.extend_from_slice(&(data as u16).to_be_bytes());
-        message.extend_from_slice(&self.algorithm);
-        message.extend_from_slice(&self.timers());
-        message.extend_from_slice(&(self.mac.len() as u16).to_be_bytes());
-        message.extend_from_slice(&self.mac);
-        message.extend_from_slice(&self.id.to_be_bytes());
-        message.extend_from_slice(&self.error.to_be_bytes());
-        message.extend_from_slice(&(self.other.len() as u16).to_be_bytes());
-        message.extend_from_slice(&self.other);
-        let count = be16(message, ARCOUNT).saturating_add(1);
-        message[ARCOUNT..HEADER].copy_from_slice(&count.to_be_bytes());
     }
 }
 
@@ -365,15 +313,7 @@ impl Signed {
             return Err(Fault::Form);
         }
         // A forwarder may have changed the id.
-        let (id, rest) = (id.to_be_bytes(), self.message.get(2..).unwrap_or_default());
-        let expect = match asked {
-            [] => key.mac(&[&id, rest, &self.record.variables()]),
-            asked => {
-                let len = (asked.len() as u16).to_be_bytes();
-                key.mac(&[&len, asked, &id, rest, &self.record.variables()])
-            }
-        };
-        if !same(&expect[..mac.len().min(expect.len())], mac) {
+        if !key.verifies(&covered(asked, *id, &self.message, &self.record.variables()), mac) {
             return Err(Fault::BadSignature);
         }
         if time.abs_diff(now) > u64::from(*fudge) {
@@ -387,7 +327,27 @@ impl Signed {
 
     /// Whether the record names this key, whatever its algorithm.
     pub fn names(&self, key: &Key) -> bool {
-        self.record.key == key.name.wire()
+        self.record.key == key.name
+    }
+
+    /// The name of the key that the record claims.
+    pub(in crate::dns) fn key_name(&self) -> &Name {
+        &self.record.key
+    }
+
+    /// The algorithm of the record, if it is supported.
+    pub(in crate::dns) fn supported_algorithm(&self) -> Option<Algorithm> {
+        let row = Algorithm::ALL.iter().find(|(.., wire)| *wire == self.record.algorithm.wire());
+        row.map(|(algorithm, ..)| *algorithm)
+    }
+
+    /// The time of signing, in seconds since 1970.
+    pub(in crate::dns) fn time(&self) -> u64 {
+        self.record.time
+    }
+
+    pub(in crate::dns) fn mac(&self) -> &[u8] {
+        &self.record.mac
     }
 
     /// The key's name in the record.
@@ -408,7 +368,7 @@ impl Signed {
     /// Upper bound of the octets that the TSIG error adds to an answer.
     pub fn octets(&self) -> usize {
         let Record { key, algorithm, mac, .. } = &self.record;
-        key.len() + algorithm.len() + FIXED + mac.len().max(64) + 6
+        key.wire().len() + algorithm.wire().len() + FIXED + mac.len().max(64) + 6
     }
 
     /// Creates the signer of the answer.
@@ -419,26 +379,30 @@ impl Signed {
     /// Adds the TSIG error for the request's signature to the answer. The answer is signed if both sides have
     /// the key (RFC 8945 section 5.3.2).
     pub fn refuse(&self, fault: Fault, key: &Key, now: u64, message: &mut Vec<u8>) {
-        let (error, id) = (fault as u16, id(message));
-        let record = Record { error, id, ..self.record.clone() };
+        self.add_error(fault, Some(key), now, message);
+    }
+
+    /// Does the same as [`Signed::refuse`]. `key` is `None` if this server does not have the key.
+    pub(in crate::dns) fn add_error(
+        &self,
+        fault: Fault,
+        key: Option<&Key>,
+        now: u64,
+        message: &mut Vec<u8>,
+    ) {
+        let (error, id, (mac, other)) = (fault as u16, id(message), Default::default());
+        let mut record = Record { error, id, mac, other, ..self.record.clone() };
         match fault {
-            Fault::Form => {}
-            Fault::BadKey | Fault::BadSignature => {
-                Record { mac: Vec::new(), other: Vec::new(), ..record }.push(message);
-            }
-            Fault::BadTime | Fault::BadTruncation => {
-                let other = match fault {
-                    Fault::BadTime => now.to_be_bytes()[2..].to_vec(),
-                    _ => Vec::new(),
-                };
-                let time = if fault == Fault::BadTime { record.time } else { now };
-                let mut record = Record { other, time, ..record };
-                let len = (self.record.mac.len() as u16).to_be_bytes();
-                let parts = [&len, &self.record.mac[..], message, &record.variables()];
-                record.mac = key.mac(&parts);
-                record.push(message);
-            }
+            Fault::Form => return,
+            Fault::BadKey | Fault::BadSignature => return record.push(message),
+            // The client can check this response although its clock differs (RFC 8945 section 5.2.3).
+            Fault::BadTime => record.other = now.to_be_bytes()[2..].to_vec(),
+            Fault::BadTruncation => record.time = now,
         }
+        if let Some(key) = key {
+            record.mac = key.mac(&covered(&self.record.mac, id, message, &record.variables()));
+        }
+        record.push(message);
     }
 }
 
@@ -466,8 +430,8 @@ impl Signer {
     /// Signs the next message and returns its MAC.
     pub fn sign(&mut self, message: &mut Vec<u8>, now: u64) -> &[u8] {
         let mut record = Record {
-            key: self.key.name.wire().to_vec(),
-            algorithm: self.key.algorithm.row().1.to_vec(),
+            key: self.key.name.clone(),
+            algorithm: Name::from_wire(self.key.algorithm.row().1).unwrap_or_else(|_| Name::root()),
             time: now,
             fudge: TSIG_FUDGE.as_secs() as u16,
             mac: Vec::new(),
@@ -475,16 +439,44 @@ impl Signer {
             error: 0,
             other: Vec::new(),
         };
-        let len = (self.before.len() as u16).to_be_bytes();
-        let before: [&[u8]; 2] = match self.before.is_empty() {
-            true => [&[], &[]],
-            false => [&len, &self.before],
-        };
-        let rest = if self.is_first { record.variables() } else { record.timers().to_vec() };
-        record.mac = self.key.mac(&[before[0], before[1], message, &rest]);
+        let variables = if self.is_first { record.variables() } else { record.timers() };
+        record.mac = self.key.mac(&covered(&self.before, record.id, message, &variables));
         record.push(message);
         (self.before, self.is_first) = (record.mac, false);
         &self.before
+    }
+}
+
+/// How a response is signed.
+#[derive(Clone)]
+pub(in crate::dns) enum Signing {
+    None,
+    Signer(Signer),
+    /// The request's signature was invalid. The response carries a TSIG error.
+    Fault(Box<Signed>, Fault, Option<Arc<Key>>),
+}
+
+impl Signing {
+    /// Upper bound of the octets that signing adds to a response.
+    pub(in crate::dns) fn octets(&self) -> usize {
+        match self {
+            Signing::None => 0,
+            Signing::Signer(signer) => signer.octets(),
+            Signing::Fault(signed, ..) => signed.octets(),
+        }
+    }
+
+    /// Signs a response, or adds the TSIG error for the request's signature.
+    pub(in crate::dns) fn apply(&self, response: &mut Vec<u8>, now: u64) {
+        match self {
+            Signing::None => {}
+            Signing::Signer(signer) => {
+                signer.clone().sign(response, now);
+            }
+            Signing::Fault(signed, fault, key) => {
+                signed.add_error(*fault, key.as_deref(), now, response);
+            }
+        }
     }
 }
 

@@ -24,6 +24,7 @@ const DIG: [(Algorithm, &str); 3] = [
          00",
     ),
 ];
+const ARCOUNT: usize = 10;
 const THEN: u64 = 1_795_669_680;
 
 fn key(algorithm: Algorithm) -> Key {
@@ -121,8 +122,8 @@ fn key_name_pointers_must_not_loop() {
     let (_, bytes) = dig(0);
     let begin = bytes.len() - 79;
     let with_owner = |owner: &[u8]| [&bytes[..begin], owner, &bytes[begin + 8..]].concat();
-    assert_eq!(signed(&with_owner(&[0xc0, 12])).record.key, b"\x02ct\0");
-    assert_eq!(signed(&with_owner(b"\x01X\xc0\x0c")).record.key, b"\x01x\x02ct\0");
+    assert_eq!(signed(&with_owner(&[0xc0, 12])).record.key.wire(), b"\x02ct\0");
+    assert_eq!(signed(&with_owner(b"\x01X\xc0\x0c")).record.key.wire(), b"\x01x\x02ct\0");
     let here = begin as u8;
     for owner in [&[0xc0, here][..], &[0xc0, here + 2], &[1, b'x', 0xc0, here], &[0xff, 0xff]] {
         assert_eq!(take(&with_owner(owner)), Err(Malformed), "{owner:02x?}");
@@ -150,7 +151,7 @@ fn each_mac_covers_the_previous_one() {
     for answer in &answers[1..] {
         let Signed { message, record } = signed(answer);
         let len = (before.len() as u16).to_be_bytes();
-        assert_eq!(record.mac, key.mac(&[&len, &before, &message, &record.timers()]));
+        assert_eq!(record.mac, key.mac(&[&len[..], &before, &message, &record.timers()].concat()));
         before = record.mac;
     }
 }
