@@ -26,10 +26,11 @@ use crate::{
         report::Status,
         server::{self, Session},
     },
-    dns::{Cookies, Encrypted, Listeners, Places, Service, Upstream},
+    dns::{Cookies, Encrypted, Listeners, Places, Service, Upstream, updates::UpdateService},
     http::Dyndns,
     limits::DNS_CERTIFICATE_LOOK,
     network::{NetworkError, relay::RelayLimits},
+    store::{disk::RealDisk, signature_times::SignatureTimes},
     sync::Book,
     system,
     time::date,
@@ -257,6 +258,7 @@ pub(crate) fn serve_with(
             .with_cookies(Cookies::new(system::random(), system::now))
             .with_access(config.access.clone())
             .with_transfers(config.transfers.notifier.transfers.clone())
+            .with_updates(UpdateService::new(updates.clone(), signature_times(node)?, system::now))
             .with_witness(daemon.witness.clone());
         let service = match may_fetch {
             true => service.with_fetch(started_peers.clone()),
@@ -331,6 +333,19 @@ pub(crate) fn serve_with(
         node.keep_images();
     }
     served
+}
+
+/// The times of the newest signed updates. Signatures up to these times count as replays (U3), so after a restart within
+/// the second of an update this waits for the next second.
+fn signature_times(node: &Node) -> anyhow::Result<SignatureTimes> {
+    let times = SignatureTimes::open(Arc::new(RealDisk), node.data_dir()).with_context(|| {
+        format!("cannot open the file update-times in {}", node.data_dir().display())
+    })?;
+    let now = system::milliseconds();
+    if times.at_start().iter().any(|mark| mark.time == now / 1000) {
+        system::pause(Duration::from_millis(1000 - now % 1000));
+    }
+    Ok(times)
 }
 
 /// Loads the logs of pages that are served from their images.

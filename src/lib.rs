@@ -107,6 +107,7 @@
 //! | W4 | `web::service`, `network::service`, `node::services`, `peers::services`, `daemon::services` | built |
 //! | U1 | `node::name_keys`, `node::follower`, `node::addresses`, `node::retention::subpages`, `peers::subpages`, `daemon::api::names` | built |
 //! | U2 | `update`, `update::evaluate`, `update::credential`, `node::updater`, `http::dyndns` | built |
+//! | U3 | `dns::service::signed`, `dns::updates`, `dns::updates::replays`, `store::signature_times` | built |
 
 // Here and not in Cargo.toml: the helpers of integration tests may unwrap.
 #![warn(clippy::unwrap_used)]

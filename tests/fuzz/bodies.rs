@@ -349,7 +349,8 @@ pub fn dns_respond(bytes: &[u8]) {
     }
 }
 
-/// A signature can be removed and made again, and every signed request gets well-formed answers.
+/// A signature can be removed and made again, and every signed request gets well-formed answers. A signed update is
+/// read completely before the transfer key is refused, so this also reaches the parser of updates.
 pub fn signed_request(bytes: &[u8]) {
     let name = Name::parse("mirror").unwrap();
     let key = Key::new(name, Algorithm::Sha256, &[5; 32]).unwrap();

@@ -103,7 +103,7 @@ pub fn seeds(target: &str) -> Vec<Vec<u8>> {
     }
 }
 
-/// Requests of secondaries, signed and unsigned: for the SOA, the page, and its changes.
+/// Requests of secondaries, signed and unsigned: for the SOA, the page, and its changes. The last is an update.
 fn signed_requests() -> Vec<Vec<u8>> {
     let soa = djdns::page::apex::soa_rdata(1);
     let changes = [&[0xc0, 12, 0, 6, 0, 1, 0, 0, 0, 0, 0, soa.len() as u8][..], &soa].concat();
@@ -111,7 +111,15 @@ fn signed_requests() -> Vec<Vec<u8>> {
         let counts = [0, 7, 0, 0, 0, 1, 0, 0, 0, u8::from(!rest.is_empty()), 0, 0];
         [&counts[..], b"\x02ct\0\0", &[qtype, 0, 1], rest].concat()
     };
-    let plain = [ask(6, &[]), ask(1, &[]), ask(252, &[]), ask(251, &changes)];
+    let update: [&[u8]; 5] = [
+        b"\0\x07\x28\0\0\x01\0\x01\0\x03\0\0\x02ct\0\0\x06\0\x01",
+        // The name is in use. Then a record set is deleted, a record is added, and one is deleted.
+        b"\xc0\x0c\0\xff\0\xff\0\0\0\0\0\0",
+        b"\x01a\xc0\x0c\0\x01\0\xff\0\0\0\0\0\0",
+        b"\xc0\x0c\0\x0f\0\x01\0\0\0\x3c\0\x06\0\x0a\x01m\xc0\x0c",
+        b"\xc0\x0c\0\x10\0\xfe\0\0\0\0\0\x02\x01x",
+    ];
+    let plain = [ask(6, &[]), ask(1, &[]), ask(252, &[]), ask(251, &changes), update.concat()];
     let name = Name::parse("mirror").unwrap();
     let key = Key::new(name, Algorithm::Sha256, &[5; 32]).unwrap();
     let sign = |request: &Vec<u8>| {

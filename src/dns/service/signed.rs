@@ -215,3 +215,6 @@ fn serial(request: &Request) -> Option<u32> {
         _ => None,
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -358,3 +358,23 @@ fn only_well_known_types_are_compressed() {
     assert!(has(b"\x00\x0f\0\x01\0\x02\0\x03\x02ns\x01x\x02ct\0"), "{message:02x?}");
     assert!(has(b"\x00\x02\xc0\x0c"), "{message:02x?}");
 }
+
+/// U3 refuses: records outside its grant, in a transfer with a credential.
+#[test]
+fn a_credential_gets_only_the_granted_records() {
+    let transfers = transfers();
+    let lines = ["@ 60 A 192.0.2.1", "a 60 A 192.0.2.2", "a 60 TXT x", "b.a 60 A 192.0.2.3"];
+    put(&transfers, "ct", 1, &lines);
+    let request = signed(request("ct", RecordType::AXFR, None), key(), NOW);
+    let Handled::Transfer(transfer) = handle(&transfers, &request, CLIENT) else {
+        panic!("it is allowed");
+    };
+    let [id, zone, name] = ["router", "ct", "a.ct"].map(|name| Name::parse(name).unwrap());
+    let (secret, types) = (Vec::new().into(), vec![RecordType::A]);
+    let credential = Credential { id, secret, page: Id::ZERO, zone, name, types, created: NOW };
+    let mut found = records(&mut transfer.limited_to(Arc::new(credential)));
+    found.sort();
+    let soa = soa("ct.", 1);
+    let granted = ["a.ct. 60 A 192.0.2.2", "b.a.ct. 60 A 192.0.2.3"];
+    assert_eq!(found, [granted[0], granted[1], "ct. 3600 NS localhost.", &soa, &soa]);
+}
