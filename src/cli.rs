@@ -52,6 +52,7 @@ mod serve;
 mod share;
 mod shell;
 mod simulate;
+mod site;
 mod stats;
 mod status;
 mod system;
@@ -142,6 +143,7 @@ enum Command {
     Request(request::Request),
     Requests(requests::Requests),
     Name(name::NameCommand),
+    Site(site::SiteCommand),
     #[command(visible_alias = "music")]
     Track(music::Track),
     Share(share::Share),
@@ -285,6 +287,7 @@ impl Command {
             Command::Request(command) => command.run(context),
             Command::Requests(command) => command.run(context),
             Command::Name(command) => command.run(context),
+            Command::Site(command) => command.run(context),
             Command::Track(command) => command.run(context),
             Command::Share(command) => command.run(context),
             Command::Unshare(command) => command.run(context),

@@ -97,6 +97,7 @@ mod services;
 pub(crate) mod session;
 mod sign_options;
 pub(crate) mod signing;
+mod sites;
 mod status;
 pub(crate) mod system;
 pub(crate) mod text;
@@ -173,6 +174,7 @@ pub use monitoring::{Log, LogLevel, LogLine, Stats};
 pub use names::{Claim, ClaimOptions, ClaimedName, Release, ReleaseOptions};
 pub use peers::{Connected, Peer, Peers};
 pub use services::{PipeReader, PipeWriter, ShareChange, ShareOptions, SharedService};
+pub use sites::{LeftOut, LeftOutReason, PublishOptions, PublishedSite, Site, SiteList};
 pub use status::Status;
 pub use system::{
     NameserverOptions, SystemChange, SystemOptions, SystemPlan,

@@ -31,6 +31,7 @@ pub(crate) mod relay;
 pub mod resolv_conf;
 pub mod resolved_conf;
 pub mod settings;
+pub(crate) mod sites;
 pub mod size;
 pub mod system_dns;
 pub(crate) mod time_servers;
@@ -238,12 +239,20 @@ impl Config {
                 peers.remove(name);
             }
         }
+        if let Some(DeValue::Table(content)) =
+            table.get_mut().get_mut("content").map(Spanned::get_mut)
+        {
+            for name in sites::NAMES {
+                content.remove(name);
+            }
+        }
         for section in ["rules", "overrides"] {
             table.get_mut().remove(section);
         }
         let config = Config::deserialize(toml::Deserializer::from(table)).map_err(refused)?;
         PublicAddress::in_text(text).map_err(refused)?;
         relay::RelaySettings::parse(text).map_err(refused)?;
+        sites::SiteSettings::parse(text).map_err(refused)?;
         http_names::parse(text).map_err(refused)?;
         web::parse(text).map_err(refused)?;
         config.contradiction(&places).map_or(Ok(Config { rules, overrides, ..config }), fault)

@@ -29,6 +29,7 @@ pub mod server;
 pub(crate) mod services;
 pub(crate) mod shares;
 pub(crate) mod shell_word;
+pub(crate) mod sites;
 pub(crate) mod states;
 pub mod sync_status;
 

@@ -54,6 +54,7 @@ pub(crate) mod log_output;
 mod output_queue;
 mod secondaries;
 mod services;
+pub(crate) mod sites;
 pub mod sockets;
 pub(crate) mod systemd;
 mod unused_settings;
@@ -251,6 +252,7 @@ pub(crate) fn serve_with(
             started_peers.clone(),
         ));
         notes.into_iter().for_each(|note| daemon.note_door(note));
+        daemon.set_sites(sites::Sites::start(node, &started_peers));
         daemon.set_certificate(certificate.clone());
         daemon.set_mirrors(config.transfers.notifier.clone());
         let updates = UpdateQueue::start(node).context("starting the thread for updates")?;

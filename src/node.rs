@@ -85,6 +85,7 @@ pub(crate) mod seal_delay;
 mod seal_time;
 pub(crate) mod select;
 pub(crate) mod services;
+pub(crate) mod sites;
 pub(crate) mod state;
 pub(crate) mod submit;
 pub(crate) mod updater;
@@ -140,6 +141,7 @@ pub struct Node {
     pub wishes: FollowPolicies,
     /// Content that pages list.
     library: content::Library,
+    sites: sites::SiteState,
     announced: announced::Announced,
     /// Secrets for dynamic updates (U2).
     credentials: updater::credentials::Cached,
@@ -315,6 +317,7 @@ impl Node {
             secondaries: OnceLock::new(),
             wishes,
             library: content::Library::default(),
+            sites: sites::SiteState::default(),
             announced: announced::Announced::default(),
             credentials: updater::credentials::Cached::default(),
             name_keys: name_keys::Cached::default(),
@@ -511,6 +514,7 @@ impl Node {
     /// Puts a stored page into the state, in place of its older version.
     pub(crate) fn put(&self, state: &mut State, page: Governance) {
         state.directory.put(page.page().id(), page.page().name(), self.ticks());
+        self.sites().page_changed(page.page().id());
         let held = state.of(&page.page().id());
         if page.is_named(&self.key.public()) {
             held.next_seal = Some(0);

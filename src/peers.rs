@@ -70,6 +70,7 @@ mod retention;
 mod routes;
 pub(crate) mod services;
 pub mod sightings;
+mod site_parts;
 pub mod sockets;
 mod subpages;
 mod symmetric_router;
@@ -131,6 +132,7 @@ struct Shared {
     /// Peers that lied provably. Their connections are refused.
     liars: Mutex<BTreeSet<PublicKey>>,
     transfers: content::Transfers,
+    part_sources: site_parts::PartSources,
     abilities: ability::Abilities,
     introductions: introductions::Introductions,
     memberships: memberships::Memberships,
@@ -201,6 +203,7 @@ impl Peers {
             handed: ArcSwap::default(),
             liars: Mutex::default(),
             transfers: content::Transfers::default(),
+            part_sources: site_parts::PartSources::default(),
             abilities: ability::Abilities::default(),
             introductions: introductions::Introductions::default(),
             memberships: memberships::Memberships::default(),

@@ -1,4 +1,4 @@
-//! Chooses between singular and plural in messages.
+//! Writes counts and sizes in messages, in the singular or the plural.
 
 use std::fmt::Display;
 
@@ -10,6 +10,16 @@ pub(crate) fn agree<'a>(count: impl TryInto<u8>, singular: &'a str, plural: &'a 
 /// Formats a count with a noun that takes `s` in the plural: `1 page`, `2 pages`.
 pub(crate) fn counted<N: TryInto<u8> + Display + Copy>(count: N, noun: &str) -> String {
     format!("{count} {noun}{}", agree(count, "", "s"))
+}
+
+/// A number of bytes, in a unit that people can compare.
+pub(crate) fn size(bytes: u64) -> String {
+    match bytes {
+        bytes if bytes < 10 * 1024 => format!("{bytes} bytes"),
+        bytes if bytes < 10 * 1024 * 1024 => format!("{} KiB", bytes / 1024),
+        bytes if bytes < 10 << 30 => format!("{} MiB", bytes >> 20),
+        bytes => format!("{} GiB", bytes >> 30),
+    }
 }
 
 #[cfg(test)]

@@ -38,6 +38,7 @@ mod report;
 pub(crate) mod salvage;
 mod scan;
 pub(crate) mod signature_times;
+pub(crate) mod sites;
 mod state_files;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -24,7 +24,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
             "attestations",
         ],
     ),
-    ("Sites and services", &["share", "unshare", "pipe"]),
+    ("Sites and services", &["site", "share", "unshare", "pipe"]),
     ("Music and agents", &["track", "agent"]),
     ("Peers", &["peers", "connect", "beacon"]),
     ("This machine", &["config", "backup", "restore", "logs", "stats", "cache", "clock"]),

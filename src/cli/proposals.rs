@@ -369,6 +369,7 @@ pub fn diff_line(line: &str, style: Style) -> String {
     let paint = match line.bytes().next() {
         Some(b'-') => Paint::Bad,
         Some(b'+') => Paint::Good,
+        Some(b'~') => Paint::Notice,
         _ => Paint::Plain,
     };
     style.paint(paint, &clean(line))

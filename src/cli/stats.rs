@@ -9,6 +9,7 @@ use super::{
     output::{self, Paint, Style},
     table::{Table, number, text},
 };
+pub(super) use crate::plural::size;
 use crate::{
     client::Result,
     control::running::{
@@ -244,16 +245,6 @@ fn span(seconds: f64) -> String {
         s if s < 0.001 => format!("{:.0} µs", s * 1e6),
         s if s < 1.0 => format!("{:.1} ms", s * 1e3),
         s => format!("{s:.1} s"),
-    }
-}
-
-/// A number of bytes, in a unit that people can compare.
-pub fn size(bytes: u64) -> String {
-    match bytes {
-        bytes if bytes < 10 * 1024 => format!("{bytes} bytes"),
-        bytes if bytes < 10 * 1024 * 1024 => format!("{} KiB", bytes / 1024),
-        bytes if bytes < 10 << 30 => format!("{} MiB", bytes >> 20),
-        bytes => format!("{} GiB", bytes >> 30),
     }
 }
 

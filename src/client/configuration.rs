@@ -192,6 +192,12 @@ fn report(
         let size = size.filter(|size| size.0 > 0).map(|size| size_words(size.0));
         row(setting, size.into_iter().collect(), &origin(set.is_some()));
     }
+    for (name, bytes, is_set) in
+        config::sites::SiteSettings::load(config).unwrap_or_default().sizes()
+    {
+        let size = (bytes > 0).then(|| size_words(bytes));
+        row(&format!("content.{name}"), size.into_iter().collect(), &origin(is_set));
+    }
     let transfer = &config.transfer;
     let of_key = |text: Option<String>| text.into_iter().collect::<Vec<_>>();
     let key = of_key(transfer.key.as_ref().map(KeyName::called));

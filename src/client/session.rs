@@ -14,7 +14,7 @@ use super::{
     ui::{Progress, Silent, Ui},
 };
 use crate::{
-    config::{self, Config, paths},
+    config::{self, Config, paths, sites::SiteSettings},
     control::{
         client::{self, Client as Connection},
         request::{Answer, Failure, FailureKind, Request},
@@ -370,6 +370,7 @@ impl Client {
     fn direct(&self, node: &Arc<Node>) -> Link {
         if let Ok(config) = self.config() {
             node.library().set_max(config.content.bytes_max());
+            node.sites().set_settings(SiteSettings::load(&config).unwrap_or_default());
         }
         for notice in node.notices_beside_damage() {
             self.note(format!("note: {notice}"));

@@ -184,7 +184,11 @@ pub fn plain(message: &str, text: &str, line: usize) -> String {
                 &[&PEERS[..], &super::relay::NAMES].concat(),
                 "setting of [peers]",
             ),
-            Some("content") => unknown_among(unknown, &CONTENT, "setting of [content]"),
+            Some("content") => unknown_among(
+                unknown,
+                &[&CONTENT[..], &super::sites::NAMES].concat(),
+                "setting of [content]",
+            ),
             Some("transfer") => unknown_among(unknown, &TRANSFER, "setting of [transfer]"),
             _ => {
                 let all: Vec<&str> = SETTINGS.iter().chain(&SECTIONS).copied().collect();

@@ -10,6 +10,7 @@ use crate::{
     control::{
         names::DIFF_NOTE,
         report::{BatchChange, BatchReport, OperationReport, PetitionReport, Power, ROSTER},
+        sites::PREVIEW_LINE,
         states::{OperationState, state_text},
     },
     time::left,
@@ -214,7 +215,7 @@ pub fn signature(keys: &[OwnKey]) -> Markup {
     }
 }
 
-/// The removed and added records.
+/// The removed and added records, the changed files of a site, and the link to its preview.
 pub fn diff(lines: &[String]) -> Markup {
     let notes: Vec<&str> = lines.iter().filter_map(|line| line.strip_prefix(DIFF_NOTE)).collect();
     html! {
@@ -224,6 +225,11 @@ pub fn diff(lines: &[String]) -> Markup {
                     @match line.as_bytes().first() {
                         Some(b'-') => li .gone { span .sign aria-label="removed" { "−" } code { (plain(line[1..].trim_start())) } },
                         Some(b'+') => li .new { span .sign aria-label="added" { "+" } code { (plain(line[1..].trim_start())) } },
+                        Some(b'~') => li { span .sign aria-label="changed" { "~" } code { (plain(line[1..].trim_start())) } },
+                        _ if line.starts_with(PREVIEW_LINE) => li {
+                            span .sign {}
+                            a href=(line.rsplit(' ').next().unwrap_or_default()) target="_blank" rel="noopener noreferrer" { "Open a preview" }
+                        },
                         _ => li { span .sign {} code { (plain(line.trim_start())) } },
                     }
                 }

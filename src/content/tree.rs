@@ -128,6 +128,11 @@ pub fn length(size: u64, piece: u32) -> usize {
     size.saturating_sub(before).min(CONTENT_PIECE_BYTES as u64) as usize
 }
 
+/// The root of a content that has one piece.
+pub(crate) fn single_root(bytes: &[u8]) -> Id {
+    hash(bytes, true, None)
+}
+
 /// The hash of a piece. Goes on with the hash of the whole content as well, if that is given.
 fn hash(bytes: &[u8], single: bool, mut content: Option<&mut Running>) -> Id {
     let leaf = |block| match &mut content {

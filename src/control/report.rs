@@ -329,6 +329,7 @@ pub struct OperationReport {
     /// A summary in one line.
     pub change: String,
     /// The changed records. Lines start with `-` or `+`, and with two spaces for unchanged records.
+    /// The files of a site follow, where `~` marks a changed file.
     pub diff: Vec<String>,
     /// Some of the operations that cannot be sealed together with this one.
     pub excludes: Vec<Rival>,

@@ -169,6 +169,8 @@ pub enum Request {
     Https(HttpsRequest),
     /// A request about shared services.
     Service(ServiceRequest),
+    /// Publishes or lists sites.
+    Site(super::sites::SiteRequest),
 }
 
 /// The answer to a request.
@@ -285,6 +287,7 @@ pub enum Answer {
     Claims(Vec<super::names::ClaimReport>),
     Https(HttpsReport),
     Services(Vec<ShareReport>),
+    Site(super::sites::SiteAnswer),
 }
 
 /// The settings to change (see [`Request::Follow`]). `None` keeps a setting.

@@ -36,6 +36,7 @@ pub(crate) mod sealed_nodes;
 mod secrets;
 mod services;
 pub(crate) mod session;
+pub(crate) mod sites;
 pub(crate) mod stats;
 pub mod status;
 pub(crate) mod superseded;

@@ -14,7 +14,7 @@ use tokio::runtime::Handle;
 
 use super::{
     certificate::Certificate, log_buffer::LogBuffer, log_output, secondaries::Notifier,
-    unused_settings::UnusedSettings,
+    sites::Sites, unused_settings::UnusedSettings,
 };
 use super::{hours::Hours, https::Https};
 use crate::{
@@ -51,6 +51,7 @@ pub struct DaemonHandle {
     http: Mutex<Option<SocketAddr>>,
     /// The address for players.
     content: OnceLock<SocketAddr>,
+    sites: OnceLock<Arc<Sites>>,
     /// The address at which the gateway serves `NAME.localhost`.
     web: OnceLock<SocketAddr>,
     /// The gateway's ports 80 and 443.
@@ -113,6 +114,7 @@ impl DaemonHandle {
             dns,
             http: Mutex::default(),
             content: OnceLock::new(),
+            sites: OnceLock::new(),
             web: OnceLock::new(),
             https: OnceLock::new(),
             certificate: Mutex::default(),
@@ -139,6 +141,15 @@ impl DaemonHandle {
     /// The peers, also while they start.
     pub(crate) fn peers_handle(&self) -> &PeersHandle {
         &self.peers
+    }
+
+    pub(super) fn set_sites(&self, sites: Arc<Sites>) {
+        let _ = self.sites.set(sites);
+    }
+
+    /// The sites, which are set before any listener starts.
+    pub(crate) fn sites(&self) -> Option<&Arc<Sites>> {
+        self.sites.get()
     }
 
     /// The earlier name of `peers`.

@@ -30,6 +30,7 @@ use crate::{
         public_address::{PublicAddress, PublicAddressSetting},
         relay::RelaySettings,
         settings::{HOSTS_FILE, Settings},
+        sites::SiteSettings,
         time_servers,
         transfer::TransferError,
         watch::{self, Watch},
@@ -142,6 +143,7 @@ impl LiveConfig {
             node.publisher().await_hosts_file();
         }
         node.publisher().set_network_zones(&settings.network_zones);
+        node.sites().set_settings(SiteSettings::load(&config)?);
         let http_names = ProxyNames::default();
         http_names.set(http_names::load(&config)?);
         let transfers = TransferService::new(node);
@@ -184,6 +186,7 @@ impl LiveConfig {
         let config = Config::load(file.as_deref(), &|name| env::var_os(name))?;
         let public_address = PublicAddress::load(&config)?;
         let relay = RelaySettings::load(&config)?;
+        let sites = SiteSettings::load(&config)?;
         let http_names = http_names::load(&config)?;
         let mut state = self.state();
         let settings = self.read(&config);
@@ -226,6 +229,9 @@ impl LiveConfig {
             }
         }
         self.node.library().set_max(config.content.bytes_max());
+        if self.node.sites().set_settings(sites) {
+            reloaded.changed.push("the limits of sites");
+        }
         if let Some(peers) = self.running_peers() {
             peers.transfers().set_rates(config.content.rates());
             peers.set_relay_limits(relay.limits());

@@ -415,6 +415,13 @@ impl Proposal {
         self.base_time
     }
 
+    /// Whether its author withdrew their own vote, and no other participant approves.
+    pub(crate) fn is_taken_back(&self) -> bool {
+        let author = self.statement.author();
+        let mut own = self.cast().filter(|(voter, _)| **voter == author);
+        self.tally().approve == 0 && own.any(|(_, cast)| cast.choice == Choice::Withdraw)
+    }
+
     /// The ballots that count on it.
     pub fn cast(&self) -> impl Iterator<Item = (&PublicKey, &Cast)> {
         self.cast.iter()

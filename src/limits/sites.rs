@@ -34,16 +34,26 @@ pub(crate) const SITE_UNUSED_KEPT: Duration = Duration::from_secs(30 * 86_400);
 pub(crate) const SITE_VERSIONS_MAX: usize = 4096;
 /// Parts of one site that are fetched at a time (choice: fills 100 Mbit/s at a round trip of 80 ms).
 pub(crate) const SITE_FETCHES_PER_SITE: usize = 4;
-/// Parts that are fetched at a time for visitors (choice: browsers open six connections to a site).
+/// Parts that are fetched at a time for all sites (choice: browsers open six connections to a site).
 pub(crate) const SITE_FETCHES_MAX: usize = 16;
 /// How long a visitor waits for a peer that has a part (choice: two rounds of calls to hosts).
 pub(crate) const SITE_SOURCE_PATIENCE: Duration = Duration::from_secs(10);
 /// How long after a part its sender gets the next request without being asked what it has (choice: a few round trips).
 pub(crate) const SITE_SOURCE_FRESH: Duration = Duration::from_millis(500);
-/// How long a report about a proposal waits for the two indexes (choice: a list of proposals stays quick).
-pub(crate) const SITE_REVIEW_PATIENCE: Duration = Duration::from_secs(3);
-/// Changed files that a report lists (choice: the counts are always complete).
-pub(crate) const SITE_CHANGES_LISTED: usize = 1000;
+/// The pause before peers are asked again for a part that none of them had (choice: a host may be fetching it too).
+pub(crate) const SITE_SOURCE_RETRY: Duration = Duration::from_secs(1);
+/// Peers that are asked for a part at a time (choice: a few may be silent).
+pub(crate) const SITE_SOURCES_ASKED: usize = 8;
+/// Versions that a host fetches at a time (choice: half of [`SITE_FETCHES_MAX`] stays free for visitors).
+pub(crate) const SITE_VERSIONS_FETCHED: usize = 2;
+/// How long a report about proposals waits for missing indexes (choice: a list of proposals stays quick).
+pub(crate) const SITE_REVIEW_PATIENCE: Duration = Duration::from_secs(2);
+/// Proposals of one response whose files are compared (choice: each needs two indexes in memory).
+pub(crate) const SITE_REVIEWS_MAX: usize = 8;
+/// Changed files that the report of a proposal lists (choice: a few screens; the counts are always complete).
+pub(crate) const SITE_CHANGES_LISTED: usize = 100;
+/// Left-out files of each kind that a note names (choice: a line or two).
+pub(crate) const SITE_LEFT_OUT_NAMED: usize = 8;
 /// The shortest pause between two checks of which sites to keep (choice: votes often come in a row).
 pub(crate) const SITE_KEEPING_REST: Duration = Duration::from_millis(250);
 /// The longest pause before a host retries an incomplete site (choice: a new peer causes a retry too).

@@ -53,9 +53,10 @@ struct Listings {
     shelf: Arc<Shelf>,
 }
 
-/// The entries of a page with tracks or albums.
-struct Listing {
+/// The entries of a page that have records of some types.
+pub(super) struct Listing {
     name: Name,
+    types: &'static [RecordType],
     /// The sealed state to which [`Listing::sealed`] belongs.
     state: Trie,
     sealed: BTreeMap<Owner, RecordSets>,
@@ -64,19 +65,19 @@ struct Listing {
 }
 
 impl Listing {
-    fn new(name: &Name) -> Listing {
+    pub(super) fn new(name: &Name, types: &'static [RecordType]) -> Listing {
         let (state, sealed, soft) = Default::default();
-        Listing { name: name.clone(), state, sealed, soft }
+        Listing { name: name.clone(), types, state, sealed, soft }
     }
 
     /// Follows the page to its present state. Returns whether anything has changed.
-    fn update(&mut self, page: &Governance) -> bool {
+    pub(super) fn update(&mut self, page: &Governance) -> bool {
         let state = page.page().state();
         let mut has_changed = false;
         if state.root() != self.state.root() {
-            let sealed = &mut self.sealed;
+            let (sealed, types) = (&mut self.sealed, self.types);
             self.state.diff(state, &mut |difference| {
-                let listed = |value| Page::entry_with(value, &LISTED);
+                let listed = |value| Page::entry_with(value, types);
                 if let Some((owner, _)) = difference.left.and_then(listed) {
                     has_changed |= sealed.remove(&owner).is_some();
                 }
@@ -94,7 +95,7 @@ impl Listing {
         has_changed
     }
 
-    fn entries(&self) -> impl Iterator<Item = (&Name, &Owner, &RecordSets)> {
+    pub(super) fn entries(&self) -> impl Iterator<Item = (&Name, &Owner, &RecordSets)> {
         let sealed = self.sealed.iter().filter(|(owner, _)| !self.soft.contains_key(owner));
         sealed.chain(&self.soft).map(|(owner, sets)| (&self.name, owner, sets))
     }
@@ -171,7 +172,7 @@ impl<'a> ContentLibrary<'a> {
         known.retain(|id, _| pages.binary_search_by_key(id, |page| page.page().id()).is_ok());
         let mut has_changed = known.len() < before;
         for page in &pages {
-            let new = || Listing::new(page.page().name());
+            let new = || Listing::new(page.page().name(), &LISTED);
             has_changed |= known.entry(page.page().id()).or_insert_with(new).update(page);
         }
         if has_changed {

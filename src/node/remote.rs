@@ -379,6 +379,7 @@ impl Intake<'_> {
         held.attestations = attestations;
         held.governance = Some(page);
         self.node.freshness().keep_fresh(state, &id, self.node.now());
+        self.node.sites().page_changed(id);
         self.node.tell_change(&id);
     }
 

@@ -45,6 +45,7 @@ impl Retention<'_> {
         // A thread that holds one of the locks below may wait for the state.
         drop(state);
         self.node.tell_change(id);
+        self.node.sites().page_changed(*id);
         self.node.inboxes.forget(id);
         self.node.outboxes.forget(id);
         self.last_queried().forget(id);

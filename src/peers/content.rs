@@ -110,10 +110,9 @@ impl Transfers {
         self.download.store(download.unwrap_or(0), Ordering::Relaxed);
     }
 
-    /// Milliseconds until one more piece may be requested.
-    fn download_wait(&self, now: u64) -> u64 {
-        let Some(spacing) =
-            (CONTENT_PIECE_BYTES as u64 * 1000).checked_div(self.download.load(Ordering::Relaxed))
+    /// Milliseconds until this many more bytes may be requested.
+    pub(super) fn download_wait(&self, bytes: u64, now: u64) -> u64 {
+        let Some(spacing) = (bytes * 1000).checked_div(self.download.load(Ordering::Relaxed))
         else {
             return 0;
         };
@@ -380,7 +379,7 @@ impl Shared {
     }
 
     async fn fetch_piece(self: Arc<Self>, transfer: &Arc<Transfer>, ask: Ask, begun: u64) {
-        let wait = self.transfers.download_wait(system::ticks());
+        let wait = self.transfers.download_wait(CONTENT_PIECE_BYTES as u64, system::ticks());
         sleep(Duration::from_millis(wait)).await;
         let request = Request::Piece(PieceOf {
             root: transfer.track.root,
@@ -475,6 +474,10 @@ impl Shared {
         if let Some((_, held)) = self.node.library().store().ok()?.by_root(root) {
             return Some(Holding::of(&held.tree, &Pieces::all(count(held.tree.size())), hashes));
         }
+        if let Some(part) = self.node.sites().store().find(root) {
+            let tree = Tree::new(part.size.into(), vec![part.root])?;
+            return Some(Holding::of(&tree, &Pieces::all(1), hashes));
+        }
         let transfer = self.arriving(root)?;
         let partial = transfer.partial.get()?;
         Some(Holding::of(&partial.tree, &partial.pieces(), hashes))
@@ -482,13 +485,14 @@ impl Shared {
 
     fn pieces(&self, peer: &PublicKey, wanted: PieceOf) -> PieceAnswer {
         let PieceOf { root, piece, count } = wanted;
-        let bytes = CONTENT_PIECE_BYTES * count as usize;
+        let part = self.node.sites().store().find(&root).filter(|_| piece == 0);
+        let bytes = part.map_or(CONTENT_PIECE_BYTES * count as usize, |part| part.size as usize);
         if let Err(wait) = lock(&self.transfers.uploads).take(peer, bytes, system::ticks()) {
             return PieceAnswer::Later(wait);
         }
         let whole =
             self.node.library().store().ok().and_then(|store| store.pieces(&root, piece, count));
-        let bytes = whole.or_else(|| {
+        let bytes = whole.or_else(|| self.node.sites().read(&part?)).or_else(|| {
             let arriving = self.arriving(&root)?;
             let partial = arriving.partial.get()?;
             let parts = (piece..piece + count).map_while(|piece| partial.piece(piece));

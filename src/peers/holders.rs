@@ -80,13 +80,18 @@ impl Shared {
         called.len() > count && called.len() < BOOK_HEARD_MAX
     }
 
-    /// The hosts of the pages that list a content, and some peers that follow each of these pages.
+    /// The hosts of the pages that list a content or the manifest of a site, and some peers that follow each of these pages.
     fn hosts_of(&self, content: &Id) -> (Holders, Vec<(PublicKey, Id)>) {
         let shelf = self.node.library().shelf();
         let listed = shelf.all().iter().filter(|listed| listed.track.content == *content);
         let names: BTreeSet<_> = listed.map(|listed| &listed.page).collect();
         let mut pages = self.node.pages();
-        pages.retain(|held| names.contains(held.page().name()));
+        let mut sites = self.node.sites().listed();
+        sites.retain(|site| site.record.root == *content);
+        pages.retain(|held| {
+            names.contains(held.page().name())
+                || sites.iter().any(|site| site.page == held.page().id())
+        });
         let reports = self.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers());
         let (mut holders, mut sources) = (Vec::new(), Vec::new());
         for held in pages.iter().take(HOLDERS_SOURCES) {

@@ -23,6 +23,7 @@ use super::{
     lock::{Lock, LockError},
     page_of,
     report::{StoreError, failed},
+    sites::{self, SITES, VERSIONS},
 };
 use crate::{
     id::Id,
@@ -84,6 +85,10 @@ impl SavedFile {
             [NODE_KEY] => Part::Node,
             [name] if SETTINGS.contains(&name) => Part::Settings,
             [name] if SECRETS.contains(&name) => Part::Secret,
+            [SITES, VERSIONS] => Part::Settings,
+            [SITES, folder, part] if is_page(part) && part.get(..2) == Some(folder) => {
+                Part::Settings
+            }
             [PAGES, page, LOG] => Part::Log(page_of(page)?),
             [PAGES, page, "inbox" | "outbox", letter] if is_page(page) && is_page(letter) => {
                 Part::Petition
@@ -115,6 +120,7 @@ pub fn files(dir: &Path) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
             found.extend(letters.iter().map(|letter| format!("{PAGES}/{page}/{tray}/{letter}")));
         }
     }
+    found.extend(sites::published_files(dir));
     found.extend(SECRETS.map(str::to_owned));
     found.push(NODE_KEY.to_owned());
     let votes = names(&dir.join(VOTES))?;
@@ -297,7 +303,7 @@ impl Restored {
 /// What a data directory with data may have at its top. A restore moves `pages` last: they make it count as used.
 fn top_names() -> impl Iterator<Item = &'static str> {
     let files = SETTINGS.into_iter().chain(SECRETS).chain([NODE_KEY]);
-    files.chain([VOTES, RECALL, CONTENT, INDEX, PAGES])
+    files.chain([VOTES, RECALL, CONTENT, SITES, INDEX, PAGES])
 }
 
 /// Whether a data directory has pages, and nothing else but what each new one has.

@@ -7,12 +7,18 @@
 //! Each part is named by its hash, so versions share the parts that did not change. [`layout`] chooses the parts,
 //! [`changes`] compares two versions, and [`retention`] decides which versions a node keeps.
 
+pub(crate) mod changes;
+pub(crate) mod layout;
+pub(crate) mod retention;
+#[cfg(test)]
+pub(crate) mod tests;
+
 use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    content::tree::Digester,
+    content::tree::single_root,
     id::Id,
     limits::{
         SITE_BYTES_MAX, SITE_FILES_MAX, SITE_INDEX_BYTES_MAX, SITE_MANIFEST_BYTES_MAX,
@@ -72,12 +78,8 @@ pub(crate) struct Part {
 impl Part {
     /// The part with these bytes. `None` if there are no bytes, or more than a piece has.
     pub(crate) fn of(bytes: &[u8]) -> Option<Part> {
-        if bytes.len() > SITE_MANIFEST_BYTES_MAX {
-            return None;
-        }
-        let mut digester = Digester::default();
-        digester.update(bytes);
-        Some(Part { root: digester.finish()?.tree.root(), size: bytes.len() as u32 })
+        let fits = (1..=SITE_MANIFEST_BYTES_MAX).contains(&bytes.len());
+        fits.then(|| Part { root: single_root(bytes), size: bytes.len() as u32 })
     }
 
     /// The manifest of a version.

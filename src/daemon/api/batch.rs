@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use super::{open_already::is_taken_back, operations, quorum::Seats};
+use super::{operations, quorum::Seats};
 use crate::{
     control::report::{BatchChange, BatchReport, OperationReport, Power},
     governance::{Governance, Proposal, statement::Statement, tally::Tally},
@@ -28,7 +28,7 @@ pub fn of(
     let closed: Vec<Statement> = closed.filter_map(|(id, _)| statement(node, page, id)).collect();
     for batch in open(page).chain(&closed) {
         let Some(ids) = batch.as_batch().map(|batch| &batch.operations) else { continue };
-        let is_open = |id| page.proposal(id).is_some_and(|proposal| !is_taken_back(proposal));
+        let is_open = |id| page.proposal(id).is_some_and(|proposal| !proposal.is_taken_back());
         if all || ids.iter().any(is_open) {
             reports.push(report(node, page, seats, batch, ids));
             batched.insert(batch.id());

@@ -1,6 +1,6 @@
 //! The responses to `djdns name`, and what the status says about names and addresses (U1).
 
-use super::{Api, open_already::is_taken_back};
+use super::Api;
 use crate::{
     control::{
         names::{ClaimReport, ClaimState, FollowedName, NameRequest, Scope},
@@ -219,7 +219,7 @@ fn report(node: &Node, key: &NameKey) -> ClaimReport {
     });
     let proposal = parent.as_ref().and_then(|parent| {
         let mut all = parent.proposals().filter(|one| one.sets().is_some_and(links));
-        let open = all.find(|one| matches!(parent.state(one), State::Open) && !is_taken_back(one));
+        let open = all.find(|one| matches!(parent.state(one), State::Open) && !one.is_taken_back());
         Some(open?.statement().id())
     });
     let state = match () {

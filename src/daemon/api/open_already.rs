@@ -1,4 +1,4 @@
-//! Finds open operations that propose the same as new ones would, and operations that their author withdrew.
+//! Finds open operations that propose the same as new ones would.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -6,7 +6,6 @@ use crate::{
     control::effect::{OpenAlready, fingerprint},
     governance::{
         Governance, Proposal, State,
-        ballot::Choice,
         operation::{Change, RosterChange},
         statement::Statement,
     },
@@ -37,11 +36,4 @@ fn may_stand_for_another(page: &Governance, proposal: &Proposal) -> bool {
         matches!(change, Change::SetRoster(set) if matches!(set.change, RosterChange::Add(_)));
     let is_newest = || change.parent() == page.version(&change.register());
     matches!(page.state(proposal), State::Open | State::Passed) && (is_addition || is_newest())
-}
-
-/// Whether the author of an open operation withdrew their own vote, and no other participant approves.
-pub fn is_taken_back(proposal: &Proposal) -> bool {
-    let author = proposal.statement().author();
-    let mut own = proposal.cast().filter(|(voter, _)| **voter == author);
-    proposal.tally().approve == 0 && own.any(|(_, cast)| cast.choice == Choice::Withdraw)
 }

@@ -2,7 +2,6 @@
 
 use super::{
     Api, batch,
-    open_already::is_taken_back,
     quorum::{Attendance, Seats},
     undone,
 };
@@ -50,7 +49,7 @@ pub fn proposals(api: Api<'_>, page: &Governance, all: bool, after: usize) -> An
         matches!(state, State::Open | State::Ratified | State::Passed | State::Waiting)
     };
     let alone = page.proposals().filter(|p| !batched.contains(&p.statement().id()));
-    let alone = alone.filter(|proposal| all || !is_taken_back(proposal));
+    let alone = alone.filter(|proposal| all || !proposal.is_taken_back());
     let (mut open, lost): (Vec<&Proposal>, Vec<&Proposal>) = alone.partition(concerns);
     open.extend(lost);
     let closed = page.closed().filter(|(id, _)| all && !batched.contains(*id));
@@ -157,7 +156,7 @@ pub fn state_word(page: &Governance, id: &Id) -> Option<String> {
 /// The state of an operation that has not ended, as one word.
 fn open_word(proposal: &Proposal, state: &State) -> &'static str {
     match state {
-        State::Open if is_taken_back(proposal) => "withdrawn",
+        State::Open if proposal.is_taken_back() => "withdrawn",
         state => state.word(),
     }
 }
@@ -230,7 +229,7 @@ pub fn unsealed(node: &Node, page: &Governance) -> Option<String> {
 pub fn operation(page: &Governance, seats: &Seats, proposal: &Proposal) -> OperationReport {
     let state = page.state(proposal);
     let Awaited { named, more } = match state {
-        State::Open if !is_taken_back(proposal) => awaited(page, proposal),
+        State::Open if !proposal.is_taken_back() => awaited(page, proposal),
         _ => Awaited::default(),
     };
     let waits_for_a_seal = matches!(state, State::Ratified | State::Passed);
@@ -352,7 +351,7 @@ fn rivals_of(page: &Governance, proposal: &Proposal, state: &State) -> Vec<Rival
     let may_count = |other: &&Proposal| {
         let state = page.state(other);
         matches!(state, State::Open | State::Ratified | State::Passed | State::Outvoted(_))
-            && !is_taken_back(other)
+            && !other.is_taken_back()
     };
     let rival = |other: &Proposal| Rival {
         id: other.statement().id().to_string(),
@@ -424,7 +423,7 @@ pub fn word(choice: Choice) -> &'static str {
 fn reason(page: &Governance, seats: &Seats, proposal: &Proposal, state: &State) -> String {
     let is_sealable = seats.are_enough();
     match state {
-        State::Open if is_taken_back(proposal) => {
+        State::Open if proposal.is_taken_back() => {
             "its author withdrew it. It reopens as soon as a participant approves it".to_owned()
         }
         State::Open => missing(page, proposal),
@@ -537,7 +536,7 @@ fn fewest(powers: &[u32], tally: Tally, suffices: impl Fn(&Tally) -> bool) -> Vo
 
 /// The least number of further votes for an open operation, if it is known.
 pub(super) fn least_votes(page: &Governance, proposal: &Proposal) -> Option<usize> {
-    let is_open = matches!(page.state(proposal), State::Open) && !is_taken_back(proposal);
+    let is_open = matches!(page.state(proposal), State::Open) && !proposal.is_taken_back();
     is_open.then(|| votes_needed(page, proposal).least()).flatten()
 }
 

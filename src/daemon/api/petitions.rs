@@ -5,9 +5,7 @@
 use std::cmp::Reverse;
 
 use super::{
-    Api, batch,
-    open_already::is_taken_back,
-    operations,
+    Api, batch, operations,
     quorum::{Attendance, Seats},
     removed, status, superseded,
 };
@@ -250,7 +248,7 @@ impl Api<'_> {
 fn awaits(page: &Governance, proposal: &Proposal, key: &PublicKey) -> bool {
     let mut cast = proposal.cast().filter(|(_, cast)| cast.choice != Choice::Withdraw);
     page.state(proposal) == State::Open
-        && !is_taken_back(proposal)
+        && !proposal.is_taken_back()
         && !cast.any(|(voter, _)| voter == key)
 }
 

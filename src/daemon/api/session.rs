@@ -75,7 +75,7 @@ impl Session for NodeSession {
         let api = Api { node: &node, daemon: daemon.as_deref() };
         // Answers must cover whole pages, so the session waits for their logs.
         node.wait_until_loaded();
-        Ok(match request {
+        let answer = match request {
             Request::Status => Answer::Status(api.status()),
             Request::ConfirmClock => {
                 node.clock().confirm()?;
@@ -226,7 +226,9 @@ impl Session for NodeSession {
             Request::Field { page } => {
                 Answer::Field(attestations::report(api, &node.select(&page)?))
             }
-        })
+            Request::Site(request) => Answer::Site(super::sites::handle(api, request)?),
+        };
+        Ok(super::sites::with_changed_files(api, answer))
     }
 }
 

@@ -3,9 +3,7 @@
 use std::cmp::Reverse;
 
 use super::{
-    Api, attestations, beacon, clock, history, lost_nodes,
-    open_already::is_taken_back,
-    operations,
+    Api, attestations, beacon, clock, history, lost_nodes, operations,
     quorum::{Attendance, Seats},
 };
 pub use crate::control::attention::{QUERY_LOG_IS_ON, in_words};
@@ -465,7 +463,7 @@ fn waiting(node: &Node, pages: &[&Governance], attendance: &Attendance) -> Waiti
     let mut waiting = WaitingItems::default();
     for page in pages.iter().filter(|page| !page.page().is_demonstration()) {
         let seats = Seats::of(page, attendance);
-        let is_open = |one: &&Proposal| page.state(one) == State::Open && !is_taken_back(one);
+        let is_open = |one: &&Proposal| page.state(one) == State::Open && !one.is_taken_back();
         let open = page.proposals().filter(is_open);
         let open: Vec<&Proposal> = open.collect();
         let name = node.name_sources().selector(page.page());
@@ -539,7 +537,7 @@ fn seal_under_way(page: &Governance, attendance: &Attendance) -> Option<String> 
 
 /// The number of open operations (G10), as in `djdns proposals`.
 fn open_operations(page: &Governance) -> usize {
-    page.proposals().filter(|proposal| !is_taken_back(proposal)).count()
+    page.proposals().filter(|proposal| !proposal.is_taken_back()).count()
 }
 
 #[doc(hidden)]

@@ -1,0 +1,92 @@
+//! The settings of `[content]` that limit the disk space of sites (W1).
+//!
+//! They are read separately from [`Config`], whose fields are part of the library's released interface.
+
+use serde::Deserialize;
+
+use super::{Config, ConfigError, file, line, size::Size};
+use crate::limits::{SITE_HOST_BYTES, SITE_STORE_BYTES};
+
+/// The names of these settings.
+pub(super) const NAMES: [&str; 2] = ["sites-max-size", "sites-host-size"];
+
+/// The settings, as far as they are written.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) struct SiteSettings {
+    sites_max_size: Option<Size>,
+    sites_host_size: Option<Size>,
+}
+
+#[derive(Deserialize)]
+struct File {
+    #[serde(default)]
+    content: SiteSettings,
+}
+
+impl SiteSettings {
+    /// Reads the settings from the file of a configuration.
+    pub(crate) fn load(config: &Config) -> Result<SiteSettings, ConfigError> {
+        let Some(path) = &config.file else { return Ok(SiteSettings::default()) };
+        let text =
+            file::read_text(path).map_err(|error| ConfigError::Unreadable(path.clone(), error))?;
+        SiteSettings::parse(&text).map_err(|error| ConfigError::Wrong {
+            file: path.clone(),
+            line: line(&text, error.span().map_or(0, |span| span.start)),
+            message: error.message().to_owned(),
+        })
+    }
+
+    pub(super) fn parse(text: &str) -> Result<SiteSettings, toml::de::Error> {
+        toml::from_str::<File>(text).map(|file| file.content)
+    }
+
+    /// Each limit: its name, its value or 0 for none, and whether it is written.
+    pub(crate) fn sizes(&self) -> [(&'static str, u64, bool); 2] {
+        let row = |at: usize, set: Option<Size>, default| {
+            (NAMES[at], set.map_or(default, |size| size.0), set.is_some())
+        };
+        [
+            row(0, self.sites_max_size, SITE_STORE_BYTES),
+            row(1, self.sites_host_size, SITE_HOST_BYTES),
+        ]
+    }
+
+    /// Disk space for all sites.
+    pub(crate) fn bytes_max(&self) -> u64 {
+        self.limit(0)
+    }
+
+    /// Bytes of one page's sites that a host fetches in advance.
+    pub(crate) fn host_bytes_max(&self) -> u64 {
+        self.limit(1)
+    }
+
+    fn limit(&self, at: usize) -> u64 {
+        match self.sizes()[at].1 {
+            0 => u64::MAX,
+            bytes => bytes,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::EXAMPLE;
+
+    #[test]
+    fn the_limits_of_sites_are_settings_of_content() {
+        let limits = |text: &str| {
+            Config::parse(text).unwrap();
+            let settings = SiteSettings::parse(text).unwrap();
+            (settings.bytes_max(), settings.host_bytes_max())
+        };
+        assert_eq!(limits(EXAMPLE), limits(""));
+        let set = "[content]\nsites-max-size = \"none\"\nsites-host-size = \"1K\"";
+        assert_eq!(limits(set), (u64::MAX, 1024));
+        let (line, message) = Config::parse("[content]\nsites-host-siz = \"1K\"").unwrap_err();
+        assert!(line == 2 && message.contains("sites-host-size"), "{message}");
+        assert!(Config::parse("[content]\nsites-max-size = \"big\"").is_err());
+    }
+}

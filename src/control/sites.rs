@@ -1,0 +1,83 @@
+//! Requests about sites, and their responses: plain data with stable field names (W1).
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    id::Id,
+    page::{
+        entry::{Rdata, RecordSet},
+        name::{Name, Owner},
+    },
+};
+
+/// How the line with the address of a preview begins in a proposal's diff. No record's line begins so.
+pub(crate) const PREVIEW_LINE: &str = "  preview: http://";
+
+/// A request about sites.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum SiteRequest {
+    /// The page and the records of a name.
+    Locate(Name),
+    /// Begins to store a version for a name. `record` is the data of its SITE record.
+    Begin { page: Id, owner: Owner, record: Rdata, manifest: Rdata },
+    /// A part that was reported missing.
+    Part(Rdata),
+    /// The served and the proposed sites.
+    List,
+}
+
+/// The response to a request about sites.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum SiteAnswer {
+    Located(SitePlace),
+    /// The roots of the parts that the node needs.
+    Missing(Vec<Id>),
+    Stored,
+    List(SitesReport),
+}
+
+/// Where a name is.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SitePlace {
+    pub page: Id,
+    /// The page as commands name it.
+    pub selector: String,
+    pub owner: Owner,
+    /// The ratified records of the name.
+    pub sets: Vec<RecordSet>,
+    /// Bytes of a page's sites that this node fetches in advance.
+    pub host_bytes_max: u64,
+}
+
+/// The sites of all pages, also in `site list --json`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SitesReport {
+    pub sites: Vec<SiteRow>,
+    /// The number of sites that are not listed.
+    pub more: usize,
+    /// The disk space of all sites, including previous versions.
+    pub stored_bytes: u64,
+    /// The limit of that space, if there is one.
+    pub max_bytes: Option<u64>,
+}
+
+/// A served or a proposed version of a site.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SiteRow {
+    pub name: String,
+    pub page: String,
+    /// The root of the manifest.
+    pub version: String,
+    pub files: u32,
+    pub bytes: u64,
+    /// The id of the open proposal; none if the version is served.
+    pub proposal: Option<String>,
+    /// Bytes of the files that are on this machine.
+    pub stored_bytes: u64,
+    /// `complete`, `fetching`, `on demand`, `too large` (for `sites-host-size`) or `invalid`.
+    pub copy: String,
+    /// Why the version is invalid.
+    pub error: Option<String>,
+    /// The address of the site or of its preview; none if the gateway is off.
+    pub url: Option<String>,
+}

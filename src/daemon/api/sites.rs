@@ -1,0 +1,293 @@
+//! Responds to requests about sites, and adds the changed files to reports of proposals (W1).
+
+use std::sync::{Arc, mpsc};
+
+use futures_util::future::{OptionFuture, join, join_all};
+use tokio::time::timeout;
+
+use super::{Api, operations::at_version};
+use crate::{
+    control::{
+        report::{BatchReport, OperationReport},
+        request::{Answer, Failure},
+        sites::{SiteAnswer, SitePlace, SiteRequest, SiteRow, SitesReport},
+    },
+    daemon::{
+        handle::DaemonHandle,
+        sites::{OpenSite, SiteError, Sites},
+    },
+    governance::{Governance, State, operation::Change},
+    id::Id,
+    limits::{SITE_CHANGES_LISTED, SITE_REVIEW_PATIENCE, SITE_REVIEWS_MAX, SITE_VERSIONS_MAX},
+    node::{Node, select::locate, sites::site_of},
+    page::{
+        name::{Name, Owner},
+        rdata::SiteRecord,
+        record::RecordType,
+    },
+    plural::{counted, size},
+    web::{
+        host,
+        site::{
+            Index, Part,
+            changes::{self, ChangeKind, FileChange},
+            retention::{self, Listed},
+        },
+    },
+};
+
+/// Responds to a request.
+pub(crate) fn handle(api: Api<'_>, request: SiteRequest) -> Result<SiteAnswer, Failure> {
+    let sites = api.node.sites();
+    Ok(match request {
+        SiteRequest::Locate(name) => SiteAnswer::Located(place(api.node, &name)?),
+        SiteRequest::Begin { page, owner, record, manifest } => {
+            let record = SiteRecord::read(&record.0)
+                .ok_or_else(|| Failure::refused("the SITE record is malformed"))?;
+            SiteAnswer::Missing(sites.begin_version(page, owner, record, &manifest.0)?)
+        }
+        SiteRequest::Part(bytes) => {
+            sites.add_part(&bytes.0)?;
+            SiteAnswer::Stored
+        }
+        SiteRequest::List => SiteAnswer::List(report(api)),
+    })
+}
+
+/// The page that is authoritative for a name.
+fn place(node: &Node, name: &Name) -> Result<SitePlace, Failure> {
+    let (page, owner) = locate(node, &node.view().load(), name).ok_or_else(|| {
+        Failure::not_found(format!(
+            "no page on this machine has the name {name}\n`djdns page list` shows the pages"
+        ))
+    })?;
+    for above in std::iter::successors(Some(owner.clone()), Owner::parent) {
+        let (sets, _) = page.ratified(&above);
+        let at = above.at(page.page().name()).map_err(Failure::refused)?;
+        if sets.page_link().is_some() {
+            return Err(Failure::not_found(format!(
+                "{name} belongs to the page {at}, which is not on this machine\n\
+                 `djdns resolve {name}` fetches the page from peers"
+            )));
+        }
+        let is_delegated = !above.is_apex() && sets.get(RecordType::NS).is_some();
+        if is_delegated || above != owner && sets.get(RecordType::DNAME).is_some() {
+            return Err(Failure::refused(format!(
+                "{name} cannot have a site, because an NS or DNAME record at {at} hides it"
+            )));
+        }
+    }
+    Ok(SitePlace {
+        page: page.page().id(),
+        selector: node.name_sources().selector(page.page()),
+        sets: page.ratified(&owner).0.into_vec(),
+        owner,
+        host_bytes_max: node.sites().settings().host_bytes_max(),
+    })
+}
+
+fn report(api: Api<'_>) -> SitesReport {
+    let library = api.node.sites();
+    let (listed, settings) = (library.listed(), library.settings());
+    let hosted = retention::to_fetch(&listed, settings.host_bytes_max());
+    let rows = listed.iter().take(SITE_VERSIONS_MAX).filter_map(|one| row(api, one, &hosted));
+    let mut sites: Vec<SiteRow> = rows.collect();
+    sites.sort_by(|one, other| (&one.name, &one.proposal).cmp(&(&other.name, &other.proposal)));
+    SitesReport {
+        sites,
+        more: listed.len().saturating_sub(SITE_VERSIONS_MAX),
+        stored_bytes: library.store().bytes(),
+        max_bytes: Some(settings.bytes_max()).filter(|max| *max < u64::MAX),
+    }
+}
+
+fn row(api: Api<'_>, listed: &Listed, hosted: &[SiteRecord]) -> Option<SiteRow> {
+    let Listed { page, owner, record, proposal, is_hosted } = listed;
+    let page = api.node.page(page)?.page().name().clone();
+    let name = owner.at(&page).ok()?;
+    let store = api.node.sites().store();
+    let manifest = store.manifest(record);
+    let stored = manifest.iter().flat_map(|one| &one.data).filter(|part| store.has(part));
+    let sites = api.daemon.and_then(DaemonHandle::sites);
+    let error = Part::manifest(record).err().or_else(|| sites?.refusal(record));
+    let copy = match &manifest {
+        _ if error.is_some() => "invalid",
+        Some(manifest) if manifest.parts().all(|part| store.has(part)) => "complete",
+        _ if hosted.contains(record) => "fetching",
+        _ if *is_hosted => "too large",
+        _ => "on demand",
+    };
+    let url = match proposal {
+        Some(_) => preview_url(api, *record),
+        None => {
+            api.daemon.and_then(DaemonHandle::web).and_then(|web| host::name_url(&name, web.port()))
+        }
+    };
+    Some(SiteRow {
+        name: name.to_string(),
+        page: page.to_string(),
+        version: record.root.to_string(),
+        files: record.files,
+        bytes: record.bytes,
+        proposal: proposal.map(|id| id.to_string()),
+        stored_bytes: stored.map(|part| u64::from(part.size)).sum(),
+        copy: copy.to_owned(),
+        error: error.map(|error| error.to_string()),
+        url,
+    })
+}
+
+/// The address of the preview of a proposed version. It works as soon as it is shown.
+fn preview_url(api: Api<'_>, record: SiteRecord) -> Option<String> {
+    let daemon = api.daemon?;
+    daemon.sites()?.add_proposed(record);
+    Some(host::preview_url(&record.label(), daemon.web()?.port()))
+}
+
+/// A proposal that changes the site of a name, and the diff of its report.
+struct Review<'a> {
+    diff: &'a mut Vec<String>,
+    before: Option<SiteRecord>,
+    after: Option<SiteRecord>,
+    is_open: bool,
+}
+
+/// Adds the changed files and the address of the preview to each proposal of a site in a response.
+pub(crate) fn with_changed_files(api: Api<'_>, mut answer: Answer) -> Answer {
+    let mut reviews = Vec::new();
+    match &mut answer {
+        Answer::Proposals { page, operations, batches, batch, .. } => {
+            // Pages may share a name, so the proposal's id decides.
+            let mut pages = api.node.pages();
+            pages.retain(|one| one.page().name().to_string() == *page);
+            let batches = batches.iter_mut().chain(batch);
+            reviews.extend(diffs(operations, batches).filter_map(|diff| review(&pages, diff)));
+        }
+        Answer::Inbox(inbox) => {
+            for one in &mut inbox.pages {
+                let page = Id::from_hex(&one.page_id).and_then(|id| api.node.page(&id));
+                let diffs = diffs(&mut one.operations, one.batches.iter_mut());
+                reviews.extend(diffs.filter_map(|diff| review(page.as_slice(), diff)));
+            }
+        }
+        Answer::Explained(explanation) if !explanation.operations.is_empty() => {
+            let pages = api.node.pages();
+            let diffs = diffs(&mut explanation.operations, std::iter::empty());
+            reviews.extend(diffs.filter_map(|diff| review(&pages, diff)));
+        }
+        _ => {}
+    }
+    let mut compared = compare(api, &reviews).into_iter();
+    for Review { diff, after, is_open, .. } in reviews {
+        let Some(after) = after else {
+            diff.push("  the site and all its files are removed".to_owned());
+            continue;
+        };
+        diff.push(format!("  site: {}, {}", counted(after.files, "file"), size(after.bytes)));
+        diff.extend(compared.next().unwrap_or_else(|| {
+            vec![
+                match api.daemon {
+                    Some(_) => {
+                        "  the changed files are not listed, because so many sites are proposed"
+                    }
+                    None => "  to see the changed files and a preview, start `djdns serve`",
+                }
+                .to_owned(),
+            ]
+        }));
+        diff.extend(
+            is_open
+                .then(|| preview_url(api, after))
+                .flatten()
+                .map(|url| format!("  preview: {url}")),
+        );
+    }
+    answer
+}
+
+/// The id and the diff of each proposal in a report.
+fn diffs<'a>(
+    operations: &'a mut [OperationReport],
+    batches: impl Iterator<Item = &'a mut BatchReport>,
+) -> impl Iterator<Item = (&'a String, &'a mut Vec<String>)> {
+    let first = batches.flat_map(|batch| &mut batch.first).map(|one| (&one.id, &mut one.diff));
+    operations.iter_mut().map(|one| (&one.id, &mut one.diff)).chain(first)
+}
+
+fn review<'a>(
+    pages: &[Governance],
+    (id, diff): (&String, &'a mut Vec<String>),
+) -> Option<Review<'a>> {
+    let id = Id::from_hex(id)?;
+    let (page, proposal) = pages.iter().find_map(|page| Some((page, page.proposal(&id)?)))?;
+    let Change::SetEntry(set) = &proposal.operation().change else { return None };
+    let before = site_of(&at_version(page, &set.owner, set.parent));
+    let after = site_of(proposal.sets()?);
+    if before == after {
+        return None;
+    }
+    let state = page.state(proposal);
+    let is_open = matches!(state, State::Open | State::Outvoted(_)) && !proposal.is_taken_back();
+    (is_open || state == State::Ratified).then_some(Review { diff, before, after, is_open })
+}
+
+/// The lines about the files of each review with a new version, up to a limit. Waits a short time for missing indexes.
+fn compare(api: Api<'_>, reviews: &[Review<'_>]) -> Vec<Vec<String>> {
+    let pairs = reviews.iter().filter_map(|review| Some((review.before, review.after?)));
+    let pairs: Vec<_> = pairs.take(SITE_REVIEWS_MAX).collect();
+    let running = api.daemon.and_then(|daemon| Some((daemon.runtime(), daemon.sites()?.clone())));
+    let Some((runtime, sites)) = running.filter(|_| !pairs.is_empty()) else { return Vec::new() };
+    let (sender, opened) = mpsc::channel();
+    runtime.spawn(async move {
+        let mut opening = Vec::new();
+        for (before, after) in pairs {
+            let before = OptionFuture::from(before.map(|before| open(&sites, before)));
+            opening.push(join(before, open(&sites, after)));
+        }
+        let _ = sender.send(join_all(opening).await);
+    });
+    let lines = |(before, after): (Option<Opened>, Opened)| match (before.transpose(), after) {
+        (_, Err(error @ SiteError::Invalid(_))) => vec![format!("  warning: {error}")],
+        (_, Err(error)) => vec![format!("  the changed files are not known: {error}")],
+        (Ok(before), Ok(after)) => {
+            file_lines(before.as_deref().map(OpenSite::index), after.index())
+        }
+        (Err(_), Ok(after)) => {
+            let note =
+                "  the version that it replaces cannot be read, so every file is listed as added";
+            [vec![note.to_owned()], file_lines(None, after.index())].concat()
+        }
+    };
+    opened.recv().unwrap_or_default().into_iter().map(lines).collect()
+}
+
+type Opened = Result<Arc<OpenSite>, SiteError>;
+
+async fn open(sites: &Sites, record: SiteRecord) -> Opened {
+    let late = |_| Err(SiteError::Unavailable("no peer has sent it so far".to_owned()));
+    timeout(SITE_REVIEW_PATIENCE, sites.open(&record)).await.unwrap_or_else(late)
+}
+
+/// The numbers of added, changed and removed files, and a line for each file.
+fn file_lines(before: Option<&Index>, after: &Index) -> Vec<String> {
+    let changes = changes::between(before, after);
+    let count = |kind| changes.iter().filter(|change| change.kind == kind).count();
+    let [added, changed, removed] =
+        [ChangeKind::Added, ChangeKind::Changed, ChangeKind::Removed].map(count);
+    let mut lines = vec![format!("  files: {added} added, {changed} changed, {removed} removed")];
+    // Changed files come first, so that many new files cannot hide them.
+    let mut listed: Vec<&FileChange<'_>> = changes.iter().collect();
+    listed.sort_by_key(|change| change.kind != ChangeKind::Changed);
+    lines.extend(listed.iter().take(SITE_CHANGES_LISTED).map(|change| {
+        let sign = match change.kind {
+            ChangeKind::Added => '+',
+            ChangeKind::Changed => '~',
+            ChangeKind::Removed => '-',
+        };
+        format!("{sign} /{} ({})", change.path, size(change.size))
+    }));
+    if changes.len() > SITE_CHANGES_LISTED {
+        lines.push(format!("  and {} more", changes.len() - SITE_CHANGES_LISTED));
+    }
+    lines
+}

@@ -1,0 +1,245 @@
+//! The sites that pages list, and the versions of them that this node keeps (W1).
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    mem,
+    sync::{Mutex, MutexGuard, OnceLock},
+};
+
+use tokio::sync::Notify;
+
+use super::{Node, content::Listing};
+use crate::{
+    config::sites::SiteSettings,
+    control::request::Failure,
+    governance::{Governance, State, operation::Register},
+    id::Id,
+    mutex::lock,
+    page::{entry::RecordSets, name::Owner, rdata::SiteRecord, record::RecordType},
+    store::sites::{PartStore, SiteStoreError},
+    web::site::{
+        Manifest, Part,
+        retention::{self, Listed, Priority, Version},
+    },
+};
+
+/// What a node knows about sites.
+#[derive(Default)]
+pub(crate) struct SiteState {
+    /// Opened at the first use: most commands never need it.
+    store: OnceLock<PartStore>,
+    settings: Mutex<SiteSettings>,
+    /// Pages that have changed since they were last searched. Lock nothing else while this is locked.
+    changed: Mutex<BTreeSet<Id>>,
+    pages: Mutex<BTreeMap<Id, PageSites>>,
+    /// Read at the first use. Lock it before `pages`.
+    kept: Mutex<Option<Kept>>,
+    /// Notified when a page or the settings have changed.
+    wake: Notify,
+    /// Notified when a stored part turned out to be damaged.
+    damage: Notify,
+}
+
+struct PageSites {
+    listing: Listing,
+    listed: Vec<Listed>,
+}
+
+struct Kept {
+    versions: Vec<Version>,
+    /// What the store was last told to keep.
+    priorities: Option<Vec<(SiteRecord, Priority)>>,
+}
+
+/// The result of [`SiteLibrary::tidy`].
+pub(crate) struct SitePlan {
+    /// The versions to fetch in advance.
+    pub hosted: Vec<SiteRecord>,
+    /// The versions of open proposals.
+    pub proposed: Vec<SiteRecord>,
+    /// When the next unused version expires, in seconds since 1970.
+    pub next_expiry: Option<u64>,
+}
+
+/// The sites of a node.
+#[derive(Clone, Copy)]
+pub(crate) struct SiteLibrary<'a> {
+    node: &'a Node,
+    state: &'a SiteState,
+}
+
+impl Node {
+    pub(crate) fn sites(&self) -> SiteLibrary<'_> {
+        SiteLibrary { node: self, state: &self.sites }
+    }
+}
+
+/// The site that a name's records lead to.
+pub(crate) fn site_of(sets: &RecordSets) -> Option<SiteRecord> {
+    sets.get(RecordType::SITE)?.rdata.iter().find_map(|data| SiteRecord::read(&data.0))
+}
+
+impl<'a> SiteLibrary<'a> {
+    /// The stored parts.
+    pub(crate) fn store(&self) -> &'a PartStore {
+        self.state.store.get_or_init(|| PartStore::open(&self.node.data_dir))
+    }
+
+    pub(crate) fn settings(&self) -> SiteSettings {
+        *lock(&self.state.settings)
+    }
+
+    /// Applies the settings. Returns whether they have changed.
+    pub(crate) fn set_settings(&self, settings: SiteSettings) -> bool {
+        self.state.wake.notify_one();
+        mem::replace(&mut *lock(&self.state.settings), settings) != settings
+    }
+
+    /// Notes that a page was added, changed or removed. The node may be locked.
+    pub(super) fn page_changed(&self, page: Id) {
+        lock(&self.state.changed).insert(page);
+        self.state.wake.notify_one();
+    }
+
+    /// Waits until [`SiteLibrary::tidy`] may have work.
+    pub(crate) async fn next_change(self) {
+        self.state.wake.notified().await;
+    }
+
+    /// Waits until a stored part turns out to be damaged.
+    pub(crate) async fn next_damage(self) {
+        self.state.damage.notified().await;
+    }
+
+    /// Reads and verifies a stored part.
+    pub(crate) fn read(&self, part: &Part) -> Option<Vec<u8>> {
+        let was_stored = self.store().has(part);
+        let bytes = self.store().read(part);
+        if was_stored && !self.store().has(part) {
+            tracing::warn!(part = %part.root.short(), "a damaged part of a site was removed");
+            self.state.damage.notify_one();
+        }
+        bytes
+    }
+
+    /// Stores the verified bytes of a part.
+    pub(crate) fn write(&self, part: Part, bytes: &[u8]) -> Result<(), SiteStoreError> {
+        self.store().write(part, bytes, self.settings().bytes_max())
+    }
+
+    /// The served and the proposed versions of all pages.
+    pub(crate) fn listed(&self) -> Vec<Listed> {
+        let mut pages = lock(&self.state.pages);
+        let changed = mem::take(&mut *lock(&self.state.changed));
+        for id in changed {
+            let Some(page) = self.node.page(&id) else {
+                pages.remove(&id);
+                continue;
+            };
+            let sites = pages.entry(id).or_insert_with(|| PageSites {
+                listing: Listing::new(page.page().name(), &[RecordType::SITE]),
+                listed: Vec::new(),
+            });
+            sites.listing.update(&page);
+            sites.listed = list(&page, &sites.listing, page.is_named(&self.node.key()));
+        }
+        pages.values().flat_map(|sites| &sites.listed).cloned().collect()
+    }
+
+    fn kept(&self) -> MutexGuard<'a, Option<Kept>> {
+        let mut kept = lock(&self.state.kept);
+        kept.get_or_insert_with(|| Kept { versions: self.store().versions(), priorities: None });
+        kept
+    }
+
+    /// Follows the pages: updates the list of kept versions, and removes the parts of all other versions.
+    pub(crate) fn tidy(&self) -> SitePlan {
+        // A page that is still loading would look as if it had no sites.
+        self.node.wait_until_loaded();
+        let mut kept = self.kept();
+        let (listed, now) = (self.listed(), self.node.now());
+        let hosted = retention::to_fetch(&listed, self.settings().host_bytes_max());
+        let mut next_expiry = None;
+        if let Some(kept) = &mut *kept {
+            let versions = retention::update(&kept.versions, &listed, now);
+            if versions != kept.versions
+                && let Err(error) = self.store().set_versions(&versions)
+            {
+                tracing::warn!("{error}");
+            }
+            let priorities: Vec<_> =
+                versions.iter().map(|one| (one.record, one.priority(&hosted))).collect();
+            if kept.priorities.as_ref() != Some(&priorities) {
+                self.store().keep_only(&priorities);
+            }
+            next_expiry = versions.iter().filter_map(Version::expires).filter(|at| *at > now).min();
+            *kept = Kept { versions, priorities: Some(priorities) };
+        }
+        let proposed = listed.iter().filter(|one| one.proposal.is_some()).map(|one| one.record);
+        SitePlan { hosted, proposed: proposed.collect(), next_expiry }
+    }
+
+    /// Begins to store a version that is published here. Returns the roots of the parts that are missing or damaged.
+    pub(crate) fn begin_version(
+        &self,
+        page: Id,
+        owner: Owner,
+        record: SiteRecord,
+        manifest_bytes: &[u8],
+    ) -> Result<Vec<Id>, Failure> {
+        let invalid = |refusal| Failure::refused(format!("the site is invalid: {refusal}"));
+        let part = Part::manifest(&record).map_err(invalid)?;
+        if !part.proves(manifest_bytes) {
+            return Err(Failure::refused("the site's manifest does not match its record"));
+        }
+        let manifest = Manifest::admit(&record, manifest_bytes).map_err(invalid)?;
+        // Without a daemon, nothing else frees the space of old versions.
+        self.tidy();
+        if let Some(Kept { versions, priorities }) = &mut *self.kept() {
+            let is_same =
+                |one: &Version| (one.page, &one.owner, one.record) == (page, &owner, record);
+            let old = versions.iter().position(is_same).map(|at| versions.remove(at));
+            let (was_served, unused_since) =
+                (old.is_some_and(|old| old.was_served), self.node.now());
+            let is_own = true;
+            versions.insert(0, Version { page, owner, record, is_own, was_served, unused_since });
+            *priorities = None;
+            self.store().set_versions(versions).map_err(Failure::refused)?;
+            self.store().need(&record, &manifest);
+            self.store().read(&part);
+            self.write(part, manifest_bytes).map_err(Failure::refused)?;
+        }
+        self.state.wake.notify_one();
+        let missing = manifest.parts().filter(|part| self.store().read(part).is_none());
+        Ok(missing.map(|part| part.root).collect())
+    }
+
+    /// Stores a part of a version that [`SiteLibrary::begin_version`] has announced.
+    pub(crate) fn add_part(&self, bytes: &[u8]) -> Result<(), Failure> {
+        let part = Part::of(bytes).filter(|part| self.store().is_kept(&part.root));
+        let part = part.ok_or_else(|| Failure::refused("the data is no part of a known site"))?;
+        self.write(part, bytes).map_err(Failure::refused)
+    }
+}
+
+/// The served and the proposed versions of a page.
+fn list(page: &Governance, listing: &Listing, is_hosted: bool) -> Vec<Listed> {
+    let listed = |owner: &Owner, record, proposal| Listed {
+        page: page.page().id(),
+        owner: owner.clone(),
+        record,
+        proposal,
+        is_hosted,
+    };
+    let served =
+        listing.entries().filter_map(|(_, owner, sets)| Some(listed(owner, site_of(sets)?, None)));
+    let proposed = page.proposals().filter_map(|proposal| {
+        let record = site_of(proposal.sets()?)?;
+        let Register::Entry(owner) = proposal.register() else { return None };
+        let is_new = site_of(&page.ratified(&owner).0) != Some(record);
+        let is_open = || matches!(page.state(proposal), State::Open | State::Outvoted(_));
+        (is_new && is_open() && !proposal.is_taken_back())
+            .then(|| listed(&owner, record, Some(proposal.statement().id())))
+    });
+    served.chain(proposed).collect()
+}

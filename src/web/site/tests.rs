@@ -1,0 +1,172 @@
+//! Tests of the format of sites, and a site in memory for the tests of other modules.
+
+use std::collections::BTreeMap;
+
+use super::{
+    changes::{ChangeKind, between},
+    layout::{Layout, SourceFile},
+    *,
+};
+
+/// A version with the bytes of all its parts, including the manifest.
+pub(crate) struct Built {
+    pub record: SiteRecord,
+    pub parts: BTreeMap<Part, Vec<u8>>,
+}
+
+impl Built {
+    pub(crate) fn of(files: &[(&str, &[u8])]) -> Built {
+        let bytes: BTreeMap<&str, &[u8]> = files.iter().copied().collect();
+        let source = |(path, bytes): (&&str, &&[u8])| SourceFile {
+            path: (*path).to_owned(),
+            size: bytes.len() as u64,
+        };
+        let files: Vec<SourceFile> = bytes.iter().map(source).collect();
+        let mut read = |file: &SourceFile, range: Range<u64>, out: &mut Vec<u8>| {
+            out.extend_from_slice(&bytes[&*file.path][range.start as usize..range.end as usize]);
+            Ok(())
+        };
+        let Layout { record, manifest, parts } = Layout::of(&files, &mut read).unwrap();
+        let parts =
+            parts.iter().map(|(part, source)| (*part, source.read(&files, &mut read).unwrap()));
+        Built {
+            record,
+            parts: parts.chain([(Part::manifest(&record).unwrap(), manifest)]).collect(),
+        }
+    }
+
+    pub(crate) fn manifest(&self) -> Manifest {
+        Manifest::admit(&self.record, &self.parts[&Part::manifest(&self.record).unwrap()]).unwrap()
+    }
+
+    fn index(&self) -> Index {
+        let manifest = self.manifest();
+        let parts: Vec<&[u8]> = manifest.index.iter().map(|part| &self.parts[part][..]).collect();
+        Index::admit(&self.record, &manifest, &parts).unwrap()
+    }
+
+    fn read(&self, index: &Index, path: &str) -> Vec<u8> {
+        let (file, mut bytes) = (index.find(path).unwrap(), Vec::new());
+        while let Some((part, range)) = index.locate(&file, bytes.len() as u64) {
+            bytes.extend_from_slice(&self.parts[&part][range]);
+        }
+        bytes
+    }
+
+    /// The bytes that a node with `before` fetches.
+    fn moved_since(&self, before: &Built) -> u32 {
+        self.parts
+            .keys()
+            .filter(|part| !before.parts.contains_key(part))
+            .map(|part| part.size)
+            .sum()
+    }
+}
+
+/// Bytes without a pattern.
+fn noise(seed: u8, size: usize) -> Vec<u8> {
+    let blocks = (0..size.div_ceil(32)).map(|n| *Id::hash(&[&[seed], &n.to_be_bytes()]).as_bytes());
+    blocks.collect::<Vec<_>>().as_flattened()[..size].to_vec()
+}
+
+/// W1 accepts: empty, small and large files, which are read back by their exact paths.
+#[test]
+fn every_file_of_a_site_is_read_back() {
+    let (full, large) = (noise(1, SITE_PART_BYTES_MAX), noise(2, SITE_PART_BYTES_MAX + 1));
+    let zeroes = vec![0; 2 * SITE_PART_BYTES_MAX + 9];
+    let files: [(&str, &[u8]); 8] = [
+        (".well-known/security.txt", b"Contact: ann"),
+        ("a", b""),
+        ("b.css", &full),
+        ("b/large", &large),
+        ("b/m", b""),
+        ("b/zeroes", &zeroes),
+        ("index.html", b"hello"),
+        ("\u{fc} ?#.txt", b""),
+    ];
+    let site = Built::of(&files);
+    let index = site.index();
+    for (path, bytes) in files {
+        assert!(site.read(&index, path) == bytes, "{path}");
+    }
+    assert!(site.parts.iter().all(|(part, bytes)| part.proves(bytes)));
+    assert_eq!(index.find("index.html").unwrap().hash, Id::hash(&[b"hello"]));
+    assert_eq!(["b", "Index.html", "b/../a"].map(|path| index.find(path)), [None; 3]);
+    assert_eq!(["b", "a", "b/l"].map(|path| index.is_folder(path)), [true, false, false]);
+    assert_eq!(Built::of(&[("empty", b"")]).index().files().count(), 1);
+}
+
+/// W1 refuses: forbidden paths, wrong totals, false hashes, and files that do not lie in their parts.
+#[test]
+fn a_false_site_index_is_refused() {
+    let admit = |entries: &[(&str, u64)], data: &[u32], files: usize| {
+        let entry = |(path, size): &(&str, u64)| Entry {
+            path: (*path).to_owned(),
+            size: *size,
+            hash: Id::ZERO,
+        };
+        let bytes = codec::encode(&entries.iter().map(entry).collect::<Vec<_>>());
+        let data: Vec<Part> =
+            data.iter().map(|size| Part { root: Id::ZERO, size: *size }).collect();
+        let record = SiteRecord {
+            root: Id::ZERO,
+            manifest_bytes: 1,
+            files: files as u32,
+            bytes: total(&data),
+        };
+        let manifest = Manifest { format: FORMAT, index: Vec::new(), data };
+        let manifest = Manifest::admit(&record, &codec::encode(&manifest))?;
+        Index::admit(&record, &manifest, &[&bytes]).map(drop)
+    };
+    assert_eq!(admit(&[("a", 1), ("b", 1)], &[2], 2), Ok(()));
+    for (paths, why) in [
+        (["../x", "b"], PathRefusal::Segment),
+        (["/x", "b"], PathRefusal::Segment),
+        (["a", "b/"], PathRefusal::Segment),
+        (["a\\b", "b"], PathRefusal::Character),
+        (["a", "b/.env"], PathRefusal::Hidden),
+        (["a", "a"], PathRefusal::Order),
+        (["b", "a"], PathRefusal::Order),
+        (["a", "a/b"], PathRefusal::FileAndFolder),
+    ] {
+        let refusal = admit(&paths.map(|path| (path, 1)), &[2], 2).unwrap_err();
+        assert!(matches!(refusal, SiteRefusal::Path(_, found) if found == why), "{paths:?}");
+    }
+    let full = SITE_PART_BYTES_MAX as u32;
+    assert_eq!(admit(&[("a", 1)], &[2], 1), Err(SiteRefusal::Totals));
+    assert_eq!(admit(&[("a", u64::MAX)], &[2], 1), Err(SiteRefusal::Totals));
+    assert_eq!(admit(&[("a", 1), ("b", 1)], &[2], 1), Err(SiteRefusal::Totals));
+    assert_eq!(admit(&[("a", 2)], &[1, 1], 1), Err(SiteRefusal::File));
+    assert_eq!(admit(&[("a", 0)], &[], 1), Err(SiteRefusal::File));
+    assert_eq!(admit(&[("a", u64::from(full) + 1)], &[full, 1], 1), Err(SiteRefusal::File));
+    assert_eq!(admit(&[("a", u64::from(full) + 1)], &[full + 1], 1), Err(SiteRefusal::Manifest));
+    let many = SiteRecord { root: Id::ZERO, manifest_bytes: 1, files: 100_000, bytes: 1 };
+    assert_eq!(Part::manifest(&many), Err(SiteRefusal::TooLarge));
+}
+
+#[test]
+fn an_insertion_into_a_large_site_file_moves_little() {
+    let mut bytes = noise(3, 3 << 20);
+    let before = Built::of(&[("film", &bytes)]);
+    assert!(Built::of(&[("renamed", &bytes)]).moved_since(&before) < 2000);
+    bytes.insert(100, 7);
+    assert!(Built::of(&[("film", &bytes)]).moved_since(&before) < 2 * SITE_PART_BYTES_MAX as u32);
+}
+
+#[test]
+fn a_change_among_many_site_files_moves_little() {
+    let paths: Vec<String> = (0..400).map(|n| format!("page-{n:03}")).collect();
+    let bytes = noise(4, 20_000);
+    let mut files: Vec<(&str, &[u8])> =
+        paths.iter().enumerate().map(|(n, path)| (&**path, &bytes[n..n + 10_000])).collect();
+    let before = Built::of(&files);
+    files[1].1 = &bytes;
+    files[0].0 = "page-000-new";
+    let after = Built::of(&files);
+    assert!(after.moved_since(&before) < 2 * SITE_PART_BYTES_MAX as u32);
+    let (before, after) = (before.index(), after.index());
+    let changes: Vec<_> =
+        between(Some(&before), &after).iter().map(|one| (one.path, one.kind)).collect();
+    let (removed, added) = (("page-000", ChangeKind::Removed), ("page-000-new", ChangeKind::Added));
+    assert_eq!(changes, [removed, added, ("page-001", ChangeKind::Changed)]);
+}
