@@ -265,11 +265,15 @@ impl Release {
                 ));
             }
         }
-        if release.released.state == ClaimState::Trusted {
-            context.note(format!(
-                "Its page still resolves here. `djdns page forget {} --untrust` removes it",
-                typed_page(&self.name)
-            ));
+        let page = release.released.page.short();
+        match release.released.state {
+            ClaimState::Trusted => context.note(format!(
+                "Its page still resolves here. `djdns page forget {page} --untrust` removes it"
+            )),
+            ClaimState::Granted | ClaimState::Waiting => context.note(format!(
+                "When no link leads to its empty page any more, `djdns page forget {page}` removes that page"
+            )),
+            ClaimState::NotGranted => {}
         }
         Ok(())
     }
