@@ -105,6 +105,7 @@
 //! | A5 | `agent::asked` | built |
 //! | W2 | `http::web`, `http::web::router`, `http::web::isolation`, `http::web::owners`, `web::host`, `daemon::web` | built |
 //! | W4 | `web::service`, `network::service`, `node::services`, `peers::services`, `daemon::services` | built |
+//! | W5 | `web::origin`, `dns::web_names`, `http::web::origin`, `http::web::origin::dane`, `http::web::proxy` | built |
 //! | U1 | `node::name_keys`, `node::follower`, `node::addresses`, `node::retention::subpages`, `peers::subpages`, `daemon::api::names` | built |
 //! | U2 | `update`, `update::evaluate`, `update::credential`, `node::updater`, `http::dyndns` | built |
 //! | U3 | `dns::service::signed`, `dns::updates`, `dns::updates::replays`, `store::signature_times` | built |
