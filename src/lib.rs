@@ -104,6 +104,7 @@
 //! | A4 | `agent::task`, `agent::jobs`, `agent::attachment`, `daemon::agents` | built |
 //! | A5 | `agent::asked` | built |
 //! | W2 | `http::web`, `http::web::router`, `http::web::isolation`, `http::web::owners`, `web::host`, `daemon::web` | built |
+//! | W3 | `daemon::https`, `daemon::https::authority`, `client::system::https` | built |
 //! | W4 | `web::service`, `network::service`, `node::services`, `peers::services`, `daemon::services` | built |
 //! | W5 | `web::origin`, `dns::web_names`, `http::web::origin`, `http::web::origin::dane`, `http::web::proxy` | built |
 //! | U1 | `node::name_keys`, `node::follower`, `node::addresses`, `node::retention::subpages`, `peers::subpages`, `daemon::api::names` | built |
