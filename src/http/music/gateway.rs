@@ -237,7 +237,7 @@ impl Http {
             runtime.block_on(async {
                 let Ok(listener) = tokio::net::TcpListener::from_std(self.listener) else { return };
                 tokio::select! {
-                    () = accept(listener, &library, &admits, &self.names) => {}
+                    () = accept(listener, &library, &admits, &self.routes.names) => {}
                     _ = stopped.changed() => {}
                 }
             });
