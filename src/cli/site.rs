@@ -45,7 +45,7 @@ enum Action {
     ///
     /// To publish a new version, run the command again. Only the changed parts are transferred. `djdns propose PAGE
     /// revert ID` brings the previous version back.
-    #[command(after_help = "EXAMPLE\n  djdns site publish public/ www.ff.ct --as alice")]
+    #[command(after_help = "EXAMPLE\n  djdns site publish public/ club.ff.ct --as alice")]
     Publish {
         /// The folder with index.html
         #[arg(value_name = "FOLDER")]
@@ -68,7 +68,7 @@ enum Action {
     /// Propose to remove the site of a name.
     ///
     /// Other records of the name stay. Nodes keep the files for 30 days, so that the change can be reverted.
-    #[command(after_help = "EXAMPLE\n  djdns site unpublish www.ff.ct --as alice")]
+    #[command(after_help = "EXAMPLE\n  djdns site unpublish old.ff.ct --as alice")]
     Unpublish {
         /// The site's full name
         #[arg(value_name = "NAME", value_parser = args::name)]

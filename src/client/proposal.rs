@@ -29,6 +29,7 @@ pub struct Proposal {
     /// The change in one line.
     pub summary: String,
     /// The records. A line starts with `-` (removed), `+` (added) or two spaces (unchanged, or a note).
+    /// The files of a site follow, where `~` marks a changed file.
     pub diff: Vec<String>,
     /// How far the proposal is.
     pub state: ProposalState,

@@ -60,6 +60,8 @@ const ELSEWHERE: &[&str] = &[
 const BEFORE: &str = "mkdir Album && { printf 'RIFF\\044\\020\\0\\0WAVEfmt \\020\\0\\0\\0\\001\\0\\001\\0\\100\\037\\0\\0\\100\\037\\0\\0\\001\\0\\010\\0data\\0\\020\\0\\0'; \
                       head -c 4096 /dev/zero; } > 'Album/Blue Train.wav' \
                       && djdns -q vote ct $(djdns -q track add Album --page ct --as alice) --as bob \
+                      && mkdir public && echo hello > public/index.html \
+                      && djdns -q vote ff.ct $(djdns -q site publish public old.ff.ct --as alice) --as bob \
                       && djdns -q key new frank && djdns -q key new zoe && djdns -q host ff.ct --as alice \
                       && djdns -q page export ff.ct > ff.ct.zone && printf 'www A 192.0.2.1\\n' > \
                       friends.zone";

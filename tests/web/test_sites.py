@@ -1,0 +1,356 @@
+"""Sites (W1) in several homes: publishing, previews, votes, copies on hosts, new versions, revert, and bad input.
+
+With DJDNS_RELEASED=PROGRAM, a node of a released version takes part in one test.
+"""
+
+import hashlib
+import os
+import pathlib
+import re
+import shutil
+import unittest
+
+import lab
+
+WWW = "http://www.ourclub.localhost:8055/"
+FILM = os.urandom(2_000_000)
+
+
+def version(number):
+    """A site whose title, script and style sheet all show its number."""
+    return {
+        "index.html": b'<title>v%d</title><link rel=stylesheet href="css/site.css"><p></p><script src="app.js"></script>' % number,
+        "app.js": b'document.querySelector("p").textContent = "script %d"' % number,
+        "css/site.css": b"p { order: %d }" % number,
+        f"only-{number}.txt": b"text",
+        "film.mp4": FILM,
+    }
+
+
+def folder_of(home, files):
+    folder = home.folder / os.urandom(4).hex()
+    folder.mkdir()
+    for path, data in files.items():
+        (folder / path).parent.mkdir(parents=True, exist_ok=True)
+        (folder / path).write_bytes(data)
+    return folder
+
+
+def publish(home, files, name="www.ourclub"):
+    return home.json("site", "publish", folder_of(home, files), name)
+
+
+def copy_of(home, published):
+    """The column COPY of `site list` for a version."""
+    return next((row["copy"] for row in home.json("site", "list")["sites"] if row["version"] == published["version"]), None)
+
+
+def wait_for_copy(home, published, state="complete"):
+    lab.wait_for(lambda: copy_of(home, published) == state, f"the copy at {home.name}'s to be {state}")
+
+
+def parts_of(home):
+    return home.folder / ".local/share/djdns/sites"
+
+
+def disk_bytes(home):
+    return sum(part.stat().st_size for part in parts_of(home).glob("*/*"))
+
+
+class Story(lab.Test):
+    """Ann publishes, Ben and Cleo host the page too, and Dan only follows it."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.ann, cls.ben, cls.cleo = lab.Home("ann", "filter"), lab.Home("ben"), lab.Home("cleo", "symmetric")
+        cls.dan, cls.versions = lab.Home("dan", "filter"), {}
+        cls.club = lab.Club("ourclub", cls.ann, cls.ben, cls.cleo)
+        cls.club.follow(cls.dan)
+
+    def assert_shows(self, url, number):
+        for browser in self.ben.browsers:
+            page = browser.open(url)
+            self.assertEqual((page.title, page.text), (f"v{number}", f"script {number}"), page)
+            self.assertEqual(browser.js('return getComputedStyle(document.querySelector("p")).order'), str(number))
+
+    def inbox(self, published):
+        """Ben's inbox, once it lists the files of this proposal."""
+        return lab.wait_for(lambda: (text := self.ben.run("inbox")) and published["operation"]["id"][:8] in text and "files: " in text and text)
+
+    def test_voters_see_the_files_and_a_preview(self):
+        first = self.versions[1] = publish(self.ann, version(1))
+        self.assertEqual((first["files"], first["operation"]["state"]), (5, "open"))
+        inbox = self.inbox(first)
+        for line in ("files: 5 added, 0 changed, 0 removed", "+ /css/site.css (14 bytes)", "+ /film.mp4 (1953 KiB)"):
+            self.assertIn(line, inbox)
+        Story.preview = re.search(r"preview: (http://\w+\.preview\.djdns\.localhost:8055/)", inbox)[1]
+        self.assert_shows(self.preview, 1)
+        self.assertEqual(self.ben.curl(WWW).status, 404)
+
+    def test_hosts_serve_the_site_while_the_publisher_is_off(self):
+        self.club.approve(self.versions[1]["operation"]["id"])
+        for host in (self.ben, self.cleo):
+            wait_for_copy(host, self.versions[1])
+        self.assertEqual((copy_of(self.dan, self.versions[1]), disk_bytes(self.dan)), ("on demand", 0))
+        self.ann.stop()
+        self.assert_shows(WWW, 1)
+        for home in (self.cleo, self.dan):
+            self.assertEqual(lab.wait_for(lambda: (got := home.curl(WWW + "film.mp4")).status == 200 and got).body, FILM)
+        lab.wait_for(lambda: self.ben.curl(self.preview).status == 404, "the end of the preview")
+        self.assertRegex(self.ben.run("site", "list"), r"www\.ourclub\. +served +\w{8} +5 +1953 KiB +complete\n +" + WWW)
+
+    def test_a_site_is_not_music(self):
+        music = self.ben.json("track", "list")
+        self.assertEqual((music["albums"], music["unlisted"], music["held_bytes"]), ([], [], 0))
+
+    def test_a_second_version_is_reviewed_and_switches_whole(self):
+        second = self.versions[2] = publish(self.cleo, version(2))
+        self.assertLess(second["new_bytes"], 2000)
+        self.inbox(second)
+        wait_for_copy(self.ben, second)
+        self.cleo.stop()
+        for command in (("inbox",), ("proposals", "ourclub"), ("explain", "www.ourclub")):
+            shown = self.ben.run(*command)
+            for line in ("1 added, 3 changed, 1 removed", "~ /app.js", "- /only-1.txt", "+ /only-2.txt", "preview: http://"):
+                self.assertIn(line, shown, command)
+            self.assertNotIn("film.mp4", shown)
+        console = self.ben.chromium.open(f"http://127.0.0.1:8053/page?id={self.club.id}")
+        self.assertIn("/only-2.txt", console.text)
+        self.assert_shows(self.ben.chromium.js('return document.querySelector(".diff a").href'), 2)
+        self.assert_shows(WWW, 1)
+        self.ben.run("vote", "ourclub", second["operation"]["id"])
+        self.assert_shows(WWW, 2)
+        self.assertEqual([self.ben.curl(f"{WWW}only-{number}.txt").status for number in (1, 2)], [404, 200])
+
+    def test_revert_needs_neither_the_folder_nor_the_first_publisher(self):
+        self.cleo.start()
+        lab.wait_for(lambda: self.cleo.curl(WWW + "only-2.txt").status == 200, "the second version at Cleo's")
+        revert = self.cleo.run("propose", "ourclub", "revert", self.versions[2]["operation"]["id"], "-q")
+        self.assertIn("+ /only-1.txt", self.inbox({"operation": {"id": revert}}))
+        self.ben.run("vote", "ourclub", revert)
+        self.assert_shows(WWW, 1)
+        for home in (self.cleo, self.dan):
+            lab.wait_for(lambda: home.curl(WWW + "only-1.txt").status == 200, f"the first version at {home.name}'s")
+
+    def test_a_host_repairs_a_damaged_part(self):
+        self.ben.stop()
+        largest = max(parts_of(self.ben).glob("*/*"), key=lambda part: part.stat().st_size)
+        right = largest.read_bytes()
+        largest.write_bytes(bytes(len(right)))
+        self.ben.start()
+        self.assertEqual(lab.wait_for(lambda: (got := self.ben.curl(WWW + "film.mp4")).status == 200 and not got.error and got).body, FILM)
+        self.assertEqual(largest.read_bytes(), right)
+
+    def test_a_site_above_the_limit_of_a_host_is_fetched_on_demand(self):
+        self.ann.start()
+        self.ben.stop()
+        settings = self.ben.folder / ".config/djdns/djdns.toml"
+        settings.write_text('[content]\nsites-host-size = "3M"\n')
+        self.ben.start()
+        large = publish(self.ann, {"index.html": b"large", "data": os.urandom(3_500_000)}, "large.ourclub")
+        self.club.approve(large["operation"]["id"])
+        wait_for_copy(self.cleo, large)
+        self.assertEqual(self.ben.curl("http://large.ourclub.localhost:8055/").text, "large")
+        self.assertEqual(copy_of(self.ben, large), "too large")
+        settings.write_text("")
+        self.ben.daemon.send_signal(1)
+        wait_for_copy(self.ben, large)
+
+    def test_unpublish_keeps_other_records_and_can_be_reverted(self):
+        self.club.change("set", "www", "TXT", "hello")
+        removal = self.ann.run("site", "unpublish", "www.ourclub", "-q")
+        lab.wait_for(lambda: "all its files are removed" in self.ben.run("inbox"), "the proposal")
+        self.club.approve(removal)
+        self.assertEqual(self.ben.curl(WWW).status, 404)
+        self.assertIn("hello", self.ben.run("resolve", "www.ourclub", "TXT"))
+        self.club.change("revert", removal)
+        self.assertEqual(self.ben.curl(WWW + "only-1.txt").status, 200)
+
+    def test_a_site_that_no_running_node_has_is_a_gateway_timeout(self):
+        self.club.change("set", "lost", "SITE", "ab" * 32, "80", "1", "5")
+        response = self.dan.curl("http://lost.ourclub.localhost:8055/")
+        self.assertEqual((response.status, response.headers.get("retry-after")), (504, "5"))
+        self.assertIn("not on this machine yet", response.text)
+
+    def test_a_follower_can_request_a_site(self):
+        self.dan.run("key", "new", "dan")
+        done = self.dan.execute("djdns", "site", "publish", folder_of(self.dan, {"index.html": b"by Dan"}), "dan.ourclub")
+        request = self.dan.run(*re.search(r"djdns (request .*)", done.stdout + done.stderr)[1].split(), "-q")
+        take_up = lambda: self.ann.run("propose", "ourclub", "--from-request", request, "-q", check=False)
+        self.club.approve(lab.wait_for(take_up, "the request"))
+        lab.wait_for(lambda: self.ben.curl("http://dan.ourclub.localhost:8055/").text == "by Dan", "Dan's site")
+
+
+def packed(value):
+    """MessagePack, for the few small values of a manifest and an index."""
+    if isinstance(value, list):
+        return bytes([0x90 + len(value)]) + b"".join(map(packed, value))
+    if isinstance(value, str):
+        return bytes([0xA0 + len(value)]) + value.encode()
+    if isinstance(value, bytes):
+        return bytes([0xC4, len(value)]) + value
+    return bytes([value] if value < 128 else [0xCC, value])
+
+
+def sha256(data):
+    return hashlib.sha256(data).digest()
+
+
+class Alone(lab.Test):
+    """One participant, whose proposals take effect immediately."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.eve = lab.Home("eve")
+        cls.club = lab.Club("solo", cls.eve)
+
+    def refusal(self, folder, name="www.solo"):
+        before = disk_bytes(self.eve)
+        done = self.eve.execute("djdns", "site", "publish", folder, name, check=False)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertEqual(disk_bytes(self.eve), before)
+        return done.stderr
+
+    def get(self, name, path=""):
+        return self.eve.curl(f"http://{name}.solo.localhost:8055/{path}", "--path-as-is")
+
+    def test_hidden_files_and_links_are_left_out_and_named(self):
+        files = {"index.html": b"hi", ".env": b"secret", ".git/config": b"secret", ".well-known/security.txt": b"contact"}
+        folder = folder_of(self.eve, files)
+        (self.eve.folder / "private").write_text("secret")
+        (folder / "link").symlink_to("../private")
+        (folder / "up").symlink_to("..")
+        os.mkfifo(folder / "pipe")
+        self.assertEqual(self.eve.json("site", "publish", folder, "www.solo", "--dry-run")["files"], 2)
+        self.assertEqual(disk_bytes(self.eve), 0)
+        said = self.eve.execute("djdns", "site", "publish", folder, "www.solo").stderr
+        for line in ("2 hidden names: .env, .git", "2 symbolic links: link, up", "1 special file: pipe"):
+            self.assertIn(f"left out {line}", said)
+        self.assertEqual(self.get("www", ".well-known/security.txt").text, "contact")
+        for path in (".env", ".git/config", "link", "up/private", "../private", "%2e%2e/private", "INDEX.html"):
+            self.assertIn(self.get("www", path).status, (400, 404), path)
+        self.assertFalse(any(b"secret" in part.read_bytes() for part in parts_of(self.eve).glob("*/*")))
+        self.assertIn("already has exactly these files", self.eve.execute("djdns", "site", "publish", folder, "www.solo").stderr)
+
+    def test_folders_that_make_no_site_are_refused(self):
+        for files, words in (
+            ({}, "has no files to publish"),
+            ({".env": b"x"}, "Hidden files and links are not published"),
+            ({"Logo.png": b"1", "logo.png": b"2"}, "only in case"),
+            ({"a\\b": b"1"}, "backslash"),
+            ({os.fsdecode(b"\xff.html"): b"1"}, "not valid UTF-8"),
+        ):
+            self.assertIn(words, self.refusal(folder_of(self.eve, files)))
+        self.assertIn("is not a folder", self.refusal(self.eve.folder / "private"))
+        self.assertIn("missing", self.refusal(self.eve.folder / "missing"))
+        huge = folder_of(self.eve, {"film": b""})
+        os.truncate(huge / "film", 3 << 30)
+        self.assertIn("more than 2 GiB", self.refusal(huge))
+
+    def test_100000_files_are_refused(self):
+        # In memory, because a disk takes long to create them.
+        many = self.eve.path("/run/many")
+        many.mkdir()
+        folder = os.open(many, os.O_RDONLY)
+        for number in range(100_000):
+            os.mknod(str(number), dir_fd=folder)
+        self.assertIn("more than 50000 files", self.refusal("/run/many"))
+
+    def test_other_records_of_the_name_stay_or_refuse_the_site(self):
+        folder = folder_of(self.eve, {"page.html": b"hi"})
+        for record in ("alias CNAME www", "away NS ns.example.", "both A 192.0.2.80"):
+            self.club.change("set", *record.split())
+        self.assertIn("djdns propose solo delete alias CNAME", self.refusal(folder, "alias.solo"))
+        self.assertIn("NS or DNAME record at away.solo.", self.refusal(folder, "www.away.solo"))
+        said = self.eve.execute("djdns", "site", "publish", folder, "both.solo").stderr
+        self.assertIn("the addresses of both.solo. stay", said)
+        self.assertIn("has no index.html", said)
+        self.assertIn("192.0.2.80", self.eve.run("resolve", "both.solo"))
+        self.assertEqual(self.get("both", "page.html").text, "hi")
+        self.assertEqual(self.eve.execute("djdns", "site", "unpublish", "alias.solo", check=False).returncode, 3)
+
+    def test_a_false_index_is_never_served(self):
+        data = b"evil"
+        indexes = {
+            "true": ["index.html", 4, sha256(data)],
+            "dots": ["../index.html", 4, sha256(data)],
+            "hash": ["index.html", 4, sha256(b"good")],
+            "size": ["index.html", 5, sha256(data)],
+        }
+        parts = [data]
+        for name, entry in indexes.items():
+            # The root of a part below 16 KiB is its SHA-256.
+            index = packed([entry])
+            manifest = packed([1, [[sha256(index), len(index)]], [[sha256(data), len(data)]]])
+            parts += [index, manifest]
+            self.club.change("set", name, "SITE", sha256(manifest).hex(), len(manifest), 1, len(data))
+        self.club.change("set", "many", "SITE", "ab" * 32, 80, 100_000, 5)
+        self.club.change("set", "malformed", "SITE", "a", "b", "c", "d")
+        self.eve.stop()
+        for part in parts:
+            path = parts_of(self.eve) / sha256(part).hex()[:2] / sha256(part).hex()
+            path.parent.mkdir(exist_ok=True)
+            path.write_bytes(part)
+        self.eve.start()
+        self.assertEqual(self.get("true").body, data)
+        for name, words in (("dots", "../index.html"), ("hash", "does not match the data"), ("size", "numbers"), ("many", "50000 files")):
+            response = self.get(name)
+            self.assertEqual(response.status, 502, name)
+            self.assertIn(words, response.text)
+        self.assertEqual(self.get("malformed").status, 404)
+        self.assertRegex(self.eve.run("site", "list"), r"dots\.solo\..*invalid\n.*\.\./index\.html")
+
+    def test_the_disk_space_of_old_versions_is_released(self):
+        before = disk_bytes(self.eve)
+        for _ in range(5):
+            published = publish(self.eve, {"index.html": os.urandom(400_000)}, "news.solo")
+            wait_for_copy(self.eve, published)
+        lab.wait_for(lambda: (disk_bytes(self.eve) - before) // 400_000 == 3, "one served and two previous versions")
+
+    def test_a_site_that_exceeds_the_disk_space_is_not_proposed(self):
+        settings = self.eve.folder / "small.toml"
+        settings.write_text('[content]\nsites-max-size = "2M"\n')
+        self.eve.stop()
+        folder = folder_of(self.eve, {"index.html": os.urandom(3_000_000)})
+        done = self.eve.execute("djdns", "--config", settings, "site", "publish", folder, "full.solo", check=False)
+        self.assertIn("Raise `sites-max-size`", done.stderr)
+        self.assertNotIn("full.solo", self.eve.run("site", "list"))
+
+    def test_a_backup_has_the_sites_that_were_published_here(self):
+        said = self.eve.execute("djdns", "site", "publish", folder_of(self.eve, version(3)), "saved.solo").stderr
+        self.assertIn("only while `djdns serve` runs", said)
+        self.eve.run("backup", self.eve.folder / "backup")
+        shutil.rmtree(parts_of(self.eve).parent)
+        self.eve.run("restore", self.eve.folder / "backup")
+        self.eve.start()
+        self.assertEqual(self.get("saved", "film.mp4").body, FILM)
+
+
+@unittest.skipUnless(os.environ.get("DJDNS_RELEASED"), "DJDNS_RELEASED names no program")
+class Released(lab.Test):
+    def test_a_released_node_votes_on_a_site_and_seals_it(self):
+        new, old = lab.Home("new"), lab.Home("old", serve=None)
+        (old.folder / "djdns").symlink_to(pathlib.Path(os.environ["DJDNS_RELEASED"]).resolve())
+        old.environment["PATH"] = f"{old.folder}:{old.environment['PATH']}"
+        old.start()
+        self.assertNotEqual(old.execute("djdns", "site", "list", check=False).returncode, 0)
+        club = lab.Club("mixed", new, old)
+        node = new.json("peers")["node"]
+        for number, command in enumerate((
+            ("site", "publish", folder_of(new, version(1)), "www.mixed"),
+            ("site", "publish", folder_of(new, version(2)), "www.mixed"),
+            ("propose", "mixed", "set", "films", "SERVICE", node),
+            ("propose", "mixed", "set", "malformed", "SITE", r"\#", "2", "0978"),
+        )):
+            proposal = new.run(*command, "-q")
+            lab.wait_for(lambda: old.execute("djdns", "vote", "mixed", proposal, check=False).returncode == 0, "the old node's vote")
+            for home in (new, old):
+                states = lambda: {row["id"]: row["state"] for row in home.json("proposals", "mixed", "--all")["operations"]}
+                lab.wait_for(lambda: states().get(proposal) == "sealed", f"the seal of change {number} at {home.name}")
+        self.assertEqual(new.curl("http://www.mixed.localhost:8055/only-2.txt").status, 200)
+        self.assertIn("TYPE65285", old.run("resolve", "www.mixed", "TYPE65285"))
+        self.assertEqual(old.json("track", "list")["albums"], [])
+        old.run("page", "verify", club.id, "--full")
+
+
+lab.main()
