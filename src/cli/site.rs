@@ -9,7 +9,6 @@ use super::{
     args,
     context::Context,
     output::{self, Style, clean},
-    proposals,
     propose::{self, Casting},
     table::{Table, number, text},
 };
@@ -167,7 +166,7 @@ fn show(
     let Some(proposal) = &published.proposal else { return Ok(()) };
     let about_files = proposal.diff.iter().skip_while(|line| !line.starts_with("  site: ")).skip(1);
     for line in about_files {
-        context.note(proposals::diff_line(line, Style::plain()));
+        context.note(clean(line));
     }
     let page = context.site_place(name)?.selector;
     propose::show(context, &page, &proposal.report)?;
