@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     client::{ClientError, Name, Result, ShareChange, ShareOptions, SharedService},
-    control::{report::OperationReport, shell_word::typed_page},
+    control::{report::OperationReport, services::refuse_own_port, shell_word::typed_page},
 };
 
 /// Share a local TCP port under a name.
@@ -105,6 +105,7 @@ impl Share {
             (None, Some(port), Some(name)) => (port, name),
             _ => return Err(ClientError::invalid("give either a port and --at NAME, or `list`")),
         };
+        refuse_own_port(port)?;
         let (public, no_propose) = (self.public, self.no_propose);
         let options = ShareOptions { public, no_propose, propose: self.casting.options() };
         let change = context.share(port, name, &options)?;

@@ -4,8 +4,16 @@ use std::io;
 
 use serde::{Deserialize, Serialize};
 
-use super::{read_message, write_message};
-use crate::{id::Id, key::RawKey, os::control_socket::Stream, page::name::Name};
+use super::{read_message, request::Failure, write_message};
+use crate::{
+    id::Id,
+    key::RawKey,
+    os::{
+        control_socket::Stream,
+        tcp_owner::{self, ListenerId},
+    },
+    page::name::Name,
+};
 
 /// A local port that this machine shares under one name of one page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -15,6 +23,18 @@ pub struct Share {
     pub(crate) port: u16,
     /// Whether nodes of other people than the page's participants are admitted.
     pub(crate) is_public: bool,
+}
+
+/// Fails if a djdns process has the port. Both the daemon and the command check this, since a daemon without privileges
+/// cannot see the sockets of another user's console.
+pub(crate) fn refuse_own_port(port: u16) -> Result<(), Failure> {
+    match tcp_owner::loopback_listeners(port).any(ListenerId::is_of_this_program) {
+        false => Ok(()),
+        true => Err(Failure::refused(format!(
+            "port {port} belongs to djdns itself, and cannot be shared\n\
+             Visitors would get the rights of this machine's users. Give the port of another program"
+        ))),
+    }
 }
 
 /// A request about services.

@@ -59,6 +59,16 @@ pub(crate) fn listener(address: SocketAddr) -> io::Result<Option<ListenerId>> {
     Ok(inodes.find_map(|inode| inode.parse().ok()).map(ListenerId))
 }
 
+/// The addresses of a port on this machine alone, IPv4 first.
+pub(crate) fn loopback(port: u16) -> [SocketAddr; 2] {
+    [(Ipv4Addr::LOCALHOST, port).into(), (Ipv6Addr::LOCALHOST, port).into()]
+}
+
+/// The sockets that accept connections to these addresses.
+pub(crate) fn loopback_listeners(port: u16) -> impl Iterator<Item = ListenerId> {
+    loopback(port).into_iter().filter_map(|address| listener(address).ok()?)
+}
+
 fn canonical(address: SocketAddr) -> SocketAddr {
     SocketAddr::new(address.ip().to_canonical(), address.port())
 }

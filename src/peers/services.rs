@@ -4,7 +4,7 @@
 
 use std::{
     io,
-    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
+    net::SocketAddr,
     num::NonZeroUsize,
     sync::{Arc, Mutex},
 };
@@ -32,10 +32,6 @@ use crate::{
     sync::Replica,
     web::service::{Caller, Refusal, ServiceError, StreamRequest, Target},
 };
-
-/// The addresses at which a shared port is tried, in this order.
-pub(crate) const LOOPBACK: [IpAddr; 2] =
-    [IpAddr::V4(Ipv4Addr::LOCALHOST), IpAddr::V6(Ipv6Addr::LOCALHOST)];
 
 /// Connects admitted streams to the shared ports of this machine. A clone shares the limits.
 #[derive(Clone)]
@@ -79,7 +75,7 @@ impl LocalPorts {
     }
 
     async fn connect_to(&self, port: u16) -> Result<TcpStream, Refusal> {
-        for address in LOOPBACK.map(|ip| SocketAddr::new(ip, port)) {
+        for address in tcp_owner::loopback(port) {
             let Ok(socket) = TcpStream::connect(address).await else { continue };
             // djdns may have taken the port after it was shared. Its ports trust connections from this machine.
             return match self.is_port_of_djdns(address).await {

@@ -192,10 +192,10 @@ class Services(lab.Test):
         self.addCleanup(console.kill)
         console_port = console.stdout.readline().split(":")[2].split("/")[0]
         for port in (53, 8053, 8055, console_port):
-            self.assertFails(self.ann, ["share", port, "--at", "own.ourclub", "--public"], 1, "belongs to djdns itself")
+            self.assertFails(self.ann, ["share", port, "--at", "own.ourclub", "--public"], 1, f"port {port} belongs to djdns itself")
         self.assertFails(self.ann, ["share", 80, "--at", "*.ourclub"], 1, "Choose a single name")
         self.assertFails(self.ann, ["share", 80, "--at", "films.ff.ct"], 1, "whose keys are public")
-        self.assertFails(self.eve, ["share", 80, "--at", "eve.ourclub"], 1, "")
+        self.assertNotEqual(self.eve.execute("djdns", "share", 80, "--at", "eve.ourclub", check=False).returncode, 0)
         self.assertEqual(self.eve.json("share", "list"), [])
 
     def test_errors_tell_what_is_off(self):

@@ -1,19 +1,16 @@
 //! Handles requests about shared services (W4).
 
-use std::net::SocketAddr;
-
 use super::{Api, resolve};
 use crate::{
     control::{
         request::Failure,
-        services::{ServiceRequest, Share, ShareReport, Takeover},
+        services::{ServiceRequest, Share, ShareReport, Takeover, refuse_own_port},
     },
     daemon::services,
     dns::web_names,
     node::{Node, select},
-    os::tcp_owner::{self, ListenerId},
+    os::tcp_owner,
     page::{name::Name, record::RecordType},
-    peers::services::LOOPBACK,
     web::{Destination, Lookup, WebName, service::Target},
 };
 
@@ -26,10 +23,10 @@ pub(super) fn handle(
     let node = api.node;
     let shares = match request {
         ServiceRequest::Check { name, port, is_public } => {
-            vec![check(node, name, port, is_public)?]
+            vec![check(api, name, port, is_public)?]
         }
         ServiceRequest::Share(share) => {
-            if check(node, share.name.clone(), share.port, share.is_public)? != share {
+            if check(api, share.name.clone(), share.port, share.is_public)? != share {
                 return Err(Failure::refused(format!(
                     "{} has just moved to another page. Run the command again",
                     share.name
@@ -67,7 +64,8 @@ fn page_missing(page: &Name) -> Failure {
 }
 
 /// The share for a name, on the page that answers for the name.
-fn check(node: &Node, name: Name, port: u16, is_public: bool) -> Result<Share, Failure> {
+fn check(api: Api<'_>, name: Name, port: u16, is_public: bool) -> Result<Share, Failure> {
+    let node = api.node;
     if node.nameable_key().is_none() {
         return Err(Failure::refused(
             "this machine has no usable node key, so it cannot share a service\n`djdns status` shows why",
@@ -96,20 +94,11 @@ fn check(node: &Node, name: Name, port: u16, is_public: bool) -> Result<Share, F
     if port == 0 {
         return Err(Failure::refused("0 is not a port. Give the TCP port of the service"));
     }
-    if listeners(port).any(ListenerId::is_of_this_program) {
-        return Err(Failure::refused(format!(
-            "port {port} belongs to djdns itself, and cannot be shared\n\
-             Visitors would get the rights of this machine's users. Give the port of another program"
-        )));
+    // Without a daemon this process may be a program that shares a port of its own.
+    if api.daemon.is_some() {
+        refuse_own_port(port)?;
     }
     Ok(Share { name, page: page.page().id(), port, is_public })
-}
-
-/// The sockets that a stream to this port could reach.
-fn listeners(port: u16) -> impl Iterator<Item = ListenerId> {
-    LOOPBACK
-        .into_iter()
-        .filter_map(move |ip| tcp_owner::listener(SocketAddr::new(ip, port)).ok()?)
 }
 
 fn report(node: &Node, share: Share) -> ShareReport {
@@ -124,7 +113,7 @@ fn report(node: &Node, share: Share) -> ShareReport {
         page_name: node.page(&share.page).map(|page| page.page().name().clone()),
         node: key,
         is_named,
-        is_listening: listeners(share.port).next().is_some(),
+        is_listening: tcp_owner::loopback_listeners(share.port).next().is_some(),
         share,
     }
 }
