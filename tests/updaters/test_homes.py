@@ -1,12 +1,8 @@
 """A name is claimed in a club of homes behind routers, follows a new address, and resolves while its owner is off."""
 
-import pathlib
-import sys
 import time
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "web"))
-
-import lab
+from updaters import lab
 
 
 def public_address(home):
@@ -42,7 +38,7 @@ class Story(lab.Test):
         self.assert_explains_grant(self.ann.run("inbox"), "home")
         self.assert_explains_grant(self.ann.run("proposals", "ourclub"), "home")
         console = self.ann.json("status")["http"]
-        self.assert_explains_grant(self.ann.curl(f"http://{console}/pages/ourclub", "-L").text, "home")
+        self.assert_explains_grant(self.ann.curl(f"http://{console}/page?id={self.club.id}").text, "home")
         lab.wait_for(lambda: "home.ourclub." in stored(self.ann), "the proposed subpage at Ann's")
         self.club.approve(proposal, self.ben)
         self.assertEqual(self.ben.json("name", "list")[0]["state"], "granted")

@@ -1,17 +1,14 @@
 """Claimed names on one machine: a whole page, local addresses, restarts, backups and taking a name back."""
 
 import pathlib
-import sys
 import tarfile
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "web"))
-
-import lab
+from updaters import lab
 
 
 def addresses(home, name):
     answers = (home.json("resolve", name, rtype, "--offline", check=False) for rtype in ("A", "AAAA"))
-    return [record["data"] for answer in answers for record in answer["records"] if record["type"] != "SOA"]
+    return [record["data"] for answer in answers for record in answer["answers"]]
 
 
 def move(home, old, new):
