@@ -18,8 +18,9 @@ pub(crate) const UPDATE_WAITS_MAX: u32 = 3;
 pub(crate) const CREDENTIALS_MAX: usize = 1024;
 /// Record types that one credential lists (choice: more than have a mnemonic).
 pub(crate) const CREDENTIAL_TYPES_MAX: usize = 64;
-/// Bytes of a credential's secret (choice: 32 characters in base64, the longest password that some routers take).
-pub(crate) const CREDENTIAL_SECRET_BYTES: usize = 24;
+/// Bytes of a credential's secret (choice: 32 characters in base64, which fit the forms of routers. dnsperf 2.10 refuses
+/// base64 without padding, so not 24).
+pub(crate) const CREDENTIAL_SECRET_BYTES: usize = 23;
 /// Host names in one dyndns2 request (the protocol's limit).
 pub(crate) const DYNDNS_HOSTS_MAX: usize = 20;
 /// Addresses in one dyndns2 request (choice: routers send two).

@@ -47,7 +47,7 @@ const ID_LABEL_CHARS: usize = 16;
 
 /// An id that is not taken and a secret for a credential of `name`.
 ///
-/// The password has only letters and digits, because routers put it into URLs without escaping.
+/// The password has no `+` and no `/`, because routers put it into URLs without escaping.
 pub(crate) fn generate(
     name: &Name,
     random: &[u8; 32],

@@ -5,7 +5,6 @@ import contextlib
 import re
 import socket
 
-import dns.query
 import dns.rcode
 from updaters import LOCALHOST, Secret, claim, data_dir, lab, log_bytes, records
 
@@ -17,9 +16,7 @@ class BadInput(lab.Test):
     def setUpClass(cls):
         global ann, ben, secret
         ann, ben = lab.Home("ann"), lab.Home("ben")
-        cls.club = lab.Club("ourclub", ben)
-        cls.club.follow(ann)
-        claim(cls.club, ann, HOME)
+        claim(HOME, ann, ben)
         ann.run("name", "claim", "--page", "other")
         secret = Secret(ann, HOME)
         assert secret.nsupdate(f"update add {HOME} 60 A 192.0.2.1", f"update add www.{HOME} 60 CNAME {HOME}") == "NOERROR"
@@ -170,7 +167,7 @@ class BadInput(lab.Test):
         lab.wait_for(lambda: records(ben, f"n999.{HOME}", "A") == ["10.0.3.231"], "the names at ben's")
 
     def test_a_client_that_never_stops_changing(self):
-        """Only 64 changes of one name can wait for a seal."""
+        # Only 64 changes of one name can wait for a seal.
         for n in range(200):
             message = secret.message()
             message.replace("busy", 60, "A", f"10.1.0.{n}")
@@ -181,7 +178,7 @@ class BadInput(lab.Test):
             home.run("page", "verify", HOME)
 
     def test_a_name_that_was_taken_back(self):
-        ben.run("propose", "ourclub", "unlink", "home")
+        ann.run("propose", "ourclub", "unlink", "home")
         lab.wait_for(lambda: not records(ann, HOME, "A"), "the end of the claim")
         self.assertEqual(secret.nsupdate(f"update delete {HOME} A"), "NOTAUTH")
         self.assertEqual(secret.dyndns(f"hostname={HOME}&myip=192.0.2.66").text, "nohost\n")

@@ -5,18 +5,18 @@ import os
 import re
 import socket
 import subprocess
+import sys
 
 from updaters import LOCALHOST, Secret, claim, lab, records
 
 ACME = "https://localhost:14000/dir"
+ADDRESS_SERVICE = f"http://{LOCALHOST}:8000/address"
 
 
 def setUpModule():
     global ann, ben
     ann, ben = lab.Home("ann", "filter"), lab.Home("ben")
-    club = lab.Club("ourclub", ben)
-    club.follow(ann)
-    claim(club, ann, "home.ourclub")
+    claim("home.ourclub", ann, ben)
 
 
 class Addresses(lab.Test):
@@ -35,15 +35,18 @@ class Addresses(lab.Test):
         self.assertEqual(records(ann, "home.ourclub", "A"), ["192.0.2.2"])
 
     def ddclient(self, lines, address):
-        """The lab has no web service that tells the address, so the command line gives it."""
+        """ddclient learns the address from a web service, for which the lab has a file server."""
+        (ann.folder / "address").write_text(address)
         file = ann.folder / "ddclient.conf"
         file.write_text(lines)
         file.chmod(0o600)
         (ann.folder / "cache").unlink(missing_ok=True)
-        done = ann.execute("ddclient", "-daemon=0", "-file", file, "-cache", "cache", "-verbose", "-use=ip", f"-ip={address}", check=False)
+        done = ann.execute("ddclient", "-daemon=0", "-file", file, "-cache", "cache", "-verbose", f"-web={ADDRESS_SERVICE}", check=False)
         return done.stdout + done.stderr
 
     def test_ddclient(self):
+        self.addCleanup(ann.spawn(sys.executable, "-m", "http.server", 8000, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL).kill)
+        lab.wait_for(lambda: ann.curl(ADDRESS_SERVICE).status, "the file server")
         lines = self.secret.lines("ddclient")
         self.assertRegex(self.ddclient(lines, "198.51.100.7"), "SUCCESS.*good")
         self.assertEqual(records(ann, "home.ourclub", "A"), ["198.51.100.7"])
@@ -65,7 +68,7 @@ class Addresses(lab.Test):
         self.assertEqual(records(ann, "b.home.ourclub", "A"), ["192.0.2.6"])
 
     def test_a_router(self):
-        """The router of the lab sends HTTP/1.0 without a Host header, and its password only after a challenge."""
+        # The router of the lab sends HTTP/1.0 without a Host header, and its password only after a challenge.
         form = dict(re.findall(r"^(\S+(?: \S+)?)  +(\S+)$", self.secret.lines("The router"), re.M))
         url = form["Update URL"].replace("<ipaddr>", "203.0.113.9").replace("<ip6addr>", "2001:db8::9")
         curl = ["curl", "-sg", "--http1.0", "-H", "Host:", "--anyauth", "-u", f"{form['User name']}:{form['Password']}"]

@@ -64,7 +64,7 @@ def records(home, name, rtype):
 
 
 def data_dir(home):
-    return home.folder / ".local/share/djdns"
+    return pathlib.Path(home.json("status")["data_dir"])
 
 
 def log_bytes(home, page):
@@ -72,10 +72,8 @@ def log_bytes(home, page):
     return (data_dir(home) / "pages" / home.json("page", "show", page)["page_id"] / "log").stat().st_size
 
 
-def claim(club, home, name):
-    """Claims a name below a club of one member, who grants it."""
-    home.run("name", "claim", name)
-    founder = club.members[0]
-    petition = lab.wait_for(lambda: founder.run("inbox", club.name, "-q"), "the claim").split()[0]
-    founder.run("inbox", "accept", petition)
-    lab.wait_for(lambda: records(home, name, "SOA"), f"the grant of {name}")
+def claim(name, owner, follower):
+    """The owner founds the page above the name, and claims the name there. The follower follows that page."""
+    lab.Club(name.partition(".")[2], owner).follow(follower)
+    owner.run("name", "claim", name)
+    lab.wait_for(lambda: records(follower, name, "SOA"), f"{name} at {follower.name}'s")

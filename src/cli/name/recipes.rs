@@ -64,12 +64,11 @@ pub(super) fn all(new: &NewSecret, places: &Places) -> Vec<Recipe> {
         recipes.extend(dyndns(new, places, families));
     }
     if allows(RecordType::TXT) {
-        // lego checks the challenge at port 53 of the zone's nameserver, which is localhost.
-        let check = if ip.is_loopback() && port == 53 { "" } else { " --dns.disable-cp" };
+        // lego's own check needs a public address for the zone's nameserver, which is localhost.
         recipes.push(recipe(
             "lego",
             &format!(
-                "lego: set these variables, and pass --dns rfc2136 --dns.resolvers {dns}{check}"
+                "lego: set these variables, and pass --dns rfc2136 --dns.resolvers {dns} --dns.disable-cp"
             ),
             format!(
                 "export RFC2136_NAMESERVER='{dns}' RFC2136_TSIG_ALGORITHM={ALGORITHM}.\n\
