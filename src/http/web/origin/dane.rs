@@ -163,7 +163,7 @@ struct Element<'d> {
 
 fn element(bytes: &[u8]) -> Option<Element<'_>> {
     let (head, length) = match *bytes {
-        [_, length @ ..0x80, ..] => (2, u16::from(length)),
+        [_, length @ 0..=0x7f, ..] => (2, u16::from(length)),
         [_, 0x81, length, ..] => (3, u16::from(length)),
         [_, 0x82, high, low, ..] => (4, u16::from_be_bytes([high, low])),
         _ => return None,
