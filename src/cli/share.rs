@@ -26,6 +26,7 @@ use crate::{
 #[derive(Args)]
 #[command(
     subcommand_negates_reqs = true,
+    override_usage = "djdns share [OPTIONS] --at <NAME> <PORT>\n       djdns share list",
     after_help = "EXAMPLE\n  djdns share 8096 --at films.ff.ct --public --as alice\n  djdns share list"
 )]
 pub struct Share {
