@@ -16,7 +16,9 @@ use crate::{
         ApplyOptions, Change, ClientError, NewRecord, ProposeOptions, Result, Reverted,
         signing::Acquaintances,
     },
-    control::{report::OperationReport, request::PageSelector, states::state_text},
+    control::{
+        report::OperationReport, request::PageSelector, sites::SITE_LINE, states::state_text,
+    },
     governance::operation::write_acceptance,
     key::Signature,
     page::{rdata, record::RecordType},
@@ -375,6 +377,9 @@ pub fn show(context: &mut Context, page: &str, operation: &OperationReport) -> R
         return output::print_json(operation);
     }
     output::print(&format!("{}\n", operation.id))?;
+    for line in operation.diff.iter().skip_while(|line| !line.starts_with(SITE_LINE)) {
+        context.note(output::clean(line));
+    }
     let known = Acquaintances::for_operations(context, page, std::slice::from_ref(operation));
     context.note(known.named(&tally(operation)));
     if let Some(progress) =

@@ -121,7 +121,9 @@ impl SiteCommand {
                 context.print_paged(&render(&report, context.style))
             }
             Action::Unpublish { name, casting } => {
-                let proposal = context.unpublish_site(&name, &casting.options())?;
+                let Some(proposal) = context.unpublish_site(&name, &casting.options())? else {
+                    return if context.json { output::print_json(&()) } else { Ok(()) };
+                };
                 let page = context.site_place(&name)?.selector;
                 propose::show(context, &page, &proposal.report)
             }
@@ -149,7 +151,7 @@ fn json<'a>(name: &Name, published: &'a PublishedSite) -> PublishedJson<'a> {
     }
 }
 
-/// Prints the proposal's id to standard output, and what voters will see to standard error.
+/// Prints the proposal's id to standard output, and the rest to standard error.
 fn show(
     context: &mut Context,
     name: &Name,
@@ -157,17 +159,16 @@ fn show(
     dry_run: bool,
 ) -> Result<()> {
     let PublishedSite { version, files, bytes, new_bytes, .. } = published;
-    let about =
-        format!("version {}: {}, {}", version.short(), counted(*files, "file"), size(*bytes));
     if dry_run {
-        return output::print(&format!("{about}\n"));
+        let (files, bytes) = (counted(*files, "file"), size(*bytes));
+        return output::print(&format!("version {}: {files}, {bytes}\n", version.short()));
     }
-    context.note(format!("{about}; {} newly stored", size(*new_bytes)));
+    context.note(format!(
+        "stored version {}: {} new on this machine",
+        version.short(),
+        size(*new_bytes)
+    ));
     let Some(proposal) = &published.proposal else { return Ok(()) };
-    let about_files = proposal.diff.iter().skip_while(|line| !line.starts_with("  site: ")).skip(1);
-    for line in about_files {
-        context.note(clean(line));
-    }
     let page = context.site_place(name)?.selector;
     propose::show(context, &page, &proposal.report)?;
     if proposal.votes_needed.is_some() {

@@ -56,7 +56,8 @@ pub struct PublishedSite {
     pub new_bytes: u64,
     /// Hidden files, links and special files.
     pub left_out: Vec<LeftOut>,
-    /// `None` in a dry run, if this version is served already, or if the user is no participant of the page.
+    /// `None` in a dry run, if this version is served already, if this machine has claimed the name, or if the user is no
+    /// participant of the page.
     pub proposal: Option<Proposal>,
 }
 
@@ -94,7 +95,7 @@ pub struct Site {
 impl Client {
     /// Stores the files of a folder on this node, and proposes them as the site of a name. Other records of the name stay.
     ///
-    /// Hidden files and links are left out, and notes name them.
+    /// Hidden files and links are left out, and notes name them. A name that this machine has claimed needs no vote.
     ///
     /// # Errors
     /// If the folder is empty, too large or unreadable, or has paths that a site cannot have. If the name is an alias or a
@@ -111,7 +112,7 @@ impl Client {
         describe(self, &folder, &place);
         // Hashing and a passphrase take time. Other commands can use the data directory meanwhile.
         self.disconnect();
-        let key = match options.dry_run {
+        let key = match options.dry_run || place.is_claimed {
             true => None,
             false => {
                 Some(participant::signer(self, &place.selector, options.propose.key.as_deref())?)
@@ -126,22 +127,28 @@ impl Client {
             left_out: folder.left_out.clone(),
             proposal: None,
         };
-        let Some(key) = key else { return Ok(published) };
+        if options.dry_run {
+            return Ok(published);
+        }
         published.new_bytes = self.store_site(&folder, &layout, &place)?;
         let data = Rdata(layout.record.to_rdata().into());
         let is_served =
             |set: &RecordSet| set.rtype == RecordType::SITE && set.rdata == [data.clone()];
-        if place.sets.iter().any(is_served) {
-            self.note(format!("{name} already has exactly these files"));
-        } else if signing::drafted(self, &place.selector, &key.public(), Vec::new(), 0)?.takes_part
-        {
-            let edit =
-                |sets: &mut Sets, _: &Name| entry::set(sets, RecordType::SITE, None, data.clone());
-            let (page, name) = (&place.selector, name.to_string());
-            published.proposal =
-                Some(self.edit_with(page, &name, &options.propose, &key, &edit)?);
-        } else {
-            suggest_request(self, &place, layout.record);
+        let page = &place.selector;
+        match key {
+            _ if place.sets.iter().any(is_served) => {
+                self.note(format!("{name} already has exactly these files"));
+            }
+            None => self.set_claimed_site(name, Some(data))?,
+            Some(key) if signing::drafted(self, page, &key.public(), Vec::new(), 0)?.takes_part => {
+                let edit = |sets: &mut Sets, _: &Name| {
+                    entry::set(sets, RecordType::SITE, None, data.clone())
+                };
+                let proposal =
+                    self.edit_with(page, &name.to_string(), &options.propose, &key, &edit)?;
+                published.proposal = Some(proposal);
+            }
+            Some(_) => suggest_request(self, &place, layout.record),
         }
         if !self.daemon_runs()? {
             self.note("note: other nodes can fetch the files only while `djdns serve` runs here");
@@ -151,19 +158,28 @@ impl Client {
 
     /// Proposes to remove the site of a name. Other records of the name stay.
     ///
+    /// Returns `None` if this machine has claimed the name: its site is removed without a vote.
+    ///
     /// # Errors
     /// If the name has no site. Otherwise as [`Client::propose`].
-    pub fn unpublish_site(&mut self, name: &Name, options: &ProposeOptions) -> Result<Proposal> {
+    pub fn unpublish_site(
+        &mut self,
+        name: &Name,
+        options: &ProposeOptions,
+    ) -> Result<Option<Proposal>> {
         let place = self.site_place(name)?;
         if place.sets.iter().all(|set| set.rtype != RecordType::SITE) {
             return Err(ClientError::not_found(format!(
                 "{name} has no site\n`djdns site list` shows all sites"
             )));
         }
+        if place.is_claimed {
+            return self.set_claimed_site(name, None).map(|()| None);
+        }
         self.disconnect();
         let key = participant::signer(self, &place.selector, options.key.as_deref())?;
         let edit = |sets: &mut Sets, _: &Name| entry::delete(sets, Some(RecordType::SITE));
-        self.edit_with(&place.selector, &name.to_string(), options, &key, &edit)
+        self.edit_with(&place.selector, &name.to_string(), options, &key, &edit).map(Some)
     }
 
     /// Lists the served and the proposed sites of all pages on this machine.
@@ -195,6 +211,13 @@ impl Client {
             SiteAnswer::Located(place) => Ok(place),
             _ => Err(ClientError::UnexpectedResponse),
         }
+    }
+
+    fn set_claimed_site(&mut self, name: &Name, record: Option<Rdata>) -> Result<()> {
+        let result = if record.is_some() { "is served" } else { "is removed" };
+        self.ask_about_sites(SiteRequest::Set { name: name.clone(), record })?;
+        self.note(format!("the site of {name} {result}. A claimed name needs no vote"));
+        Ok(())
     }
 
     /// Sends the parts that the node is missing. Returns their size.

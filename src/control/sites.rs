@@ -10,6 +10,8 @@ use crate::{
     },
 };
 
+/// How the first line about the files of a site begins in a proposal's diff.
+pub(crate) const SITE_LINE: &str = "  site: ";
 /// How the line with the address of a preview begins in a proposal's diff. No record's line begins so.
 pub(crate) const PREVIEW_LINE: &str = "  preview: http://";
 
@@ -22,6 +24,8 @@ pub enum SiteRequest {
     Begin { page: Id, owner: Owner, record: Rdata, manifest: Rdata },
     /// A part that was reported missing.
     Part(Rdata),
+    /// Sets or deletes the SITE record of a claimed name, without a vote (U1).
+    Set { name: Name, record: Option<Rdata> },
     /// The served and the proposed sites.
     List,
 }
@@ -45,6 +49,8 @@ pub struct SitePlace {
     pub owner: Owner,
     /// The ratified records of the name.
     pub sets: Vec<RecordSet>,
+    /// Whether this node has the name key of the page.
+    pub is_claimed: bool,
     /// Bytes of a page's sites that this node fetches in advance.
     pub host_bytes_max: u64,
 }

@@ -30,6 +30,8 @@ pub(crate) const SITE_PART_DISK_BYTES_MIN: u64 = 4 * KIB as u64;
 pub(crate) const SITE_PREVIOUS_KEPT: usize = 2;
 /// How long a node keeps a version that is no longer served or proposed (choice: a holiday).
 pub(crate) const SITE_UNUSED_KEPT: Duration = Duration::from_secs(30 * 86_400);
+/// How long a version that was published here and is not proposed is never removed for space (choice: time to store it).
+pub(crate) const SITE_DRAFT_NEEDED: Duration = Duration::from_secs(3600);
 /// Versions of sites that a node keeps track of (choice: a list of less than a megabyte).
 pub(crate) const SITE_VERSIONS_MAX: usize = 4096;
 /// Parts of one site that are fetched at a time (choice: fills 100 Mbit/s at a round trip of 80 ms).

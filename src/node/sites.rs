@@ -168,7 +168,7 @@ impl<'a> SiteLibrary<'a> {
                 tracing::warn!("{error}");
             }
             let priorities: Vec<_> =
-                versions.iter().map(|one| (one.record, one.priority(&hosted))).collect();
+                versions.iter().map(|one| (one.record, one.priority(&hosted, now))).collect();
             if kept.priorities.as_ref() != Some(&priorities) {
                 self.store().keep_only(&priorities);
             }
@@ -195,6 +195,9 @@ impl<'a> SiteLibrary<'a> {
         let manifest = Manifest::admit(&record, manifest_bytes).map_err(invalid)?;
         // Without a daemon, nothing else frees the space of old versions.
         self.tidy();
+        self.store()
+            .check_space(&manifest, self.settings().bytes_max())
+            .map_err(Failure::refused)?;
         if let Some(Kept { versions, priorities }) = &mut *self.kept() {
             let is_same =
                 |one: &Version| (one.page, &one.owner, one.record) == (page, &owner, record);

@@ -42,7 +42,7 @@ const VERSIONS_MAGIC: Magic = *b"djdnssv1";
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SiteStoreError {
     #[error(
-        "the disk space for sites is used up ({})\n\
+        "the site does not fit in the disk space for sites ({})\n\
          Raise `sites-max-size` in [content] in the configuration, or unpublish a site",
         size(*.0)
     )]
@@ -211,6 +211,18 @@ impl PartStore {
     pub(crate) fn need(&self, record: &SiteRecord, manifest: &Manifest) {
         let roots = manifest.parts().map(|part| part.root).chain([record.root]);
         lock(&self.state).kept.extend(roots.map(|root| (root, Priority::Needed)));
+    }
+
+    /// Checks that a version fits in `max` bytes together with the parts that never give way.
+    pub(crate) fn check_space(&self, manifest: &Manifest, max: u64) -> Result<(), SiteStoreError> {
+        let state = lock(&self.state);
+        let needed =
+            state.parts.iter().filter(|(root, _)| state.priority(root) == Priority::Needed);
+        let needed = needed.map(|(root, stored)| (*root, stored.size));
+        let all: HashMap<Id, u32> =
+            needed.chain(manifest.parts().map(|part| (part.root, part.size))).collect();
+        let bytes: u64 = all.into_values().map(disk_bytes).sum();
+        (bytes < max).then_some(()).ok_or(SiteStoreError::Full(max))
     }
 
     /// Whether a part belongs to a version that is kept.

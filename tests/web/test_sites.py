@@ -4,6 +4,7 @@ With DJDNS_RELEASED=PROGRAM, a node of a released version takes part in one test
 """
 
 import hashlib
+import http.client
 import os
 import pathlib
 import re
@@ -125,7 +126,9 @@ class Story(lab.Test):
     def test_revert_needs_neither_the_folder_nor_the_first_publisher(self):
         self.cleo.start()
         lab.wait_for(lambda: self.cleo.curl(WWW + "only-2.txt").status == 200, "the second version at Cleo's")
-        revert = self.cleo.run("propose", "ourclub", "revert", self.versions[2]["operation"]["id"], "-q")
+        done = self.cleo.execute("djdns", "propose", "ourclub", "revert", self.versions[2]["operation"]["id"])
+        self.assertIn("+ /only-1.txt", done.stderr)
+        revert = done.stdout.strip()
         self.assertIn("+ /only-1.txt", self.inbox({"operation": {"id": revert}}))
         self.ben.run("vote", "ourclub", revert)
         self.assert_shows(WWW, 1)
@@ -300,6 +303,26 @@ class Alone(lab.Test):
         self.assertEqual(self.get("malformed").status, 404)
         self.assertRegex(self.eve.run("site", "list"), r"dots\.solo\..*invalid\n.*\.\./index\.html")
 
+    def test_a_download_ends_with_the_version_that_it_began_with(self):
+        # Larger than the buffers of the connection.
+        old = os.urandom(12_000_000)
+        publish(self.eve, {"big": old}, "switch.solo")
+        connection = http.client.HTTPConnection("127.0.0.1", 8055, timeout=lab.PATIENCE)
+        with self.eve.network():
+            connection.request("GET", "/big", headers={"Host": "switch.solo.localhost:8055"})
+        response = connection.getresponse()
+        publish(self.eve, {"big": b"new"}, "switch.solo")
+        self.assertEqual(self.get("switch", "big").text, "new")
+        self.assertTrue(response.read() == old)
+
+    def test_a_claimed_name_needs_no_vote(self):
+        self.eve.run("name", "claim", "mine.solo")
+        for text in ("first", "second"):
+            self.assertIsNone(publish(self.eve, {"index.html": text.encode()}, "www.mine.solo")["operation"])
+            self.assertEqual(self.get("www.mine").text, text)
+        self.eve.run("site", "unpublish", "www.mine.solo")
+        self.assertEqual(self.get("www.mine").status, 404)
+
     def test_the_disk_space_of_old_versions_is_released(self):
         before = disk_bytes(self.eve)
         for _ in range(5):
@@ -311,9 +334,10 @@ class Alone(lab.Test):
         settings = self.eve.folder / "small.toml"
         settings.write_text('[content]\nsites-max-size = "2M"\n')
         self.eve.stop()
-        folder = folder_of(self.eve, {"index.html": os.urandom(3_000_000)})
+        folder, before = folder_of(self.eve, {"index.html": os.urandom(3_000_000)}), disk_bytes(self.eve)
         done = self.eve.execute("djdns", "--config", settings, "site", "publish", folder, "full.solo", check=False)
         self.assertIn("Raise `sites-max-size`", done.stderr)
+        self.assertEqual(disk_bytes(self.eve), before)
         self.assertNotIn("full.solo", self.eve.run("site", "list"))
 
     def test_a_backup_has_the_sites_that_were_published_here(self):

@@ -4,8 +4,8 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use super::{
     Api, agents, attestations, content, effect, excerpt, explain, forget, history, invitations,
-    keys, open_already, operations, petitions, quorum, reading::Reading, resolve, secrets, stats,
-    trust,
+    keys, open_already, operations, petitions, quorum, reading::Reading, resolve, secrets, sites,
+    stats, trust,
 };
 use crate::{
     config::peers::Contact,
@@ -75,7 +75,7 @@ impl Session for NodeSession {
         let api = Api { node: &node, daemon: daemon.as_deref() };
         // Answers must cover whole pages, so the session waits for their logs.
         node.wait_until_loaded();
-        let answer = match request {
+        Ok(match request {
             Request::Status => Answer::Status(api.status()),
             Request::ConfirmClock => {
                 node.clock().confirm()?;
@@ -133,17 +133,17 @@ impl Session for NodeSession {
             Request::Proposals { page, all, after } => {
                 let page = node.select(&page)?;
                 let found = operations::proposals(api, &page, all, after);
-                history::with_replaced(&node, &page, found)?
+                with_changes(api, &page, found)?
             }
             Request::Proposal { page, prefix } => {
                 let page = node.select(&page)?;
                 let found = operations::proposal(api, &page, &prefix)?;
-                history::with_replaced(&node, &page, found)?
+                with_changes(api, &page, found)?
             }
             Request::Batch { page, prefix } => {
                 let page = node.select(&page)?;
                 let found = operations::whole_batch(api, &page, &prefix)?;
-                history::with_replaced(&node, &page, found)?
+                with_changes(api, &page, found)?
             }
             Request::Effect { page, prefix, after } => {
                 Answer::Effect(effect::of(&node, &node.select(&page)?, &prefix, after, progress)?)
@@ -179,7 +179,9 @@ impl Session for NodeSession {
             Request::Name(request) => super::names::handle(api, request)?,
             Request::OwnPetitions => petitions::own(&node, node.now())?,
             Request::Refuse { refusal } => petitions::refuse(&node, &refusal, node.now())?,
-            Request::Inbox { key } => api.awaiting(key, node.now())?,
+            Request::Inbox { key } => {
+                sites::with_changed_files(api, None, api.awaiting(key, node.now())?)
+            }
             Request::OfferedPages { keys } => Answer::OfferedPages(offered_pages(api, keys)?),
             Request::Stage { genesis, entries, said } => self.stage(genesis, entries, said)?,
             Request::Commit => {
@@ -214,7 +216,11 @@ impl Session for NodeSession {
             Request::Resolve { name, rtype, offline } => {
                 Answer::Resolved(resolve::resolve(api, &name, rtype, offline))
             }
-            Request::Explain { name } => Answer::Explained(explain::explain(api, &name)),
+            Request::Explain { name } => sites::with_changed_files(
+                api,
+                None,
+                Answer::Explained(explain::explain(api, &name)),
+            ),
             Request::Secret(request) => Answer::Secret(secrets::handle(api, request)?),
             Request::Content(request) => {
                 Answer::Content(content::handle(api, &mut self.incoming, request, progress)?)
@@ -226,10 +232,15 @@ impl Session for NodeSession {
             Request::Field { page } => {
                 Answer::Field(attestations::report(api, &node.select(&page)?))
             }
-            Request::Site(request) => Answer::Site(super::sites::handle(api, request)?),
-        };
-        Ok(super::sites::with_changed_files(api, answer))
+            Request::Site(request) => Answer::Site(sites::handle(api, request)?),
+        })
     }
+}
+
+/// Completes a list of proposals with the records that ended proposals replaced, and with the files of sites.
+fn with_changes(api: Api<'_>, page: &Governance, found: Answer) -> Result<Answer, Failure> {
+    let found = history::with_replaced(api.node, page, found)?;
+    Ok(sites::with_changed_files(api, Some(page), found))
 }
 
 /// Imports a bundle, and reports what changed (N8).

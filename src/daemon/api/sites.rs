@@ -10,7 +10,7 @@ use crate::{
     control::{
         report::{BatchReport, OperationReport},
         request::{Answer, Failure},
-        sites::{SiteAnswer, SitePlace, SiteRequest, SiteRow, SitesReport},
+        sites::{SITE_LINE, SiteAnswer, SitePlace, SiteRequest, SiteRow, SitesReport},
     },
     daemon::{
         handle::DaemonHandle,
@@ -24,8 +24,10 @@ use crate::{
         name::{Name, Owner},
         rdata::SiteRecord,
         record::RecordType,
+        zonefile::TTL_DEFAULT,
     },
     plural::{counted, size},
+    update,
     web::{
         host,
         site::{
@@ -48,6 +50,18 @@ pub(crate) fn handle(api: Api<'_>, request: SiteRequest) -> Result<SiteAnswer, F
         }
         SiteRequest::Part(bytes) => {
             sites.add_part(&bytes.0)?;
+            SiteAnswer::Stored
+        }
+        SiteRequest::Set { name, record } => {
+            let page = place(api.node, &name)?.page;
+            let mut changes = vec![update::Change::DeleteSet(name.clone(), RecordType::SITE)];
+            changes.extend(record.map(|record| update::Change::Add {
+                name,
+                rtype: RecordType::SITE,
+                ttl: TTL_DEFAULT,
+                rdata: record.0.into(),
+            }));
+            api.node.updater().apply(&page, changes).map_err(Failure::refused)?;
             SiteAnswer::Stored
         }
         SiteRequest::List => SiteAnswer::List(report(api)),
@@ -82,6 +96,7 @@ fn place(node: &Node, name: &Name) -> Result<SitePlace, Failure> {
         selector: node.name_sources().selector(page.page()),
         sets: page.ratified(&owner).0.into_vec(),
         owner,
+        is_claimed: node.name_keys().get(&page.page().id()).is_some(),
         host_bytes_max: node.sites().settings().host_bytes_max(),
     })
 }
@@ -153,27 +168,31 @@ struct Review<'a> {
 }
 
 /// Adds the changed files and the address of the preview to each proposal of a site in a response.
-pub(crate) fn with_changed_files(api: Api<'_>, mut answer: Answer) -> Answer {
+///
+/// `page` is the page of a list of proposals.
+pub(crate) fn with_changed_files(
+    api: Api<'_>,
+    page: Option<&Governance>,
+    mut answer: Answer,
+) -> Answer {
     let mut reviews = Vec::new();
     match &mut answer {
-        Answer::Proposals { page, operations, batches, batch, .. } => {
-            // Pages may share a name, so the proposal's id decides.
-            let mut pages = api.node.pages();
-            pages.retain(|one| one.page().name().to_string() == *page);
-            let batches = batches.iter_mut().chain(batch);
-            reviews.extend(diffs(operations, batches).filter_map(|diff| review(&pages, diff)));
+        Answer::Proposals { operations, batches, batch, .. } => {
+            let diffs = diffs(operations, batches.iter_mut().chain(batch));
+            reviews.extend(diffs.filter_map(|diff| review(page?, diff)));
         }
         Answer::Inbox(inbox) => {
             for one in &mut inbox.pages {
                 let page = Id::from_hex(&one.page_id).and_then(|id| api.node.page(&id));
                 let diffs = diffs(&mut one.operations, one.batches.iter_mut());
-                reviews.extend(diffs.filter_map(|diff| review(page.as_slice(), diff)));
+                reviews.extend(diffs.filter_map(|diff| review(page.as_ref()?, diff)));
             }
         }
         Answer::Explained(explanation) if !explanation.operations.is_empty() => {
-            let pages = api.node.pages();
+            let name = Name::parse(&explanation.name).ok();
+            let place = name.and_then(|name| locate(api.node, &api.node.view().load(), &name));
             let diffs = diffs(&mut explanation.operations, std::iter::empty());
-            reviews.extend(diffs.filter_map(|diff| review(&pages, diff)));
+            reviews.extend(diffs.filter_map(|diff| review(&place.as_ref()?.0, diff)));
         }
         _ => {}
     }
@@ -183,7 +202,7 @@ pub(crate) fn with_changed_files(api: Api<'_>, mut answer: Answer) -> Answer {
             diff.push("  the site and all its files are removed".to_owned());
             continue;
         };
-        diff.push(format!("  site: {}, {}", counted(after.files, "file"), size(after.bytes)));
+        diff.push(format!("{SITE_LINE}{}, {}", counted(after.files, "file"), size(after.bytes)));
         diff.extend(compared.next().unwrap_or_else(|| {
             vec![
                 match api.daemon {
@@ -214,12 +233,8 @@ fn diffs<'a>(
     operations.iter_mut().map(|one| (&one.id, &mut one.diff)).chain(first)
 }
 
-fn review<'a>(
-    pages: &[Governance],
-    (id, diff): (&String, &'a mut Vec<String>),
-) -> Option<Review<'a>> {
-    let id = Id::from_hex(id)?;
-    let (page, proposal) = pages.iter().find_map(|page| Some((page, page.proposal(&id)?)))?;
+fn review<'a>(page: &Governance, (id, diff): (&String, &'a mut Vec<String>)) -> Option<Review<'a>> {
+    let proposal = page.proposal(&Id::from_hex(id)?)?;
     let Change::SetEntry(set) = &proposal.operation().change else { return None };
     let before = site_of(&at_version(page, &set.owner, set.parent));
     let after = site_of(proposal.sets()?);

@@ -69,7 +69,7 @@ async fn fetch_hosted(sites: Arc<Sites>, mut hosted: watch::Receiver<Vec<SiteRec
         let wanted = hosted.borrow_and_update().clone();
         done.retain(|record| wanted.contains(record));
         let round = async {
-            match fetch_all(&sites, &wanted, &mut done).await {
+            match fetch_all(&sites, &wanted, &mut done, !pause.is_zero()).await {
                 true => pending().await,
                 false => wait_for_retry(&sites, &mut pause).await,
             }
@@ -86,7 +86,12 @@ async fn fetch_hosted(sites: Arc<Sites>, mut hosted: watch::Receiver<Vec<SiteRec
 }
 
 /// Fetches the versions that are not `done`. Returns whether all are done.
-async fn fetch_all(sites: &Sites, wanted: &[SiteRecord], done: &mut BTreeSet<SiteRecord>) -> bool {
+async fn fetch_all(
+    sites: &Sites,
+    wanted: &[SiteRecord],
+    done: &mut BTreeSet<SiteRecord>,
+    is_retry: bool,
+) -> bool {
     let open: Vec<SiteRecord> = wanted.iter().filter(|one| !done.contains(one)).copied().collect();
     let fetch = |record: SiteRecord| async move { (record, fetch_version(sites, record).await) };
     // A version that no peer has must not delay the next one for long.
@@ -95,6 +100,7 @@ async fn fetch_all(sites: &Sites, wanted: &[SiteRecord], done: &mut BTreeSet<Sit
         let version = record.root.short();
         match &result {
             Ok(()) => tracing::debug!(%version, "a site is complete"),
+            Err(error) if is_retry => tracing::debug!(%version, "a site was not fetched: {error}"),
             Err(error) => tracing::info!(%version, "a site was not fetched: {error}"),
         }
         if !matches!(result, Err(SiteError::Unavailable(_))) {

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     id::Id,
-    limits::{SITE_PREVIOUS_KEPT, SITE_UNUSED_KEPT, SITE_VERSIONS_MAX},
+    limits::{SITE_DRAFT_NEEDED, SITE_PREVIOUS_KEPT, SITE_UNUSED_KEPT, SITE_VERSIONS_MAX},
     page::{name::Owner, rdata::SiteRecord},
 };
 
@@ -42,7 +42,7 @@ pub(crate) enum Priority {
     /// It was fetched for a visitor.
     #[default]
     Cached,
-    /// `revert` may need it.
+    /// It is unused, but `revert` or a new proposal may need it.
     Previous,
     /// Other nodes rely on this copy. It never gives way.
     Needed,
@@ -50,8 +50,9 @@ pub(crate) enum Priority {
 
 impl Version {
     /// The priority of its parts. `hosted` is the result of [`to_fetch`].
-    pub(crate) fn priority(&self, hosted: &[SiteRecord]) -> Priority {
-        let is_previous = self.was_served && self.unused_since > 0;
+    pub(crate) fn priority(&self, hosted: &[SiteRecord], now: u64) -> Priority {
+        let is_recent = !self.was_served && now < self.unused_since + SITE_DRAFT_NEEDED.as_secs();
+        let is_previous = self.unused_since > 0 && !is_recent;
         match self.is_own || hosted.contains(&self.record) {
             _ if is_previous => Priority::Previous,
             true => Priority::Needed,
@@ -155,7 +156,7 @@ mod tests {
         }
         assert_eq!(numbers(&known), [4, 3, 2]);
         assert_eq!(update(&known, &[listed(4, false)], 30 * DAY), known);
-        assert_eq!(known[1].priority(&[]), Priority::Previous);
+        assert_eq!(known[1].priority(&[], DAY), Priority::Previous);
         assert_eq!(numbers(&update(&known, &[listed(3, false)], 2 * DAY)), [3, 4, 2]);
         known = update(&known, &[listed(4, false)], 400 * DAY);
         assert_eq!(numbers(&known), [4, 3]);
@@ -170,7 +171,8 @@ mod tests {
         assert_eq!(numbers(&update(&known, &[listed(1, false)], DAY)), [1]);
         known[1].is_own = true;
         known = update(&known, &[listed(1, false)], DAY);
-        assert_eq!((numbers(&known), known[1].priority(&[])), (vec![1, 2], Priority::Needed));
+        assert_eq!((numbers(&known), known[1].priority(&[], DAY)), (vec![1, 2], Priority::Needed));
+        assert_eq!(known[1].priority(&[], 2 * DAY), Priority::Previous);
         assert_eq!(numbers(&update(&known, &[listed(1, false)], 31 * DAY)), [1]);
     }
 
