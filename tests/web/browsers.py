@@ -170,4 +170,6 @@ class Firefox(Browser):
         return None
 
     def evaluate(self, promise):
-        return self.command("WebDriver:ExecuteScript", script=f"return {promise}", args=[])["value"]
+        if (value := self.command("WebDriver:ExecuteScript", script=f"return {promise}", args=[])["value"]) is None:
+            raise BrowserError("Firefox has left the page")
+        return value

@@ -1,8 +1,10 @@
 """Ordinary https servers behind the gateway: TLSA records, this machine's own addresses, and the DNS answers (W5)."""
 
+import base64
 import hashlib
 import http.client
 import json
+import os
 import ssl
 import subprocess
 import urllib.parse
@@ -11,6 +13,7 @@ import app
 import lab
 
 GATEWAY = "198.18.0.53"
+SECRET = base64.b64encode(os.urandom(32)).decode()
 FORMS = [(selector, matching) for selector in (0, 1) for matching in (0, 1, 2)]
 # Addresses of the visitor's machine, on each of which the test runs a server with the right key.
 OWN = {"loopback": "127.0.0.1", "loopback2": "127.8.8.8", "loopback6": "::1", "link": "169.254.7.7", "second": "10.7.7.7",
@@ -65,7 +68,11 @@ class Origins(lab.Test):
     @classmethod
     def setUpClass(cls):
         ann, ben = cls.ann, cls.ben = lab.Home("ann"), lab.Home("ben", serve=None)
-        (ben.folder / "config.toml").write_text(f'dns = ["127.0.0.1:53", "{ben.ipv4}:53"]\nallow = ["{ann.ipv4}"]\n')
+        (ben.folder / "mirror.key").touch(0o600)
+        (ben.folder / "mirror.key").write_text(SECRET)
+        (ben.folder / "config.toml").write_text(f"""dns = ["127.0.0.1:53", "{ben.ipv4}:53"]
+                                                    allow = ["{ann.ipv4}"]
+                                                    transfer = {{ key = "mirror", secret-file = "mirror.key" }}""")
         ben.start("--config", "config.toml")
         cls.club = lab.Club("ourclub", ann, ben)
         cls.old, cls.new = Certificate(ann.folder, "old"), Certificate(ann.folder, "new")
@@ -138,6 +145,11 @@ class Origins(lab.Test):
         for transport in ("+notcp", "+tcp"):
             self.assertEqual(self.answers(self.ben, "127.0.0.1", transport), expected)
             self.assertEqual(self.answers(self.ann, self.ben.ipv4, transport), self.before)
+        signed = f"-yhmac-sha256:mirror:{SECRET}"
+        self.assertEqual(self.answers(self.ben, "127.0.0.1", signed), self.before)
+        transfer = lambda: self.ben.execute("dig", "@127.0.0.1", signed, "ourclub", "AXFR").stdout
+        lab.wait_for(lambda: "ipv4hint" in transfer(), "the seal")
+        self.assertRegex(transfer(), rf"\nshop.ourclub.\s+300\s+IN\s+A\s+{self.ann.ipv4}\n")
         self.assertEqual(self.records(), self.export)
         self.assertIn(self.ann.ipv4, self.ben.run("resolve", "shop.ourclub"))
 

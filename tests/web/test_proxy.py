@@ -18,7 +18,7 @@ ATTEMPTS = """
     const element = (tag, properties) => new Promise(done =>
         document.body.append(Object.assign(document.createElement(tag), {onload: done, onerror: done, ...properties})));
     const options = {mode: "no-cors", referrerPolicy: "no-referrer", credentials: "include"};
-    await Promise.allSettled([
+    const attempts = [
         fetch(target("get"), options),
         fetch(target("post"), {...options, method: "POST", body: "a"}),
         fetch(target("cors")),
@@ -27,7 +27,10 @@ ATTEMPTS = """
         element("script", {referrerPolicy: "no-referrer", src: target("script")}),
         element("iframe", {referrerPolicy: "no-referrer", src: target("frame")}),
         new Promise(done => new WebSocket(args[0].replace("http", "ws") + "/socket").onerror = done),
-    ])"""
+    ], open = new Set(attempts.keys());
+    const ended = Promise.all(attempts.map((attempt, index) => attempt.catch(() => {}).then(() => open.delete(index))));
+    await Promise.race([ended, new Promise(done => setTimeout(done, 30000))]);
+    if (open.size) throw `the attempts ${[...open]} on ${args[0]} did not end`"""
 SUBMIT = """const form = Object.assign(document.createElement("form"), {action: args[0], method: "post"});
             document.body.append(form); setTimeout(() => form.submit())"""
 
@@ -171,10 +174,12 @@ class Proxy(lab.Test):
         self.assertEqual(private.requests, [])
 
     def test_another_site_cannot_drive_a_service(self):
-        home = f"http://{self.ann.ipv4}:8080/"
+        app.App(self.ben, 7001)
         for browser in self.ben.browsers:
             self.app.requests.clear()
             for base in (LOCAL, PLAIN, SECURE, "https://movies.ourclub"):
+                # Firefox itself holds back a public site's requests to a loopback address.
+                home = "http://127.0.0.1:7001/" if base == LOCAL else f"http://{self.ann.ipv4}:8080/"
                 browser.open(home)
                 browser.js(ATTEMPTS, base)
                 browser.js(SUBMIT, f"{base}/echo?form")
