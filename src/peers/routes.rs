@@ -53,6 +53,9 @@ impl Peers {
             if page.page().is_demonstration() || !nodes.iter().any(|node| page.is_named(node)) {
                 continue;
             }
+            if self.shared.node.retention().is_only_subpage(&page) {
+                continue;
+            }
             for (participant, node) in page.seats() {
                 if let Some(keys) =
                     found.get_mut(&node).filter(|keys| keys.len() < PARTICIPANTS_MAX)

@@ -68,6 +68,9 @@ class Story(lab.Test):
         lab.wait_for(lambda: self.ann.json("page", "show", "home.ourclub")["open_operations"] == 0, "the seal")
         self.assertGreater(self.ann.json("page", "show", "home.ourclub")["height"], 0)
 
+    def test_hosts_do_not_list_name_keys_as_participants(self):
+        self.assertNotIn(self.ben.json("name", "list")[0]["key"], self.ann.run("peers", "--json"))
+
     def test_the_name_resolves_while_its_owner_is_off(self):
         self.ben.stop()
         self.ann.stop()

@@ -76,10 +76,11 @@ impl Api<'_> {
         let forked = node.fork_tracker().forked();
         let is_damaged = |id: &Id| node.damaged_pages().is_damaged(id);
         let attendance = Attendance::of(self);
-        // Nothing has to be done on a page that was founded again.
+        // Nothing has to be done on a page that was founded again, or on a subpage that is kept for its owner.
         let current: Vec<&Governance> = pages
             .iter()
             .filter(|page| node.name_sources().successor(page.page()).is_none())
+            .filter(|page| !node.retention().is_only_subpage(page))
             .collect();
         let waiting = waiting(node, &current, &attendance);
         let is_current = |id: &Id| current.iter().any(|page| page.page().id() == *id);

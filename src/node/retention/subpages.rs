@@ -59,6 +59,12 @@ impl Retention<'_> {
         lock(&self.node.subpages.kept).contains(id)
     }
 
+    /// Whether a page is stored only as a kept subpage. Its votes and participants then do not concern this machine's user.
+    pub(crate) fn is_only_subpage(&self, page: &Governance) -> bool {
+        self.is_kept_subpage(&page.page().id())
+            && self.own_reason(&self.node.state(), page).is_none()
+    }
+
     fn is_small(&self, page: &Governance) -> bool {
         let log = self.node.store.bytes(&page.page().id()).unwrap_or_default();
         let state = page.page().state();
