@@ -11,7 +11,9 @@ mod secret;
 
 /// Claim a name that this machine keeps current.
 #[derive(Args)]
-#[command(after_help = "EXAMPLE\n  djdns name list")]
+#[command(
+    after_help = "EXAMPLE\n  djdns name claim home.ff.ct --as demo:alice\n  djdns name follow home.ff.ct\n  djdns name list"
+)]
 pub struct NameCommand {
     #[command(subcommand)]
     action: Action,

@@ -25,7 +25,9 @@ use crate::{
 /// subpage, or sends a request if you are not a participant. The usual votes grant the name and all names below it.
 /// Records that the name has move into the subpage. The participants can take the name back with 70 % of the votes.
 #[derive(Args)]
-#[command(after_help = "EXAMPLE\n  djdns name claim --page homelab")]
+#[command(
+    after_help = "EXAMPLE\n  djdns name claim home.ff.ct --as demo:alice\n  djdns name claim --page homelab"
+)]
 pub struct Claim {
     /// A name directly below a page, such as home.ourclub
     #[arg(value_name = "NAME", value_parser = args::name)]
