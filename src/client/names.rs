@@ -2,10 +2,7 @@
 
 use super::{
     Change, Choice, Client, ClientError, Petition, Proposal, ProposeOptions, Result, dht_entry,
-    pages::{create, join},
-    participant,
-    propose::entry,
-    signing,
+    pages::join, participant, propose::entry, signing,
 };
 use crate::{
     control::{
@@ -13,6 +10,7 @@ use crate::{
         request::{Answer, Request},
         shell_word::{typed, typed_page},
     },
+    dns::icann,
     id::Id,
     key::{PublicKey, SecretKey},
     page::{name::Name, record::RecordType},
@@ -119,8 +117,12 @@ impl Client {
     pub fn claim_name(&mut self, name: &Name, options: &ClaimOptions) -> Result<Claim> {
         let parent = self.parent_page(name)?;
         let request = NameRequest::Claim { name: name.clone(), parent: Some(parent.clone()) };
-        let earlier = self.claimed_names()?.into_iter().find(|claimed| claimed.name == *name);
-        if earlier.is_some_and(|claimed| claimed.state == ClaimState::Granted) {
+        let is_settled = |claimed: &ClaimedName| match claimed.name == *name {
+            true => claimed.state == ClaimState::Granted,
+            false => name.is_at_or_below(&claimed.name),
+        };
+        // The node finishes or refuses such a claim without an identity key.
+        if self.claimed_names()?.iter().any(is_settled) {
             return Ok(Claim {
                 claimed: self.ask_about_name(request)?,
                 proposal: None,
@@ -146,8 +148,8 @@ impl Client {
         self.allow_creating();
         let claimed =
             self.ask_about_name(NameRequest::Claim { name: name.clone(), parent: None })?;
-        if let Some(taken) = create::taken(name) {
-            self.note(format!("warning: {taken}"));
+        if name.labels().next_back().is_some_and(icann::is_delegated) {
+            self.note(format!("warning: on this machine, the page hides {name} of the public DNS"));
         }
         Ok(claimed)
     }

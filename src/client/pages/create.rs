@@ -127,7 +127,7 @@ fn warn_of_others(client: &mut Client, name: &Name) -> Result<()> {
 }
 
 /// A warning if the name exists outside the pages: as `localhost`, or in the public DNS.
-pub(crate) fn taken(name: &Name) -> Option<String> {
+fn taken(name: &Name) -> Option<String> {
     let text = name.to_string();
     let top = text.trim_end_matches('.').rsplit('.').next()?;
     if top == "localhost" {

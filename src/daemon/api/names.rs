@@ -51,6 +51,11 @@ fn claim(node: &Node, name: &Name, parent: Option<&PageSelector>) -> Result<Clai
             "{name} cannot be claimed: a page needs a name without `*`, such as `home.ourclub`"
         )));
     }
+    if name.labels().next_back() == Some(&b"localhost"[..]) {
+        return Err(Failure::refused(format!(
+            "{name} cannot be claimed: every machine answers it itself (RFC 6761)"
+        )));
+    }
     let earlier = keys.covering(name)?;
     if let Some(above) = earlier.as_ref().filter(|key| key.name() != name && parent.is_some()) {
         return Err(Failure::refused(format!(
@@ -65,7 +70,8 @@ fn claim(node: &Node, name: &Name, parent: Option<&PageSelector>) -> Result<Clai
         None if node.name_sources().replaced_by(name, &own).is_some() => {
             return Err(Failure::refused(format!(
                 "{name} comes from another page, which a new page would hide on this machine\n\
-                 `djdns explain {0}` shows that page. Without `--page`, the name is claimed by a vote",
+                 `djdns explain {0}` shows that page. Claim the name by a vote, without `--page`\n\
+                 If you no longer need that page, remove it with `djdns page forget`",
                 typed_page(name)
             )));
         }

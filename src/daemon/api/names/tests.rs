@@ -135,6 +135,7 @@ fn a_claim_moves_records_and_refuses_taken_names() {
         ("a.b.club", "not directly below"),
         ("nas.home.club", "needs no claim"),
         ("*.club", "without `*`"),
+        ("a.localhost", "answers it itself"),
     ] {
         let failure = claim_in_club(text).unwrap_err();
         assert!(failure.message.contains(why), "{text}: {failure}");
