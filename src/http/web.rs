@@ -21,7 +21,7 @@ mod router;
 mod visitor;
 
 pub(crate) use backend::{Backend, SiteFailure, SiteFiles};
-pub(crate) use body::{Body, BodyError, full};
+pub(crate) use body::Body;
 pub(crate) use gateway::{Gateway, Threads, bind};
 pub(crate) use owners::Owners;
 pub(crate) use pages::{error_page, sentence};

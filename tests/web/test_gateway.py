@@ -107,10 +107,11 @@ class Gateway(lab.Test):
     def test_other_hosts_get_no_site(self):
         hosts = {"www.ourclub": 421, "rebound.example": 421, "x.djdns.localhost": 421, "localhost:8055": 302, "127.0.0.1:8055": 302,
                  "nothing.ourclub.localhost": 404, "brickwindows.ff.ct.localhost": 404, "00.preview.djdns.localhost": 404,
-                 "WWW.ourclub.localhost.:1": 200, "": 400}
+                 "WWW.ourclub.localhost.:1": 200}
         for host, status in hosts.items():
             self.assertEqual(self.get("", f"Host: {host}").status, status, host)
         self.assertEqual(self.ann.curl("http://localhost:8055/").headers["location"], INTRODUCTION)
+        self.assertEqual(self.get("", "Host:").status, 400)
         self.assertNotIn("<b>", self.get("<b>").text)
         too_long = self.get("x" * 70_000)
         self.assertEqual(too_long.status, 414)
@@ -160,7 +161,7 @@ class Gateway(lab.Test):
 
     def test_the_local_addresses_of_the_docs_open(self):
         texts = "".join(path.read_text() for path in (ROOT / "README.md", *ROOT.glob("docs/*.md")))
-        addresses = set(re.findall(r"http://(?:127\.0\.0\.1:8053|(?:djdns|www\.ourclub)\.localhost:8055)/[a-z]*", texts))
+        addresses = set(re.findall(r"http://(?:127\.0\.0\.1:8053|(?:djdns|www\.ourclub)\.localhost:8055)/[a-z]*(?![\w/])", texts))
         self.assertLessEqual({WWW, INTRODUCTION, "http://127.0.0.1:8053/"}, addresses)
         for address in addresses:
             self.assertEqual(self.ann.chromium.open(address).status, 200, address)
@@ -177,6 +178,7 @@ class Gateway(lab.Test):
         self.assertEqual([browser.open(url).title for browser in self.ann.browsers], ["old login=old"] * 2)
         self.ann.stop()
         self.ann.start()
+        self.ann.run("site", "unpublish", "shop.ourclub")
         lab.Club("shop.ourclub", self.ann)
         publish(self.ann, "shop.ourclub", {"index.html": read + b"another page"})
         for browser in self.ann.browsers:

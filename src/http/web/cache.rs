@@ -76,8 +76,6 @@ impl Cache {
                 advice: "The publisher has to publish the site again.".to_owned(),
             });
         }
-        // A slice would keep the whole part in memory.
-        let block = if file.is_large() { block } else { Bytes::copy_from_slice(&block) };
         let mut blocks = lock(&self.0);
         if blocks.recent.put(key, block.clone()).is_none() {
             blocks.bytes += key.length + ENTRY_BYTES;
