@@ -104,7 +104,7 @@ pub(super) fn start(
 /// A damaged file counts as empty.
 fn load_owners(node: &Node) -> Owners {
     let bytes = node.store.visited_hosts().inspect_err(|error| tracing::warn!("{error}"));
-    serde_json::from_slice(&bytes.unwrap_or_default()).unwrap_or_default()
+    Owners::decode(&bytes.unwrap_or_default())
 }
 
 struct NodeBackend {
@@ -168,8 +168,7 @@ impl Backend for NodeBackend {
     }
 
     fn save_owners(&self, owners: &Owners) {
-        let bytes = serde_json::to_vec(owners).unwrap_or_default();
-        if let Err(error) = self.node.store.set_visited_hosts(&bytes) {
+        if let Err(error) = self.node.store.set_visited_hosts(&owners.encode()) {
             tracing::warn!(%error, "the list of visited sites was not saved");
         }
     }

@@ -116,7 +116,7 @@ class Chromium(Browser):
         return result.get("errorText")
 
     def evaluate(self, promise):
-        result = self.command("Runtime.evaluate", expression=promise, awaitPromise=True, returnByValue=True)
+        result = self.command("Runtime.evaluate", expression=promise, awaitPromise=True, returnByValue=True, userGesture=True)
         if "exceptionDetails" in result:
             raise BrowserError(f"Chromium: {result['result'].get('description')}")
         return result["result"]["value"]

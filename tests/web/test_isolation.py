@@ -20,6 +20,9 @@ class Files(http.server.SimpleHTTPRequestHandler):
     def log_message(self, *_):
         pass
 
+    def translate_path(self, path):
+        return super().translate_path(path.replace("%00", "missing"))
+
 
 def serve_files(home, port):
     with home.network():
@@ -38,7 +41,8 @@ def arrive(browser, url):
         try:
             page = browser.page()
             return page.url.startswith(url) and page.status and page.text and page
-        except lab.browsers.BrowserError:
+        except (lab.browsers.BrowserError, TypeError):
+            # The document was replaced while the script ran.
             return None
 
     return lab.wait_for(page, url)
@@ -70,8 +74,6 @@ class Isolation(lab.Test):
             with self.subTest(browser):
                 browser.open(UNCONFINED)
                 names = set(attack(browser, f"{OTHER_PORT}echo/{browser}/", has_policy=False))
-                # These two frames depend on the server's error pages.
-                names -= {"badPathFrame", "longUrlFrame"}
                 missing = lambda: names - {line.rpartition("/")[2] for line in self.other.requests if f"/{browser}/" in line}
                 lab.homes.wait_for(lambda: not missing(), 10)
                 self.assertEqual(missing(), set())

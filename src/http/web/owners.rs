@@ -43,6 +43,15 @@ pub(super) fn browser(scheme: &str, user_agent: &[u8]) -> String {
 }
 
 impl Owners {
+    pub fn encode(&self) -> Vec<u8> {
+        rmp_serde::to_vec(self).unwrap_or_default()
+    }
+
+    /// Malformed bytes count as empty.
+    pub fn decode(bytes: &[u8]) -> Owners {
+        rmp_serde::from_slice(bytes).unwrap_or_default()
+    }
+
     /// Records a request for a host that `page` serves now. `visitor` returns its [`browser`].
     /// A browser may ignore `Clear-Site-Data` unless the request loads a whole window, so only a visit counts as cleared.
     pub(super) fn check(
@@ -97,6 +106,7 @@ mod tests {
         let [old, new] = [1, 2].map(|byte| Id::from_bytes([byte; 32]));
         let mut owners = Owners::default();
         let mut must_clear = |page: Id, is_visit: bool, agent: &str| {
+            owners = Owners::decode(&owners.encode());
             owners.check("www", page, is_visit, &|| browser("http", agent.as_bytes())).must_clear
         };
         assert!(!must_clear(old, true, "Firefox/1"));
