@@ -228,3 +228,28 @@ impl ProxyError {
         error_page(StatusCode::BAD_GATEWAY, "The server sent no valid response", &text)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+    use futures_util::stream;
+    use http_body_util::StreamBody;
+    use hyper::body::Frame;
+    use tokio::time::Instant;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn the_timeout_begins_after_the_upload() {
+        let (gateway, _silent_server) = tokio::io::duplex(4096);
+        let (begun, upload_time) = (Instant::now(), 2 * PROXY_RESPONSE_TIMEOUT);
+        let upload = stream::once(async move {
+            sleep(upload_time).await;
+            Ok::<_, BodyError>(Frame::data(Bytes::from_static(b"late")))
+        });
+        let request = Request::post("/").body(StreamBody::new(upload).boxed_unsync()).unwrap();
+        let error = exchange_on(Box::new(gateway), request).await.unwrap_err();
+        assert_eq!(begun.elapsed(), upload_time + PROXY_RESPONSE_TIMEOUT);
+        assert_eq!(error.page(&Name::root()).status(), StatusCode::GATEWAY_TIMEOUT);
+    }
+}
