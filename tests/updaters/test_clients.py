@@ -38,10 +38,10 @@ class Addresses(lab.Test):
         """ddclient learns the address from a web service, for which the lab has a file server."""
         (ann.folder / "address").write_text(address)
         file = ann.folder / "ddclient.conf"
-        file.write_text(lines)
+        file.write_text(f"web={ADDRESS_SERVICE}\n{lines}")
         file.chmod(0o600)
         (ann.folder / "cache").unlink(missing_ok=True)
-        done = ann.execute("ddclient", "-daemon=0", "-file", file, "-cache", "cache", "-verbose", f"-web={ADDRESS_SERVICE}", check=False)
+        done = ann.execute("ddclient", "-daemon=0", "-file", file, "-cache", "cache", "-verbose", check=False)
         return done.stdout + done.stderr
 
     def test_ddclient(self):
