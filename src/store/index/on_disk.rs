@@ -106,11 +106,10 @@ impl OnDisk {
         end: &LogPosition,
     ) -> Result<(), IndexFault> {
         guarded(|| {
-            let mut batch = sled::Batch::default();
+            // Not as a `sled::Batch`, which sled writes to its file immediately.
             for (id, spot) in spots {
-                batch.insert(&spot_key(id, page)[..], &encode_spot(spot)[..]);
+                self.spots.insert(spot_key(id, page), &encode_spot(spot)[..])?;
             }
-            self.spots.apply_batch(batch)?;
             // Written last: after a crash in between, the same records are added again.
             self.places.insert(page.as_bytes(), &encode_place(end)[..])?;
             Ok(())
