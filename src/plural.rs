@@ -15,7 +15,7 @@ pub(crate) fn counted<N: TryInto<u8> + Display + Copy>(count: N, noun: &str) -> 
 /// A number of bytes, in a unit that people can compare.
 pub(crate) fn size(bytes: u64) -> String {
     match bytes {
-        bytes if bytes < 10 * 1024 => format!("{bytes} bytes"),
+        bytes if bytes < 10 * 1024 => counted(bytes, "byte"),
         bytes if bytes < 10 * 1024 * 1024 => format!("{} KiB", bytes / 1024),
         bytes if bytes < 10 << 30 => format!("{} MiB", bytes >> 20),
         bytes => format!("{} GiB", bytes >> 30),

@@ -164,7 +164,7 @@ fn show(
         return output::print(&format!("version {}: {files}, {bytes}\n", version.short()));
     }
     context.note(format!(
-        "stored version {}: {} new on this machine",
+        "version {}: stored {} that this machine did not have",
         version.short(),
         size(*new_bytes)
     ));

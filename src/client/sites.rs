@@ -148,7 +148,7 @@ impl Client {
                     self.edit_with(page, &name.to_string(), &options.propose, &key, &edit)?;
                 published.proposal = Some(proposal);
             }
-            Some(_) => suggest_request(self, &place, layout.record),
+            Some(_) => suggest_request(self, name, &place, layout.record),
         }
         if !self.daemon_runs()? {
             self.note("note: other nodes can fetch the files only while `djdns serve` runs here");
@@ -324,10 +324,12 @@ fn describe(client: &Client, folder: &Folder, place: &SitePlace) {
 }
 
 /// Suggests the petition by which a user who is no participant requests the site.
-fn suggest_request(client: &Client, place: &SitePlace, record: SiteRecord) {
+fn suggest_request(client: &Client, name: &Name, place: &SitePlace, record: SiteRecord) {
     let page = typed_page(&place.selector);
+    let called = if page == "." { "the root page".to_owned() } else { format!("the page {page}") };
     client.note(format!(
-        "you are not a participant of {page}. The files are stored here. Ask the participants to publish them:"
+        "nothing was proposed: {name} is in {called}, where you are not a participant\n\
+         If the name is right, ask the participants to publish the stored files:"
     ));
     let mut command = format!("djdns request {page} set {} SITE", typed(&place.owner));
     rdata::write_text(RecordType::SITE, &record.to_rdata(), Style::Mnemonic, &mut command);
