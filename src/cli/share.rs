@@ -99,6 +99,11 @@ fn row<'a>(service: &SharedService, proposal: Option<&'a OperationReport>) -> Ro
     }
 }
 
+/// The service's page, as it is typed in a command.
+fn page_of(service: &SharedService) -> String {
+    service.page_name.as_ref().map_or_else(|| service.page.to_string(), typed_page)
+}
+
 impl Share {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let (port, name) = match (&self.action, self.port, &self.at) {
@@ -109,10 +114,14 @@ impl Share {
         refuse_own_port(port)?;
         let (public, no_propose) = (self.public, self.no_propose);
         let options = ShareOptions { public, no_propose, propose: self.casting.options() };
-        let change = context.share(port, name, &options)?;
+        let change = context.share(port, name, &options).inspect_err(|error| {
+            if matches!(error, ClientError::NotParticipant { .. } | ClientError::NoKey { .. }) {
+                context.note("note: with --no-propose, a participant can propose the record on another machine");
+            }
+        })?;
         show(context, &change)?;
         let (service, name) = (&change.service, typed_page(name));
-        let page = service.page_name.as_ref().map_or_else(|| service.page.to_string(), typed_page);
+        let page = page_of(service);
         context.note(match public {
             true => format!("port {port} is shared as {name} with everybody who uses djdns"),
             false => format!("port {port} is shared as {name} with the participants of {page}"),
@@ -152,7 +161,7 @@ fn show(context: &mut Context, ShareChange { service, proposal }: &ShareChange) 
     let proposal = proposal.as_ref().map(|proposal| &proposal.report);
     match proposal {
         _ if context.json => output::print_json(&row(service, proposal)),
-        Some(proposal) => propose::show(context, &service.page.to_string(), proposal),
+        Some(proposal) => propose::show(context, &page_of(service), proposal),
         None => Ok(()),
     }
 }

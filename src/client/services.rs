@@ -156,9 +156,10 @@ impl Client {
         options: &ShareOptions,
         edit: &dyn Fn(&mut Sets, &Name) -> Result<()>,
     ) -> Result<Proposal> {
-        let (page, name) = (report.share.page.to_string(), report.share.name.to_string());
+        // The page answers for the shared name, so its own name selects it.
+        let page = report.page_name.as_ref().ok_or(ClientError::UnexpectedResponse)?.to_string();
         let key = participant::signer(self, &page, options.propose.key.as_deref())?;
-        self.edit_with(&page, &name, &options.propose, &key, edit)
+        self.edit_with(&page, &report.share.name.to_string(), &options.propose, &key, edit)
     }
 
     fn ask_about_share(&mut self, request: ServiceRequest) -> Result<ShareReport> {
