@@ -5,11 +5,13 @@ With DJDNS_RELEASED=PROGRAM, a node of a released version takes part in one test
 
 import hashlib
 import http.client
+import io
 import os
 import pathlib
 import re
 import shutil
 import unittest
+import wave
 
 import lab
 
@@ -169,11 +171,21 @@ class Story(lab.Test):
         self.club.change("revert", removal)
         self.assertEqual(self.ben.curl(WWW + "only-1.txt").status, 200)
 
-    def test_a_site_that_no_running_node_has_is_a_gateway_timeout(self):
-        self.club.change("set", "lost", "SITE", "ab" * 32, "80", "1", "5")
-        response = self.dan.curl("http://lost.ourclub.localhost:8055/")
+    def test_false_bytes_of_a_peer_are_not_served(self):
+        # A node sends music without verifying it. So Ann's damaged track makes her node send false bytes for an equal part.
+        sound = io.BytesIO()
+        with wave.open(sound, "wb") as track:
+            track.setparams((1, 1, 8000, 0, "NONE", ""))
+            track.writeframes(os.urandom(8000))
+        folder = folder_of(self.ann, {"song.wav": sound.getvalue()})
+        self.ann.run("track", "add", folder / "song.wav")
+        name = sha256(sound.getvalue()).hex()
+        (parts_of(self.ann).parent / "content" / name[:2] / name).write_bytes(bytes(len(sound.getvalue())))
+        self.club.approve(self.ann.run("site", "publish", folder, "song.ourclub", "-q"))
+        response = self.ben.curl("http://song.ourclub.localhost:8055/song.wav")
         self.assertEqual((response.status, response.headers.get("retry-after")), (504, "5"))
         self.assertIn("not on this machine yet", response.text)
+        self.assertIn("a peer sent an invalid part of a site", self.ben.log.read_text())
 
     def test_a_follower_can_request_a_site(self):
         self.dan.run("key", "new", "dan")
