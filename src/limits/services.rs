@@ -9,6 +9,9 @@ pub(crate) const SERVICES_MAX: usize = 256;
 
 /// Open streams on one connection (choice: a browser opens 6 for each name, and its WebSockets).
 pub(crate) const SERVICE_STREAMS_MAX: u32 = 128;
+/// The limit that QUIC enforces. It is higher, since quinn returns the credit of closed streams only after an eighth of it is
+/// due, and a visitor would wait for that.
+pub(crate) const SERVICE_STREAM_CREDIT: u32 = SERVICE_STREAMS_MAX * 5 / 4;
 /// Open streams of a sharing node: of participants' nodes, and of all other nodes (choice: each needs a file descriptor and
 /// two buffers).
 pub(crate) const SERVICE_PARTICIPANT_STREAMS_MAX: usize = 1024;

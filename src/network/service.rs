@@ -95,7 +95,7 @@ impl Services {
             // The windows grow once the handshake has proved a participant's node.
             let mut transport = transport(is_relayed, SERVICE_STRANGER_WINDOW_BYTES);
             transport
-                .max_concurrent_bidi_streams(SERVICE_STREAMS_MAX.into())
+                .max_concurrent_bidi_streams(SERVICE_STREAM_CREDIT.into())
                 .stream_receive_window(SERVICE_UPLOAD_WINDOW_BYTES.into());
             let mut config = ServerConfig::with_crypto(crypto.server.clone());
             config.transport_config(Arc::new(transport));
