@@ -107,7 +107,7 @@ class Signatures(lab.Test):
         self.assertIn("status: NXDOMAIN", self.dig("absent.shop", "SOA"))
         self.assertRegex(self.dig("long.shop", "TXT", "+ignore"), "flags:.* tc")
         self.assertIn("x" * 200, self.dig("long.shop", "TXT"))
-        self.assertIn("status: SERVFAIL", self.dig("example.org", "A"), "the lab has no upstream resolver")
+        self.assertIn("flags: qr rd ra;", self.dig("example.org", "A"), "the query is forwarded")
         self.assertIn("status: NOERROR", self.dig("shop", "SOA", "+tls"))
         self.assertIn("status: NOERROR", self.dig("shop", "SOA", "+https", "-p", "8443"))
 
