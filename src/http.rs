@@ -374,12 +374,24 @@ fn is_embedded<B>(request: &Request<B>) -> bool {
     !is("sec-fetch-site", &[b"none", b"same-origin"]) && !is("sec-fetch-dest", &[b"document"])
 }
 
-/// Refuses requests that do not name this machine, or name several.
+/// Whether a browser loads a page in advance. Any web site can cause that, and Chromium then sends `Sec-Fetch-Site: none`
+/// as if the user had typed the address.
+fn is_prefetch(headers: &hyper::HeaderMap) -> bool {
+    headers.contains_key("sec-purpose")
+}
+
+/// Refuses requests that do not name this machine or name several, and prefetches.
 pub(crate) fn refusal<B>(request: &Request<B>, here: IpAddr) -> Option<Response<Full<Bytes>>> {
     if request.headers().get_all(header::HOST).iter().nth(1).is_some() {
         // Programs would disagree on which of them counts (RFC 9112 section 3.2).
         let words = "The request has more than one Host header.\n";
         return Some(plain(StatusCode::BAD_REQUEST, words.to_owned()));
+    }
+    if is_prefetch(request.headers()) {
+        return Some(plain(
+            StatusCode::FORBIDDEN,
+            "This page is not loaded in advance.\n".to_owned(),
+        ));
     }
     (!is_meant(request, here))
         .then(|| plain(StatusCode::MISDIRECTED_REQUEST, WRONG_HOST.to_owned()))

@@ -156,7 +156,9 @@ class Gateway(lab.Test):
         for browser in self.ann.browsers:
             page = browser.open(INTRODUCTION)
             self.assertRegex(page.text, r"films\.ourclub\s+service")
-            self.assertIn(WWW, browser.js("return [...document.links].map(link => link.href)"))
+            links = browser.js("return [...document.links].map(link => link.href)")
+            self.assertIn(WWW, links)
+            self.assertEqual([link for link in links if ".ourclub." not in link], [])
             self.assertEqual(browser.open(WWW).title, "Club")
 
     def test_the_local_addresses_of_the_docs_open(self):

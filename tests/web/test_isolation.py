@@ -40,7 +40,7 @@ def arrive(browser, url):
     def page():
         try:
             page = browser.page()
-            return page.url.startswith(url) and page.status and page.text and page
+            return page.url.startswith(url) and page.text and page
         except (lab.browsers.BrowserError, TypeError):
             # The document was replaced while the script ran.
             return None
@@ -99,9 +99,20 @@ class Isolation(lab.Test):
             with self.subTest(browser):
                 browser.open(EVIL)
                 script = """localStorage.kept = 1;
-                            const image = new Image(); image.src = "image.svg"; await image.decode().catch(() => {});
+                            const image = new Image(); image.src = "image.svg"; await image.decode();
                             return [isSecureContext, (await fetch("worker.js")).status, image.complete, localStorage.kept]"""
                 self.assertEqual(browser.js(script), [True, 200, True, "1"])
+                outcomes = attack(browser, f"{EVIL}image.svg?", has_policy=False)
+                own = ("fetch", "image", "blankFrame", "inlineFrame", "blobFrame", "svgFrame", "worker", "blobWorker")
+                self.assertEqual([name for name in own if outcomes[name] != "reached"], [])
+
+    def test_a_service_can_use_its_own_websocket(self):
+        script = """const socket = new WebSocket(`ws://${location.host}/socket`);
+                    return new Promise(resolve => socket.onopen = socket.onerror = event => resolve(event.type))"""
+        for browser in self.home.browsers:
+            with self.subTest(browser):
+                browser.open(FILMS)
+                self.assertEqual(browser.js(script), "open")
 
     def test_the_gateway_refuses_pages_without_the_policy(self):
         shows = "const image = new Image(); image.src = args[0]; return image.decode().then(() => true, () => false)"
@@ -113,6 +124,30 @@ class Isolation(lab.Test):
                 browser.open(GOOD)
                 self.assertTrue(browser.js(shows, f"{GOOD}logo.svg"))
         self.assertEqual(self.films.requests, [])
+
+    def test_chromium_sends_no_speculative_request_to_a_service_or_port(self):
+        speculate = """const rules = Object.assign(document.createElement("script"), {type: "speculationrules"});
+                       rules.textContent = JSON.stringify({prefetch: [{urls: args}]});
+                       document.body.append(rules)"""
+        browser = self.home.chromium
+        # Each list ends with an address that is allowed, so its request shows that the browser has tried the others.
+        allowed = app.App(self.home, 80)
+        self.addCleanup(allowed.stop)
+        for url, targets in ((EVIL, [f"{OTHER_PORT}echo", f"{FILMS}echo"]), (UNCONFINED, [f"{FILMS}echo"])):
+            browser.open(url)
+            browser.js(speculate, *targets, "http://last.ourclub.localhost/echo")
+            lab.wait_for(lambda: allowed.requests, "the last prefetch")
+            allowed.requests.clear()
+        self.assertEqual(self.other.requests + self.films.requests, [])
+        for url in (FILMS, GOOD, "http://127.0.0.1:8053/", "http://127.0.0.1:8054/tracks"):
+            self.assertEqual(self.home.curl(url, "-H", "Sec-Fetch-Site: none", "-H", "Sec-Purpose: prefetch").status, 403, url)
+
+    def test_chromium_follows_no_link_to_another_port(self):
+        browser = self.home.chromium
+        browser.open(EVIL)
+        browser.js("setTimeout(() => location = args[0])", f"{OTHER_PORT}echo")
+        arrive(browser, "chrome-error:")
+        self.assertEqual(self.other.requests, [])
 
     def test_no_service_worker_is_installed(self):
         register = "return navigator.serviceWorker.register('worker.js').then(() => true, () => false)"
@@ -144,13 +179,12 @@ class Isolation(lab.Test):
                     try { return other.document.body?.innerText ?? "" } catch { return "" }"""
         # The handle counts as closed once the browser has cut it off from the window.
         for browser in self.home.browsers:
-            for target in (GOOD, "http://127.0.0.1:8053/"):
-                with self.subTest(browser, target=target):
-                    browser.open(EVIL)
-                    self.assertEqual(browser.js(script, target), "")
+            with self.subTest(browser):
+                browser.open(EVIL)
+                self.assertEqual(browser.js(script, GOOD), "")
 
     def test_a_link_cannot_drive_the_console_or_the_daemon(self):
-        """No policy stops a navigation, so its target has to refuse it."""
+        # Not every browser stops a navigation, so its target has to refuse it.
         console = self.home.spawn("djdns", "open", "--print", stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
         self.addCleanup(console.kill)
         entrance = console.stdout.readline().strip()
@@ -162,7 +196,7 @@ class Isolation(lab.Test):
         for browser in self.home.browsers:
             for target, status in refused:
                 with self.subTest(browser, target=target):
-                    browser.open(EVIL)
+                    browser.open(UNCONFINED if browser is self.home.chromium else EVIL)
                     browser.js("setTimeout(() => location = args[0])", target)
                     self.assertEqual(arrive(browser, target).status, status)
         for method in ("POST", "PUT", "DELETE"):

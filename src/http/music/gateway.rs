@@ -35,7 +35,7 @@ use tokio::{sync::watch, task::AbortHandle, time::sleep};
 use super::{playlist, subsonic};
 use crate::{
     http::{
-        Admits, Http, Serving, WRONG_HOST, is_meant,
+        Admits, Http, Serving, WRONG_HOST, is_meant, is_prefetch,
         proxy::{Proxied, ProxyNames},
         range::{self, Range},
     },
@@ -366,7 +366,7 @@ fn refusal<B>(request: &Request<B>, here: IpAddr) -> Option<Answer> {
         return Some(plain(StatusCode::MISDIRECTED_REQUEST, WRONG_HOST));
     }
     let site = request.headers().get("sec-fetch-site").map_or(&b"none"[..], HeaderValue::as_bytes);
-    let is_own = [&b"none"[..], b"same-origin"].contains(&site);
+    let is_own = [&b"none"[..], b"same-origin"].contains(&site) && !is_prefetch(request.headers());
     // The console on another port of this machine plays songs and shows covers, but cannot read them.
     let dest = request.headers().get("sec-fetch-dest").map_or(&b""[..], HeaderValue::as_bytes);
     let is_shown = site == b"same-site" && [&b"audio"[..], b"image"].contains(&dest);

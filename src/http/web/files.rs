@@ -27,7 +27,7 @@ const INDEX: &str = "index.html";
 const NOT_FOUND: &str = "404.html";
 
 /// Capacity for the headers of a response, including those of `isolation`.
-const HEADERS: usize = 14;
+const HEADERS: usize = 16;
 
 /// Answers a GET or HEAD request.
 pub(super) async fn serve(

@@ -23,7 +23,8 @@ pub(super) fn page(
         let kind = match found.destination {
             Destination::Site(_) => "site",
             Destination::Service(_) => "service",
-            Destination::Origin(_) => "web server",
+            // The demonstration has origins, at addresses without servers.
+            Destination::Origin(_) => return None,
         };
         Some(html! {
             tr {

@@ -9,7 +9,7 @@ use hyper::{
 };
 
 use super::visitor::Scheme;
-use crate::limits::WEB_COOKIES_EXPIRED_MAX;
+use crate::{http::is_prefetch, limits::WEB_COOKIES_EXPIRED_MAX};
 
 /// Any script may run, but everything that it loads, sends or submits stays at its origin.
 const POLICY: &str = "default-src 'self' data: blob: 'unsafe-inline' 'unsafe-eval'; form-action 'self'; \
@@ -31,13 +31,14 @@ pub(super) fn is_foreign<B>(request: &Request<B>, scheme: Scheme) -> bool {
         });
     };
     let is_link = request.method() == Method::GET && is_visit(headers);
-    site != "same-origin" && site != "none" && !is_link
+    let is_typed = site == "none" && !is_prefetch(headers);
+    site != "same-origin" && !is_typed && !is_link
 }
 
 /// Whether a request loads a whole window now, or comes from a client that does not say what it is for.
 pub(super) fn is_visit(headers: &HeaderMap) -> bool {
     headers.get(SEC_FETCH_DEST).is_none_or(|destination| destination == "document")
-        && !headers.contains_key("sec-purpose")
+        && !is_prefetch(headers)
 }
 
 /// Whether a request installs a service worker. A worker could make up responses without the policy, and would outlive the
@@ -61,10 +62,24 @@ pub(super) fn confine(headers: &mut HeaderMap) {
     headers.insert(cluster, const { HeaderValue::from_static("?1") });
 }
 
+/// Limits what no content security policy covers: navigations, speculative loads and WebRTC. They may go to the gateway's
+/// `port` and to the default ports, so that ordinary links work. Chromium enforces this header, and Firefox ignores it.
+pub(super) fn limit_connections(headers: &mut HeaderMap, port: u16) {
+    let allowed = format!(
+        r#"(response-origin "http://*.localhost:{port}" "http://*" "https://*" "mailto:*" "tel:*");redirects=allow"#
+    );
+    if let Ok(allowed) = HeaderValue::try_from(allowed) {
+        headers.insert(const { HeaderName::from_static("connection-allowlist") }, allowed);
+    }
+}
+
 /// Removes the headers by which a server makes the browser send requests that no policy covers.
 pub(super) fn remove_reporting(headers: &mut HeaderMap) {
     let reporting = ["report-to", "reporting-endpoints", "nel", "speculation-rules", "alt-svc"];
-    for name in reporting.into_iter().chain(["content-security-policy-report-only"]) {
+    for name in reporting
+        .into_iter()
+        .chain(["content-security-policy-report-only", "connection-allowlist-report-only"])
+    {
         headers.remove(name);
     }
     let is_kept = |directive: &&str| !directive.trim().to_ascii_lowercase().starts_with("report-");
@@ -143,7 +158,10 @@ mod tests {
     fn requests_of_other_origins_are_refused() {
         let (sibling, window) = (("sec-fetch-site", "same-site"), ("sec-fetch-dest", "document"));
         assert!(is_refused("POST", &[sibling, window]));
-        assert!(is_refused("GET", &[sibling, window, ("sec-purpose", "prefetch")]));
+        assert!(is_refused(
+            "GET",
+            &[("sec-fetch-site", "none"), window, ("sec-purpose", "prefetch")]
+        ));
         for destination in ["empty", "iframe", "image", "script"] {
             assert!(is_refused("GET", &[sibling, ("sec-fetch-dest", destination)]));
         }

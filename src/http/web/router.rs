@@ -60,6 +60,25 @@ impl Router {
         visitor: &Visitor,
         naming: Naming,
     ) -> Response<Body> {
+        // Browsers treat the address for the ports 80 and 443 as a server on the internet, unless it is a loopback address.
+        let is_local =
+            naming == Naming::Localhost || visitor.local.ip().to_canonical().is_loopback();
+        let port = port(&request);
+        let mut response = self.route(request, visitor, naming, is_local).await;
+        // Error pages get the limit too, because a site can script an error page of its origin.
+        if is_local {
+            isolation::limit_connections(response.headers_mut(), port);
+        }
+        response
+    }
+
+    async fn route(
+        self: &Arc<Self>,
+        request: Request<Incoming>,
+        visitor: &Visitor,
+        naming: Naming,
+        is_local: bool,
+    ) -> Response<Body> {
         let Some(host) = host(&request) else {
             let text = "A request needs exactly one `Host` header.";
             return error_page(StatusCode::BAD_REQUEST, "Invalid request", text);
@@ -84,9 +103,6 @@ impl Router {
             other => return not_served(&name, &other),
         };
         let is_site = matches!(found.destination, Destination::Site(_));
-        // Browsers treat the address for the ports 80 and 443 as a server on the internet, unless it is a loopback address.
-        let is_local =
-            naming == Naming::Localhost || visitor.local.ip().to_canonical().is_loopback();
         let is_confined = is_site || is_local;
         // An origin can be reached without the gateway, so it decides itself who may use it.
         let is_guarded = is_confined || matches!(found.destination, Destination::Service(_));
@@ -140,9 +156,7 @@ impl Router {
         if let Some(refusal) = wrong_method(request) {
             return refusal;
         }
-        // The port differs from the listener's in a tunnel.
-        let named = request.headers().get(header::HOST).and_then(|host| host.to_str().ok());
-        let port = named.and_then(|host| host.rsplit_once(':')?.1.parse().ok()).unwrap_or(80);
+        let port = port(request);
         match target {
             Target::Preview(label) => match self.backend.proposed(&label) {
                 Some(record) => self.serve_site(&record, host, request).await,
@@ -240,6 +254,12 @@ fn host<B>(request: &Request<B>) -> Option<String> {
     let is_single = request.headers().get_all(header::HOST).iter().count() == 1;
     let host = host_of(request).filter(|_| is_single)?;
     Some(host.strip_suffix('.').unwrap_or(host).to_ascii_lowercase())
+}
+
+/// The port in the browser's address. It differs from the listener's port in a tunnel.
+fn port<B>(request: &Request<B>) -> u16 {
+    let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok());
+    host.and_then(|host| host.rsplit_once(':')?.1.parse().ok()).unwrap_or(80)
 }
 
 fn wrong_method(request: &Request<()>) -> Option<Response<Body>> {
