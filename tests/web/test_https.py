@@ -3,12 +3,12 @@
 import base64
 import http.server
 import json
+import os
 import pwd
 import socket
 import ssl
 import threading
 
-import browsers
 import lab
 
 GATEWAY = "198.18.0.53"
@@ -182,7 +182,7 @@ class Trust(lab.Test):
         self.assertIsNotNone(self.ann.firefox.open("https://www.ourclub/?again").error)
         self.ann.firefox.command("Marionette:Quit")
         self.ann.firefox.process.wait()
-        self.assertIn("insecure certificate", browsers.Firefox(self.ann).open(self.control).error or "")
+        self.assertIn("insecure certificate", lab.browsers.Firefox(self.ann).open(self.control).error or "")
 
     def test_other_chromium_policies_stay_in_effect(self):
         managed = self.ann.path("/etc/chromium/policies/managed")
@@ -190,6 +190,20 @@ class Trust(lab.Test):
         (managed / "work.json").write_text('{"CACertificates": []}')
         self.ann.run("system", "https", "ourclub")
         lab.wait_for(lambda: self.ann.chromium.open("https://www.ourclub/").text == "welcome", "Chromium to trust the new root")
+
+    def test_enable_asks_on_a_terminal(self):
+        self.ann.run("system", "https", "--off")
+        for reply, is_enabled in ((b"\n", False), (b"y\n", True)):
+            terminal, end = os.openpty()
+            process = self.ann.spawn("djdns", "system", "enable", stdin=end, stdout=end, stderr=end)
+            os.close(end)
+            shown = b""
+            while b"[y/N]" not in shown:
+                shown += os.read(terminal, 4096)
+            self.assertIn(b"`ourclub` by https?", shown)
+            os.write(terminal, reply)
+            self.assertEqual(process.wait(lab.PATIENCE), 0)
+            self.assertEqual(self.ann.curl("https://www.ourclub/").status == 200, is_enabled)
 
     def test_disable_undoes_it_too(self):
         self.assertIn("remove /usr/local/share/ca-certificates/djdns-ourclub.crt", self.ann.run("system", "disable", "--dry-run"))
@@ -208,16 +222,16 @@ class UsersDaemon(lab.Test):
         passwd = eve.path("/etc/passwd")
         passwd.write_text(passwd.read_text().replace(f":{account.pw_dir}:", f":{eve.folder}:"))
         cls.as_sudo = ["env", "-i", f"PATH={eve.environment['PATH']}", "HOME=/var/lib/empty", f"SUDO_UID={account.pw_uid}", "djdns"]
-        publish(lab.Club("band", eve), "www.band", "on tour")
+        publish(lab.Club("ourband", eve), "www.ourband", "on tour")
 
     def sudo(self, *words):
         return self.eve.execute(*self.as_sudo, *words, user="root")
 
     def fetch(self, address=GATEWAY):
-        return self.eve.curl("https://www.band/", "--resolve", f"www.band:443:{address}")
+        return self.eve.curl("https://www.ourband/", "--resolve", f"www.ourband:443:{address}")
 
     def test_the_running_daemon_gets_the_ports(self):
-        self.assertIn("sudo djdns system enable", self.sudo("system", "https", "band").stderr)
+        self.assertIn("sudo djdns system enable", self.sudo("system", "https", "ourband").stderr)
         self.assertIn("on tour", self.fetch().text)
 
     def test_other_users_do_not_get_the_ports(self):
@@ -238,7 +252,7 @@ except ConnectionError:
         with server:
             self.eve.start()
             self.assertIn("https is off: port 443 of 198.18.0.53 is in use", self.eve.run("status"))
-        self.sudo("system", "https", "band")
+        self.sudo("system", "https", "ourband")
         self.assertEqual(self.fetch().status, 200)
 
     def test_the_address_is_a_setting(self):

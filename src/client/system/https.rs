@@ -17,6 +17,7 @@ use transition::{HTTPS_RECORD, HttpsRecord, Machine, Transition};
 use super::{
     SystemChange, SystemOptions, SystemPlan,
     apply::Done,
+    detect::Governor,
     files::Root,
     finish, probe,
     record::{FileState, Phase, RECORD_DIR},
@@ -337,10 +338,18 @@ fn nameserver_advice(root: &Root, settings: &Settings) -> Option<String> {
     };
     let dns = probe::status_at(&settings.data_dir).map_or(Vec::new(), |daemon| daemon.dns);
     let is_used = super::asks(&dns) == Some(true) && settings.labels().iter().all(is_sent);
+    let remedy = match dns.first().filter(|_| !dns.iter().any(|one| one.ends_with(":53"))) {
+        None => "Run `sudo djdns system enable`".to_owned(),
+        Some(address) if status.manager == Governor::Resolved.name() => {
+            format!("Run `sudo djdns system enable --split --address {address}`")
+        }
+        Some(address) => format!(
+            "That needs port 53, but the daemon is at {address}. Run it as a service (docs/install.md)\n\
+             Then run `sudo djdns system enable`"
+        ),
+    };
     (!is_used).then(|| {
-        "browsers find these names only if this machine sends its queries for them to djdns\n\
-         Run `sudo djdns system enable`"
-            .to_owned()
+        format!("browsers find these names only if djdns is this machine's nameserver\n{remedy}")
     })
 }
 

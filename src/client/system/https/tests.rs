@@ -66,13 +66,13 @@ fn labels_are_added_and_removed_one_by_one() {
         matches!(secret[..], [key] if key.starts_with("100600 ")),
         "one key, the intermediate's"
     );
-    fixture.on("band").unwrap();
+    fixture.on("choir").unwrap();
     assert_eq!(fixture.json(CHROMIUM)["CACertificates"].as_array().unwrap().len(), 2);
     let ours = |label| format!("/etc/firefox/policies/djdns-{label}.crt");
-    let install = json!({ "Install": ["/etc/work.crt", ours("band"), ours("ourclub")] });
+    let install = json!({ "Install": ["/etc/work.crt", ours("choir"), ours("ourclub")] });
     let merged = json!({ "policies": { "DisableTelemetry": true, "Certificates": install } });
     assert_eq!(fixture.json(FIREFOX_POLICIES), merged);
-    fixture.off(&["band"]).unwrap();
+    fixture.off(&["choir"]).unwrap();
     assert_eq!(picture(path), one);
     fixture.client.system_disable(&fixture.options).unwrap();
     assert_eq!(picture(path), before);
