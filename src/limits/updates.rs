@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// Updates that wait for the disk; the next gets SERVFAIL (choice: a fraction of a second of work, at most 64 MiB).
+/// Updates that wait for the disk; the next gets SERVFAIL (choice: a fraction of a second of work).
 pub(crate) const UPDATES_WAITING_MAX: usize = 1024;
 /// Changed names after which further updates wait for the next write (choice: bounds the time under the node's lock).
 pub(crate) const UPDATE_GROUP_NAMES: usize = 256;

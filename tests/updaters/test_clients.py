@@ -54,6 +54,9 @@ class Addresses(lab.Test):
         self.assertRegex(self.ddclient(lines.replace(self.secret.password, "wrong"), "198.51.100.8"), "FAILED.*(badauth|authorization)")
         self.assertRegex(self.ddclient(lines.replace("home.ourclub", "www.ourclub"), "198.51.100.8"), "FAILED.*nohost")
         self.assertEqual(records(ann, "home.ourclub", "A"), ["198.51.100.7"])
+        only_ipv6 = Secret(ann, "v6.home.ourclub", "--types", "AAAA").lines("ddclient")
+        self.assertRegex(self.ddclient(only_ipv6.replace("ipify-ipv6", ADDRESS_SERVICE), "2001:db8::7"), "SUCCESS.*good")
+        self.assertEqual(records(ann, "v6.home.ourclub", "AAAA"), ["2001:db8::7"])
 
     def test_forms_of_myip(self):
         for query, body, a, aaaa in [

@@ -116,7 +116,7 @@ fn dyndns(new: &NewSecret, places: &Places, [has_v4, has_v6]: [bool; 2]) -> [Rec
         lines: format!(
             "protocol=dyndns2\nserver={}\nssl=no\n{}\nlogin={id}\npassword={secret}\n{host}\n",
             reachable(http),
-            if has_v4 { "use=web" } else { "usev6=webv6" }
+            if has_v4 { "use=web" } else { "use=web\nweb=ipify-ipv6" }
         ),
     };
     let (listener, here) = match http.ip() {
