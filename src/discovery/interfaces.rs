@@ -47,12 +47,13 @@ pub(crate) fn public_ipv6(listening: &[SocketAddr], interface: u32) -> Option<So
 
 /// The interface addresses that a name can have, the best first: those of the default route, and the longest lasting.
 ///
-/// Leaves out link-local and deprecated addresses, and bridges for containers.
+/// Leaves out link-local and deprecated addresses, bridges for containers, and the private addresses of VPNs.
 pub(crate) fn lasting_addresses() -> Vec<IpAddr> {
     let mut locals = local_addresses();
     locals.retain(|local| {
         rank(&local.ip) < ELSEWHERE && local.link != Link::Guests && local.age != Age::Deprecated
     });
+    locals.retain(|local| local.link != Link::Vpn || is_global(local.ip));
     locals.sort_by_key(|local| (local.link, local.age, local.ip));
     locals.iter().map(|local| local.ip).collect()
 }

@@ -32,7 +32,7 @@ pub(crate) const KEPT_SUBPAGE_LOG_BYTES_MAX: u64 = 8 * MIB as u64;
 /// The links of one page among which the kept subpages are chosen (choice: reading them takes a millisecond).
 pub(crate) const SUBPAGE_LINKS_MAX: usize = 1024;
 /// The pause before a subpage that was too large or invalid is requested again (choice).
-pub(crate) const SUBPAGE_RETRY: Duration = Duration::from_secs(6 * 3600);
+pub(crate) const SUBPAGE_RETRY: Duration = Duration::from_secs(3600);
 /// The least time between two choices of kept subpages (choice: a busy page changes many times a second).
 pub(crate) const SUBPAGE_REST: Duration = Duration::from_secs(1);
 

@@ -9,7 +9,7 @@ use tokio::sync::Notify;
 
 use super::{
     Node,
-    addresses::{self, ADDRESS_TYPES, Addresses, Evidence, Reading},
+    addresses::{self, ADDRESS_TYPES, Evidence, Reading},
     name_keys::NameKey,
 };
 use crate::{
@@ -26,35 +26,31 @@ use crate::{
 pub(crate) struct Follower {
     /// Notified when this machine's addresses may have changed.
     pub due: Notify,
-    /// Locked during a whole pass, so that an older reading cannot overwrite a newer one.
-    absences: Mutex<Absences>,
+    /// For the public and the local addresses. Locked during a whole pass, so that an older reading cannot overwrite a newer one.
+    absences: Mutex<[Absence; 2]>,
     /// Lock nothing else while this is locked.
     troubles: Mutex<BTreeMap<Name, String>>,
 }
 
-/// Since when each address is missing while the scope's other address is not, in ticks. Indexed by scope and family.
+/// Since when the IPv4 and the IPv6 address of a scope are missing while the other address is not, in ticks.
 #[derive(Default)]
-struct Absences([[Option<u64>; 2]; 2]);
+struct Absence([Option<u64>; 2]);
 
-impl Absences {
-    /// Returns the addresses to publish, in which a short absence counts as unknown, and when that changes.
-    fn settle(&mut self, mut addresses: Addresses, now: u64) -> (Addresses, Option<u64>) {
-        let mut next: Option<u64> = None;
-        for (readings, since) in
-            [&mut addresses.public, &mut addresses.lan].into_iter().zip(&mut self.0)
-        {
-            let has_address = readings.iter().any(|reading| reading.known().is_some());
-            for (reading, since) in readings.iter_mut().zip(since) {
-                let is_absent = *reading == Reading::Absent;
-                *since = (is_absent && has_address).then(|| since.unwrap_or(now));
-                let end = since.map(|since| since + millis(FOLLOW_ABSENCE));
-                if is_absent && end.is_none_or(|end| now < end) {
-                    *reading = Reading::Unknown;
-                    next = next.into_iter().chain(end).min();
-                }
+impl Absence {
+    /// Returns the addresses to publish, in which a short absence counts as unknown, and the time until that changes.
+    fn settle(&mut self, mut readings: [Reading; 2], now: u64) -> ([Reading; 2], Option<Duration>) {
+        let has_address = readings.iter().any(|reading| reading.known().is_some());
+        let mut left = None;
+        for (reading, since) in readings.iter_mut().zip(&mut self.0) {
+            let is_absent = *reading == Reading::Absent;
+            *since = (is_absent && has_address).then(|| since.unwrap_or(now));
+            let end = since.map(|since| since + millis(FOLLOW_ABSENCE));
+            if is_absent && end.is_none_or(|end| now < end) {
+                *reading = Reading::Unknown;
+                left = end.map(|end| Duration::from_millis(end - now));
             }
         }
-        (addresses, next)
+        (readings, left)
     }
 }
 
@@ -66,16 +62,16 @@ pub(crate) fn follow(node: &Node, gather: &dyn Fn() -> Evidence) -> Option<Durat
     let (evidence, now) = (gather(), node.ticks());
     let present = evidence.addresses();
     addresses::note(node, &present, &evidence.interfaces);
-    let (settled, absence_ends) = absences.settle(present, now);
-    let (mut troubles, mut again) = (BTreeMap::new(), None);
+    let public = absences[0].settle(present.public, now);
+    let lan = absences[1].settle(present.lan, now);
+    let (mut troubles, mut timers) = (BTreeMap::new(), Vec::new());
     for key in node.name_keys().list().unwrap_or_default() {
         for (name, scope) in key.followed() {
-            again = again.or(absence_ends.map(|end| Duration::from_millis(end - now)));
-            let readings = settled.of(*scope);
+            let (readings, absence_left) = if *scope == Scope::Lan { lan } else { public };
+            timers.extend(absence_left);
             let trouble = match publish(node, &key, name, readings) {
                 Err(why) => {
-                    again =
-                        Some(again.map_or(FOLLOW_RETRY, |again: Duration| again.min(FOLLOW_RETRY)));
+                    timers.push(FOLLOW_RETRY);
                     Some(why)
                 }
                 Ok(()) => unknown_address(*scope, present.of(*scope)).map(str::to_owned),
@@ -84,7 +80,7 @@ pub(crate) fn follow(node: &Node, gather: &dyn Fn() -> Evidence) -> Option<Durat
         }
     }
     *lock(&node.follower.troubles) = troubles;
-    again
+    timers.into_iter().min()
 }
 
 /// Waits until a running call of [`follow`] has ended.

@@ -7,11 +7,7 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use tokio::{
-    sync::Notify,
-    task::spawn_blocking,
-    time::{sleep, timeout},
-};
+use tokio::{sync::Notify, task::spawn_blocking, time::sleep};
 
 use super::{Shared, lock};
 use crate::{
@@ -38,7 +34,11 @@ impl Shared {
             let shared = self.clone();
             let _ = spawn_blocking(move || shared.request_subpages()).await;
             sleep(SUBPAGE_REST).await;
-            let _ = timeout(SUBPAGE_RETRY, self.subpages.due.notified()).await;
+            let has_retries = !lock(&self.subpages.refused).is_empty();
+            tokio::select! {
+                () = self.subpages.due.notified() => {}
+                () = sleep(SUBPAGE_RETRY), if has_retries => {}
+            }
         }
     }
 
