@@ -7,6 +7,7 @@ use std::{
 };
 
 use clap::{Args, Subcommand, ValueEnum};
+use serde_json::json;
 
 use super::{args, context::Context, output};
 use crate::{
@@ -224,28 +225,9 @@ impl System {
                 report(context.system_enable(&nameserver, &options(force)))?;
                 return offer_https(context, &options(false));
             }
-            Action::Https(Https { ports: Some(action), .. }) => {
-                return match action {
-                    Ports::Serve => ports::serve(),
-                    Ports::Start => ports::start(options(false).program()),
-                    Ports::Stop => ports::stop(),
-                };
-            }
-            Action::Https(Https { labels, off: true, force, dry_run: true, .. }) => {
-                return match context.plan_system_https_off(&labels, &options(force))? {
-                    None => output::print("nothing would change: https is not enabled\n"),
-                    plan => show_plan(plan),
-                };
-            }
-            Action::Https(Https { labels, off: true, force, .. }) => {
-                context.system_https_off(&labels, &options(force))
-            }
-            Action::Https(Https { labels, address, force, dry_run, .. }) => {
-                let https = HttpsOptions { labels, address };
-                if dry_run {
-                    return show_plan(Some(context.plan_system_https(&https, &options(force))?));
-                }
-                context.system_https(&https, &options(force))
+            Action::Https(https) => {
+                let options = options(https.force);
+                return https.run(context, &options);
             }
             Action::Disable(Disable { force, dry_run: true }) => {
                 return show_plan(context.plan_system_disable(&options(force))?);
@@ -273,6 +255,44 @@ impl System {
             }
         };
         report(change)
+    }
+}
+
+impl Https {
+    fn run(self, context: &Context, options: &SystemOptions) -> Result<()> {
+        match self.ports {
+            Some(Ports::Serve) => return ports::serve(),
+            Some(Ports::Start) => return ports::start(options.program()),
+            Some(Ports::Stop) => return ports::stop(),
+            None => {}
+        }
+        let https = HttpsOptions { labels: self.labels, address: self.address };
+        if self.dry_run {
+            let plan = match self.off {
+                true => context.plan_system_https_off(&https.labels, options)?,
+                false => Some(context.plan_system_https(&https, options)?),
+            };
+            return match plan {
+                _ if context.json => output::print_json(&json!({ "plan": plan })),
+                None => output::print("nothing would change: https is not enabled\n"),
+                plan => show_plan(plan),
+            };
+        }
+        let change = match self.off {
+            true => context.system_https_off(&https.labels, options),
+            false => context.system_https(&https, options),
+        };
+        match change {
+            Ok(SystemChange::HttpsEnabled { labels, address, already }) if context.json => {
+                output::print_json(
+                    &json!({ "labels": labels, "address": address, "already": already }),
+                )
+            }
+            Ok(SystemChange::HttpsDisabled { labels }) if context.json => {
+                output::print_json(&json!({ "removed": labels }))
+            }
+            change => report(change),
+        }
     }
 }
 

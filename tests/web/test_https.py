@@ -1,6 +1,7 @@
 """`djdns system https`: what Chromium, Firefox and curl trust afterwards, what they refuse, and how it is undone."""
 
 import base64
+import contextlib
 import http.server
 import json
 import os
@@ -25,6 +26,11 @@ def publish(club, name, text):
     folder.mkdir(exist_ok=True)
     (folder / "index.html").write_text(f"<title>{name}</title>{text}")
     club.approve(home.run("site", "publish", folder, name, "-q"))
+
+
+def remove_store_hooks(home):
+    """The hook that copies the system's store for Java takes many seconds."""
+    home.execute("rm", "-rf", "/etc/ca-certificates/update.d", user="root")
 
 
 def refusal(home, *words, **options):
@@ -76,6 +82,7 @@ class Trust(lab.Test):
         ann.path(FIREFOX_POLICIES).write_text(ADMINISTRATORS_POLICIES)
         with open(ann.path("/etc/hosts"), "a") as hosts:
             hosts.write("127.0.0.1 bank.example control.ourclub\n")
+        remove_store_hooks(ann)
         # A machine whose store was last updated by an older program gets new links.
         ann.execute("update-ca-certificates")
         cls.trust_before, cls.bundle_before = cls.trust(), ann.path("/etc/ssl/certs/ca-certificates.crt").read_bytes()
@@ -218,6 +225,7 @@ class UsersDaemon(lab.Test):
     @classmethod
     def setUpClass(cls):
         cls.eve = eve = lab.Home("eve", user="games", serve=("--web", "off"))
+        remove_store_hooks(eve)
         account = pwd.getpwnam("games")
         passwd = eve.path("/etc/passwd")
         passwd.write_text(passwd.read_text().replace(f":{account.pw_dir}:", f":{eve.folder}:"))
@@ -233,6 +241,18 @@ class UsersDaemon(lab.Test):
     def test_the_running_daemon_gets_the_ports(self):
         self.assertIn("sudo djdns system enable", self.sudo("system", "https", "ourband").stderr)
         self.assertIn("on tour", self.fetch().text)
+
+    def test_one_of_two_labels_is_turned_off(self):
+        self.assertEqual(json.loads(self.sudo("system", "https", "ct", "--json").stdout)["labels"], ["ct", "ourband"])
+        context = ssl.create_default_context(cafile=self.eve.path("/usr/local/share/ca-certificates/djdns-ct.crt"))
+        with self.eve.network():
+            kept = context.wrap_socket(socket.create_connection((GATEWAY, 443), lab.PATIENCE), server_hostname="ff.ct")
+        self.assertEqual(json.loads(self.sudo("system", "https", "--off", "ct", "--json").stdout), {"removed": ["ct"]})
+        kept.send(b"GET / HTTP/1.1\r\nHost: ff.ct\r\n\r\n")
+        with contextlib.suppress(ConnectionError):
+            self.assertEqual(kept.recv(1), b"")
+        self.assertIn("alert", self.eve.curl("https://ff.ct/", "--insecure", "--connect-to", f"::{GATEWAY}:443").error)
+        self.assertEqual(self.fetch().status, 200)
 
     def test_other_users_do_not_get_the_ports(self):
         ask = """import socket

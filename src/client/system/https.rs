@@ -344,8 +344,9 @@ fn nameserver_advice(root: &Root, settings: &Settings) -> Option<String> {
             format!("Run `sudo djdns system enable --split --address {address}`")
         }
         Some(address) => format!(
-            "That needs port 53, but the daemon is at {address}. Run it as a service (docs/install.md)\n\
-             Then run `sudo djdns system enable`"
+            "That needs port 53, but the daemon is at {address}. \
+             Run it as a service, or restart it after\n\
+             `sudo setcap cap_net_bind_service=+ep PATH-OF-DJDNS`. Then run `sudo djdns system enable`"
         ),
     };
     (!is_used).then(|| {
