@@ -32,7 +32,7 @@ pub(crate) const SERVICE_PIPES_MAX: usize = 64;
 pub(crate) const SERVICE_DOWNLOAD_WINDOW_BYTES: u32 = 4 * MIB as u32;
 /// Unread bytes of one stream to the service (choice: half of a stranger's window, so that one stalled upload blocks nothing).
 pub(crate) const SERVICE_UPLOAD_WINDOW_BYTES: u32 = 2 * MIB as u32;
-/// Unread bytes of all streams of a connection, and unacknowledged bytes (choice: seven paused films block no other stream).
+/// Unread bytes of all streams of a connection, and unacknowledged bytes (choice: six paused films block no other stream).
 pub(crate) const SERVICE_WINDOW_BYTES: u32 = 32 * MIB as u32;
 /// The same at a sharing node for a stranger's connection (choice).
 pub(crate) const SERVICE_STRANGER_WINDOW_BYTES: u32 = 4 * MIB as u32;
