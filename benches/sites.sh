@@ -5,7 +5,7 @@
 #   ROUNDS=3 SECONDS_EACH=3 benches/sites.sh
 #
 # Both servers read the same folder and take turns, on loopback. wrk keeps its connections open, and shares the cores with the
-# server. Each figure is a median. CPU time is the server's, for one request. The largest file does not fit into djdns's cache.
+# server. Each figure is a median. CPU time is the server's, for one request.
 . "$(dirname "$0")/common.sh"
 need ip unshare awk curl caddy wrk
 need_djdns

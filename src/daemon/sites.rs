@@ -1,6 +1,7 @@
 //! Reads sites for the gateway and for voters: from the disk, or else from peers. Every byte is verified (W1).
 
 mod hosting;
+mod verified;
 
 use std::{
     collections::HashMap,
@@ -86,6 +87,7 @@ impl Sites {
                 node: node.clone(),
                 peers: peers.clone(),
                 cached: Mutex::new(Cache::new(SITE_CACHED_BYTES_MAX)),
+                verified: verified::VerifiedFiles::new(),
                 fetching: Mutex::default(),
                 permits: Arc::new(Semaphore::new(SITE_FETCHES_MAX)),
             }),
@@ -153,6 +155,12 @@ impl OpenSite {
         &self.index
     }
 
+    /// The verified file of a part. `None` if the part has to be fetched.
+    pub(crate) async fn stored_part(&self, part: Part) -> Option<std::fs::File> {
+        let path = self.parts.node.sites().store().path(&part);
+        self.parts.verified.open(part, path).await
+    }
+
     /// Reads at most `max` bytes of a file, and at most to the end of a part. Empty at the end of the file.
     pub(crate) async fn read(
         &self,
@@ -183,6 +191,7 @@ struct Parts {
     node: Arc<Node>,
     peers: Arc<PeersHandle>,
     cached: Mutex<Cache<Part, Bytes>>,
+    verified: verified::VerifiedFiles,
     /// Running fetches. Each has one of the permits.
     fetching: Mutex<HashMap<Part, Fetched>>,
     permits: Arc<Semaphore>,

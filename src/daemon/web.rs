@@ -33,7 +33,7 @@ use crate::{
     web::{
         Lookup, WebName, host,
         service::Target,
-        site::{File, Index},
+        site::{File, Index, Part},
     },
 };
 
@@ -178,6 +178,10 @@ impl Backend for NodeBackend {
 impl SiteFiles for OpenSite {
     fn index(&self) -> &Index {
         OpenSite::index(self)
+    }
+
+    async fn stored_part(&self, part: Part) -> Option<std::fs::File> {
+        OpenSite::stored_part(self, part).await
     }
 
     async fn read(&self, file: &File, offset: u64, max: usize) -> Result<Bytes, SiteFailure> {

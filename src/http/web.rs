@@ -18,6 +18,7 @@ mod owners;
 mod pages;
 mod proxy;
 mod router;
+mod send_file;
 mod visitor;
 
 pub(crate) use backend::{Backend, SiteFailure, SiteFiles};

@@ -60,3 +60,8 @@ pub(crate) const SITE_LEFT_OUT_NAMED: usize = 8;
 pub(crate) const SITE_KEEPING_REST: Duration = Duration::from_millis(250);
 /// The longest pause before a host retries an incomplete site (choice: a new peer causes a retry too).
 pub(crate) const SITE_RETRY_MAX: Duration = Duration::from_secs(3600);
+
+/// How long an unchanged file of a part is sent without being hashed again (choice: it is still in the kernel's cache).
+pub(crate) const SITE_VERIFIED_TIME: Duration = Duration::from_secs(60);
+/// Parts whose verification is remembered (choice: several gigabytes of files).
+pub(crate) const SITE_VERIFIED_PARTS_MAX: usize = 16_384;

@@ -1,9 +1,10 @@
 //! Socket options and socket errors that differ between systems.
 
-use std::{io, net::SocketAddr};
+use std::{fs::File, io, net::SocketAddr};
 
 use rustix::{io::Errno, net::sockopt};
 use socket2::Socket;
+use tokio::net::TcpStream;
 
 /// Lets a socket bind an address that this machine does not have yet (IP_FREEBIND, ip(7)). The address may come later,
 /// from DHCP or from a VPN.
@@ -29,6 +30,16 @@ pub(crate) fn enlarge_buffers(socket: &Socket, receive: usize, send: usize) -> i
         socket.set_send_buffer_size(send)?;
     }
     Ok(())
+}
+
+/// Sends at most `count` bytes of a file from `offset`, without copying them (sendfile(2)). Returns their number.
+pub(crate) fn send_file(
+    socket: &TcpStream,
+    file: &File,
+    mut offset: u64,
+    count: usize,
+) -> io::Result<usize> {
+    Ok(rustix::fs::sendfile(socket, file, Some(&mut offset), count)?)
 }
 
 /// Whether the error means that this machine does not have the address, or does not support its family. A kernel without

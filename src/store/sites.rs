@@ -1,7 +1,7 @@
 //! The parts of sites as files, and the list of the versions that they belong to (W1).
 //!
 //! ```text
-//! sites/ab/abcd…   a part, named by its root. It is verified whenever it is read
+//! sites/ab/abcd…   a part, named by its root. It is verified before it is used
 //! sites/versions   the versions that are kept
 //! ```
 
@@ -169,6 +169,11 @@ impl PartStore {
             None => self.remove(&mut state, &part.root),
         }
         bytes
+    }
+
+    /// Where a part is stored, if it is. The caller has to verify the file.
+    pub(crate) fn path(&self, part: &Part) -> PathBuf {
+        path(&self.dir, &part.root)
     }
 
     /// The manifest of a version, if it is stored and valid.

@@ -104,6 +104,16 @@ class Gateway(lab.Test):
         self.assertEqual((unchanged.status, unchanged.headers["etag"], unchanged.body), (304, tag, b""))
         self.assertEqual(self.get("video.mp4", 'If-Match: "old"').status, 412)
 
+    def test_a_part_that_changes_on_disk_is_not_sent(self):
+        data = os.urandom(1_000_000)
+        publish(self.ann, "disk.ourclub", {"large": data})
+        url = "http://disk.ourclub.localhost:8055/large"
+        self.assertTrue(self.ann.curl(url).body == data)
+        (first,) = (path for path in self.ann.folder.glob(".local/share/djdns/sites/*/*") if path.read_bytes()[:32] == data[:32])
+        with open(first, "r+b") as part:
+            part.write(b"damaged")
+        self.assertEqual(self.ann.curl(url).status, 504)
+
     def test_other_hosts_get_no_site(self):
         hosts = {"www.ourclub": 421, "rebound.example": 421, "x.djdns.localhost": 421, "localhost:8055": 302, "127.0.0.1:8055": 302,
                  "nothing.ourclub.localhost": 404, "brickwindows.ff.ct.localhost": 404, "00.preview.djdns.localhost": 404,

@@ -19,7 +19,7 @@ use crate::{
     },
     web::{
         Lookup, WebName,
-        site::{File, Index},
+        site::{File, Index, Part},
     },
 };
 
@@ -60,6 +60,9 @@ pub(crate) trait Backend: Send + Sync + 'static {
 #[async_trait]
 pub(crate) trait SiteFiles: Send + Sync {
     fn index(&self) -> &Index;
+
+    /// The verified file of a part, if it is on disk.
+    async fn stored_part(&self, part: Part) -> Option<std::fs::File>;
 
     /// At most `max` verified bytes of a file, up to the end of the part that has `offset`.
     async fn read(&self, file: &File, offset: u64, max: usize) -> Result<Bytes, SiteFailure>;

@@ -20,12 +20,14 @@ use hyper::{
 };
 use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
+    net::TcpStream,
     sync::{Notify, OwnedSemaphorePermit, Semaphore},
     time::{Sleep, sleep, timeout},
 };
 
 use super::{
     body::{Body, BodyError},
+    send_file::FileQueue,
     visitor::Stream,
 };
 use crate::{
@@ -81,7 +83,7 @@ impl Connections {
     }
 
     /// Waits until there is capacity for this connection.
-    pub async fn admit(self: &Arc<Self>, io: Box<dyn Stream>) -> Connection {
+    pub async fn admit(self: &Arc<Self>, io: Socket) -> Connection {
         let permit = loop {
             if self.permits.available_permits() == 0
                 && let Some(idle) = lock(&self.open).values().find(|open| open.is_idle())
@@ -102,9 +104,26 @@ impl Connections {
     }
 }
 
+/// The stream of a connection.
+pub(super) enum Socket {
+    /// Unencrypted, so files are sent directly.
+    Tcp(TcpStream, FileQueue),
+    Other(Box<dyn Stream>),
+}
+
+impl Socket {
+    fn stream(&mut self) -> Pin<&mut dyn Stream> {
+        let stream: &mut dyn Stream = match self {
+            Socket::Tcp(stream, _) => stream,
+            Socket::Other(stream) => &mut **stream,
+        };
+        Pin::new(stream)
+    }
+}
+
 /// An admitted connection. It keeps its permit after an upgrade, too.
 pub(super) struct Connection {
-    io: Box<dyn Stream>,
+    io: Socket,
     pub activity: Arc<Activity>,
     /// Runs while the client reads nothing.
     stall: Option<Pin<Box<Sleep>>>,
@@ -125,6 +144,14 @@ const UNPARSED: &str = "\r\nconnection: close\r\ncontent-type: text/plain\r\ncon
     The request is malformed or too large.\n";
 
 impl Connection {
+    /// The queue by which this connection sends files directly, if it can.
+    pub fn file_queue(&self) -> Option<FileQueue> {
+        match &self.io {
+            Socket::Tcp(_, files) => Some(files.clone()),
+            Socket::Other(_) => None,
+        }
+    }
+
     /// Turns a write that has been pending for too long into an error.
     fn watch<T>(
         &mut self,
@@ -146,7 +173,7 @@ impl Connection {
         let status_line = response.split(|byte| *byte == b'\r').next().unwrap_or_default();
         let refusal = [status_line, UNPARSED.as_bytes()].concat();
         // The connection ends here, so a partial write is not continued.
-        let write = Pin::new(&mut self.io).poll_write(cx, &refusal);
+        let write = self.io.stream().poll_write(cx, &refusal);
         self.watch(cx, write).map_ok(|_| response.len())
     }
 }
@@ -157,7 +184,7 @@ impl AsyncRead for Connection {
         cx: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.io).poll_read(cx, buffer)
+        self.io.stream().poll_read(cx, buffer)
     }
 }
 
@@ -178,16 +205,23 @@ impl AsyncWrite for Connection {
         if let (true, Some(first)) = (self.activity.is_idle(), slices.first()) {
             return self.write_refusal(cx, first);
         }
-        let write = Pin::new(&mut self.io).poll_write_vectored(cx, slices);
+        let write = match &mut self.io {
+            Socket::Tcp(stream, files) => files.poll_write(stream, cx, slices),
+            other => other.stream().poll_write_vectored(cx, slices),
+        };
         self.watch(cx, write)
     }
 
     fn is_write_vectored(&self) -> bool {
-        self.io.is_write_vectored()
+        match &self.io {
+            // A `FileQueue` depends on it.
+            Socket::Tcp(..) => true,
+            Socket::Other(stream) => stream.is_write_vectored(),
+        }
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let flush = Pin::new(&mut self.io).poll_flush(cx);
+        let flush = self.io.stream().poll_flush(cx);
         ready!(self.watch(cx, flush))?;
         // hyper flushes the stream only when its own buffer is empty.
         let _ = self.activity.state.compare_exchange(FLUSHING, IDLE, Relaxed, Relaxed);
@@ -195,7 +229,7 @@ impl AsyncWrite for Connection {
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let shutdown = Pin::new(&mut self.io).poll_shutdown(cx);
+        let shutdown = self.io.stream().poll_shutdown(cx);
         self.watch(cx, shutdown)
     }
 }
@@ -254,7 +288,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_client_that_reads_nothing_is_disconnected() {
         let (server, mut client) = duplex(1);
-        let mut connection = Connections::new(1).admit(Box::new(server)).await;
+        let mut connection = Connections::new(1).admit(Socket::Other(Box::new(server))).await;
         connection.activity.begin_request();
         let began = Instant::now();
         let read_once = async {
@@ -269,7 +303,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn only_an_idle_connection_makes_way() {
         let all = Connections::new(2);
-        let admit = || all.admit(Box::new(duplex(1).0));
+        let admit = || all.admit(Socket::Other(Box::new(duplex(1).0)));
         let (busy, idle) = (admit().await, admit().await);
         busy.activity.begin_request();
         let evicted = async move {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use data_encoding::HEXLOWER;
 use futures_util::stream;
 use http_body_util::{BodyExt, StreamBody};
@@ -17,6 +18,7 @@ use super::{
     cache::Cache,
     media_types,
     pages::error_page,
+    send_file::FileQueue,
 };
 use crate::{
     http::range::{self, Range},
@@ -83,35 +85,56 @@ pub(super) async fn serve(
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, const { HeaderValue::from_static("nosniff") });
     headers.insert(header::CONTENT_LENGTH, (end - from).into());
     if request.method() == Method::GET {
-        *response.body_mut() = body(site, cache, file, from, end).await?;
+        let queue = request.extensions().get::<FileQueue>().filter(|_| file.is_large()).cloned();
+        let reader = Reader { site, cache: cache.clone(), queue, file, from, end };
+        *response.body_mut() = reader.into_body().await?;
     }
     (*response.status_mut(), *response.headers_mut()) = (status, headers);
     Ok(response)
 }
 
-/// Reads the first part now, while a failure can still become an error page. Later parts are read as the client takes them.
-async fn body(
+/// The bytes of a response that are still to be sent.
+struct Reader {
     site: Arc<dyn SiteFiles>,
-    cache: &Arc<Cache>,
+    cache: Arc<Cache>,
+    /// Set for a large file on a connection that can send files directly.
+    queue: Option<FileQueue>,
     file: File,
     from: u64,
     end: u64,
-) -> Result<Body, SiteFailure> {
-    let first = cache.read(&*site, &file, (from, end)).await?;
-    if first.len() as u64 == end - from {
-        return Ok(full(first));
+}
+
+impl Reader {
+    /// Reads the first part now, while a failure can still become an error page. Later parts are read as the client takes them.
+    async fn into_body(mut self) -> Result<Body, SiteFailure> {
+        let first = self.next_part().await?;
+        if self.from == self.end {
+            return Ok(full(first));
+        }
+        let parts = stream::try_unfold((self, Some(first)), |(mut reader, first)| async move {
+            let bytes = match first {
+                Some(first) => first,
+                None if reader.from == reader.end => return Ok::<_, BodyError>(None),
+                None => reader.next_part().await?,
+            };
+            Ok(Some((Frame::data(bytes), (reader, None))))
+        });
+        Ok(StreamBody::new(parts).boxed_unsync())
     }
-    let state = (site, cache.clone(), from, Some(first));
-    let parts = stream::try_unfold(state, move |(site, cache, at, first)| async move {
-        let bytes = match first {
-            Some(first) => first,
-            None if at == end => return Ok::<_, BodyError>(None),
-            None => cache.read(&*site, &file, (at, end)).await?,
+
+    async fn next_part(&mut self) -> Result<Bytes, SiteFailure> {
+        let bytes = if let Some(queue) = &self.queue
+            && let Some((part, rest)) = self.site.index().locate(&self.file, self.from)
+            && let Some(stored) = self.site.stored_part(part).await
+        {
+            let length = (self.end - self.from).min(rest.len() as u64) as usize;
+            queue.push(stored, rest.start..rest.start + length)
+        } else {
+            self.cache.read(&*self.site, &self.file, (self.from, self.end)).await?
         };
-        let next = at + bytes.len() as u64;
-        Ok(Some((Frame::data(bytes), (site, cache, next, None))))
-    });
-    Ok(StreamBody::new(parts).boxed_unsync())
+        self.from += bytes.len() as u64;
+        Ok(bytes)
+    }
 }
 
 /// What a path names.

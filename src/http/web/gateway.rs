@@ -10,7 +10,7 @@ use std::{
 
 use hyper::{Request, body::Incoming, server::conn::http1, service::service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use socket2::{Domain, Protocol, Socket, Type};
+use socket2::{Domain, Protocol, Type};
 use tokio::{
     runtime::{self, Handle, Runtime},
     time::{sleep, timeout},
@@ -18,10 +18,11 @@ use tokio::{
 
 use super::{
     backend::Backend,
-    connection::{Connection, Connections, TrackedBody},
+    connection::{Connection, Connections, Socket, TrackedBody},
     owners::Owners,
     proxy::KeptConnection,
     router::{Naming, Router},
+    send_file::FileQueue,
     visitor::{Scheme, Stream, Visitor},
 };
 use crate::{
@@ -35,7 +36,8 @@ use crate::{
 
 /// Binds a socket for [`Gateway::listen`].
 pub(crate) fn bind(address: SocketAddr) -> io::Result<TcpListener> {
-    let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
+    let socket =
+        socket2::Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
     // Connections in TIME_WAIT must not block the port after a restart.
     socket.set_reuse_address(true)?;
     if !address.ip().is_loopback() {
@@ -96,7 +98,9 @@ impl Gateway {
 
     /// Serves names below the enabled labels on a connection to port 80 or 443, until it is closed or upgraded.
     pub async fn serve_connection(&self, io: Box<dyn Stream>, visitor: Visitor) {
-        if let Ok(connection) = timeout(WEB_HEAD_TIME, self.connections.admit(io)).await {
+        if let Ok(connection) =
+            timeout(WEB_HEAD_TIME, self.connections.admit(Socket::Other(io))).await
+        {
             Box::pin(converse(self.router.clone(), connection, visitor, Naming::Plain)).await;
         }
     }
@@ -109,7 +113,8 @@ impl Gateway {
                     // The end of a response must not wait for an acknowledgement.
                     let _ = stream.set_nodelay(true);
                     let visitor = Visitor { scheme: Scheme::Http, peer, local, tls_name: None };
-                    let connection = self.connections.admit(Box::new(stream)).await;
+                    let connection =
+                        self.connections.admit(Socket::Tcp(stream, FileQueue::default())).await;
                     let router = self.router.clone();
                     tokio::spawn(converse(router, connection, visitor, Naming::Localhost));
                 }
@@ -126,11 +131,14 @@ impl Gateway {
 
 /// Answers the requests of one connection.
 async fn converse(router: Arc<Router>, connection: Connection, visitor: Visitor, naming: Naming) {
-    let activity = connection.activity.clone();
+    let (activity, files) = (connection.activity.clone(), connection.file_queue());
     let (router, visitor, activity) = (&router, &visitor, &activity);
     let kept = KeptConnection::default();
     let service = service_fn(move |mut request: Request<Incoming>| {
         activity.begin_request();
+        if let Some(files) = &files {
+            request.extensions_mut().insert(files.clone());
+        }
         request.extensions_mut().insert(kept.clone());
         async move {
             let response = router.answer(request, visitor, naming).await;
