@@ -104,7 +104,7 @@ class Trust(lab.Test):
         self.assertIn("public DNS", refusal(self.ann, "system", "https", "com"))
         self.assertIn("no page has names below `ourclbu`", refusal(self.ann, "system", "https", "ourclbu"))
         self.assertIn("already an address", refusal(self.ann, "system", "https", "ourclub", "--address", self.ann.ipv4))
-        self.assertIn("Run: sudo", refusal(self.ann, "system", "https", "ourclub", user="nobody"))
+        self.assertIn("Run: sudo", refusal(self.ann, "system", "https", "ourclub", user="daemon"))
         with self.ann.network(), socket.create_server(("0.0.0.0", 443)):
             said = refusal(self.ann, "system", "https", "ourclub")
         self.assertRegex(said, r"port 443 of 198.18.0.53 is in use by python3 \(pid 1\)\s+A web server .*0.0.0.0:443")
@@ -120,7 +120,7 @@ class Trust(lab.Test):
         for change in https["changes"]:
             self.assertEqual(change["state"], "as-written")
             self.assertIn("write " + change["path"].partition("ourclub-")[0], shown)
-            readable = self.ann.execute("test", "-r", change["path"], user="nobody", check=False).returncode == 0
+            readable = self.ann.execute("test", "-r", change["path"], user="daemon", check=False).returncode == 0
             self.assertEqual(readable, not change["path"].endswith(".key"), change["path"])
         self.assertTrue(json.loads(self.ann.path(FIREFOX_POLICIES).read_text())["policies"]["DisableTelemetry"])
 
@@ -263,7 +263,7 @@ try:
     print(len(socket.recv_fds(helper, 1024, 2)[1]), "ports")
 except ConnectionError:
     print(0, "ports")"""
-        self.assertEqual(self.eve.execute("/usr/bin/python3", "-c", ask, user="nobody").stdout, "0 ports\n")
+        self.assertEqual(self.eve.execute("/usr/bin/python3", "-c", ask, user="daemon").stdout, "0 ports\n")
 
     def test_a_web_server_that_starts_first_is_reported(self):
         self.eve.stop()
