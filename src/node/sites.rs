@@ -91,8 +91,9 @@ impl<'a> SiteLibrary<'a> {
 
     /// Applies the settings. Returns whether they have changed.
     pub(crate) fn set_settings(&self, settings: SiteSettings) -> bool {
+        let before = mem::replace(&mut *lock(&self.state.settings), settings);
         self.state.wake.notify_one();
-        mem::replace(&mut *lock(&self.state.settings), settings) != settings
+        before != settings
     }
 
     /// Notes that a page was added, changed or removed. The node may be locked.

@@ -178,7 +178,7 @@ class Story(lab.Test):
             track.setparams((1, 1, 8000, 0, "NONE", ""))
             track.writeframes(os.urandom(8000))
         folder = folder_of(self.ann, {"song.wav": sound.getvalue()})
-        self.ann.run("track", "add", folder / "song.wav")
+        self.ann.run("track", "add", folder / "song.wav", "--no-propose")
         name = sha256(sound.getvalue()).hex()
         (parts_of(self.ann).parent / "content" / name[:2] / name).write_bytes(bytes(len(sound.getvalue())))
         self.club.approve(self.ann.run("site", "publish", folder, "song.ourclub", "-q"))
