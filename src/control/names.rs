@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
-use super::{report::PetitionReport, request::PageSelector, states::PetitionState};
+use super::{report::PetitionReport, states::PetitionState};
 use crate::{id::Id, key::RawKey, page::name::Name};
 
 /// The start of a line in a diff that explains the change, and is not a record.
@@ -34,9 +34,9 @@ pub enum Scope {
 /// A request about claimed names.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum NameRequest {
-    /// Founds a page with a new name key, or finishes an earlier claim. The page is to be linked from `parent`. Without
-    /// a parent it is trusted for its name.
-    Claim { name: Name, parent: Option<PageSelector> },
+    /// Founds a page with a new name key, or finishes an earlier claim. `parent` is the id of the page that is to link it.
+    /// Without a parent, the page is trusted for its name.
+    Claim { name: Name, parent: Option<String> },
     /// All claimed names.
     List,
     /// Deletes a name key. The response has the name as it was before.
