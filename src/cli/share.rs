@@ -111,7 +111,7 @@ impl Share {
             (None, Some(port), Some(name)) => (port, name),
             _ => return Err(ClientError::invalid("give either a port and --at NAME, or `list`")),
         };
-        refuse_own_port(port)?;
+        refuse_own_port(port).map_err(ClientError::refused)?;
         let (public, no_propose) = (self.public, self.no_propose);
         let options = ShareOptions { public, no_propose, propose: self.casting.options() };
         let change = context.share(port, name, &options).inspect_err(|error| {

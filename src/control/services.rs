@@ -4,7 +4,7 @@ use std::io;
 
 use serde::{Deserialize, Serialize};
 
-use super::{read_message, request::Failure, write_message};
+use super::{read_message, write_message};
 use crate::{
     id::Id,
     key::RawKey,
@@ -27,13 +27,13 @@ pub struct Share {
 
 /// Fails if a djdns process has the port. Both the daemon and the command check this, since a daemon without privileges
 /// cannot see the sockets of another user's console.
-pub(crate) fn refuse_own_port(port: u16) -> Result<(), Failure> {
+pub(crate) fn refuse_own_port(port: u16) -> Result<(), String> {
     match tcp_owner::loopback_listeners(port).any(ListenerId::is_of_this_program) {
         false => Ok(()),
-        true => Err(Failure::refused(format!(
+        true => Err(format!(
             "port {port} belongs to djdns itself, and cannot be shared\n\
              Visitors would get the rights of this machine's users. Give the port of another program"
-        ))),
+        )),
     }
 }
 

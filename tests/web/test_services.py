@@ -161,18 +161,18 @@ class Services(lab.Test):
 
     def test_another_user_is_refused_unless_in_the_daemons_group(self):
         for home in (self.ben, self.ann):
-            self.assertPage(home.curl(FILMS, user="nobody"), 403, "another user")
+            self.assertPage(home.curl(FILMS, user="backup"), 403, "another user")
         self.assertEqual(self.ben.curl(FILMS, user="root").status, 200)
         # The modes of the system service.
         data = next(self.ben.folder.rglob("control.sock")).parent
         for directory in (data, data.parent, data.parent.parent):
             directory.chmod(0o750)
         self.ben.execute("usermod", "--append", "--groups", "daemon", "games", user="root")
-        self.assertEqual([self.ben.curl(FILMS, user=user).status for user in ("games", "nobody")], [200, 403])
+        self.assertEqual([self.ben.curl(FILMS, user=user).status for user in ("games", "backup")], [200, 403])
 
     def test_public_admits_everybody_until_it_is_taken_back(self):
         self.ann.run("share", 8096, "--at", "films.ourclub", "--public")
-        self.assertEqual([self.eve.curl(FILMS).status, self.ben.curl(FILMS, user="nobody").status], [200, 200])
+        self.assertEqual([self.eve.curl(FILMS).status, self.ben.curl(FILMS, user="backup").status], [200, 200])
         strangers, participants = self.open_events(self.eve), self.open_events(self.ben)
         self.ann.run("share", 8096, "--at", "films.ourclub")
         self.assertRevoked(strangers)

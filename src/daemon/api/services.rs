@@ -96,7 +96,7 @@ fn check(api: Api<'_>, name: Name, port: u16, is_public: bool) -> Result<Share, 
     }
     // Without a daemon this process may be a program that shares a port of its own.
     if api.daemon.is_some() {
-        refuse_own_port(port)?;
+        refuse_own_port(port).map_err(Failure::refused)?;
     }
     Ok(Share { name, page: page.page().id(), port, is_public })
 }
