@@ -20,6 +20,8 @@ pub(crate) const WEB_BUFFER_BYTES: usize = 128 * KIB;
 pub(crate) const WEB_FETCH_TIME: Duration = Duration::from_secs(15);
 /// Verified parts of files that are kept in memory (choice: the files of a large site, on a machine with 512 MB).
 pub(crate) const WEB_CACHE_BYTES: usize = 64 * 1024 * KIB;
+/// Longer responses are sent from their files (choice: about here, copying begins to cost more than opening a file).
+pub(crate) const WEB_COPIED_BYTES_MAX: u64 = 128 * 1024;
 /// Visited hosts whose page is remembered (choice: the file stays below 1 MB).
 pub(crate) const WEB_HOSTS_REMEMBERED_MAX: usize = 2048;
 /// Browsers that are remembered for a host that another page has taken (choice: a machine has a few).

@@ -19,6 +19,7 @@ FILES = {
     "empty.css": b"",
     "a b+ü.JS": b"1",
     "unknown": b"<script>1</script>",
+    "photo.jpg": VIDEO[:200_000],
     "video.mp4": VIDEO,
 }
 
@@ -73,7 +74,9 @@ class Gateway(lab.Test):
             response = self.get(path)
             found = [response.status, *(response.headers[name] for name in ("content-type", "x-content-type-options", "cache-control"))]
             self.assertEqual(found, [200, media_type, "nosniff", "no-cache"], path)
-        self.assertEqual(self.get("video.mp4").body, VIDEO)
+        self.assertTrue(self.get("video.mp4").body == VIDEO)
+        self.assertTrue(self.get("photo.jpg").body == VIDEO[:200_000])
+        self.assertTrue(self.get("photo.jpg", "Range: bytes=7-150006").body == VIDEO[7:150_007])
         self.assertEqual(self.ann.curl(f"{WWW}video.mp4", "--head").headers["content-length"], str(len(VIDEO)))
 
     def test_folders_and_missing_files(self):

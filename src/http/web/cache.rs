@@ -25,6 +25,8 @@ struct Key {
     part: Id,
     file: Id,
     length: usize,
+    /// Where the bytes end in the part.
+    end: usize,
 }
 
 struct Blocks {
@@ -50,7 +52,8 @@ impl Cache {
         let Some((part, rest)) = site.index().locate(file, from) else { return Ok(Bytes::new()) };
         // A large file has whole parts. A small file lies within one part.
         let skipped = if file.is_large() { rest.start } else { from as usize };
-        let key = Key { part: part.root, file: file.hash, length: skipped + rest.len() };
+        let key =
+            Key { part: part.root, file: file.hash, length: skipped + rest.len(), end: rest.end };
         let cached = lock(&self.0).recent.get(&key).cloned();
         let block = match cached {
             Some(block) => block,

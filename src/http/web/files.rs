@@ -22,6 +22,7 @@ use super::{
 };
 use crate::{
     http::range::{self, Range},
+    limits::WEB_COPIED_BYTES_MAX,
     web::site::{File, Index},
 };
 
@@ -85,7 +86,11 @@ pub(super) async fn serve(
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, const { HeaderValue::from_static("nosniff") });
     headers.insert(header::CONTENT_LENGTH, (end - from).into());
     if request.method() == Method::GET {
-        let queue = request.extensions().get::<FileQueue>().filter(|_| file.is_large()).cloned();
+        let queue = request
+            .extensions()
+            .get::<FileQueue>()
+            .filter(|_| end - from > WEB_COPIED_BYTES_MAX)
+            .cloned();
         let reader = Reader { site, cache: cache.clone(), queue, file, from, end };
         *response.body_mut() = reader.into_body().await?;
     }
@@ -97,7 +102,7 @@ pub(super) async fn serve(
 struct Reader {
     site: Arc<dyn SiteFiles>,
     cache: Arc<Cache>,
-    /// Set for a large file on a connection that can send files directly.
+    /// Set for a long response on a connection that can send files directly.
     queue: Option<FileQueue>,
     file: File,
     from: u64,
@@ -127,6 +132,10 @@ impl Reader {
             && let Some((part, rest)) = self.site.index().locate(&self.file, self.from)
             && let Some(stored) = self.site.stored_part(part).await
         {
+            if !self.file.is_large() {
+                // The file shares its part, so its own hash has to be checked too.
+                self.cache.read(&*self.site, &self.file, (self.from, self.end)).await?;
+            }
             let length = (self.end - self.from).min(rest.len() as u64) as usize;
             queue.push(stored, rest.start..rest.start + length)
         } else {
