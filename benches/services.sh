@@ -5,7 +5,7 @@
 #
 # Each transfer takes turns with plain TCP from the same client to the same server, over the same line. It prints the best
 # speeds, their share of plain TCP and of the line, and the CPU time of the two daemons. Then the median time to the first
-# byte of a small response. DELAY adds so many milliseconds to the round trip, and needs the kernel's netem.
+# byte of a small response. It needs two idle cores.
 . "$(dirname "$0")/common.sh"
 need ip tc unshare nsenter awk curl python3
 need_djdns
@@ -30,11 +30,10 @@ sharing=(nsenter --target "$holder" --net)
 ip link add line type veth peer name line netns "$holder"
 plug() {
     "${@:2}" sh -ec "ip link set lo up; ip address add $1/24 dev line; ip link set line up
-        tc qdisc add dev line root handle 1: tbf rate 1gbit burst 256kb latency 20ms"
+        tc qdisc add dev line root tbf rate 1gbit burst 256kb latency 20ms"
 }
 plug 192.168.46.1 env
 plug 192.168.46.2 "${sharing[@]}"
-[ -z "${DELAY:-}" ] || tc qdisc add dev line parent 1: netem delay "${DELAY}ms" limit 100000
 
 "${sharing[@]}" python3 -c '
 import http.server
