@@ -18,7 +18,7 @@ pub(super) fn read_name(wire: &[u8]) -> Option<rr::Name> {
 /// The name in lower case.
 pub(super) fn own_name(name: &rr::Name) -> Option<Name> {
     let mut wire = Vec::with_capacity(name.len() + 1);
-    for label in name.iter() {
+    for label in name {
         wire.push(u8::try_from(label.len()).ok()?);
         wire.extend_from_slice(label);
     }

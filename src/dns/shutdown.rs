@@ -20,7 +20,7 @@ impl Shutdown {
     }
 
     /// Returns [`DNS_FAREWELL`] after the shutdown has begun. Queries that are still open then get SERVFAIL.
-    pub(super) async fn is_over(mut self) {
+    pub(super) async fn grace_ended(mut self) {
         self.begun().await;
         sleep(DNS_FAREWELL).await;
     }

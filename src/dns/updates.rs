@@ -102,9 +102,9 @@ impl UpdateService {
     ///
     /// # Errors
     /// The reason, and the TSIG error for the response.
-    pub(super) fn verify(&self, mut signed: Signed) -> Result<Holder, (Rejection, Signing)> {
+    pub(super) fn verify(&self, mut signed: Signed) -> Result<Holder, Box<(Rejection, Signing)>> {
         let fail = |rejection, signed, fault, key| {
-            Err((rejection, Signing::Fault(Box::new(signed), fault, key)))
+            Err(Box::new((rejection, Signing::Fault(Box::new(signed), fault, key))))
         };
         let Some(credential) = self.updates.credential(signed.key_name()) else {
             return fail(Rejection::UnknownKey(signed.key()), signed, Fault::BadKey, None);

@@ -9,7 +9,7 @@ use std::{
 use futures_util::{StreamExt, stream};
 use tokio::{
     task::spawn_blocking,
-    time::{Instant, sleep, timeout, timeout_at},
+    time::{sleep, timeout},
 };
 
 use super::{Peers, Shared, ability::Family, lock};
@@ -27,7 +27,7 @@ use crate::{
 #[derive(Default)]
 pub(super) struct PartSources {
     /// The peer that sent the last part, and when.
-    last: Mutex<Option<(PublicKey, Instant)>>,
+    last: Mutex<Option<(PublicKey, u64)>>,
     /// The sites for which hosts are being called, by the roots of their manifests.
     sought: Mutex<BTreeSet<Id>>,
 }
@@ -54,14 +54,14 @@ impl Shared {
         if wait > 0 {
             sleep(Duration::from_millis(wait)).await;
         }
-        let last = lock(&self.part_sources.last).filter(|(_, at)| at.elapsed() < SITE_SOURCE_FRESH);
+        let last = lock(&self.part_sources.last).filter(|(_, at)| since(*at) < SITE_SOURCE_FRESH);
         let mut faulty = BTreeSet::new();
         if let Some((peer, _)) = last
             && let Some(bytes) = self.part_from(peer, part, &mut faulty).await
         {
             return Ok(bytes);
         }
-        let deadline = Instant::now() + SITE_SOURCE_PATIENCE;
+        let begun = system::ticks();
         loop {
             let mut peers = self.able_peers(Family::Content);
             let connected = peers.len();
@@ -69,7 +69,7 @@ impl Shared {
             if let Some(bytes) = self.part_from_any(peers, part, &mut faulty).await {
                 return Ok(bytes);
             }
-            if Instant::now() >= deadline {
+            if since(begun) >= SITE_SOURCE_PATIENCE {
                 return Err(match connected {
                     0 => "no peer is connected".to_owned(),
                     1 => "the connected peer does not have it".to_owned(),
@@ -100,8 +100,10 @@ impl Shared {
             })
         };
         let mut responses = stream::iter(peers).map(ask).buffer_unordered(SITE_SOURCES_ASKED);
-        let deadline = Instant::now() + CONTENT_LATE;
-        while let Ok(Some(response)) = timeout_at(deadline, responses.next()).await {
+        let begun = system::ticks();
+        while let Ok(Some(response)) =
+            timeout(CONTENT_LATE.saturating_sub(since(begun)), responses.next()).await
+        {
             if let Ok(Some(peer)) = response
                 && let Some(bytes) = self.part_from(peer, part, faulty).await
             {
@@ -119,11 +121,11 @@ impl Shared {
         faulty: &mut BTreeSet<PublicKey>,
     ) -> Option<Vec<u8>> {
         let request = Request::Piece(PieceOf { root: part.root, piece: 0, count: 1 });
-        let deadline = Instant::now() + CONTENT_PATIENCE;
+        let begun = system::ticks();
         let bytes = loop {
             match PieceAnswer::decode(self.ask_content(&peer, &request).await?)? {
                 PieceAnswer::Bytes(bytes) => break bytes,
-                PieceAnswer::Later(wait) if Instant::now() < deadline => {
+                PieceAnswer::Later(wait) if since(begun) < CONTENT_PATIENCE => {
                     sleep(Duration::from_millis(wait.into()).clamp(CONTENT_FAST, CONTENT_REST))
                         .await;
                 }
@@ -132,7 +134,7 @@ impl Shared {
         };
         self.transfers.counts.downloaded.fetch_add(bytes.len() as u64, Ordering::Relaxed);
         let verified = spawn_blocking(move || part.proves(&bytes).then_some(bytes)).await.ok()?;
-        *lock(&self.part_sources.last) = verified.is_some().then(|| (peer, Instant::now()));
+        *lock(&self.part_sources.last) = verified.is_some().then(|| (peer, system::ticks()));
         if verified.is_none() {
             tracing::warn!(%peer, part = %part.root.short(), "a peer sent an invalid part of a site");
             faulty.insert(peer);
@@ -150,4 +152,9 @@ impl Shared {
             });
         }
     }
+}
+
+/// The time since a value of [`system::ticks`].
+fn since(ticks: u64) -> Duration {
+    Duration::from_millis(system::ticks().saturating_sub(ticks))
 }

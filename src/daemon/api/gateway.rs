@@ -27,5 +27,5 @@ pub(super) fn report(api: Api<'_>, name: Option<&Name>) -> Result<GatewayReport,
             }
         }
     }
-    Ok(GatewayReport { address: api.daemon.and_then(|daemon| daemon.web()) })
+    Ok(GatewayReport { address: api.daemon.and_then(crate::daemon::handle::DaemonHandle::web) })
 }

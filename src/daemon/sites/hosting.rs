@@ -13,11 +13,11 @@ use futures_util::{StreamExt, stream};
 use tokio::{
     sync::watch,
     task::spawn_blocking,
-    time::{Instant, sleep, timeout},
+    time::{sleep, timeout},
 };
 
 use super::{SiteError, Sites};
-use crate::{limits::*, mutex::lock, page::rdata::SiteRecord, web::site::Part};
+use crate::{limits::*, mutex::lock, page::rdata::SiteRecord, system, web::site::Part};
 
 /// Starts both tasks on the current runtime.
 pub(super) fn start(sites: &Arc<Sites>) {
@@ -30,7 +30,7 @@ async fn follow_pages(sites: Arc<Sites>, hosted: watch::Sender<Vec<SiteRecord>>)
     let node = &sites.parts.node;
     loop {
         let earlier: Vec<String> = lock(&sites.proposed).keys().cloned().collect();
-        let (tidying, begun) = (node.clone(), Instant::now());
+        let (tidying, begun) = (node.clone(), system::ticks());
         let planned = spawn_blocking(move || {
             let plan = tidying.sites().tidy();
             let proposed = plan.proposed.iter().take(SITE_VERSIONS_MAX);
@@ -52,14 +52,15 @@ async fn follow_pages(sites: Arc<Sites>, hosted: watch::Sender<Vec<SiteRecord>>)
             is_new
         });
         // A page with very many open proposals must not keep a processor busy.
-        let rest = (begun.elapsed() * 4).clamp(SITE_KEEPING_REST, CONTENT_COPIES_REST);
-        let rested = Instant::now() + rest;
+        let rest = (Duration::from_millis(system::ticks() - begun) * 4)
+            .clamp(SITE_KEEPING_REST, CONTENT_COPIES_REST);
+        let rested = sleep(rest);
         let changed = node.sites().next_change();
         match plan.next_expiry.map(|at| Duration::from_secs(at.saturating_sub(node.now()))) {
             Some(left) => _ = timeout(left, changed).await,
             None => changed.await,
         }
-        tokio::time::sleep_until(rested).await;
+        rested.await;
     }
 }
 

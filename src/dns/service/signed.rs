@@ -132,15 +132,16 @@ impl Service {
         let is_allowed = self.0.access.load().allows(exchange.client.address);
         let verified = match taken {
             Ok(None) if !query.is_update() => return Route::Query,
-            Ok(None) => Err((Rejection::Unsigned, Signing::None)),
-            Err(Malformed) => Err((Rejection::Malformed, Signing::None)),
+            Ok(None) => Err(Box::new((Rejection::Unsigned, Signing::None))),
+            Err(Malformed) => Err(Box::new((Rejection::Malformed, Signing::None))),
             Ok(Some(signed)) => updates.verify(signed),
         };
         let holder = match verified {
             Ok(holder) => holder,
             // It is refused like any query from that address, and learns nothing about keys.
             Err(_) if !is_allowed => return Route::Query,
-            Err((rejection, signing)) => {
+            Err(refused) => {
+                let (rejection, signing) = *refused;
                 exchange.signing = signing;
                 return self.rejected(query, exchange, &rejection);
             }

@@ -114,7 +114,7 @@ impl Waiting {
             tokio::select! {
                 biased;
                 finished = self.finish(work) => finished,
-                () = shutdown.is_over() => self.failed(EDE_NOT_READY, STOPPING),
+                () = shutdown.grace_ended() => self.failed(EDE_NOT_READY, STOPPING),
             }
         });
         // The first step needs no task: it sends the upstream query, or queues the update in the order of arrival.

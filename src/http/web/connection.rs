@@ -286,6 +286,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
+    #[expect(clippy::disallowed_methods, reason = "the paused clock of this test")]
     async fn a_client_that_reads_nothing_is_disconnected() {
         let (server, mut client) = duplex(1);
         let mut connection = Connections::new(1).admit(Socket::Other(Box::new(server))).await;

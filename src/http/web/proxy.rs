@@ -133,7 +133,8 @@ impl Route<'_> {
         let host = host::of_name(self.host);
         // The router has checked the host, but not that a request with an absolute URL repeats it in `Host`.
         let named = request.headers().get(header::HOST).and_then(|host| host.to_str().ok());
-        let authority = request.uri().authority().map(|authority| authority.as_str()).or(named);
+        let authority =
+            request.uri().authority().map(hyper::http::uri::Authority::as_str).or(named);
         let authority = authority.unwrap_or_default().to_ascii_lowercase();
         let suffix = authority.strip_prefix(host.as_str()).unwrap_or_default().to_owned();
         let is_service = matches!(self.name.destination, Destination::Service(_));
@@ -240,6 +241,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
+    #[expect(clippy::disallowed_methods, reason = "the paused clock of this test")]
     async fn the_timeout_begins_after_the_upload() {
         let (gateway, _silent_server) = tokio::io::duplex(4096);
         let (begun, upload_time) = (Instant::now(), 2 * PROXY_RESPONSE_TIMEOUT);

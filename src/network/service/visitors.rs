@@ -61,7 +61,8 @@ impl Visitors {
             true => old.key == new.key,
             false => !old.is_participant && old.from == new.from,
         };
-        let groups: [(&dyn Fn(&Visitor) -> bool, usize); 2] =
+        type Group<'g> = &'g dyn Fn(&Visitor) -> bool;
+        let groups: [(Group<'_>, usize); 2] =
             [(&is_same_source, SERVICE_CONNECTIONS_OF_ONE_MAX), (&is_same_kind, total)];
         for (is_member, max) in groups {
             if all.iter().filter(|old| is_member(old)).count() < max {
