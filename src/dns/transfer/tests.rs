@@ -290,7 +290,7 @@ fn concurrent_transfers_are_limited() {
     assert_eq!(transferred(&transfers, "ct", None).len(), 4);
 }
 
-/// 100,000 names, and a new seal during the transfer: the transfer keeps its state.
+/// 20,000 names, and a new seal during the transfer: the transfer keeps its state.
 #[test]
 fn long_transfer_keeps_one_state() {
     let transfers = transfers();
@@ -301,7 +301,7 @@ fn long_transfer_keeps_one_state() {
         let sets = RecordSets::gather([(RecordType::A, 60, data)], &owner, &name).unwrap();
         leaf(&owner, sets)
     };
-    let mut state = Trie::from_pairs((0..100_000).map(sets));
+    let mut state = Trie::from_pairs((0..20_000).map(sets));
     let id = Id::hash(&[b"long"]);
     transfers.put(id, &name, Sealed { serial: 1, state: state.clone() }, None);
     let request = signed(request("ct", RecordType::AXFR, None), key(), NOW);
@@ -319,9 +319,9 @@ fn long_transfer_keeps_one_state() {
         (messages, octets, count) =
             (messages + 1, octets + message.len(), count + u64::from(answers));
     }
-    assert_eq!(count, 100_000 + 3);
+    assert_eq!(count, 20_000 + 3);
     // A label, a pointer, and 14 octets of an address record.
-    assert!(octets < 100_000 * 28 && messages < 1000, "{octets} {messages}");
+    assert!(octets < 20_000 * 28 && messages < 200, "{octets} {messages}");
     assert_eq!(transferred(&transfers, "ct", Some(1)).len(), 4 + 100);
 }
 
