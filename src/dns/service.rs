@@ -564,10 +564,12 @@ impl Service {
             let question = query.question.as_ref();
             wire::truncate(&mut bytes, question.map_or(0, |question| question.raw.len()));
         }
-        // Only these two sign responses.
-        let now = self.0.updates.as_ref().map(|updates| updates.now());
-        let now = now.or_else(|| self.0.transfers.as_ref().map(Transfers::now));
-        signing.apply(&mut bytes, now.unwrap_or_default());
+        match (&self.0.updates, &self.0.transfers) {
+            (Some(updates), _) => signing.apply(&mut bytes, updates.now()),
+            (None, Some(transfers)) => signing.apply(&mut bytes, transfers.now()),
+            // Without both there are no keys.
+            (None, None) => {}
+        }
         bytes
     }
 }

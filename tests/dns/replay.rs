@@ -21,6 +21,7 @@ use djdns::{
 use hickory_proto::{
     op::Message,
     rr::{Record, rdata::opt::EdnsOption},
+    serialize::binary::BinEncodable,
 };
 
 use super::fixtures::{self, Loose};
@@ -210,6 +211,10 @@ fn show(record: &Record) -> String {
         }
         hickory_proto::rr::RData::Unknown { rdata, .. } => {
             data_encoding::HEXLOWER.encode(&rdata.anything)
+        }
+        // The files have the data of DNSSEC records in hex.
+        data @ hickory_proto::rr::RData::DNSSEC(_) => {
+            data_encoding::HEXLOWER.encode(&data.to_bytes().unwrap())
         }
         data => data.to_string(),
     };
