@@ -165,7 +165,7 @@ impl<'a> ContentLibrary<'a> {
 
     /// What the pages list, as they are now.
     fn listings(&self) -> MutexGuard<'a, Listings> {
-        let pages = self.node.pages();
+        let pages = self.node.retention().listing_pages();
         let mut listings = lock(&self.library.listings);
         let Listings { pages: known, shelf } = &mut *listings;
         let before = known.len();

@@ -144,7 +144,9 @@ impl<'a> SiteLibrary<'a> {
             sites.listing.update(&page);
             sites.listed = list(&page, &sites.listing, page.is_named(&self.node.key()));
         }
-        pages.values().flat_map(|sites| &sites.listed).cloned().collect()
+        let listing = self.node.retention().listing_pages();
+        let sites = listing.iter().filter_map(|page| pages.get(&page.page().id()));
+        sites.flat_map(|sites| &sites.listed).cloned().collect()
     }
 
     fn kept(&self) -> MutexGuard<'a, Option<Kept>> {

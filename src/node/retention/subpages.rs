@@ -13,7 +13,10 @@ use crate::{
     id::Id,
     limits::*,
     mutex::lock,
-    node::entry_index::{EntryIndex, Filter},
+    node::{
+        entry_index::{EntryIndex, Filter},
+        pages_towards,
+    },
     page::{name::Owner, record::RecordType},
 };
 
@@ -63,6 +66,19 @@ impl Retention<'_> {
     pub(crate) fn is_only_subpage(&self, page: &Governance) -> bool {
         self.is_kept_subpage(&page.page().id())
             && self.own_reason(&self.node.state(), page).is_none()
+    }
+
+    /// The pages whose music, agents and sites count here, in the order of their ids.
+    ///
+    /// A fetched page counts only while its name leads to it. One participant can propose a link to any page, and that
+    /// page can name this node.
+    pub(crate) fn listing_pages(&self) -> Vec<Governance> {
+        let state = self.node.state();
+        let counts = |(id, page): &(&Id, &Governance)| {
+            !matches!(self.own_reason(&state, page), None | Some(Kept::Hosted))
+                || pages_towards(&state, page.page().name()).last() == Some(*id)
+        };
+        state.held().filter(counts).map(|(_, page)| page.clone()).collect()
     }
 
     fn is_small(&self, page: &Governance) -> bool {

@@ -231,3 +231,18 @@ fn a_host_keeps_a_bounded_set_of_subpages() {
     let missing = choose(&[]).len();
     assert_eq!(missing + usize::from(node.retention().is_kept_subpage(&small)), KEPT_SUBPAGES_MAX);
 }
+
+#[test]
+fn an_unlinked_fetched_page_lists_nothing() {
+    let node = Machine::new().open();
+    let (linked, unlinked) = (found(&node, "a.club", &[]), found(&node, "b.club", &[]));
+    host(&node, &unlinked, &node.key());
+    for id in [linked, unlinked] {
+        node.state().update(&id, |page| (page.is_fetched, page.is_used) = (true, false));
+    }
+    let club = found(&node, "club", &[link("a", linked)]);
+    node.join(&name("club"), &club).unwrap();
+    let pages = node.retention().listing_pages();
+    let ids: BTreeSet<Id> = pages.iter().map(|page| page.page().id()).collect();
+    assert_eq!(ids, BTreeSet::from([club, linked]));
+}
