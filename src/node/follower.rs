@@ -16,7 +16,7 @@ use crate::{
     control::names::Scope,
     limits::{FOLLOW_ABSENCE, FOLLOW_RETRY, FOLLOW_TTL_SECONDS},
     mutex::lock,
-    page::{entry::RecordSets, name::Name},
+    page::{entry::RecordSets, name::Name, record::RecordType},
     time::millis,
     update::Change,
 };
@@ -110,7 +110,12 @@ fn unknown_address(scope: Scope, readings: [Reading; 2]) -> Option<&'static str>
 fn publish(node: &Node, key: &NameKey, name: &Name, readings: [Reading; 2]) -> Result<(), String> {
     let page = node.name_keys().own_page(key)?;
     let owner = name.relative_to(key.name()).map_err(|refusal| refusal.to_string())?;
-    let changes = changes(name, &page.ratified(&owner).0, readings);
+    let present = page.ratified(&owner).0;
+    // An update may have made the name an alias. Added addresses would be skipped without an error.
+    if present.get(RecordType::CNAME).is_some() {
+        return Err("it has a CNAME record, so it cannot have addresses".to_owned());
+    }
+    let changes = changes(name, &present, readings);
     if changes.is_empty() {
         return Ok(());
     }

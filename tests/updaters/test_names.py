@@ -3,7 +3,7 @@
 import pathlib
 import tarfile
 
-from updaters import lab
+from updaters import Secret, lab
 
 
 def addresses(home, name):
@@ -54,6 +54,14 @@ class OneMachine(lab.Test):
         move(self.home, "192.168.1.3", "192.168.1.4")
         self.expect("pc.homelab", "192.168.1.4", "fd00::2")
         self.expect("nas.homelab", "192.168.1.3", "fd00::2")
+
+    def test_a_followed_alias_is_reported(self):
+        self.home.run("name", "follow", "tv.homelab", "--lan")
+        commands = "update delete tv.homelab.", "update add tv.homelab. 60 CNAME pc.homelab."
+        self.assertEqual(Secret(self.home, "tv.homelab").nsupdate(*commands), "NOERROR")
+        move(self.home, "192.168.1.4", "192.168.1.5")
+        lab.wait_for(lambda: "has a CNAME record" in "\n".join(self.home.json("status")["notices"]), "the notice")
+        self.home.run("name", "follow", "tv.homelab", "--stop")
 
     def test_mistakes_are_explained(self):
         self.assertIn("has not claimed", self.refusal("name", "follow", "elsewhere"))
