@@ -97,9 +97,11 @@ class Proxy(lab.Test):
         self.assertEqual((response.status, response.headers["set-cookie"], response.headers["x-kept"]), (418, "a=1\nb=2", "1"))
         self.assertFalse({"x-hop", "strict-transport-security", "clear-site-data"} & set(response.headers))
         self.assertEqual(self.ben.curl(f"{LOCAL}/bytes/5000", "--head").headers["content-length"], "5000")
-        for target in (PLAIN, SECURE, "http://localhost:8096"):
-            moved = self.ben.curl(LOCAL + reply(("status", 302), ("Location", f"{target}/a?b")))
-            self.assertEqual(moved.headers["location"], f"{LOCAL}/a?b")
+        # nginx names the port on which it listens.
+        from_nginx = [(LOCAL, f"{PLAIN}.localhost:8096"), (LOCAL, f"{PLAIN}.localhost"), (SECURE, f"{PLAIN}:8096")]
+        for base, target in [(LOCAL, PLAIN), (LOCAL, SECURE), (LOCAL, "http://localhost:8096"), *from_nginx]:
+            moved = self.ben.curl(base + reply(("status", 302), ("Location", f"{target}/a?b")))
+            self.assertEqual(moved.headers["location"], f"{base}/a?b")
 
     def test_large_bodies(self):
         data = os.urandom(1 << 20) * 24

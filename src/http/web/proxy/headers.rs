@@ -152,6 +152,10 @@ impl Addresses {
             // https works for this name, and the server may insist on it.
             false if is_own && scheme == "https:" => return None,
             _ if is_own => &self.host,
+            // nginx replaces the port in `Host` by the port on which it listens.
+            _ if self.is_service && scheme == "http:" && self.is_own_at_any_port(host) => {
+                &self.host
+            }
             // A service means its own machine, unless it hands an OAuth code to the visitor's program (RFC 8252 section 7.3).
             _ if self.is_service && is_loopback(host) && !has_code(path) => &self.host,
             true if is_web_name(host) => host,
@@ -159,6 +163,15 @@ impl Addresses {
         };
         Some(format!("{}{path}", self.visitor_origin(target)))
     }
+
+    fn is_own_at_any_port(&self, authority: &str) -> bool {
+        let rest = without_port(authority).strip_prefix(self.host.as_str());
+        rest == Some(without_port(&self.suffix))
+    }
+}
+
+fn without_port(authority: &str) -> &str {
+    authority.split_once(':').map_or(authority, |(host, _)| host)
 }
 
 fn is_loopback(authority: &str) -> bool {
@@ -255,6 +268,8 @@ mod tests {
             check(&local, &format!("{start}/a?b"), here);
         }
         check(&local, "https://www.club.localhost:8055/a?b", here);
+        check(&local, "http://www.club.localhost:8096/a?b", here);
+        check(&local, "http://www.club.localhost/a?b", here);
         check(&local, "https://shop.club?a", Some("http://shop.club.localhost:8055?a"));
         let others = ["https://www.club:8443/", "https://www.club.example/", "ftp://www.club/"];
         let relative = ["/a//www.club/", "/?to=https://www.club/", "http://127.0.0.1:9/?code=1"];
@@ -262,6 +277,8 @@ mod tests {
         let (secure, plain) = (addresses("https", "", false), addresses("http", "", false));
         check(&secure, "http://www.club/a", Some("https://www.club/a"));
         check(&secure, "http://localhost/", None);
+        check(&secure, "http://www.club:8096/a", None);
+        check(&addresses("https", "", true), "http://www.club:8096/a", Some("https://www.club/a"));
         check(&secure, "https://shop.club/", None);
         check(&plain, "https://www.club/a", None);
     }
