@@ -6,18 +6,27 @@
 mod guard;
 mod headers;
 
-use std::sync::{Arc, Mutex};
+use std::{
+    pin::Pin,
+    sync::{Arc, Mutex},
+    task::{Context, Poll},
+};
 
+use bytes::Bytes;
 use http_body_util::BodyExt;
 use hyper::{
     Method, Request, Response, StatusCode,
-    body::{Body as _, Incoming},
+    body::{Body as _, Frame, Incoming, SizeHint},
     client::conn::http1::{self, SendRequest},
     header::{self, HeaderValue},
     upgrade::{self, OnUpgrade},
 };
 use hyper_util::rt::TokioIo;
-use tokio::{io::copy_bidirectional_with_sizes, sync::oneshot, time::sleep};
+use tokio::{
+    io::copy_bidirectional_with_sizes,
+    sync::watch,
+    time::{sleep, timeout},
+};
 
 use headers::Addresses;
 
@@ -166,23 +175,55 @@ async fn exchange_on(stream: Box<dyn Stream>, request: Request<Body>) -> Exchang
     let handshake = http1::Builder::new().title_case_headers(true).handshake(TokioIo::new(stream));
     let (sender, connection) = handshake.await.map_err(ProxyError::Http)?;
     // The task ends with its sender and the last body, to which it reports its errors.
-    tokio::spawn(connection.with_upgrades());
-    exchange(sender, request).await
+    let task = tokio::spawn(connection.with_upgrades());
+    // After a timeout the task may still be waiting to write.
+    exchange(sender, request).await.inspect_err(|_| task.abort())
 }
 
-/// Sends a request, and waits for the head of its response. The timeout begins after the upload.
+/// A request body that reports its progress. hyper drops it when it is sent.
+struct Upload {
+    body: Body,
+    awaits_visitor: watch::Sender<bool>,
+}
+
+impl hyper::body::Body for Upload {
+    type Data = Bytes;
+    type Error = BodyError;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, BodyError>>> {
+        let frame = Pin::new(&mut self.body).poll_frame(cx);
+        self.awaits_visitor.send_replace(frame.is_pending());
+        frame
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.body.is_end_stream()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        self.body.size_hint()
+    }
+}
+
+/// Sends a request, and waits for the head of its response. The timeout begins after the upload, or when the server
+/// stops reading it: the gateway then does not notice that the visitor has left.
 async fn exchange(mut sender: SendRequest<Body>, request: Request<Body>) -> Exchanged {
     sender.ready().await.map_err(ProxyError::Http)?;
-    // hyper drops the body when it is sent, and this channel with it.
-    let (uploading, uploaded) = oneshot::channel::<()>();
-    let holding = move |error: BodyError| {
-        let _held = &uploading;
-        error
-    };
-    let response = sender.send_request(request.map(|body| body.map_err(holding).boxed_unsync()));
+    let (awaits_visitor, mut progress) = watch::channel(false);
+    let response =
+        sender.send_request(request.map(|body| Upload { body, awaits_visitor }.boxed_unsync()));
     let deadline = async {
-        let _ = uploaded.await;
-        sleep(PROXY_RESPONSE_TIMEOUT).await;
+        loop {
+            match timeout(PROXY_RESPONSE_TIMEOUT, progress.changed()).await {
+                Ok(Ok(())) => {}
+                Ok(Err(_)) => return sleep(PROXY_RESPONSE_TIMEOUT).await,
+                Err(_) if *progress.borrow() => {}
+                Err(_) => return,
+            }
+        }
     };
     tokio::select! {
         response = response => Ok((sender, response.map_err(ProxyError::Http)?)),
@@ -232,10 +273,8 @@ impl ProxyError {
 
 #[cfg(test)]
 mod tests {
-    use bytes::Bytes;
     use futures_util::stream;
     use http_body_util::StreamBody;
-    use hyper::body::Frame;
     use tokio::time::Instant;
 
     use super::*;
@@ -253,5 +292,15 @@ mod tests {
         let error = exchange_on(Box::new(gateway), request).await.unwrap_err();
         assert_eq!(begun.elapsed(), upload_time + PROXY_RESPONSE_TIMEOUT);
         assert_eq!(error.page(&Name::root()).status(), StatusCode::GATEWAY_TIMEOUT);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_upload_that_is_not_read_times_out() {
+        let (gateway, _silent_server) = tokio::io::duplex(4096);
+        let upload =
+            stream::repeat_with(|| Ok::<_, BodyError>(Frame::data(Bytes::from_static(&[0; 4096]))));
+        let request = Request::post("/").body(StreamBody::new(upload).boxed_unsync()).unwrap();
+        let error = exchange_on(Box::new(gateway), request).await.unwrap_err();
+        assert!(matches!(error, ProxyError::Timeout), "{error:?}");
     }
 }
