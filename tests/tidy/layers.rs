@@ -281,7 +281,7 @@ mod tests {
             //! layer 5  node  pages\n//! layer 4  config, console, demo, system   settings\n\
             //! layer 3  dns, http, control  faces\n//! layer 2  network, discovery\n\
             //! layer 1  store, os  disk\n//! layer 0  limits, time, id, key, text_file, beacon,   pure\n\
-            //!          chunks, octets, forwarding, page, governance, sync, content, agent, pasted, mutex, plural, rate_limiter, music  more\n//! ```\n//! layer 1  other\n";
+            //!          chunks, octets, forwarding, page, governance, sync, content, agent, pasted, mutex, plural, rate_limiter, music, update, web  more\n//! ```\n//! layer 1  other\n";
         assert_eq!(check_map(map), [""; 0]);
         assert_eq!(check_map(&map.replace("cli, ", "")).len(), 1);
         assert_eq!(check_map(&map.replace("governance", "government")).len(), 1);
