@@ -276,6 +276,9 @@ except ConnectionError:
         self.assertEqual(self.fetch().status, 200)
 
     def test_the_address_is_a_setting(self):
+        self.sudo("system", "https", "--address", "198.19.0.6")
+        # The helper has to move also if another program has removed its address.
+        self.eve.execute("ip", "address", "del", "198.19.0.6/32", "dev", "lo", user="root")
         self.sudo("system", "https", "--address", "198.19.0.7")
         self.assertEqual(self.fetch("198.19.0.7").status, 200)
         self.assertNotIn(GATEWAY, self.eve.execute("ip", "address").stdout)

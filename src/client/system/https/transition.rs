@@ -208,7 +208,10 @@ impl Machine<'_> {
             .filter(|path| is_unfinished || plan.files.iter().any(|(other, _)| other == *path))
             .collect();
         let has_new_unit = touched.iter().any(|path| *path == UNIT_FILE);
-        let has_moved = self.running.address.is_some_and(|address| address != settings.address);
+        // The helper keeps the address with which it started, also if that was removed from `lo`.
+        let earlier = self.held.as_ref().map(|held| held.settings.address);
+        let has_moved =
+            [self.running.address, earlier].iter().flatten().any(|old| *old != settings.address);
         let (mut running, mut stop) = (self.running, Vec::new());
         if kept.is_empty() || has_new_unit || has_moved {
             stop = ports::stop_commands(self.root, running, self.program);
