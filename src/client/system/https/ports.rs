@@ -13,6 +13,7 @@ use std::{
 
 use super::daemon;
 use crate::{
+    beacon::scope::is_shared,
     client::{
         ClientError, Result,
         system::{
@@ -80,6 +81,8 @@ fn addresses() -> impl Iterator<Item = (String, Ipv4Addr)> {
 pub fn check_address(address: Ipv4Addr) -> Result<()> {
     let why = if address.is_loopback() || address.is_link_local() {
         "Browsers let a site at such an address read the services on 127.0.0.1"
+    } else if address.is_private() || is_shared(address) {
+        "Browsers let a site at a private address send requests to the local network"
     } else if !(1..224).contains(&address.octets()[0]) {
         "No interface can have such an address"
     } else {

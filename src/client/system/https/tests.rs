@@ -131,7 +131,8 @@ fn bad_input_changes_nothing() {
     check(wish("www.ourclub"), "give `ourclub`");
     check(wish("."), "all names");
     check(wish("ourclub"), "the policies of Firefox cannot be read");
-    for address in [[127, 0, 0, 2], [169, 254, 0, 1], [0, 0, 0, 0], [224, 0, 0, 1]] {
+    let near = [[127, 0, 0, 2], [169, 254, 0, 1], [192, 168, 1, 1], [100, 64, 0, 1]];
+    for address in near.into_iter().chain([[0, 0, 0, 0], [224, 0, 0, 1]]) {
         check(HttpsOptions { address: Some(address.into()), ..wish("ourclub") }, "cannot be");
     }
 }
