@@ -142,8 +142,7 @@ impl Route<'_> {
         let host = host::of_name(self.host);
         // The router has checked the host, but not that a request with an absolute URL repeats it in `Host`.
         let named = request.headers().get(header::HOST).and_then(|host| host.to_str().ok());
-        let authority =
-            request.uri().authority().map(hyper::http::uri::Authority::as_str).or(named);
+        let authority = request.uri().authority().map(http::uri::Authority::as_str).or(named);
         let authority = authority.unwrap_or_default().to_ascii_lowercase();
         let suffix = authority.strip_prefix(host.as_str()).unwrap_or_default().to_owned();
         let is_service = matches!(self.name.destination, Destination::Service(_));

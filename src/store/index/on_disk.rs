@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use std::{fs, io};
 
@@ -22,6 +23,8 @@ pub struct OnDisk {
     spots: sled::Tree,
     /// `page id` -> the position up to which its log is indexed.
     places: sled::Tree,
+    /// Calls of [`OnDisk::add`] so far.
+    additions: AtomicU64,
 }
 
 /// The value of [`FORMAT_KEY`]. An index with another format is deleted.
@@ -31,6 +34,9 @@ const FORMAT_KEY: &[u8] = b"format";
 const CACHE_BYTES: u64 = 32 * 1024 * 1024;
 /// How often sled flushes its writes, in ms. Lost writes are added again from the logs.
 const FLUSH_MS: u64 = 2000;
+/// So many additions are written immediately, because a command exits before the first flush. Later additions wait for the
+/// flush, which saves a daemon two writes for each change.
+const DIRECT_ADDITIONS: u64 = 64;
 /// How often, and for how long each time, to wait for another sled instance to close.
 const LOCK_TRIES: usize = 200;
 const LOCK_PAUSE: Duration = Duration::from_millis(10);
@@ -73,7 +79,7 @@ impl OnDisk {
                     Age::New
                 }
             };
-            Ok((OnDisk { _db: db, spots, places }, age))
+            Ok((OnDisk { _db: db, spots, places, additions: AtomicU64::new(0) }, age))
         })
     }
 
@@ -106,12 +112,19 @@ impl OnDisk {
         end: &LogPosition,
     ) -> Result<(), IndexFault> {
         guarded(|| {
-            // Not as a `sled::Batch`, which sled writes to its file immediately.
             for (id, spot) in spots {
                 self.spots.insert(spot_key(id, page), &encode_spot(spot)[..])?;
             }
             // Written last: after a crash in between, the same records are added again.
-            self.places.insert(page.as_bytes(), &encode_place(end)[..])?;
+            let place = encode_place(end);
+            if self.additions.fetch_add(1, Ordering::Relaxed) < DIRECT_ADDITIONS {
+                // sled writes a batch, and everything before it, to its file immediately.
+                let mut batch = sled::Batch::default();
+                batch.insert(page.as_bytes(), &place[..]);
+                self.places.apply_batch(batch)?;
+            } else {
+                self.places.insert(page.as_bytes(), &place[..])?;
+            }
             Ok(())
         })
     }
