@@ -34,14 +34,14 @@ fn wait_for(what: &str, holds: impl Fn() -> bool) {
 #[test]
 fn a_daemon_out_of_descriptors_goes_on_answering() {
     let home = Home::new();
-    let daemon = with_files(&home, "-n 40");
+    let daemon = with_files(&home, "-n 48");
     let resolver = daemon.resolver();
     let mut silent: Vec<TcpStream> = (0..200)
         .map(|_| TcpStream::connect(daemon.dns()).expect("the system accepts for it"))
         .collect();
     assert_eq!(resolver.addresses("localhost."), [Ipv4Addr::LOCALHOST]);
     // Each thread that blocks in `accept` has reserved a descriptor, which is not listed.
-    wait_for("the limit on open files", || daemon.open_files() >= 35);
+    wait_for("the limit on open files", || daemon.open_files() >= 43);
     // A daemon that spins always has a running thread, however busy the machine is.
     wait_for("an idle daemon", || (0..10).all(|_| daemon.is_idle()));
     // The last connection waits behind the others.
