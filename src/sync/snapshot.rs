@@ -682,6 +682,11 @@ impl Download {
             let is_there = |state: &PeerState| state.standing.height >= head.height;
             if peers.is_empty() && !page.peers.values().any(is_there) {
                 self.target = None;
+                // Peers send no news of a page that is only wanted here, so the giver's standing may be out of date.
+                if page.lookup.is_some() {
+                    page.ask(&giver, Request::Standings(vec![page.id]), manager);
+                    page.back_off(&giver, manager);
+                }
             }
             return;
         };
