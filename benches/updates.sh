@@ -2,40 +2,30 @@
 # Compares signed RFC 2136 updates per second with Knot and BIND. All three sync each update to disk before they respond.
 #
 #     benches/updates.sh                    three rounds of each, in alternation; medians and ratios
-#     ROUNDS=5 UPDATES=5000 benches/updates.sh
+#     ROUNDS=5 SECONDS_EACH=5 benches/updates.sh
 #
-# dnsperf sends UPDATES updates over UDP with HMAC-SHA256, and each update replaces the address of a name:
+# updates.py sends UPDATES updates, for at most SECONDS_EACH, over UDP with HMAC-SHA256. Each replaces the address of a name:
 #
 #     1 client     each update has its own name, and is sent after the response to the last
 #     16 clients   the same with 16 unanswered updates
 #     1 name       one client changes one name again and again
 #
-# Each measurement starts a server with an empty zone. It has one core and dnsperf another. Everything uses loopback in a
-# network namespace, and a temporary directory, which must be on a disk (TMPDIR). Needs knot, bind9 and dnsperf.
+# Each measurement starts a server with an empty zone. It has one core and the client another. Everything uses loopback in a
+# network namespace, and a temporary directory, which must be on a disk (TMPDIR). Needs knot, bind9 and python3.
 . "$(dirname "$0")/common.sh"
 
-updates=${UPDATES:-2000}
+updates=${UPDATES:-15000}
 rounds=${ROUNDS:-3}
-seconds_max=${SECONDS_EACH:-3}
+seconds_max=${SECONDS_EACH:-2}
 server_core=${SERVER_CORE:-0}
 client_core=${CLIENT_CORE:-1}
 port=25320
 
-need knotd named dnsperf dig ip taskset unshare awk
+need knotd named python3 dig ip taskset unshare awk
 need_djdns
 in_own_namespace "$@"
 make_scratch
 [ "$(stat -f -c %T "$scratch")" != tmpfs ] || fail "$scratch is in memory: set TMPDIR to a directory on a disk"
-
-# Prints the updates. They change $1 different names.
-changes() {
-    awk -v updates="$updates" -v names="$1" 'BEGIN {
-        for (i = 0; i < updates; i++)
-            printf "bench\ndelete n%d A\nadd n%d 60 A 10.%d.%d.%d\nsend\n", i % names, i % names, i / 65536, i / 256 % 256, i % 256
-    }'
-}
-changes "$updates" > "$scratch/many"
-changes 1 > "$scratch/one"
 
 start_djdns() {
     own "$1" name claim --page bench > /dev/null 2>&1
@@ -86,7 +76,7 @@ CONF
 
 ask() { dig @127.0.0.1 -p "$port" +short +tries=1 +time=1 "$@" | grep -v '^;'; }
 
-# Appends the updates per second of the server $1 to the file $2. $3 has the updates, of which $4 are unanswered at a time.
+# Appends the updates per second of the server $1 to the file $2. They change $3 names, and $4 are unanswered at a time.
 measure() {
     local home=$scratch/$1
     mkdir "$home"
@@ -95,24 +85,22 @@ measure() {
         ask bench SOA > /dev/null && break
         sleep 0.05
     done
-    taskset -c "$client_core" dnsperf -u -s 127.0.0.1 -p "$port" -d "$3" -n 1 -l "$seconds_max" -q "$4" \
-        -y "hmac-sha256:$id:$secret" > "$scratch/report"
-    grep -Eq 'NOERROR [0-9]+ \(100.00%\)' "$scratch/report" && grep -Eq 'lost: +0 ' "$scratch/report" && ask n0.bench A > /dev/null \
-        || fail "$1 did not apply every update: $(cat "$scratch/report")"
-    awk '/per second/ { printf "%.0f\n", $NF }' "$scratch/report" >> "$2"
+    taskset -c "$client_core" python3 -B benches/updates.py "$port" "$id" "$secret" "$updates" "$3" "$4" "$seconds_max" >> "$2" \
+        || fail "$1 did not accept every update"
+    ask n0.bench A > /dev/null || fail "$1 does not serve the updates"
     kill "$server"
     wait "$server" || true
     rm -rf "$home"
 }
 
 printf '%-12s %8s %8s %8s %12s %12s\n' 'updates/s' djdns Knot BIND 'djdns/Knot' 'djdns/BIND'
-for load in '1 client:many:1' '16 clients:many:16' '1 name:one:1'; do
-    IFS=: read -r title file unanswered <<< "$load"
+for load in "1 client:$updates:1" "16 clients:$updates:16" "1 name:1:1"; do
+    IFS=: read -r title names unanswered <<< "$load"
     rm -f "$scratch"/*.rates
     for _ in $(seq "$rounds"); do
         # djdns comes first, because the other servers take its secret.
         for name in djdns knot bind; do
-            measure "$name" "$scratch/$name.rates" "$scratch/$file" "$unanswered"
+            measure "$name" "$scratch/$name.rates" "$names" "$unanswered"
         done
     done
     for name in djdns knot bind; do median < "$scratch/$name.rates"; done | xargs |
