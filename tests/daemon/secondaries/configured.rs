@@ -67,12 +67,12 @@ fn secondaries_are_notified_and_may_transfer() {
     daemon.signal(Signal::HUP);
     logged(&daemon, "configuration reloaded: changed: the secret of [transfer]");
     assert_eq!(rcode(signed(axfr(&page), key(), now)), 9);
-    assert_eq!(rcode(signed(axfr(&page), strange, now)), 0);
-    // Without its section in the configuration, the secondary may transfer nothing.
+    assert_eq!(rcode(signed(axfr(&page), strange.clone(), now)), 0);
+    // Without its section in the configuration, the key is unknown, and the secondary may transfer nothing.
     fs::write(&config, "").expect("it is ours");
     daemon.signal(Signal::HUP);
     let begun = system::ticks();
-    while rcode(signed(axfr(&page), key(), now)) != 5 {
+    while rcode(signed(axfr(&page), strange.clone(), now)) != 9 {
         assert!(system::ticks() - begun < PATIENCE.as_millis() as u64, "it is still given");
         system::pause(Duration::from_millis(10));
     }
