@@ -154,7 +154,7 @@ pub enum AskFailed {
 pub enum Want {
     /// A DNS query needs a name in it.
     Resolve,
-    /// A hosted page links to it (U1).
+    /// A held page links to it, and its subpages are followed (U1).
     Link,
     /// The operator joined it.
     Anchor,

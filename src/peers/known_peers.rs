@@ -27,7 +27,9 @@ impl Shared {
     /// Creates a sync engine with this address book.
     pub(crate) fn new_engine(&self, known: Book) -> SyncEngine {
         let [seed, ..] = system::random_words();
-        SyncEngine::with_book(self.node.key(), seed, self.own_beacon(), known)
+        let mut engine = SyncEngine::with_book(self.node.key(), seed, self.own_beacon(), known);
+        engine.limit_linked_pages(crate::limits::KEPT_SUBPAGE_BYTES_MAX);
+        engine
     }
 
     /// Saves the address book if it changed. Returns the hash of what is stored.

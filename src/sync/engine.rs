@@ -568,6 +568,11 @@ impl SyncEngine {
         relayed.into_iter().for_each(|(key, address)| self.greet(&key, address, true));
     }
 
+    /// Limits the size of pages that are wanted with [`Want::Link`] (U1).
+    pub(crate) fn limit_linked_pages(&mut self, bytes_max: u64) {
+        self.manager.linked_bytes_max = Some(bytes_max);
+    }
+
     /// Notes that a peer is of use as a relay, so that it is among the last to be replaced (N7, N11).
     pub(crate) fn note_relay(&mut self, key: &PublicKey) {
         self.manager.gave_news(key);

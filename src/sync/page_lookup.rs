@@ -14,6 +14,8 @@ pub struct PageLookup {
     pub why: Want,
     /// Whether a DNS query has asked for it.
     is_queried: bool,
+    /// Its size limit while only a link wants it.
+    linked_bytes_max: Option<u64>,
     /// Nodes that may have it, named by the pages that link to it.
     pub beacons: Vec<Beacon>,
     /// When the search ends, in ticks; none: never.
@@ -40,6 +42,7 @@ impl PageLookup {
             name,
             why,
             is_queried,
+            linked_bytes_max: manager.linked_bytes_max,
             beacons,
             until,
             ask_at: 0,
@@ -66,8 +69,9 @@ impl PageLookup {
     pub fn bytes_max(&self) -> Option<u64> {
         match self.why {
             Want::Anchor => None,
-            _ if self.is_queried => Some(ASKED_PAGE_BYTES_MAX),
-            _ => Some(KEPT_SUBPAGE_BYTES_MAX),
+            Want::Resolve => Some(ASKED_PAGE_BYTES_MAX),
+            Want::Link if self.is_queried => self.linked_bytes_max.and(Some(ASKED_PAGE_BYTES_MAX)),
+            Want::Link => self.linked_bytes_max,
         }
     }
 
@@ -146,6 +150,7 @@ mod tests {
     fn pages_wanted_by_queries_have_a_size_limit() {
         let me = SecretKey::from_seed(&[1; 32]).public();
         let mut manager = PeerManager::new(me, 1, Book::new(me, 1));
+        manager.linked_bytes_max = Some(KEPT_SUBPAGE_BYTES_MAX);
         let mut check = |why, wished, expect: Option<u64>| {
             let mut page = PageContext::new(Id::ZERO);
             page.lookup = Some(PageLookup::new(Name::root(), why, Vec::new(), &mut manager));

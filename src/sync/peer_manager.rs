@@ -123,6 +123,8 @@ pub struct PeerManager {
     pub orphaned: Vec<Asked>,
     /// Disconnected peers that pages do not know of yet.
     pub gone: Vec<PublicKey>,
+    /// The size limit of a page that is wanted only because a page links to it (U1).
+    pub linked_bytes_max: Option<u64>,
 }
 
 impl Charge {
@@ -208,6 +210,7 @@ impl PeerManager {
             outputs: Vec::new(),
             orphaned: Vec::new(),
             gone: Vec::new(),
+            linked_bytes_max: None,
         }
     }
 
