@@ -210,6 +210,8 @@ class Gateway(lab.Test):
             page = lab.Club(f"{label}.ourclub", self.ann)
             publish(self.ann, f"www.{label}.ourclub", {"index.html": label.encode()})
             self.club.change("link", label, page.id)
+        # A fetched page is served from its newest seal, a moment before its later changes arrive.
+        lab.wait_for(lambda: not self.ann.json("proposals", "band.ourclub")["operations"], "the seal of the site")
         ben.start()
         lab.wait_for(lambda: page.id in ben.run("page", "export", "ourclub"), "the links")
         self.assertEqual(ben.curl("http://www.band.ourclub.localhost:8055/").text, "band")
