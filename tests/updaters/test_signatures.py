@@ -117,7 +117,8 @@ class Signatures(lab.Test):
             update.add(f"host-{n}", 60, "A", "192.0.2.7")
         update.add("note", 60, "TXT", "private")
         self.assertEqual(secret.send(update), "NOERROR")
-        for request in "AXFR", "IXFR=1":
+        # In serial arithmetic this serial is older than the page's. dig stops reading if it has the current serial.
+        for request in "AXFR", "IXFR=4000000000":
             text = self.dig("shop", request)
             self.assertEqual((text.count("192.0.2.7\n"), text.count('"private"')), (500, 1))
         text = self.dig("shop", "AXFR", "+tls", by=Secret(ann, "shop", "--types", "A"))
