@@ -6,7 +6,7 @@ use std::net::IpAddr;
 
 use serde::Deserialize;
 
-use super::{Config, ConfigError, file, line};
+use super::{Config, ConfigError, file};
 use crate::page::name;
 
 /// The name of the setting.
@@ -49,14 +49,7 @@ impl TryFrom<String> for HostName {
 
 /// Reads the names from the file of a configuration.
 pub(crate) fn load(config: &Config) -> Result<Vec<String>, ConfigError> {
-    let Some(path) = &config.file else { return Ok(Vec::new()) };
-    let text =
-        file::read_text(path).map_err(|error| ConfigError::Unreadable(path.clone(), error))?;
-    parse(&text).map_err(|error| ConfigError::Wrong {
-        file: path.clone(),
-        line: line(&text, error.span().map_or(0, |span| span.start)),
-        message: error.message().to_owned(),
-    })
+    file::load_settings(config, parse)
 }
 
 pub(super) fn parse(text: &str) -> Result<Vec<String>, toml::de::Error> {

@@ -4,7 +4,7 @@
 
 use serde::Deserialize;
 
-use super::{Config, ConfigError, file, line, size::Size};
+use super::{Config, ConfigError, file, size::Size};
 use crate::{limits::*, network::relay::RelayLimits};
 
 /// The names of these settings.
@@ -39,14 +39,7 @@ struct File {
 impl RelaySettings {
     /// Reads the settings from the file of a configuration.
     pub(crate) fn load(config: &Config) -> Result<RelaySettings, ConfigError> {
-        let Some(path) = &config.file else { return Ok(RelaySettings::default()) };
-        let text =
-            file::read_text(path).map_err(|error| ConfigError::Unreadable(path.clone(), error))?;
-        RelaySettings::parse(&text).map_err(|error| ConfigError::Wrong {
-            file: path.clone(),
-            line: line(&text, error.span().map_or(0, |span| span.start)),
-            message: error.message().to_owned(),
-        })
+        file::load_settings(config, RelaySettings::parse)
     }
 
     pub(super) fn parse(text: &str) -> Result<RelaySettings, toml::de::Error> {

@@ -4,7 +4,7 @@
 
 use serde::Deserialize;
 
-use super::{Config, ConfigError, file, line, size::Size};
+use super::{Config, ConfigError, file, size::Size};
 use crate::limits::{SITE_HOST_BYTES, SITE_STORE_BYTES};
 
 /// The names of these settings.
@@ -27,14 +27,7 @@ struct File {
 impl SiteSettings {
     /// Reads the settings from the file of a configuration.
     pub(crate) fn load(config: &Config) -> Result<SiteSettings, ConfigError> {
-        let Some(path) = &config.file else { return Ok(SiteSettings::default()) };
-        let text =
-            file::read_text(path).map_err(|error| ConfigError::Unreadable(path.clone(), error))?;
-        SiteSettings::parse(&text).map_err(|error| ConfigError::Wrong {
-            file: path.clone(),
-            line: line(&text, error.span().map_or(0, |span| span.start)),
-            message: error.message().to_owned(),
-        })
+        file::load_settings(config, SiteSettings::parse)
     }
 
     pub(super) fn parse(text: &str) -> Result<SiteSettings, toml::de::Error> {

@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use serde::Deserialize;
 
-use super::{Config, ConfigError, door::HttpDoor, file, line};
+use super::{Config, ConfigError, door::HttpDoor, file};
 
 /// The name of the setting.
 pub(crate) const NAME: &str = "web";
@@ -28,14 +28,7 @@ pub(crate) fn addresses(web: Option<HttpDoor>, http: HttpDoor) -> Vec<SocketAddr
 
 /// Reads the setting from the file of a configuration.
 pub(crate) fn load(config: &Config) -> Result<Option<HttpDoor>, ConfigError> {
-    let Some(path) = &config.file else { return Ok(None) };
-    let text =
-        file::read_text(path).map_err(|error| ConfigError::Unreadable(path.clone(), error))?;
-    parse(&text).map_err(|error| ConfigError::Wrong {
-        file: path.clone(),
-        line: line(&text, error.span().map_or(0, |span| span.start)),
-        message: error.message().to_owned(),
-    })
+    file::load_settings(config, parse)
 }
 
 pub(super) fn parse(text: &str) -> Result<Option<HttpDoor>, toml::de::Error> {

@@ -77,14 +77,19 @@ pub fn serve(
     Ok(serving)
 }
 
-fn bind_notice(address: SocketAddr, error: &io::Error) -> String {
-    let why = match error.kind() {
+/// Why a TCP address cannot be bound, with the program that has it.
+pub(super) fn bind_failure(address: SocketAddr, error: &io::Error) -> String {
+    match error.kind() {
         io::ErrorKind::AddrInUse => {
             let by = port_owner::of("tcp", address);
             format!("{address} is taken{}", by.map_or_else(String::new, |by| format!(" by {by}")))
         }
         _ => format!("{address}: {error}"),
-    };
+    }
+}
+
+fn bind_notice(address: SocketAddr, error: &io::Error) -> String {
+    let why = bind_failure(address, error);
     format!(
         "HTTP and its metrics are off: {why}\n\
          Choose another address with --http or `http = \"127.0.0.1:8054\"`, or `off`"

@@ -18,7 +18,7 @@ use super::{
     sites::{OpenSite, SiteError},
 };
 use crate::{
-    dns::{Access, Fetch, Lacking, port_owner, web_names},
+    dns::{Access, Fetch, Lacking, web_names},
     http::web::{
         self, Backend, Body, Gateway, Owners, SiteFailure, SiteFiles, Stream, Threads, Visitor,
         error_page,
@@ -66,13 +66,7 @@ pub(super) fn bind(
 }
 
 fn bind_notice(address: SocketAddr, error: &io::Error) -> String {
-    let why = match error.kind() {
-        io::ErrorKind::AddrInUse => {
-            let by = port_owner::of("tcp", address);
-            format!("{address} is taken{}", by.map_or_else(String::new, |by| format!(" by {by}")))
-        }
-        _ => format!("{address}: {error}"),
-    };
+    let why = super::http::bind_failure(address, error);
     format!(
         "sites do not open under .localhost: {why}\n\
          Choose another address with --web or `web = \"127.0.0.1:8056\"`, or `off`"

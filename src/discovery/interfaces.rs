@@ -45,7 +45,7 @@ pub(crate) fn public_ipv6(listening: &[SocketAddr], interface: u32) -> Option<So
     addresses.find(|address| is_there(address) && is_global(address.ip()))
 }
 
-/// The interface addresses that a name can have, the best first: those of the default route, and the longest lasting.
+/// The interface addresses that a name can have, the best first: by the default route, then by lifetime.
 ///
 /// Leaves out link-local and deprecated addresses, bridges for containers, and the private addresses of VPNs.
 pub(crate) fn lasting_addresses() -> Vec<IpAddr> {

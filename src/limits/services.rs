@@ -20,8 +20,8 @@ pub(crate) const SERVICE_STRANGER_STREAMS_MAX: usize = 256;
 /// strangers can fill at most 256 MiB).
 pub(crate) const SERVICE_PARTICIPANT_CONNECTIONS_MAX: usize = 64;
 pub(crate) const SERVICE_STRANGER_CONNECTIONS_MAX: usize = 32;
-/// Connections of one node, and of strangers at one address (choice: a relayed one, a direct one, and those of a run that
-/// was killed).
+/// Connections of one node, and of strangers at one address (choice: a relayed connection, a direct connection, and
+/// the connections of a daemon that was killed).
 pub(crate) const SERVICE_CONNECTIONS_OF_ONE_MAX: usize = 4;
 /// Sharing nodes that a visiting node uses or calls at a time (choice).
 pub(crate) const SERVICE_CALLED_MAX: usize = 32;

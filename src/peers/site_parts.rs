@@ -1,4 +1,4 @@
-//! Fetches the parts of sites from peers (W1). A part is a content of one piece, so the requests are those of C3.
+//! Fetches the parts of sites from peers (W1). A part is a content of one piece, so it is requested as in C3.
 
 use std::{
     collections::BTreeSet,

@@ -18,7 +18,7 @@
 Run one file, as root, with `DJDNS=PROGRAM /usr/bin/python3 -B tests/web/test_x.py [-k WORD] [-f]`. LOGS names a directory for the
 daemons' debug logs. A script without tests calls `lab.enter()` instead of `lab.main()`, before it makes a home.
 
-The routers and the DHT are those of benches/homes.py. Every process ends with the script.
+The routers and the DHT come from benches/homes.py. Every process ends with the script.
 """
 
 import contextlib
@@ -158,7 +158,7 @@ class Home(homes.Home):
         assert self.daemon.poll() is None, f"djdns does not start: {self.log.read_text()}"
 
     def spawn(self, *command, user=None, env=None, **options):
-        """Starts a program on this machine. The other options are those of `subprocess.Popen`."""
+        """Starts a program on this machine. The other options go to `subprocess.Popen`."""
         account = pwd.getpwnam(user or self.user)
         inside = ["nsenter", "--target", self.holder.pid, "--net", "--mount", f"--wdns={self.folder}"]
         if account.pw_uid != 0:

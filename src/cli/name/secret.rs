@@ -93,7 +93,7 @@ impl Secret {
         };
         let recipes = recipes::all(&new, &places);
         if !is_running {
-            context.note("no daemon is running, so the addresses are those of the configuration");
+            context.note("no daemon is running, so the addresses come from the configuration");
         }
         if !new.is_served {
             context.note(format!(

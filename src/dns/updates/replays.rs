@@ -51,9 +51,11 @@ struct Window {
     key: u64,
     /// Earlier signature times are refused.
     floor: u64,
-    /// The newest signature time: of all, of those that are written to the file, and of those that are synced.
+    /// The newest signature time.
     newest: u64,
+    /// The newest time that is written to the file.
     written: u64,
+    /// The newest time that is synced to disk.
     synced: u64,
     /// `Some` for updates over UDP, which may be retransmitted.
     seen: BTreeMap<Stamp, Option<Box<Datagram>>>,

@@ -29,7 +29,7 @@ use crate::{
 const INDEX: &str = "index.html";
 const NOT_FOUND: &str = "404.html";
 
-/// Capacity for the headers of a response, including those of `isolation`.
+/// Capacity for the headers of a response, including the headers that `isolation` adds.
 const HEADERS: usize = 16;
 
 /// Answers a GET or HEAD request.
