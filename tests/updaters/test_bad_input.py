@@ -115,7 +115,9 @@ class BadInput(lab.Test):
         (ann.folder / "same").write_text(f"{HOME}\ndelete {HOME}. A\nadd {HOME}. 60 A 192.0.2.1\nsend\n")
         with self.nothing_written():
             key = f"hmac-sha256:{secret.id}:{secret.password}"
-            report = ann.execute("dnsperf", "-u", "-d", "same", "-n", 86400, "-q", 32, "-t", 30, "-y", key, timeout=600).stdout
+            # The server remembers 32,768 signatures, and refuses the rest of a second that has more.
+            load = ["-n", 86400, "-q", 32, "-Q", 12000]
+            report = ann.execute("dnsperf", "-u", "-d", "same", *load, "-t", 30, "-y", key, timeout=600).stdout
             self.assertIn("NOERROR 86400 ", report)
             self.assertEqual(secret.dyndns(f"hostname={HOME}&myip=192.0.2.1").text, "nochg 192.0.2.1\n")
 
