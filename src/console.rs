@@ -17,6 +17,7 @@ mod markup;
 mod music;
 mod page;
 mod pages;
+mod participants;
 mod peers;
 mod people;
 mod proposals;
