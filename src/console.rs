@@ -11,6 +11,7 @@ mod founding;
 mod frame;
 mod history;
 mod home;
+mod icon;
 mod inbox;
 pub(crate) mod invite;
 mod markup;
@@ -22,6 +23,7 @@ mod peers;
 mod people;
 mod proposals;
 pub(crate) mod response;
+mod ui;
 mod why;
 
 pub use markup::{link, short, typed_line};

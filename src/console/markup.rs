@@ -26,10 +26,9 @@ pub fn sentence(text: &str) -> Markup {
     }
 }
 
-/// The command that does the same as the adjacent part of the page.
+/// The command that does the same as the adjacent part of the page, behind a toggle.
 pub fn command(words: &[&str]) -> Markup {
-    let line = typed_line(words);
-    html! { p .cli { code { "djdns " (line) } } }
+    super::ui::command_toggle(&format!("djdns {}", typed_line(words)))
 }
 
 /// Words as they are typed in a shell.

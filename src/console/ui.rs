@@ -1,0 +1,199 @@
+//! The components that all views are built from. `assets/console.css` styles them.
+//!
+//! A `&str` argument is cleaned and escaped, so it may be a user's text. Simple components are only classes:
+//!
+//! | class | for |
+//! |---|---|
+//! | `button`, `a.button` | the main action. With `.secondary`, `.quiet` (no border) or `.danger`; also `.small`, `.icon-only` |
+//! | `.buttons` | buttons in a row |
+//! | `.stack`, `.cluster` | children below each other, or in a row that wraps |
+//! | `.cards`, `.columns` | a grid of equal cards; a wide and a narrow column |
+//! | `.card`, `a.card` | a card without a title; a card that is a link |
+//! | `ul.rows` | a list of [`row`] |
+//! | `.fields`, `form.find` | fields in a row (`.short` for a narrow field); a search field with its button |
+//! | `label.check` | a checkbox or radio button with its text |
+//! | `.wide > table` | a table. `table.stacked` becomes a list on a phone. Cells: `.number`, `.data`, `.actions` |
+//! | `dl.facts` | labels and values |
+//! | `ol.steps > li.done`, `.current`, `.failed` | the steps of a process |
+//! | `.figure`, `.lead`, `.dim`, `.small`, `.visually-hidden` | text |
+//! | `.needs-script` | hidden without scripts |
+
+use maud::{Markup, html};
+
+pub use super::icon::{Icon, icon};
+use super::markup::{Tone, clean, plain};
+
+/// The heading of a view, a sentence below it, and the view's main buttons. Both may be empty.
+pub fn page_header(title: &str, lead: Markup, actions: Markup) -> Markup {
+    html! {
+        header .page-header {
+            div {
+                h1 { (plain(title)) }
+                @if !lead.0.is_empty() { p .lead { (lead) } }
+            }
+            @if !actions.0.is_empty() { div .buttons { (actions) } }
+        }
+    }
+}
+
+/// A link to the view above this view. It comes before the [`page_header`].
+pub fn back_link(href: &str, text: &str) -> Markup {
+    html! { a .back href=(href) { (icon(Icon::Back)) (plain(text)) } }
+}
+
+/// Links to the parts of a view: address, text, and whether the part is shown.
+pub fn tabs(label: &str, tabs: &[(String, &str, bool)]) -> Markup {
+    html! {
+        nav .tabs aria-label=(clean(label)) {
+            @for (href, text, is_current) in tabs {
+                a href=(href) aria-current=[is_current.then_some("page")] { (clean(text)) }
+            }
+        }
+    }
+}
+
+/// A card with an `h2`. `aside`, such as a link or a badge, is at the end of the title's line and may be empty.
+pub fn card(title: &str, aside: Markup, body: Markup) -> Markup {
+    html! {
+        section .card {
+            header { h2 { (plain(title)) } (aside) }
+            (body)
+        }
+    }
+}
+
+/// An item of `ul.rows`: a [`tile`] or [`avatar`], a title, details below it, and buttons or a badge at the end.
+///
+/// All but the title may be empty.
+pub fn row(picture: Markup, title: Markup, details: Markup, end: Markup) -> Markup {
+    html! {
+        li .row {
+            (picture)
+            div .row-text {
+                div .row-title { (title) }
+                @if !details.0.is_empty() { div .row-details { (details) } }
+            }
+            @if !end.0.is_empty() { div .row-end { (end) } }
+        }
+    }
+}
+
+/// An icon on a tinted square. [`Tone::Good`] is the accent colour.
+pub fn tile(symbol: Icon, tone: Tone) -> Markup {
+    html! { span class={ "tile " (tone) } { (icon(symbol)) } }
+}
+
+/// The number of `.hue-N` classes.
+const HUES: u32 = 8;
+
+/// The class that tints an element. The same name always has the same colour.
+pub fn hue(name: &str) -> String {
+    let sum = name.bytes().fold(0u32, |sum, byte| sum.wrapping_mul(31).wrapping_add(byte.into()));
+    format!("hue-{}", sum % HUES)
+}
+
+/// A circle with the first letter of a name. Screen readers skip it.
+pub fn avatar(name: &str) -> Markup {
+    let own = name.strip_prefix("demo:").unwrap_or(name);
+    let letter = own.chars().find(|letter| letter.is_alphanumeric()).unwrap_or('?');
+    html! { span class={ "avatar " (hue(own)) } aria-hidden="true" data-letter=(letter) {} }
+}
+
+/// A name with a small [`avatar`].
+pub fn person(name: &str) -> Markup {
+    html! { span .person { (avatar(name)) (plain(name)) } }
+}
+
+/// A coloured dot with words, such as "On".
+pub fn status(tone: Tone, words: &str) -> Markup {
+    html! { span class={ "status " (tone) } { (clean(words)) } }
+}
+
+/// A message in a box: a success, a warning ([`Tone::Notice`]), an error, or information ([`Tone::Dim`]).
+///
+/// The title or the body may be empty.
+pub fn notice(tone: Tone, title: &str, body: Markup) -> Markup {
+    let symbol = match tone {
+        Tone::Good => Icon::Success,
+        Tone::Notice => Icon::Warning,
+        Tone::Bad => Icon::Error,
+        Tone::Dim => Icon::Info,
+    };
+    html! {
+        div class={ "message " (tone) } {
+            (icon(symbol))
+            div {
+                @if !title.is_empty() { p .message-title { (super::markup::sentence(title)) } }
+                (body)
+            }
+        }
+    }
+}
+
+/// What a list shows while it is empty, with the buttons for the next step.
+pub fn empty(symbol: Icon, title: &str, text: &str, next: Markup) -> Markup {
+    html! {
+        div .empty {
+            (tile(symbol, Tone::Dim))
+            p .empty-title { (clean(title)) }
+            @if !text.is_empty() { p { (clean(text)) } }
+            @if !next.0.is_empty() { div .buttons { (next) } }
+        }
+    }
+}
+
+/// A control (`input`, `select` or `textarea`) with its label. The hint and the error may be empty.
+///
+/// Both are inside the label, so screen readers read them with the control and no ids are needed.
+pub fn field(label: &str, control: Markup, hint: &str, error: &str) -> Markup {
+    html! {
+        label .field .invalid[!error.is_empty()] {
+            span .label { (clean(label)) }
+            (control)
+            @if !error.is_empty() { span .error role="alert" { (super::markup::sentence(error)) } }
+            @if !hint.is_empty() { span .hint { (clean(hint)) } }
+        }
+    }
+}
+
+/// Content that is hidden until its summary is clicked. Live updates keep it open.
+pub fn fold(summary: &str, body: Markup) -> Markup {
+    html! { details .fold { summary { (clean(summary)) } div { (body) } } }
+}
+
+/// Text with a Copy button. `what` names it for screen readers, such as "the invitation".
+pub fn copy_box(what: &str, text: &str) -> Markup {
+    html! {
+        div .copy-box {
+            code { (clean(text)) }
+            button .secondary .small .needs-script type="button" data-copy {
+                (icon(Icon::Copy)) span { "Copy" } span .visually-hidden { " " (clean(what)) }
+            }
+        }
+    }
+}
+
+/// A command line behind a small toggle. `markup::command` builds the line from words.
+pub fn command_toggle(line: &str) -> Markup {
+    html! {
+        details .cli {
+            summary { (icon(Icon::Terminal)) "Command" }
+            (copy_box("the command", line))
+        }
+    }
+}
+
+/// A bar that shows how much is done.
+pub fn progress(label: &str, done: u64, total: u64) -> Markup {
+    html! { progress aria-label=(clean(label)) value=(done.min(total)) max=(total.max(1)) {} }
+}
+
+/// A turning ring, for something that is in progress. The text next to it must say what.
+pub fn spinner() -> Markup {
+    html! { span .spinner aria-hidden="true" {} }
+}
+
+/// A large number with its label, for a `.stats` row.
+pub fn stat(label: &str, value: &str) -> Markup {
+    html! { div .stat { span .figure { (clean(value)) } span .dim { (clean(label)) } } }
+}
