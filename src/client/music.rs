@@ -5,6 +5,7 @@
 mod add;
 pub(crate) mod catalog;
 mod files;
+mod import;
 mod listing;
 mod requests;
 mod tags;

@@ -192,7 +192,9 @@ fn split(tracks: Vec<Track>) -> Vec<Vec<Track>> {
 
 /// The picture of an album: from its tags, or from its folder.
 fn picture(client: &Client, files: &[TaggedFile]) -> Option<Vec<u8>> {
-    if let Some(picture) = files.iter().find_map(|file| file.tags.picture.clone()) {
+    if let Some(picture) =
+        files.iter().filter(|file| file.tags.has_picture).find_map(|file| tags::picture(&file.path))
+    {
         return Some(picture);
     }
     let path = &files.first()?.path;

@@ -17,8 +17,27 @@ pub struct TaggedFile {
     pub tags: Tags,
 }
 
-/// Finds the music at these paths, by album. Every file comes once.
+/// Finds the music at these paths, by album.
 pub fn collect(client: &Client, paths: &[PathBuf]) -> Result<Vec<Vec<TaggedFile>>> {
+    let mut albums = BTreeMap::<_, Vec<TaggedFile>>::new();
+    for mut file in find(client, paths)? {
+        let folder = album_folder(&file.path);
+        if file.tags.album.is_empty() && !paths.contains(&file.path) {
+            let name = folder.file_name().map(|name| name.to_string_lossy().into_owned());
+            file.tags.album = tags::plain(&name.unwrap_or_default());
+        }
+        let album = (file.tags.album_artist.clone(), file.tags.album.clone(), folder);
+        albums.entry(album).or_default().push(file);
+    }
+    let mut albums: Vec<Vec<TaggedFile>> = albums.into_values().collect();
+    for files in &mut albums {
+        files.sort_by_key(|file| (file.tags.disc, file.tags.side, file.tags.number));
+    }
+    Ok(albums)
+}
+
+/// Finds the music at these paths, and reads its tags. Every file comes once. Notes name the music that is left out.
+pub fn find(client: &Client, paths: &[PathBuf]) -> Result<Vec<TaggedFile>> {
     let (mut files, mut seen) = (Vec::new(), BTreeSet::new());
     for path in paths {
         let meta = path.metadata().map_err(|error| ClientError::file("read", path, &error))?;
@@ -29,19 +48,13 @@ pub fn collect(client: &Client, paths: &[PathBuf]) -> Result<Vec<Vec<TaggedFile>
         }
     }
     let mut progress = client.progress();
-    let (mut albums, mut errors) = (BTreeMap::<_, Vec<TaggedFile>>::new(), Vec::new());
+    let (mut found, mut errors) = (Vec::new(), Vec::new());
     for (n, path) in files.iter().enumerate() {
         progress.tell("reading tags", n as u64, files.len() as u64);
         match tags::read(path) {
             Ok(Some(mut tags)) => {
                 complete(&mut tags, path);
-                let folder = album_folder(path);
-                if tags.album.is_empty() && !paths.contains(path) {
-                    let name = folder.file_name().map(|name| name.to_string_lossy().into_owned());
-                    tags.album = tags::plain(&name.unwrap_or_default());
-                }
-                let album = (tags.album_artist.clone(), tags.album.clone(), folder);
-                albums.entry(album).or_default().push(TaggedFile { path: path.clone(), tags });
+                found.push(TaggedFile { path: path.clone(), tags });
             }
             Ok(None) => errors.push(format!("{}: it is not music", path.display())),
             Err(why) => errors.push(format!("{}: {why}", path.display())),
@@ -54,16 +67,12 @@ pub fn collect(client: &Client, paths: &[PathBuf]) -> Result<Vec<Vec<TaggedFile>
             errors.join("\n")
         )));
     }
-    if albums.is_empty() {
+    if found.is_empty() {
         return Err(ClientError::not_found(
             "no music files were found. Supported formats: MP3, FLAC, Ogg, Opus, WAV or M4A",
         ));
     }
-    let mut albums: Vec<Vec<TaggedFile>> = albums.into_values().collect();
-    albums.iter_mut().for_each(|files| {
-        files.sort_by(|a, b| (a.tags.place, &a.path).cmp(&(b.tags.place, &b.path)));
-    });
-    Ok(albums)
+    Ok(found)
 }
 
 /// The path without links, by which a file is known again.
@@ -135,8 +144,8 @@ fn complete(tags: &mut Tags, path: &Path) {
     let rest = stem[digits..].trim_start_matches([' ', '-', '.', '_']);
     let is_numbered =
         (1..=3).contains(&digits) && !rest.is_empty() && rest.len() < stem.len() - digits;
-    if is_numbered && tags.place.1 == 0 {
-        tags.place.1 = stem[..digits].parse().unwrap_or(0);
+    if is_numbered && tags.number == 0 {
+        tags.number = stem[..digits].parse().unwrap_or(0);
     }
     if tags.title.is_empty() {
         tags.title = tags::plain(if is_numbered { rest } else { &stem });
@@ -152,7 +161,7 @@ mod tests {
         let check = |name: &str, title: &str, number: u32| {
             let mut tags = Tags::default();
             complete(&mut tags, Path::new(name));
-            assert_eq!((tags.title.as_str(), tags.place.1), (title, number), "{name}");
+            assert_eq!((tags.title.as_str(), tags.number), (title, number), "{name}");
         };
         check("03 - So What.flac", "So What", 3);
         check("12.Blue.mp3", "Blue", 12);

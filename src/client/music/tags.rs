@@ -21,16 +21,41 @@ use crate::{control::plain_text::is_bidi_control, limits::CONTENT_PICTURE_BYTES_
 #[derive(Debug, Default)]
 pub struct Tags {
     pub title: String,
+    /// The artists as one text, to be shown: `Alice, Bob`.
     pub artist: String,
+    /// Each artist. Empty only if `artist` is empty.
+    pub artists: Vec<String>,
     pub album: String,
+    /// The album's artists as one text, to be shown.
     pub album_artist: String,
+    /// Each artist of the album. Empty only if `album_artist` is empty.
+    pub album_artists: Vec<String>,
+    pub genres: Vec<String>,
+    /// Whether the album is marked as a compilation of several artists.
+    pub is_compilation: bool,
+    /// The MusicBrainz id of the release, which tells namesakes apart.
+    pub release_id: String,
     pub date: String,
-    /// Disc and track, counted from 1; 0 if they are not known.
-    pub place: (u32, u32),
-    /// Seconds.
+    /// The disc, counted from 1; 0 if it is not known.
+    pub disc: u32,
+    pub disc_title: String,
+    /// The side of a record: 1 for `A3`, 2 for `B1`; 0 if there are no sides.
+    pub side: u32,
+    /// The number on the disc or side, counted from 1; 0 if it is not known.
+    pub number: u32,
+    /// Seconds, at least 1.
     pub duration: u32,
     pub media_type: &'static str,
+    /// The size of the file in bytes.
+    pub size: u64,
+    /// Whether [`picture`] finds a picture. The pictures of a whole collection would not fit in memory.
+    pub has_picture: bool,
     pub picture: Option<Vec<u8>>,
+}
+
+/// Reads the picture in the tags of a file.
+pub fn picture(path: &Path) -> Option<Vec<u8>> {
+    read(path).ok()??.picture
 }
 
 /// Reads a file. `None`: it is not music.
@@ -79,11 +104,12 @@ fn fill(tags: &mut Tags, tag: &Tag) {
     tags.date = dates.into_iter().find(|date| !date.is_empty()).unwrap_or_default();
     // `3/12` is the third of twelve.
     let number = |key| text(key).split('/').next().and_then(|n| n.trim().parse().ok()).unwrap_or(0);
-    tags.place = (number(ItemKey::DiscNumber), number(ItemKey::TrackNumber));
+    (tags.disc, tags.number) = (number(ItemKey::DiscNumber), number(ItemKey::TrackNumber));
     let pictures = tag.pictures();
     let front = pictures.iter().find(|picture| picture.pic_type() == PictureType::CoverFront);
     let picture = front.or_else(|| pictures.first()).map(|picture| picture.data().to_vec());
     tags.picture = picture.filter(|bytes| picture_type(bytes).is_some());
+    tags.has_picture = tags.picture.is_some();
 }
 
 /// Text in one line of at most 255 octets, without characters that control a terminal or reverse the text direction.
