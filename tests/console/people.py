@@ -1,0 +1,316 @@
+"""People who use the console in Chromium, with real mouse and key events, in the homes of tests/web/lab.py.
+
+    from people import Person, lab
+
+    class Story(lab.Test):
+        def test_a_vote(self):
+            ben = Person(lab.Home("ben"), width=390)
+            ben.click("Pages")                          # a link, button or fold, by its text or aria-label
+            ben.type("Name", "www")                     # a field, by its label
+            ben.choose("Type", "A")
+            ben.click("Approve", near="wiki.ourclub")   # the button that is closest to this text
+            ben.sees("You approved")                    # waits for the text
+            self.assertEqual(ben.faults(), [])          # axe-core, cut-off content, script errors, the content policy
+            ben.screenshot("vote")                      # $SHOTS/vote-390-light.png, if SHOTS is set
+
+    lab.main()
+
+Every method waits until its target is visible. With `keyboard=True` the same methods use only Tab, Enter and Space.
+Run one file, as root, with `tests/console/run PROGRAM test_x.py`, or with
+`DJDNS=PROGRAM /usr/bin/python3 -B tests/console/test_x.py [-k WORD] [-f]` once axe.py has run.
+"""
+
+import base64
+import os
+import pathlib
+import subprocess
+import sys
+import time
+
+sys.dont_write_bytecode = True
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "web"))
+
+import axe
+import browsers
+import lab
+
+HEIGHTS = {390: 844, 1280: 800}
+CLICKABLE = "a[href], button, summary, [role=button], [role=tab], input[type=checkbox], input[type=radio], input[type=submit]"
+FIELDS = "input:not([type=hidden]), textarea, select"
+KEY_CODES = {"Tab": 9, "Enter": 13, "Escape": 27, " ": 32, "End": 35, "Home": 36, "ArrowLeft": 37, "ArrowUp": 38, "ArrowRight": 39,
+             "ArrowDown": 40, "Backspace": 8}
+# More presses of Tab than any view has controls.
+TABS_MAX = 300
+# Sets `target` to the visible element that matches args[0], is named args[1], and is closest to the text args[2].
+# A whole name wins over the beginning of a name, which wins over a part of a name.
+FIND = """
+    const [selector, wanted, near] = args;
+    const tidy = text => (text ?? "").replace(/\\s+/g, " ").trim();
+    const names = e => [e.getAttribute("aria-label"), ...[...e.labels ?? []].map(label => label.innerText),
+                        e.matches("select, textarea") ? "" : e.innerText].map(tidy);
+    const rank = e => Math.min(...names(e).map(name => name === wanted ? 0 : name.startsWith(wanted) ? 1 : name.includes(wanted) ? 2 : 3));
+    const distance = e => !near ? 0 : !e ? Infinity : tidy(e.innerText).includes(near) ? e.innerText.length : distance(e.parentElement);
+    const target = [...document.querySelectorAll(selector)]
+        .filter(e => e.checkVisibility({visibilityProperty: true}) && !e.disabled && rank(e) < 3 && distance(e) < Infinity)
+        .sort((a, b) => distance(a) - distance(b) || rank(a) - rank(b))[0];
+    if (!target) return null;
+"""
+# The middle of the target, unless another element covers it.
+POINT = """
+    target.scrollIntoView({block: "center", inline: "nearest", behavior: "instant"});
+    for (const e of [target, ...target.labels ?? []]) {
+        const box = e.getClientRects()[0], point = box && [box.x + box.width / 2, box.y + box.height / 2];
+        if (point && e.contains(document.elementFromPoint(...point))) return point;
+    }
+    return null;
+"""
+IS_IDLE = "return document.readyState === 'complete' && !document.querySelector('[aria-busy=true]')"
+
+
+class Chromium(browsers.Chromium):
+    """Also collects script errors and violations of the content policy."""
+
+    def __init__(self, home):
+        self.errors = []
+        super().__init__(home)
+        self.command("Runtime.enable")
+        self.command("Log.enable")
+        self.command("Emulation.setFocusEmulationEnabled", enabled=True)
+
+    def receive(self):
+        message = super().receive()
+        method, params = message.get("method"), message.get("params")
+        if method == "Runtime.exceptionThrown":
+            details = params["exceptionDetails"]
+            self.errors.append(details.get("exception", {}).get("description", details["text"]))
+        if method == "Log.entryAdded" and params["entry"]["source"] == "security":
+            self.errors.append(params["entry"]["text"])
+        return message
+
+
+class Person:
+    """The user of a home, who has run `djdns open`. `clicks` counts clicks, or with `keyboard` the controls that were used."""
+
+    def __init__(self, home, width=1280, theme="light", keyboard=False, scripts=True):
+        self.home, self.name, self.keyboard, self.clicks = home, home.name, keyboard, 0
+        self.browser = Chromium(home)
+        self.look(width, theme)
+        self.browser.command("Emulation.setScriptExecutionDisabled", value=not scripts)
+        self.open_console()
+
+    def open_console(self):
+        """Runs `djdns open`, and signs in with its address."""
+        self.server = self.home.spawn("djdns", "open", "--print", stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        address = self.server.stdout.readline().strip()
+        assert address.startswith("http://"), f"{self.name}: djdns open fails: {self.server.stderr.read()}"
+        self.console = self.browser.open(address).url.split("?")[0].rpartition("/")[0] + "/"
+
+    def close_console(self):
+        self.server.terminate()
+        self.server.wait()
+
+    def leave(self):
+        """Ends the browser and `djdns open`."""
+        self.browser.process.terminate()
+        self.close_console()
+
+    def look(self, width=None, theme=None):
+        """Sets the window's width in pixels, and the theme: `light` or `dark`."""
+        self.width, self.theme = width or self.width, theme or self.theme
+        size = {"width": self.width, "height": HEIGHTS.get(self.width, 800)}
+        self.browser.command("Emulation.setDeviceMetricsOverride", **size, deviceScaleFactor=1, mobile=False)
+        features = {"prefers-color-scheme": self.theme, "prefers-reduced-motion": "reduce"}
+        self.browser.command("Emulation.setEmulatedMedia", features=[{"name": name, "value": value} for name, value in features.items()])
+
+    def go(self, path=""):
+        """Types an address below the console's, such as `page?id=ourclub`. Returns a `browsers.Page`."""
+        return self.browser.open(self.console + path)
+
+    def js(self, body, *args):
+        return self.browser.js(body, *args)
+
+    def until(self, what, body, *args, seconds=lab.PATIENCE):
+        """Returns the first true result of a script. The page may be replaced in the meantime."""
+        end, error = time.monotonic() + seconds, None
+        while time.monotonic() < end:
+            try:
+                if result := self.js(body, *args):
+                    return result
+            except browsers.BrowserError as raised:
+                error = raised
+            time.sleep(0.1)
+        self.screenshot(f"failed-{self.name}")
+        raise AssertionError(f"{self.name} waited {seconds} s for {what} ({error or 'no error'}). The page shows:\n{self.text}")
+
+    @property
+    def text(self):
+        """The visible text. Closed folds are not part of it."""
+        return self.browser.page().text
+
+    @property
+    def title(self):
+        return self.browser.page().title
+
+    def sees(self, *texts, seconds=lab.PATIENCE):
+        """Waits until all texts are visible, without reloading. Line breaks count as spaces."""
+        body = "const text = document.body.innerText.replace(/\\s+/g, ' '); return args.every(part => text.includes(part))"
+        self.until(f"the text {texts}", body, *texts, seconds=seconds)
+
+    def no_longer_sees(self, text):
+        self.until(f"{text!r} to disappear", "return !document.body.innerText.includes(args[0])", text)
+
+    def press(self, key, shift=False):
+        """Presses a key of KEY_CODES, or types one character."""
+        event = {"key": key, "windowsVirtualKeyCode": KEY_CODES.get(key) or ord(key.upper()), "modifiers": 8 * shift}
+        text = "\r" if key == "Enter" else key if len(key) == 1 else ""
+        self.browser.command("Input.dispatchKeyEvent", type="keyDown" if text else "rawKeyDown", text=text, **event)
+        self.browser.command("Input.dispatchKeyEvent", type="keyUp", **event)
+
+    def point_at(self, name, near=None, selector=CLICKABLE):
+        """Moves the mouse over an element, and returns the position."""
+        x, y = self.until(f"{name!r} near {near!r}", FIND + POINT, selector, name, near)
+        self.browser.command("Input.dispatchMouseEvent", type="mouseMoved", x=x, y=y)
+        return {"x": x, "y": y}
+
+    def tab_to(self, name, near=None, selector=CLICKABLE):
+        """Presses Tab until an element has the focus."""
+        for _ in range(TABS_MAX):
+            place = self.until(f"{name!r} near {near!r}", FIND + """
+                if (document.activeElement === target) return "here";
+                return target.compareDocumentPosition(document.activeElement) & Node.DOCUMENT_POSITION_FOLLOWING ? "before" : "after";
+            """, selector, name, near)
+            if place == "here":
+                return
+            self.press("Tab", shift=place == "before")
+        raise AssertionError(f"{self.name} cannot reach {name!r} with Tab")
+
+    def reach(self, name, near, selector):
+        """Clicks an element, or with `keyboard` gives it the focus."""
+        self.clicks += 1
+        if self.keyboard:
+            return self.tab_to(name, near, selector)
+        point = self.point_at(name, near, selector)
+        for kind in ("mousePressed", "mouseReleased"):
+            self.browser.command("Input.dispatchMouseEvent", type=kind, button="left", clickCount=1, **point)
+
+    def click(self, name, near=None, selector=CLICKABLE):
+        """Uses a link, button, fold or checkbox, and waits until nothing is `aria-busy`."""
+        self.reach(name, near, selector)
+        if self.keyboard:
+            self.press(" " if self.js("return document.activeElement.matches('[type=checkbox], [type=radio]')") else "Enter")
+        self.until("the page to load", IS_IDLE)
+
+    def type(self, label, text, near=None):
+        """Replaces the text of a field. Reaching the field counts as a click, unless the field has the focus already."""
+        if self.until(f"the field {label!r}", FIND + "return document.activeElement === target ? 'here' : 'away'", FIELDS, label, near) == "away":
+            self.reach(label, near, FIELDS)
+        self.browser.command("Input.dispatchKeyEvent", type="rawKeyDown", key="a", modifiers=2, commands=["selectAll"])
+        self.browser.command("Input.dispatchKeyEvent", type="keyUp", key="a", modifiers=2)
+        if text:
+            self.browser.command("Input.insertText", text=text)
+        else:
+            self.press("Backspace")
+
+    def value(self, label, near=None):
+        """The text in a field."""
+        return self.until(f"the field {label!r}", FIND + "return [target.value]", FIELDS, label, near)[0]
+
+    def choose(self, label, option, near=None):
+        """Selects the option of a list whose value is `option` or whose text begins with it, with the arrow keys."""
+        self.clicks += 2
+        steps = self.until(f"{option!r} in {label!r}", FIND + """
+            const options = [...target.options], exact = options.findIndex(option => option.value === args[3]);
+            const index = exact >= 0 ? exact : options.findIndex(option => option.text.startsWith(args[3]));
+            return index >= 0 && [index - target.selectedIndex];
+        """, "select", label, near, option)[0]
+        if self.keyboard:
+            self.tab_to(label, near, "select")
+        else:
+            self.js(FIND + "target.focus()", "select", label, near)
+        for _ in range(abs(steps)):
+            self.press("ArrowDown" if steps > 0 else "ArrowUp")
+
+    def drop(self, path, selector):
+        """Drags a file or folder from the desktop onto the first visible element that matches a CSS selector."""
+        self.clicks += 1
+        data = {"items": [], "files": [str(path)], "dragOperationsMask": 1}
+        point = self.point_at("", None, selector)
+        for kind in ("dragEnter", "dragOver", "drop"):
+            self.browser.command("Input.dispatchDragEvent", type=kind, data=data, **point)
+
+    def pick(self, label, path, near=None):
+        """Opens the file dialog of a field or button, and picks a file or folder in it."""
+        self.browser.command("Page.setInterceptFileChooserDialog", enabled=True)
+        opened, receive = [], self.browser.receive
+
+        def watch():
+            message = receive()
+            if message.get("method") == "Page.fileChooserOpened":
+                opened.append(message["params"]["backendNodeId"])
+            return message
+
+        self.browser.receive = watch
+        try:
+            self.click(label, near, f"{CLICKABLE}, input[type=file]")
+            lab.wait_for(lambda: self.js("return true") and opened, "the file dialog")
+        finally:
+            del self.browser.receive
+        self.browser.command("DOM.setFileInputFiles", files=[str(path)], backendNodeId=opened[0])
+
+    def clipboard(self):
+        """The text that was copied last."""
+        session, self.browser.session = self.browser.session, None
+        self.browser.command("Browser.grantPermissions", permissions=["clipboardReadWrite", "clipboardSanitizedWrite"])
+        self.browser.session = session
+        return self.js("return await navigator.clipboard.readText()")
+
+    def other_tab(self, host):
+        """Waits for a tab that a link has opened at a host, and returns a function that gives the tab's text."""
+
+        def tab():
+            tabs = self.browser.command("Target.getTargets")["targetInfos"]
+            return next((tab["targetId"] for tab in tabs if tab["type"] == "page" and host in tab["url"]), None)
+
+        session = self.browser.command("Target.attachToTarget", targetId=lab.wait_for(tab, f"a tab at {host}"), flatten=True)["sessionId"]
+
+        def text():
+            console, self.browser.session = self.browser.session, session
+            try:
+                return self.text
+            except browsers.BrowserError:
+                return ""
+            finally:
+                self.browser.session = console
+
+        return text
+
+    def violations(self):
+        """What axe-core finds on the page, one line for each element."""
+        if not self.js("return 'axe' in window"):
+            self.browser.command("Runtime.evaluate", expression=axe.source())
+        return self.js("""
+            const {violations} = await axe.run(document, {iframes: false, preload: false, resultTypes: ["violations"]});
+            return violations.flatMap(rule => rule.nodes.map(node => `${rule.id}: ${node.html.slice(0, 160)}: ${node.failureSummary}`));
+        """)
+
+    def faults(self):
+        """The violations, a page that is wider than the window, and the browser's errors since the last call."""
+        faults = self.violations()
+        if extra := self.js("return document.documentElement.scrollWidth - document.documentElement.clientWidth"):
+            faults.append(f"the page is {extra} px wider than the window")
+        errors, self.browser.errors = self.browser.errors, []
+        return faults + errors
+
+    def screenshot(self, name, whole=True):
+        """Writes NAME-WIDTH-THEME.png to the directory SHOTS, if that is set. Without `whole` it shows only the window."""
+        if not (folder := os.environ.get("SHOTS")):
+            return None
+        if whole:
+            # A taller window, so that fixed bars are at its edges.
+            height = min(self.js("return document.documentElement.scrollHeight"), 6000)
+            self.browser.command("Emulation.setDeviceMetricsOverride", width=self.width, height=height, deviceScaleFactor=1, mobile=False)
+        path = pathlib.Path(folder) / f"{name}-{self.width}-{self.theme}.png"
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(base64.b64decode(self.browser.command("Page.captureScreenshot")["data"]))
+        self.look()
+        return path
