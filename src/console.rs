@@ -7,6 +7,7 @@
 //! All addresses are relative and lie in one folder, so that the console works below any path.
 
 pub(crate) mod assets;
+mod form;
 mod founding;
 mod frame;
 mod history;
@@ -26,8 +27,11 @@ pub(crate) mod response;
 mod ui;
 mod why;
 
+pub use form::RefusedForm;
 pub use markup::{link, short, typed_line};
 pub use people::People;
+
+use std::sync::Arc;
 
 use maud::{Markup, html};
 use zeroize::Zeroize;
@@ -82,7 +86,7 @@ pub struct Machine {
 }
 
 /// The outcome of an action.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 pub struct ActionReport {
     /// The equivalent command, as it is typed in a shell. Empty if the form was invalid.
     pub command: String,
@@ -91,6 +95,8 @@ pub struct ActionReport {
     pub result: String,
     /// Warnings and remarks, in lines.
     pub notes: String,
+    /// The form, if it was refused.
+    pub refused: Option<Arc<RefusedForm>>,
 }
 
 /// A page of the console.
@@ -190,6 +196,10 @@ impl Console<'_> {
             Ok(view) => (200, view),
             Err(failure) => (status(failure.kind), failed(&failure)),
         };
+        // An error that stands at its field is not repeated above the view.
+        self.report.take_if(|report| {
+            report.notes.is_empty() && report.refused.as_ref().is_some_and(|form| form.is_shown())
+        });
         let html = frame::frame(self.report.as_ref(), route, &view).into_string();
         Some(Page { status, html, media: view.media })
     }

@@ -2,10 +2,11 @@
 //!
 //! It runs as the user and calls [`crate::client::Client`], so the daemon never sees a key. It starts no process.
 
-mod action;
+mod actions;
+mod command_line;
 mod form_ui;
 mod gate;
-mod perform;
 mod site;
+mod submission;
 
 pub(crate) use site::ConsoleSite;

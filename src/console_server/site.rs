@@ -14,14 +14,16 @@ use hyper::{
 };
 
 use super::{
-    action::Submission,
+    actions,
     form_ui::FormUi,
     gate::{Gate, Passage},
-    perform::perform,
+    submission::{Refusal, Submission},
 };
 use crate::{
     client::{Client, ClientError, Options, signing::Acquaintances, system as machine},
-    console::{ActionReport, Console, Fields, Machine, OwnKey, Page, People, Source, response},
+    console::{
+        ActionReport, Console, Fields, Machine, OwnKey, Page, People, RefusedForm, Source, response,
+    },
     control::request::{Answer, Failure, Request},
     http::{Site, host_of, plain, refusal},
     mutex::lock,
@@ -102,14 +104,17 @@ impl ConsoleSite {
     /// Performs the action of a form, and redirects to a page.
     fn act(&self, request: &HttpRequest<Bytes>) -> Response<Full<Bytes>> {
         let (report, back) = self.submit(&Fields::read(request.body()));
+        let folder = lock(&self.gate).folder();
+        // A refused form leads back to its view, which shows the input and the error.
+        let back = if report.succeeded { Some(back) } else { referring_view(request, &folder) };
         // A script that sends a form reads the response, and navigates by itself.
         let is_script = request.headers().contains_key("x-djdns");
-        if !report.succeeded {
+        let Some(back) = back else {
             let page = Console::refused(&report);
             let status = if is_script { 200 } else { page.status };
             return response::of_page(Page { status, ..page });
-        }
-        let to = format!("{}{back}", lock(&self.gate).folder());
+        };
+        let to = format!("{folder}{back}");
         *lock(&self.report) = Some(report);
         if is_script { plain(StatusCode::OK, to) } else { redirect(&to) }
     }
@@ -117,21 +122,34 @@ impl ConsoleSite {
     /// Performs the action of a form. Returns its report, and the relative address to show next.
     fn submit(&self, fields: &Fields) -> (ActionReport, String) {
         let client = Client::new(self.options.clone());
-        let mut form = match Submission::parse(fields, &keys(&client), system::now()) {
-            Ok(form) => form,
-            Err(result) => {
-                return (ActionReport { result, ..ActionReport::default() }, String::new());
-            }
-        };
+        let keys = keys(&client);
+        let mut form = Submission::new(fields, system::now());
         let notes: Arc<Mutex<Vec<String>>> = Arc::default();
         let mut client =
-            client.with_ui(FormUi { passphrase: form.passphrase.clone(), notes: notes.clone() });
-        let outcome = perform(&mut client, &mut form);
-        let succeeded = outcome.is_ok();
-        let result = outcome.unwrap_or_else(|error| error.to_string());
+            client.with_ui(FormUi { passphrase: form.passphrase(), notes: notes.clone() });
+        let mut command = String::new();
+        let outcome = actions::parse(&mut form, &keys).and_then(|action| {
+            let outcome = action(&mut client, &mut form);
+            command = form.command_text();
+            outcome
+        });
+        let (result, refused) = match outcome {
+            Ok(result) => (result, None),
+            Err(Refusal { field, message }) => {
+                let refused = RefusedForm::new(fields, field, &message);
+                (message, Some(Arc::new(refused)))
+            }
+        };
         let notes = lock(&notes).join("\n");
-        (ActionReport { command: form.command, succeeded, result, notes }, form.back)
+        (ActionReport { command, succeeded: refused.is_none(), result, notes, refused }, form.back)
     }
+}
+
+/// The relative address of the view from which a form was sent.
+fn referring_view(request: &HttpRequest<Bytes>, folder: &str) -> Option<String> {
+    let referrer = request.headers().get(header::REFERER)?.to_str().ok()?;
+    let (_, view) = referrer.split_once(folder)?;
+    (view != "do").then(|| view.to_owned())
 }
 
 impl Site for ConsoleSite {

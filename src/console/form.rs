@@ -1,0 +1,87 @@
+//! Shows a refused form again, with its input and with the error at its field.
+//!
+//! A view names each of its forms with [`Console::form`], puts [`Form::marker`] inside it, and takes the value and the error
+//! of each field from the [`Form`]. If no field shows the error, the frame shows it above the view.
+
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering},
+};
+
+use maud::{Markup, html};
+
+use super::{Console, Fields};
+
+/// A form that was submitted and refused.
+#[derive(Debug)]
+pub struct RefusedForm {
+    input: Fields,
+    field: Option<&'static str>,
+    message: String,
+    is_shown: AtomicBool,
+}
+
+impl RefusedForm {
+    /// Keeps the input, except the passphrase. `field` is the field that the error is about.
+    pub fn new(input: &Fields, field: Option<&'static str>, message: &str) -> RefusedForm {
+        let input =
+            Fields(input.0.iter().filter(|(name, _)| name != "passphrase").cloned().collect());
+        // Errors are written to follow "error: ".
+        let mut letters = message.chars();
+        let message =
+            letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect();
+        RefusedForm { input, field, message, is_shown: AtomicBool::new(false) }
+    }
+
+    /// Whether the view has shown the error at its field.
+    pub(super) fn is_shown(&self) -> bool {
+        self.is_shown.load(Ordering::Relaxed)
+    }
+}
+
+/// The state of one form of a view.
+#[derive(Clone, Debug, Default)]
+pub struct Form {
+    name: String,
+    refused: Option<Arc<RefusedForm>>,
+}
+
+impl Console<'_> {
+    /// The form with this name, which must be unique in its view.
+    pub(crate) fn form(&self, name: &str) -> Form {
+        let refused = self.report.as_ref().and_then(|report| report.refused.clone());
+        Form {
+            name: name.to_owned(),
+            refused: refused.filter(|form| form.input.get("form") == name),
+        }
+    }
+}
+
+impl Form {
+    /// The hidden field that tells the forms of a view apart.
+    pub fn marker(&self) -> Markup {
+        html! { input type="hidden" name="form" value=(self.name); }
+    }
+
+    /// An element id for a field, unique in the view.
+    pub fn id(&self, field: &str) -> String {
+        format!("{}-{field}", self.name)
+    }
+
+    /// Whether this form was refused. A fold around it must then be open.
+    pub fn is_refused(&self) -> bool {
+        self.refused.is_some()
+    }
+
+    /// What the user entered in a field of the refused form, or else `default`.
+    pub fn value<'a>(&'a self, field: &str, default: &'a str) -> &'a str {
+        self.refused.as_ref().map_or(default, |form| form.input.exact(field))
+    }
+
+    /// The error of a field. The caller must show it, because the frame then does not.
+    pub fn error(&self, field: &str) -> Option<&str> {
+        let form = self.refused.as_ref().filter(|form| form.field == Some(field))?;
+        form.is_shown.store(true, Ordering::Relaxed);
+        Some(&form.message)
+    }
+}

@@ -1,0 +1,98 @@
+//! Actions on proposals and requests: voting, taking up, refusing, undoing.
+
+use super::start::next_step;
+use crate::{
+    client::{AdmitOptions, Choice, Client, FoundingState, Id, Proposal, Result, Reverted},
+    console::short,
+    console_server::{
+        command_line::{CommandLine, abbreviated},
+        submission::{Parsed, Refusal, Submission, action},
+    },
+    control::states::state_text,
+    plural::counted,
+};
+
+pub fn parse(form: &mut Submission<'_>) -> Parsed {
+    let (page_word, id_word) = (form.short("page"), form.short("id"));
+    match form.get("act") {
+        act @ ("approve" | "reject" | "withdraw") => {
+            let (page, id) = (form.page()?, form.required("id")?);
+            form.command.arguments(&["vote", &page_word, &id_word]).flag(act, act != "approve");
+            let choice = match act {
+                "approve" => Choice::Approve,
+                "reject" => Choice::Reject,
+                _ => Choice::Withdraw,
+            };
+            action(move |client, form| {
+                let tally = client.vote(&page, &[id], choice, &form.sign_options())?;
+                let states: Vec<String> = tally.proposals.iter().map(state).collect();
+                Ok(format!("Your vote is recorded.\n{}", states.join("\n")))
+            })
+        }
+        "take-up" => {
+            let (page, id) = (form.page()?, form.required("id")?);
+            form.command.arguments(&["propose", &page_word]).option("from-request", &id_word);
+            action(move |client, form| Ok(take_up(client, &page, &id, form)?))
+        }
+        "refuse" => {
+            let missing = "enter a reason. The person who sent the request can read it";
+            let reason = form.reason().ok_or_else(|| Refusal::at("reason", missing))?;
+            let id = form.required("id")?;
+            form.command.arguments(&["request", "refuse", &id_word]);
+            action(move |client, form| {
+                let petition = client.refuse_petition(&id, &reason, form.key().as_deref())?;
+                Ok(format!("You refused request {}.", short_id(petition.id)))
+            })
+        }
+        "revert" => {
+            let (page, id) = (form.page()?, form.required("id")?);
+            form.command.arguments(&["propose", &page_word, "revert", &id_word]);
+            action(move |client, form| {
+                Ok(match client.revert(&page, &id, &form.propose_options())? {
+                    Reverted::Proposal(proposal) => proposed(&proposal),
+                    Reverted::Batch(batch) => format!(
+                        "You proposed to undo the changes of {}.",
+                        counted(batch.changes.len(), "name")
+                    ),
+                })
+            })
+        }
+        _ => Ok(None),
+    }
+}
+
+/// Admits the author of a request to join, or proposes any other request.
+fn take_up(client: &mut Client, page: &str, id: &str, form: &mut Submission<'_>) -> Result<String> {
+    let options = &form.propose_options();
+    let petition = client.petition(id)?;
+    // An admission carries no reason. After the founding, a proposal does the same and keeps the reason.
+    let admits = petition.joins_as.is_some()
+        && (options.reason.is_none() || client.founding_state(page)? != FoundingState::Ended);
+    let applicants = if admits { client.applicants(page)? } else { Vec::new() };
+    let Some(applicant) = applicants.into_iter().find(|person| person.key == petition.author)
+    else {
+        return Ok(proposed(&client.propose_petition(page, id, options)?));
+    };
+    let person = applicant.key.to_string();
+    form.command = CommandLine::default();
+    form.reason_option = "";
+    form.command.arguments(&["admit", &abbreviated(page), &person]);
+    let options = AdmitOptions { key: options.key.clone(), done: false };
+    let admitted = client.admit(page, &[applicant], &options)?;
+    let verb =
+        if admitted.founding == FoundingState::Ended { "voted to admit" } else { "admitted" };
+    Ok(format!("You {verb} {person}.\n{}", next_step(&admitted.page, admitted.founding)))
+}
+
+pub fn short_id(id: Id) -> String {
+    short(&id.to_string())
+}
+
+/// Says what the user proposed, and what became of the proposal.
+pub fn proposed(proposal: &Proposal) -> String {
+    format!("You proposed: {}\n{}", proposal.summary, state(proposal))
+}
+
+fn state(proposal: &Proposal) -> String {
+    format!("State of proposal {}: {}.", short_id(proposal.id), state_text(&proposal.report.state))
+}
