@@ -28,7 +28,7 @@ import sys
 import time
 
 sys.dont_write_bytecode = True
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "web"))
+sys.path += [str(pathlib.Path(__file__).resolve().parents[2] / folder) for folder in ("tests/web", "benches")]
 
 import axe
 import browsers
