@@ -81,15 +81,18 @@ class LivedIn(lab.Club):
         lab.wait_for(lambda: len(self.open_at(ann)) == len(self.open), "the proposals at ann's")
 
     def open_at(self, home):
-        return {row["id"] for row in home.json("proposals", self.name)["operations"] if row["state"] == "open"}
+        """The open proposals and batches, each with its author's key."""
+        report = home.json("proposals", self.name)
+        operations = [row for row in report["operations"] if row["state"] == "open"]
+        batches = [row for row in report["batches"] if "open" in dict(row["states"])]
+        return {row["id"]: row["author"] for row in operations + batches}
 
     def proposed(self, home, propose):
         """Calls `propose`, and returns the id of the proposal that it has made."""
         known = self.open_at(home)
         propose()
-        rows = home.json("proposals", self.name)["operations"]
-        key = next(word for word in home.run("key", "show", home.name).split() if word.startswith("did:key:"))
-        return next(row["id"] for row in rows if row["id"] not in known and row["state"] == "open" and row["author"] == key)
+        key = home.run("key", "show", home.name)
+        return next(proposal for proposal, author in self.open_at(home).items() if proposal not in known and author in key)
 
     def accept(self, propose):
         self.approve(self.proposed(self.ann, propose))
