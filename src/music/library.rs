@@ -1,13 +1,18 @@
-//! The music library: albums and tracks of all pages, in order (C1).
+//! The music library: albums and tracks of all pages, in order (C1, C4).
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+mod release;
 
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+
+pub(crate) use release::{Release, Song};
+
+use super::album::{self, Item, ListedAlbum};
 use crate::{
     id::Id,
     page::{
-        entry::RecordSets,
+        entry::{RecordSet, RecordSets},
         name::{Name, Owner},
-        rdata::{Album, Track},
+        rdata::Track,
         record::RecordType,
     },
 };
@@ -41,46 +46,77 @@ pub struct Collection {
 /// All albums, sorted by artist, date and title.
 #[derive(Debug, Default)]
 pub struct Shelf {
+    releases: Vec<Release>,
+    /// The same albums in the same order, in their released form.
     albums: Vec<Collection>,
     tracks: Vec<Listed>,
     by_content: HashMap<Id, usize>,
+    album_at: HashMap<Id, usize>,
+    /// The album and the position in it, by a song's id and by the hash of its file.
+    song_at: HashMap<Id, (usize, usize)>,
 }
 
 impl Shelf {
     /// Arranges what entries list. Tracks of an album without an ALBUM record are sorted by title.
     pub fn new<'e>(entries: impl Iterator<Item = (&'e Name, &'e Owner, &'e RecordSets)>) -> Shelf {
         let mut shelf = Shelf::default();
-        let mut named = Vec::new();
+        let mut pages: BTreeMap<&Name, Vec<(&Owner, &[RecordSet])>> = BTreeMap::new();
         for (page, owner, sets) in entries {
-            let data = |rtype| sets.get(rtype).into_iter().flat_map(|set| &set.rdata);
-            for track in data(RecordType::TRACK).filter_map(|data| Track::from_rdata(&data.0)) {
+            let tracks = album::data(sets.as_slice(), RecordType::TRACK);
+            for track in tracks.filter_map(Track::from_rdata) {
                 shelf.add(Listed { page: page.clone(), owner: owner.clone(), track });
             }
-            let albums = data(RecordType::ALBUM).filter_map(|data| Album::from_rdata(&data.0));
-            named.extend(albums.map(|album| (page, owner, album)));
+            pages.entry(page).or_default().push((owner, sets.as_slice()));
         }
-        let mut left: BTreeSet<usize> = (0..shelf.tracks.len()).collect();
-        for (page, owner, album) in named {
-            let at = |content: &Id| shelf.by_content.get(content).copied();
-            let tracks: Vec<Id> =
-                album.tracks.iter().filter(|content| at(content).is_some()).copied().collect();
-            let cover = album.cover.filter(|cover| at(cover).is_some());
-            for at in tracks.iter().chain(&cover).filter_map(at) {
-                left.remove(&at);
+        let mut releases = Vec::new();
+        let elsewhere = |content: &Id| shelf.track(content).map(|listed| listed.track.clone());
+        for (page, entries) in pages {
+            for album in album::read(entries.into_iter(), &elsewhere) {
+                let Some(owner) = album.owners.first() else { continue };
+                let title = album.id_title.as_bytes();
+                let id = Id::hash(&[page.wire(), &[0], owner.wire(), &[0], title]);
+                releases.extend(Release::new(id, page, album));
             }
-            let id = Id::hash(&[page.wire(), &[0], owner.wire(), &[0], album.title.as_bytes()]);
-            let Album { title, artist, date, .. } = album;
-            let (page, owners) = (page.clone(), vec![owner.clone()]);
-            shelf.albums.push(Collection { id, page, title, artist, date, cover, owners, tracks });
         }
-        shelf.join_parts();
-        shelf.collect_others(left.into_iter());
-        shelf.albums.retain(|album| !album.tracks.is_empty());
-        shelf.albums.sort_by_cached_key(|album| {
+        let others = shelf.without_album(&releases);
+        releases.extend(others);
+        releases.sort_by_cached_key(|album| {
             let of = |text: &str| text.to_lowercase();
             (of(&album.artist), album.date.clone(), of(&album.title), album.id)
         });
+        for (at, release) in releases.iter().enumerate() {
+            shelf.albums.push(Collection::of(release));
+            shelf.album_at.entry(release.id).or_insert(at);
+            for (position, song) in release.songs.iter().enumerate() {
+                for key in [song.id, song.track.content] {
+                    shelf.song_at.entry(key).or_insert((at, position));
+                }
+            }
+        }
+        shelf.releases = releases;
         shelf
+    }
+
+    /// The albums, with all that is known about them and their songs.
+    pub(crate) fn releases(&self) -> &[Release] {
+        &self.releases
+    }
+
+    /// The album with this id.
+    pub(crate) fn release(&self, id: &Id) -> Option<&Release> {
+        self.releases.get(*self.album_at.get(id)?)
+    }
+
+    /// Every song with its album, in the order of the albums.
+    pub(crate) fn songs(&self) -> impl Iterator<Item = (&Release, &Song)> {
+        self.releases.iter().flat_map(|album| album.songs.iter().map(move |song| (album, song)))
+    }
+
+    /// The song with this id, or the first song whose file has this hash.
+    pub(crate) fn song(&self, id: &Id) -> Option<(&Release, &Song)> {
+        let (album, position) = *self.song_at.get(id)?;
+        let album = self.releases.get(album)?;
+        Some((album, album.songs.get(position)?))
     }
 
     /// The albums.
@@ -90,7 +126,7 @@ impl Shelf {
 
     /// The album with this id.
     pub fn album(&self, id: &Id) -> Option<&Collection> {
-        self.albums.iter().find(|album| album.id == *id)
+        self.albums.get(*self.album_at.get(id)?)
     }
 
     /// Every content that a page lists, pictures included, once.
@@ -115,55 +151,49 @@ impl Shelf {
         }
     }
 
-    /// Joins the parts of albums that are too long for one entry: `Title (2 of 3)`.
-    fn join_parts(&mut self) {
-        let mut whole: BTreeMap<(Name, String, String), BTreeMap<u32, Collection>> =
-            BTreeMap::new();
-        let (parts, albums): (Vec<_>, Vec<_>) = std::mem::take(&mut self.albums)
-            .into_iter()
-            .partition(|album| part(&album.title).is_some());
-        self.albums = albums;
-        for album in parts {
-            let (title, number) = part(&album.title).unwrap_or((&album.title, 0));
-            let key = (album.page.clone(), album.artist.clone(), title.to_owned());
-            whole.entry(key).or_default().insert(number, album);
-        }
-        for ((_, _, title), parts) in whole {
-            let joined = parts.into_values().reduce(|mut first, next| {
-                first.tracks.extend(next.tracks);
-                first.owners.extend(next.owners);
-                first
-            });
-            self.albums.extend(joined.map(|album| Collection { title, ..album }));
-        }
-    }
-
     /// Makes albums of tracks that no ALBUM record has.
-    fn collect_others(&mut self, left: impl Iterator<Item = usize>) {
-        let mut albums: BTreeMap<(Name, String, String), Vec<usize>> = BTreeMap::new();
-        for at in left.filter(|at| is_audio(&self.tracks[*at].track.media_type)) {
-            let Listed { page, track, .. } = &self.tracks[at];
-            let key = (page.clone(), track.artist.clone(), track.album.clone());
-            albums.entry(key).or_default().push(at);
+    fn without_album(&self, releases: &[Release]) -> Vec<Release> {
+        let songs = releases.iter().flat_map(|release| &release.songs);
+        let in_albums: HashSet<Id> = songs.map(|song| song.track.content).collect();
+        let mut albums: BTreeMap<(&Name, &str, &str), Vec<&Listed>> = BTreeMap::new();
+        for listed in &self.tracks {
+            let Listed { page, track, .. } = listed;
+            if is_audio(&track.media_type) && !in_albums.contains(&track.content) {
+                albums.entry((page, &track.artist, &track.album)).or_default().push(listed);
+            }
         }
+        let mut found = Vec::new();
         for ((page, artist, title), mut tracks) in albums {
-            tracks.sort_by_key(|at| &self.tracks[*at].track.title);
+            tracks.sort_by(|a, b| a.track.title.cmp(&b.track.title));
             let id = Id::hash(&[page.wire(), &[1], artist.as_bytes(), &[0], title.as_bytes()]);
-            let owners: BTreeSet<Owner> =
-                tracks.iter().map(|at| self.tracks[*at].owner.clone()).collect();
-            let tracks = tracks.iter().map(|at| self.tracks[*at].track.content).collect();
-            let ((date, cover), owners) = (Default::default(), owners.into_iter().collect());
-            self.albums.push(Collection { id, page, title, artist, date, cover, owners, tracks });
+            let owners: BTreeSet<&Owner> = tracks.iter().map(|listed| &listed.owner).collect();
+            let item = |listed: &&Listed| Item { track: listed.track.clone(), details: None };
+            let album = ListedAlbum {
+                owners: owners.into_iter().cloned().collect(),
+                title: title.to_owned(),
+                artist: artist.to_owned(),
+                items: tracks.iter().map(item).collect(),
+                ..ListedAlbum::default()
+            };
+            found.extend(Release::new(id, page, album));
         }
+        found
     }
 }
 
-/// The title and the number of `Title (2 of 3)`.
-fn part(title: &str) -> Option<(&str, u32)> {
-    let (title, part) = title.strip_suffix(')')?.rsplit_once(" (")?;
-    let (number, count) = part.split_once(" of ")?;
-    count.parse::<u32>().ok()?;
-    Some((title, number.parse().ok()?))
+impl Collection {
+    fn of(release: &Release) -> Collection {
+        Collection {
+            id: release.id,
+            page: release.page.clone(),
+            title: release.title.clone(),
+            artist: release.artist.clone(),
+            date: release.date.clone(),
+            cover: release.cover,
+            owners: release.owners.clone(),
+            tracks: release.songs.iter().map(|song| song.track.content).collect(),
+        }
+    }
 }
 
 /// Whether a media type is one of sound.
@@ -174,7 +204,7 @@ pub fn is_audio(media_type: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::page::entry::{Rdata, RecordSet};
+    use crate::page::{entry::Rdata, rdata::Album};
 
     fn track(title: &str, album: &str, media_type: &str) -> Track {
         Track {
@@ -255,6 +285,6 @@ mod tests {
         let [album] = shelf.albums() else { panic!("{:?}", shelf.albums()) };
         let titles: Vec<&str> = shelf.tracks(album).map(|listed| &*listed.track.title).collect();
         assert_eq!((&*album.title, titles), ("Book", vec!["chapter 1", "chapter 2"]));
-        assert_eq!(part("Best (of)"), None);
+        assert_eq!(crate::music::album::part("Best (of)"), None);
     }
 }

@@ -21,6 +21,7 @@ mod params;
 mod parse;
 mod rare;
 mod schema;
+mod tags;
 mod text;
 mod timestamp;
 mod token;
@@ -31,6 +32,7 @@ mod words;
 mod write;
 
 use schema::Kind;
+pub(crate) use tags::TagsRecord;
 pub(crate) use web::{ServiceRecord, SiteRecord};
 use words::Words;
 pub use {
@@ -85,7 +87,7 @@ pub fn check(rtype: RecordType, rdata: &[u8]) -> Result<(), RdataRefusal> {
         return Err(RdataRefusal::TooLong(rdata.len()));
     }
     // Released nodes accept any octets for these types, and all nodes must agree on what is valid.
-    let is_newer = [RecordType::ALBUM, RecordType::SITE, RecordType::SERVICE].contains(&rtype);
+    let is_newer = [RecordType::ALBUM, RecordType::SITE, RecordType::SERVICE, RecordType::TAGS].contains(&rtype);
     let Some(fields) = schema::fields(rtype).filter(|_| !is_newer) else {
         return Ok(());
     };

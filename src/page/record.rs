@@ -34,7 +34,7 @@ record_types! {
     HIP = 55; CDS = 59; CDNSKEY = 60; OPENPGPKEY = 61; CSYNC = 62; ZONEMD = 63; SVCB = 64;
     HTTPS = 65; SPF = 99; EUI48 = 108; EUI64 = 109; TKEY = 249; TSIG = 250; IXFR = 251;
     AXFR = 252; ANY = 255; URI = 256; CAA = 257; PAGE = 65280; TRACK = 65281; BEACON = 65282;
-    AGENT = 65283; ALBUM = 65284; SITE = 65285; SERVICE = 65286;
+    AGENT = 65283; ALBUM = 65284; SITE = 65285; SERVICE = 65286; TAGS = 65287;
 }
 
 /// Types that are read by their mnemonic and written by their number: much software does not know them.
@@ -88,7 +88,7 @@ impl RecordType {
 
     /// Whether this is one of djdns' own private-use types (P7).
     pub fn is_private(self) -> bool {
-        (Self::PAGE.0..=Self::SERVICE.0).contains(&self.0)
+        (Self::PAGE.0..=Self::TAGS.0).contains(&self.0)
     }
 
     /// Whether the type belongs to a zone signed with DNSSEC. Seals prove pages instead.

@@ -169,6 +169,7 @@ pub(super) fn fields(rtype: RecordType) -> Option<&'static [Field]> {
         RecordType::TRACK => fields!["the track": Track],
         RecordType::BEACON => fields!["the beacons": Texts(1, usize::MAX)],
         RecordType::ALBUM => fields!["the album": Texts(4, usize::MAX)],
+        RecordType::TAGS => fields!["the track and its tags": Texts(1, usize::MAX)],
         RecordType::SITE => fields!["the site": Texts(4, usize::MAX)],
         RecordType::SERVICE => fields!["the node key and its beacon": Texts(1, usize::MAX)],
         RecordType::AGENT => fields![

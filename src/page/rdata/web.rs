@@ -77,7 +77,7 @@ impl ServiceRecord {
     }
 }
 
-fn read_strings(mut rdata: &[u8]) -> Option<Vec<&str>> {
+pub(super) fn read_strings(mut rdata: &[u8]) -> Option<Vec<&str>> {
     let mut strings = Vec::new();
     while let Some((length, rest)) = rdata.split_first() {
         let (string, rest) = rest.split_at_checked(usize::from(*length))?;
@@ -88,7 +88,7 @@ fn read_strings(mut rdata: &[u8]) -> Option<Vec<&str>> {
 }
 
 /// Each string must have at most 255 octets.
-fn write_strings(strings: &[String]) -> Vec<u8> {
+pub(super) fn write_strings(strings: &[String]) -> Vec<u8> {
     let mut rdata = Vec::new();
     for string in strings {
         rdata.push(string.len() as u8);

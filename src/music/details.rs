@@ -1,0 +1,159 @@
+//! The tags of a listed track, and their form in TAGS records (C4).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::search::fold;
+use crate::{id::Id, limits::MUSIC_TAG_VALUES_MAX, page::rdata::TagsRecord};
+
+/// The artist of an album by several artists, in the spelling of MusicBrainz.
+pub(crate) const VARIOUS_ARTISTS: &str = "Various Artists";
+
+/// Hex digits of a content hash that name a track within one entry.
+const SUBJECT_DIGITS: usize = 16;
+
+/// Where a track is in its album. A part that is not known is 0.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) struct Place {
+    pub disc: u32,
+    /// The side of a record: 1 is A.
+    pub side: u32,
+    /// The number on the side, or on the disc if there are no sides.
+    pub number: u32,
+}
+
+impl Place {
+    /// The form in which places are compared: a track without a disc is on disc 1.
+    pub(crate) fn normal(self) -> Place {
+        Place { disc: self.disc.max(1), ..self }
+    }
+
+    /// The letter of the side.
+    pub(crate) fn side_letter(self) -> Option<char> {
+        ('A'..='Z').nth(self.side.checked_sub(1)? as usize)
+    }
+}
+
+/// What TAGS records say about one track. Each track keeps what its own file says about the album, so that the album does not
+/// depend on the order in which the files were added.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Details {
+    pub place: Place,
+    /// For a track without a number: the name of its file, which takes the number's role.
+    pub file: String,
+    pub disc_title: String,
+    /// Empty if the TRACK record names the only artist.
+    pub artists: Vec<String>,
+    /// The album's artists as one text.
+    pub album_artist: String,
+    /// Empty if `album_artist` names the only artist.
+    pub album_artists: Vec<String>,
+    pub genres: Vec<String>,
+    pub date: String,
+    pub is_compilation: bool,
+    /// The MusicBrainz id of the release.
+    pub release: String,
+}
+
+/// The values of each key.
+pub(super) type Tags = BTreeMap<String, Vec<String>>;
+
+impl Details {
+    /// Unknown keys, and numbers that are malformed, are ignored.
+    pub(super) fn read(tags: &Tags) -> Details {
+        let all = |key: &str| tags.get(key).cloned().unwrap_or_default();
+        let one = |key: &str| all(key).into_iter().next().unwrap_or_default();
+        let number = |key: &str| one(key).parse().unwrap_or(0);
+        Details {
+            place: Place { disc: number("disc"), side: number("side"), number: number("track") },
+            file: one("file"),
+            disc_title: one("disctitle"),
+            artists: all("artists"),
+            album_artist: one("albumartist"),
+            album_artists: all("albumartists"),
+            genres: all("genre"),
+            date: one("date"),
+            is_compilation: one("compilation") == "1",
+            release: one("release"),
+        }
+    }
+
+    /// The tags that have a value, cut to what a record holds.
+    pub(super) fn tags(&self) -> Tags {
+        let number = |n: u32| Vec::from_iter((n > 0).then(|| n.to_string()));
+        let text = |text: &String| vec![text.clone()];
+        let tags = [
+            ("disc", number(self.place.disc)),
+            ("side", number(self.place.side)),
+            ("track", number(self.place.number)),
+            ("file", text(&self.file)),
+            ("disctitle", text(&self.disc_title)),
+            ("artists", self.artists.clone()),
+            ("albumartist", text(&self.album_artist)),
+            ("albumartists", self.album_artists.clone()),
+            ("genre", self.genres.clone()),
+            ("date", text(&self.date)),
+            ("compilation", number(self.is_compilation.into())),
+            ("release", text(&self.release)),
+        ];
+        let cut = |(key, mut values): (&str, Vec<String>)| {
+            values.retain(|value| !value.is_empty());
+            values.truncate(MUSIC_TAG_VALUES_MAX);
+            for value in &mut values {
+                value.truncate(value.floor_char_boundary(usize::from(u8::MAX) - key.len() - 1));
+            }
+            (!values.is_empty()).then(|| (key.to_owned(), values))
+        };
+        tags.into_iter().filter_map(cut).collect()
+    }
+
+    /// The details as they are read from their record.
+    pub(crate) fn as_stored(&self) -> Details {
+        Details::read(&self.tags())
+    }
+}
+
+/// The tags of a record, by key.
+pub(super) fn tags_of(record: TagsRecord) -> Tags {
+    let mut tags = Tags::new();
+    for (key, value) in record.tags {
+        let values = tags.entry(key).or_default();
+        if !value.is_empty() && values.len() < MUSIC_TAG_VALUES_MAX {
+            values.push(value);
+        }
+    }
+    tags
+}
+
+/// The data of the record with these tags.
+pub(super) fn rdata(subject: &str, tags: &Tags) -> Vec<u8> {
+    let tags = tags
+        .iter()
+        .flat_map(|(key, values)| values.iter().map(move |value| (key.clone(), value.clone())));
+    TagsRecord { subject: subject.to_owned(), tags: tags.collect() }.to_rdata()
+}
+
+/// The subject of each track of an ALBUM record: the start of its hash, with `.2` for the second track with the same file.
+pub(super) fn subjects(tracks: &[Id]) -> Vec<String> {
+    let mut seen: BTreeMap<&Id, u32> = BTreeMap::new();
+    let mut subjects = Vec::new();
+    for content in tracks {
+        let count = seen.entry(content).or_default();
+        *count += 1;
+        let mut subject = content.to_string();
+        subject.truncate(SUBJECT_DIGITS);
+        subjects.push(if *count == 1 { subject } else { format!("{subject}.{count}") });
+    }
+    subjects
+}
+
+/// An album's artist, with one spelling for all ways to write "Various Artists".
+pub(crate) fn album_artist(name: &str) -> &str {
+    let spellings = ["various artists", "various artist", "various", "va", "v a"];
+    if spellings.contains(&fold(name).as_str()) { VARIOUS_ARTISTS } else { name }
+}
+
+/// The texts without repeats in other spellings, in the order of their first occurrence.
+pub(super) fn distinct<'t>(texts: impl Iterator<Item = &'t String>) -> Vec<String> {
+    let mut seen = BTreeSet::new();
+    texts.filter(|text| !text.is_empty() && seen.insert(fold(text))).cloned().collect()
+}
