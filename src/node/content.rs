@@ -33,7 +33,8 @@ use crate::{
 };
 
 /// The types of records that are found in all pages at once.
-const LISTED: [RecordType; 4] = [RecordType::TRACK, RecordType::ALBUM, RecordType::TAGS, RecordType::AGENT];
+const LISTED: [RecordType; 4] =
+    [RecordType::TRACK, RecordType::ALBUM, RecordType::TAGS, RecordType::AGENT];
 
 /// The content of a node: what pages list, what is stored, and what is kept for others.
 #[derive(Default)]

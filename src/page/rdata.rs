@@ -87,7 +87,8 @@ pub fn check(rtype: RecordType, rdata: &[u8]) -> Result<(), RdataRefusal> {
         return Err(RdataRefusal::TooLong(rdata.len()));
     }
     // Released nodes accept any octets for these types, and all nodes must agree on what is valid.
-    let is_newer = [RecordType::ALBUM, RecordType::SITE, RecordType::SERVICE, RecordType::TAGS].contains(&rtype);
+    let is_newer = [RecordType::ALBUM, RecordType::SITE, RecordType::SERVICE, RecordType::TAGS]
+        .contains(&rtype);
     let Some(fields) = schema::fields(rtype).filter(|_| !is_newer) else {
         return Ok(());
     };

@@ -37,13 +37,16 @@ use crate::{
     http::{
         Admits, Http, Serving, WRONG_HOST, is_meant, is_prefetch,
         proxy::{Proxied, ProxyNames},
-        range::{self, Range},
+        range::{self, EntityTag, Selection},
     },
     id::Id,
     limits::{
         CONTENT_CONNECTIONS_MAX, CONTENT_IDLE, HTTP_HEADERS_MAX, HTTP_REQUEST_BYTES_MAX, HTTP_RETRY,
     },
-    music::library::{Listed, Shelf, is_audio},
+    music::{
+        formats,
+        library::{Listed, Shelf, is_audio},
+    },
     mutex::lock,
     page::rdata::Track,
 };
@@ -332,8 +335,8 @@ async fn answer(request: Request<Incoming>, here: SocketAddr, library: &dyn Libr
         "/discover" => not_allowed("POST"),
         _ if !is_read => not_allowed("GET, HEAD"),
         "/ping" => plain(StatusCode::OK, "pong\n"),
-        "/peers" => json(&library.peers().await),
-        "/tracks" => json(&track_rows(&library.shelf())),
+        "/peers" => revalidated(json(&library.peers().await), &parts.headers),
+        "/tracks" => revalidated(json(&track_rows(&library.shelf())), &parts.headers),
         _ => match path.strip_prefix("/content/") {
             Some(content) => {
                 match Id::from_hex(content).map(|id| library.shelf().track(&id).cloned()) {
@@ -345,7 +348,9 @@ async fn answer(request: Request<Incoming>, here: SocketAddr, library: &dyn Libr
             }
             None => {
                 match path.strip_prefix("/playlist/").and_then(|name| name.strip_suffix(".m3u8")) {
-                    Some(name) => playlist(name, &parts, here, &library.shelf()),
+                    Some(name) => {
+                        revalidated(playlist(name, &parts, here, &library.shelf()), &parts.headers)
+                    }
                     None => plain(
                         StatusCode::NOT_FOUND,
                         "Not found. Use /tracks, /peers, /content/HASH or /playlist/PAGE.m3u8.\n",
@@ -411,77 +416,77 @@ fn playlist(name: &str, request: &Parts, here: SocketAddr, shelf: &Shelf) -> Ans
     }
 }
 
-/// Sends a content, or the part of it that was requested (RFC 9110 section 14).
+/// Sends a content, or what the conditions and the range of the request select. Only a response with bytes fetches it.
 pub fn send(listed: &Listed, headers: &HeaderMap, library: &dyn Library, is_head: bool) -> Answer {
     let track = &listed.track;
-    let tag = format!("\"{}\"", track.content);
-    let is_same = |name| headers.get(name).is_some_and(|value| value.as_bytes() == tag.as_bytes());
-    if is_same(header::IF_NONE_MATCH) {
-        return with(respond(StatusCode::NOT_MODIFIED, TEXT, Bytes::new()), header::ETAG, &tag);
-    }
-    // The content of a hash never changes, so a part of an older one cannot be asked for.
-    let may_be_part = !headers.contains_key(header::IF_RANGE) || is_same(header::IF_RANGE);
-    let asked = headers.get(header::RANGE).filter(|_| may_be_part);
-    let range = range::read(asked.and_then(|range| range.to_str().ok()), track.size);
-    let (status, (from, end)) = match range {
-        Range::Whole => (StatusCode::OK, (0, track.size)),
-        Range::Part(from, end) => (StatusCode::PARTIAL_CONTENT, (from, end)),
-        Range::Outside => {
-            let refused = plain(
-                StatusCode::RANGE_NOT_SATISFIABLE,
-                "The requested range is beyond the end of the content.\n",
-            );
-            return with(refused, header::CONTENT_RANGE, &format!("bytes */{}", track.size));
+    let tag = EntityTag::of(&track.content);
+    let selection = range::select(headers, is_head, &tag, track.size);
+    let (status, from, end) = match selection {
+        Selection::Whole => (StatusCode::OK, 0, track.size),
+        Selection::Part(from, end) => (StatusCode::PARTIAL_CONTENT, from, end),
+        Selection::NotModified => return cacheable(not_modified(), &tag, IMMUTABLE),
+        Selection::Changed => return changed(),
+        Selection::Outside => {
+            let words = "The requested range is beyond the end of the content.\n";
+            let mut refused = plain(StatusCode::RANGE_NOT_SATISFIABLE, words);
+            refused.headers_mut().extend(selection.content_range(track.size));
+            return refused;
         }
     };
-    // A question about the content does not fetch it.
-    let source = if is_head { None } else { library.open(track) };
-    let body = match source {
-        _ if is_head => Content::Head(end - from),
-        Some(source) => {
-            let (source, next, used) = (Arc::from(source), None, None);
-            Content::Stream(Stream { source, at: from, end, next, used })
-        }
-        None => {
-            let words = "The content is not stored here, and peer connections are off.\n";
-            return plain(StatusCode::SERVICE_UNAVAILABLE, words);
-        }
+    let body = if is_head {
+        Content::Head(end - from)
+    } else if let Some(source) = library.open(track) {
+        Content::Stream(Stream { source: Arc::from(source), at: from, end, next: None, used: None })
+    } else {
+        let words = "The content is not stored here, and peer connections are off.\n";
+        return plain(StatusCode::SERVICE_UNAVAILABLE, words);
     };
-    let (media_type, is_known) = media_type(&track.media_type);
-    let mut answer = respond(status, media_type, Bytes::new());
+    // Types come from strangers, and an unknown type could run scripts in a browser.
+    let media_type = formats::known(&track.media_type);
+    let mut answer =
+        respond(status, media_type.unwrap_or("application/octet-stream"), Bytes::new());
     *answer.body_mut() = body;
-    if status == StatusCode::PARTIAL_CONTENT {
-        let range = format!("bytes {from}-{}/{}", end - 1, track.size);
-        answer = with(answer, header::CONTENT_RANGE, &range);
-    }
-    if !is_known {
+    answer.headers_mut().extend(selection.content_range(track.size));
+    if media_type.is_none() {
         answer = with(answer, header::CONTENT_DISPOSITION, "attachment");
     }
-    answer = with(answer, header::ACCEPT_RANGES, "bytes");
-    answer = with(answer, header::CACHE_CONTROL, "private, max-age=31536000, immutable");
-    with(answer, header::ETAG, &tag)
+    cacheable(with(answer, header::ACCEPT_RANGES, "bytes"), &tag, IMMUTABLE)
 }
 
-/// The media type that is sent, and whether it is one of sound or pictures. Types come from strangers, and others could
-/// run scripts in a browser.
-fn media_type(of_record: &str) -> (&'static str, bool) {
-    const KNOWN: [&str; 13] = [
-        "audio/mpeg",
-        "audio/flac",
-        "audio/ogg",
-        "audio/opus",
-        "audio/wav",
-        "audio/mp4",
-        "audio/aac",
-        "audio/webm",
-        "image/jpeg",
-        "image/png",
-        "image/webp",
-        "image/gif",
-        "image/avif",
-    ];
-    let known = KNOWN.into_iter().find(|known| *known == of_record);
-    (known.unwrap_or("application/octet-stream"), known.is_some())
+/// Gives a list an entity tag, and evaluates the conditions of its request. Lists are never sent in parts.
+fn revalidated(answer: Answer, headers: &HeaderMap) -> Answer {
+    let tag = match answer.body() {
+        Content::Whole(bytes) if answer.status() == StatusCode::OK => {
+            EntityTag::of(&Id::hash(&[&bytes[..]]))
+        }
+        _ => return answer,
+    };
+    match range::select(headers, false, &tag, 0) {
+        Selection::Changed => changed(),
+        Selection::NotModified => cacheable(not_modified(), &tag, CHANGING),
+        _ => cacheable(answer, &tag, CHANGING),
+    }
+}
+
+/// `Cache-Control` of a content: the bytes of a hash never change.
+const IMMUTABLE: &str = "private, max-age=31536000, immutable";
+/// `Cache-Control` of a list, which a vote may change at any time.
+const CHANGING: &str = "private, no-cache";
+
+fn cacheable(mut answer: Answer, tag: &EntityTag, control: &str) -> Answer {
+    answer.headers_mut().extend(tag.header());
+    with(answer, header::CACHE_CONTROL, control)
+}
+
+/// A cache copies the headers of a 304 to its stored response (RFC 9111 section 4.3.4), so there is no `Content-Type`.
+fn not_modified() -> Answer {
+    let mut answer = Response::new(Content::Whole(Bytes::new()));
+    *answer.status_mut() = StatusCode::NOT_MODIFIED;
+    answer
+}
+
+fn changed() -> Answer {
+    plain(StatusCode::PRECONDITION_FAILED, "`If-Match` does not list the current entity tag.\n")
 }
 
 const TEXT: &str = "text/plain; charset=utf-8";

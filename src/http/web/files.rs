@@ -3,13 +3,12 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use data_encoding::HEXLOWER;
 use futures_util::stream;
 use http_body_util::{BodyExt, StreamBody};
 use hyper::{
     HeaderMap, Method, Request, Response, StatusCode,
     body::Frame,
-    header::{self, HeaderName, HeaderValue},
+    header::{self, HeaderValue},
 };
 
 use super::{
@@ -21,7 +20,7 @@ use super::{
     send_file::FileQueue,
 };
 use crate::{
-    http::range::{self, Range},
+    http::range::{self, EntityTag, Selection},
     limits::WEB_COPIED_BYTES_MAX,
     web::site::{File, Index},
 };
@@ -54,23 +53,23 @@ pub(super) async fn serve(
     let mut headers = HeaderMap::with_capacity(HEADERS);
     // A vote may replace the file at any time, so browsers revalidate it.
     headers.insert(header::CACHE_CONTROL, const { HeaderValue::from_static("no-cache") });
-    let mut selection = Selection::Send(Range::Whole);
+    let mut selection = Selection::Whole;
     if status == StatusCode::OK {
-        let tag = entity_tag(&file);
-        selection = select(request, &tag, file.size);
-        headers.extend(HeaderValue::from_bytes(&tag).map(|tag| (header::ETAG, tag)));
+        let (tag, is_head) = (EntityTag::of(&file.hash), request.method() == Method::HEAD);
+        selection = range::select(request.headers(), is_head, &tag, file.size);
+        headers.extend(tag.header());
         headers.insert(header::ACCEPT_RANGES, const { HeaderValue::from_static("bytes") });
     }
     let (status, from, end) = match selection {
-        Selection::Send(Range::Whole) => (status, 0, file.size),
-        Selection::Send(Range::Part(from, end)) => {
-            set_range(&mut headers, &format!("{from}-{}", end - 1), file.size);
+        Selection::Whole => (status, 0, file.size),
+        Selection::Part(from, end) => {
+            headers.extend(selection.content_range(file.size));
             (StatusCode::PARTIAL_CONTENT, from, end)
         }
-        Selection::Send(Range::Outside) => {
+        Selection::Outside => {
             let text = format!("The file has {} bytes.", file.size);
             let mut page = error_page(StatusCode::RANGE_NOT_SATISFIABLE, "No such range", &text);
-            set_range(page.headers_mut(), "*", file.size);
+            page.headers_mut().extend(selection.content_range(file.size));
             return Ok(page);
         }
         Selection::Changed => {
@@ -212,53 +211,6 @@ fn not_found(path: &str) -> Response<Body> {
     error_page(StatusCode::NOT_FOUND, "No such file", &text)
 }
 
-fn set_range(headers: &mut HeaderMap, range: &str, size: u64) {
-    let value = HeaderValue::try_from(format!("bytes {range}/{size}"));
-    headers.extend(value.map(|value| (header::CONTENT_RANGE, value)));
-}
-
-/// The file's hash in quotes.
-fn entity_tag(file: &File) -> [u8; 66] {
-    let mut tag = [b'"'; 66];
-    HEXLOWER.encode_mut(file.hash.as_bytes(), &mut tag[1..65]);
-    tag
-}
-
-/// What the conditions and the range of a request select.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Selection {
-    Send(Range),
-    NotModified,
-    /// `If-Match` does not hold.
-    Changed,
-}
-
-/// Evaluates a request in the order of RFC 9110 section 13.2.2. Files have no dates, so conditions on dates are ignored.
-fn select(request: &Request<()>, tag: &[u8], size: u64) -> Selection {
-    let headers = request.headers();
-    // `None` if the request does not have the header.
-    let lists = |name: HeaderName, accepts_weak: bool| {
-        let values = headers.get_all(name).into_iter();
-        let listed = values.flat_map(|value| value.as_bytes().split(|byte| *byte == b','));
-        let matches = listed.map(<[u8]>::trim_ascii).map(|listed| {
-            listed == b"*"
-                || listed == tag
-                || accepts_weak && listed.strip_prefix(b"W/") == Some(tag)
-        });
-        matches.reduce(|one, other| one || other)
-    };
-    if lists(header::IF_MATCH, false) == Some(false) {
-        return Selection::Changed;
-    }
-    if lists(header::IF_NONE_MATCH, true) == Some(true) {
-        return Selection::NotModified;
-    }
-    let is_current = headers.get(header::IF_RANGE).is_none_or(|known| known.as_bytes() == tag);
-    let applies = is_current && size > 0 && request.method() == Method::GET;
-    let asked = headers.get(header::RANGE).filter(|_| applies);
-    Selection::Send(range::read(asked.and_then(|asked| asked.to_str().ok()), size))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -270,30 +222,5 @@ mod tests {
         for bad in ["/../a", "/a/%2e%2E/b", "/./a", "/a%2Fb", "/%00", "/%ff", "/%4", "/%+1", "*"] {
             assert_eq!(decode(bad), None, "{bad}");
         }
-    }
-
-    #[test]
-    fn conditions_are_evaluated_in_order() {
-        let check = |method: Method, headers: &[(&str, &str)], expect: Selection| {
-            let request = Request::builder().method(method);
-            let request =
-                headers.iter().fold(request, |all, (name, value)| all.header(*name, *value));
-            assert_eq!(select(&request.body(()).unwrap(), b"\"a\"", 10), expect, "{headers:?}");
-        };
-        let (whole, part) = (Selection::Send(Range::Whole), Selection::Send(Range::Part(2, 10)));
-        let range = ("range", "bytes=2-");
-        check(Method::GET, &[range], part);
-        check(Method::HEAD, &[range], whole);
-        check(Method::GET, &[range, ("if-range", "\"a\"")], part);
-        check(Method::GET, &[range, ("if-range", "W/\"a\"")], whole);
-        check(Method::GET, &[range, ("if-range", "Tue, 01 Jan 2030 00:00:00 GMT")], whole);
-        check(Method::GET, &[range, ("if-none-match", "\"b\", W/\"a\"")], Selection::NotModified);
-        check(Method::HEAD, &[("if-none-match", "*")], Selection::NotModified);
-        check(Method::GET, &[("if-none-match", "\"b\""), ("if-match", "*")], whole);
-        check(
-            Method::GET,
-            &[("if-none-match", "\"a\""), ("if-match", "W/\"a\"")],
-            Selection::Changed,
-        );
     }
 }

@@ -135,9 +135,9 @@ fn songs(album: Id, items: Vec<Item>) -> Vec<Song> {
     let mut seen: HashMap<String, u32> = HashMap::new();
     for Item { track, details } in items {
         let (last_disc, last_number) = songs.last().map_or((1, 0), |last| (last.disc, last.number));
-        let place = details.as_ref().map_or(Place { disc: last_disc, ..Place::default() }, |tags| {
-            tags.place.normal()
-        });
+        let place = details
+            .as_ref()
+            .map_or(Place { disc: last_disc, ..Place::default() }, |tags| tags.place.normal());
         let next = if place.disc == last_disc { last_number.saturating_add(1) } else { 1 };
         let key = match &details {
             Some(tags) => format!("{} {} {} {}", place.disc, place.side, place.number, tags.file),
