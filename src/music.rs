@@ -4,11 +4,14 @@
 //! |---|---|
 //! | the library of all pages | [`library`] |
 //! | media types and file suffixes | `formats` |
+//! | an album as a page lists it, and the tags of its tracks | `album`, `details` |
 //! | finding text as people type it | `search` |
-//! | TRACK and ALBUM records | `page::rdata::track`, `page::rdata::album` |
+//! | TRACK, ALBUM and TAGS records | `page::rdata::track`, `page::rdata::album`, `page::rdata::tags` |
 //! | the server for players, playlists, the Subsonic API | `http::music` |
 //! | transfer and storage of the audio files | `content`, `store::content` |
 
+pub(crate) mod album;
+pub(crate) mod details;
 pub(crate) mod formats;
 pub mod library;
 pub(crate) mod search;

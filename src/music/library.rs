@@ -88,7 +88,7 @@ impl Shelf {
             shelf.albums.push(Collection::of(release));
             shelf.album_at.entry(release.id).or_insert(at);
             for (position, song) in release.songs.iter().enumerate() {
-                for key in [song.id, song.track.content] {
+                for key in [song.id, song.id_without_place(), song.track.content] {
                     shelf.song_at.entry(key).or_insert((at, position));
                 }
             }

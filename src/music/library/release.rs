@@ -49,7 +49,7 @@ pub(crate) struct Release {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Song {
     /// Made of the album's id and the place, so it stays when the file is replaced. A song that was listed without TAGS
-    /// records gets another id when it gains them.
+    /// records gets another id when it gains them, and [`Shelf::song`](super::Shelf::song) finds it by both.
     pub id: Id,
     /// The id of its [`Release`].
     pub album: Id,
@@ -122,6 +122,17 @@ impl Release {
     }
 }
 
+impl Song {
+    /// The id that the song has if it is listed without TAGS records.
+    pub(super) fn id_without_place(&self) -> Id {
+        song_id(self.album, &self.track.content.to_string(), 1)
+    }
+}
+
+fn song_id(album: Id, key: &str, occurrence: u32) -> Id {
+    Id::hash(&[album.as_bytes(), &occurrence.to_be_bytes(), key.as_bytes()])
+}
+
 /// The names in `several`, or else the one name in `text`.
 fn each(several: Option<&Vec<String>>, text: &str) -> Vec<String> {
     match several.filter(|names| !names.is_empty()) {
@@ -148,7 +159,7 @@ fn songs(album: Id, items: Vec<Item>) -> Vec<Song> {
         let on_side = if place.number == 0 { String::new() } else { place.number.to_string() };
         let details = details.unwrap_or_default();
         songs.push(Song {
-            id: Id::hash(&[album.as_bytes(), &repeats.to_be_bytes(), key.as_bytes()]),
+            id: song_id(album, &key, *repeats),
             album,
             artists: each(Some(&details.artists), &track.artist),
             genres: details.genres,
