@@ -1,4 +1,4 @@
-//! Agents: programs that act for people, their messages, and their tasks (A1 to A5).
+//! Agents: programs that act for people, their messages, and their tasks (A1 to A6).
 //!
 //! [`Agents`] has all that a node keeps of them: its own agents, other agents' cards, and messages on their way. It
 //! decides
@@ -21,6 +21,7 @@ pub mod asked;
 pub mod attachment;
 pub mod card;
 pub mod exchange;
+mod handover;
 pub mod holding;
 pub mod jobs;
 pub mod message;
@@ -68,6 +69,7 @@ pub struct Agents {
     // Not stored.
     /// Nodes that have not answered.
     retries: Retries,
+    handover: handover::Handover,
     relays: BTreeMap<PublicKey, Relay>,
     /// When a node that had no space for an agent's messages may get some again.
     pauses: BTreeMap<(PublicKey, PublicKey), u64>,
@@ -85,7 +87,20 @@ const DAY: u64 = 86_400;
 impl Agents {
     /// What has to be stored since the last call.
     pub fn take_changes(&mut self) -> Vec<Change> {
-        std::mem::take(&mut self.changes)
+        let mut changes = std::mem::take(&mut self.changes);
+        // Both ends of a task between two agents of this node refer to the same files.
+        changes.retain(|change| !matches!(change, Change::Forget(file) if self.needs(file)));
+        changes
+    }
+
+    /// Whether a task still needs a content as its input or result.
+    fn needs(&self, content: &Id) -> bool {
+        let of_asked = self.asked.values().flat_map(|it| it.input.iter().chain(&it.result));
+        let of_jobs = self.jobs.values().flat_map(|job| {
+            let input = Some(&job.order.input).filter(|_| !job.state.is_final());
+            input.into_iter().chain(&job.result)
+        });
+        of_asked.chain(of_jobs).filter_map(Attachment::content).any(|it| it.content == *content)
     }
 
     /// The agents of this node.

@@ -37,6 +37,26 @@ pub struct Task {
     pub only: Option<Recipient>,
 }
 
+/// The reason of a task that has reached its deadline.
+const LATE: &str = "no agent completed the task in time";
+
+impl Attempt {
+    /// How the attempt has ended, as a sentence.
+    fn outcome(&self) -> String {
+        let state = self.state.unwrap_or(TaskState::Failed);
+        let why = if self.words.is_empty() { String::new() } else { format!(": {}", self.words) };
+        format!("{} {state}{why}", self.to.name)
+    }
+}
+
+impl Asked {
+    /// Why the task has failed at its deadline, with the last reason that an agent gave.
+    fn why_late(&self) -> String {
+        let failed = self.attempts.iter().rfind(|past| past.state == Some(TaskState::Failed));
+        failed.map_or_else(|| LATE.to_owned(), |past| format!("{LATE}; {}", past.outcome()))
+    }
+}
+
 impl Agents {
     /// Keeps a new task, which [`Agents::advance`] gives to an agent.
     ///
@@ -95,12 +115,7 @@ impl Agents {
         let open = self.asked.values().filter(|asked| !asked.state.is_final());
         for asked in open.cloned().collect::<Vec<_>>() {
             if now >= asked.deadline {
-                self.end_asked(
-                    &asked,
-                    TaskState::Failed,
-                    "no agent completed the task in time",
-                    now,
-                );
+                self.end_asked(&asked, TaskState::Failed, &asked.why_late(), now);
                 continue;
             }
             let tried =
@@ -179,11 +194,7 @@ impl Agents {
         }
         let words = match asked.attempts.last() {
             None => format!("no agent listed in this node's pages offers `{}`", asked.capability),
-            Some(Attempt { to, words, state, .. }) => {
-                let state = state.unwrap_or(TaskState::Failed);
-                let why = if words.is_empty() { String::new() } else { format!(": {words}") };
-                format!("{} {state}{why}", to.name)
-            }
+            Some(last) => last.outcome(),
         };
         self.end_asked(asked, TaskState::Failed, &words, now);
     }
@@ -213,10 +224,17 @@ impl Agents {
         let Some(asked) = self.asked.values().find(is_its).cloned() else { return };
         let (id, state) = (asked.id, report.state);
         self.note_state(&id, &report.task, state, &report.words);
-        let Some(asked) = self.asked.get(&id).filter(|asked| !asked.state.is_final()).cloned()
-        else {
+        let Some(asked) = self.asked.get(&id).cloned() else { return };
+        // The reason may have waited at a host until after the deadline.
+        if asked.state == TaskState::Failed
+            && asked.words.starts_with(LATE)
+            && asked.words != asked.why_late()
+        {
+            return self.put_asked(Asked { words: asked.why_late(), ..Asked::clone(&asked) });
+        }
+        if asked.state.is_final() {
             return;
-        };
+        }
         match (state, report.result.first()) {
             (TaskState::Completed, Some(result)) => {
                 let is_here = matches!(result, Attachment::Inline(_));

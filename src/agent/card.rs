@@ -181,6 +181,22 @@ impl Card {
         now < self.body().until
     }
 
+    /// Whether the agent may still have its key. Earlier versions sign cards that expire after a week, two weeks before the
+    /// key is deleted.
+    pub(crate) fn is_usable(&self, now: u64) -> bool {
+        now < self.body().until.saturating_add(MESSAGE_LIFE.as_secs()) && !self.is_ahead(now)
+    }
+
+    /// Whether the agent has signed a newer card by now, unless its node is off.
+    pub(crate) fn is_old(&self, now: u64) -> bool {
+        !self.is_current(now) || now >= self.body().issued + MAIL_KEY_LIFE.as_secs()
+    }
+
+    /// Whether a node is the agent's own node, or keeps its messages.
+    pub(crate) fn names(&self, node: &PublicKey) -> bool {
+        self.body().nodes.iter().any(|place| place.key == *node)
+    }
+
     /// Whether it is dated too far ahead to count.
     pub(crate) fn is_ahead(&self, now: u64) -> bool {
         self.body().issued > now + MESSAGE_AHEAD_MAX.as_secs()

@@ -4,7 +4,7 @@ use std::{net::IpAddr, ops::Bound, sync::Arc};
 
 use super::{
     Agents,
-    card::{Card, NodeContact},
+    card::Card,
     exchange::{FetchOf, Messages, Request, Verdict},
     message::SealedMessage,
     rows::{Change, HeldMessage, KnownCard, Row, id_of, places},
@@ -59,7 +59,7 @@ impl Agents {
         own.or_else(|| self.cards.get(agent).map(|known| &known.card))
     }
 
-    /// Keeps the card of an agent that names this node, and from then on its messages.
+    /// Keeps the card of an agent that names this node, or whose page this node hosts, and from then on its messages.
     fn keep_card(
         &mut self,
         bytes: &[u8],
@@ -74,13 +74,14 @@ impl Agents {
             Err(refusal) => return Verdict::Refused(refusal.to_string()),
         };
         let (agent, body) = (card.agent(), card.body());
-        if card.is_ahead(now) || !card.is_current(now) {
+        let is_listed = is_listed(&agent);
+        if !card.is_usable(now) || !is_listed && !card.is_current(now) {
             return refused(
                 "the agent's card (its signed keys and addresses) is expired or dated in the future\n\
                  The sender's or the receiver's clock is wrong",
             );
         }
-        if !body.nodes.iter().any(|place: &NodeContact| place.key == *node) {
+        if !is_listed && !card.names(node) {
             return refused("the agent has not listed this node as one that stores its messages");
         }
         if self.own.contains_key(&agent) {
@@ -88,21 +89,23 @@ impl Agents {
                 "this node need not store messages for the agent: the agent runs on this node",
             );
         }
-        let known = self.cards.get(&agent);
-        if let Some(known) = known.filter(|known| known.is_kept) {
-            if known.card == card {
-                return Verdict::Taken;
-            }
-            if !known.card.is_ahead(now) && known.card.body().issued >= body.issued {
-                return refused(
+        let known = self.cards.get(&agent).cloned();
+        let newer = known
+            .as_ref()
+            .filter(|known| !known.card.is_ahead(now) && known.card.body().issued >= body.issued);
+        if let Some(known) = newer.filter(|known| known.is_kept) {
+            // Another node passes on the card that it has, to learn whether messages may follow (A6).
+            return match known.card == card || client.peer != card.home().key {
+                true => Verdict::Taken,
+                false => refused(
                     "this node already has a newer card (signed keys and addresses) of the agent",
-                );
-            }
+                ),
+            };
         }
-        let is_new = known.is_none_or(|known| !known.is_kept);
-        let is_listed = is_listed(&agent);
+        let card = newer.map_or(card, |known| known.card.clone());
+        let is_new = known.as_ref().is_none_or(|known| !known.is_kept);
         let source = Source::Address(client.address);
-        if is_new && !is_listed && !self.has_room_for_guest(source) {
+        if is_new && !is_listed && !self.has_room_for_guest(source, now) {
             return Verdict::Later;
         }
         if known.is_none() && !self.make_room_for_card(now) {
@@ -114,9 +117,9 @@ impl Agents {
     }
 
     /// Whether one more agent that no page here lists fits, from this address.
-    fn has_room_for_guest(&self, source: Source) -> bool {
+    fn has_room_for_guest(&self, source: Source, now: u64) -> bool {
         let octets = source.octets();
-        let guests = || self.cards.values().filter(|known| known.is_kept && !known.is_listed);
+        let guests = || self.cards.values().filter(|known| known.is_active_guest(now));
         guests().filter(|known| *known.source.0 == *octets).count() < CARDS_PER_ADDRESS_MAX
             && guests().count() < CARDS_MAX / 2
     }
@@ -129,7 +132,8 @@ impl Agents {
         let is_needed =
             |agent: &PublicKey| self.outgoing.values().any(|row| row.to.agent == agent.raw());
         let spare = self.cards.iter().filter(|(agent, known)| {
-            (!known.is_kept || !known.card.is_current(now)) && !is_needed(agent)
+            let is_hosted = known.is_kept && known.is_listed && known.card.is_current(now);
+            !is_hosted && !known.is_active_guest(now) && !is_needed(agent)
         });
         let oldest =
             spare.min_by_key(|(_, known)| known.card.body().issued).map(|(agent, _)| *agent);
@@ -160,7 +164,7 @@ impl Agents {
         self.put_card(new);
     }
 
-    fn put_card(&mut self, known: KnownCard) {
+    pub(super) fn put_card(&mut self, known: KnownCard) {
         let agent = known.card.agent();
         self.store(Row::Card, id_of(&agent), &known);
         self.cards.insert(agent, Arc::new(known));
@@ -174,7 +178,9 @@ impl Agents {
 
     /// Drops the cards to which no message can be sealed any longer, and that no agent renews.
     pub(super) fn expire_cards(&mut self, now: u64) {
-        let is_over = |known: &KnownCard| now >= known.card.body().until + MESSAGE_LIFE.as_secs();
+        let is_over = |known: &KnownCard| {
+            now >= known.card.body().until.saturating_add(MESSAGE_LIFE.as_secs())
+        };
         let over = self.cards.iter().filter(|(_, known)| is_over(known)).map(|(agent, _)| *agent);
         over.collect::<Vec<_>>().iter().for_each(|agent| self.drop_card(agent));
     }
@@ -268,6 +274,15 @@ impl Agents {
     /// How many messages for other nodes' agents wait here, and the slots that they use.
     pub fn held(&self) -> (usize, usize) {
         (self.held.len(), self.held_places)
+    }
+}
+
+impl KnownCard {
+    /// Whether messages are kept for an agent that no page here lists, and that has renewed its card recently. The card of
+    /// any other such agent is evicted when its place is needed.
+    fn is_active_guest(&self, now: u64) -> bool {
+        let renewal = self.card.body().issued + MAIL_KEY_LIFE.as_secs() + MESSAGE_LIFE.as_secs();
+        self.is_kept && !self.is_listed && now < renewal
     }
 }
 

@@ -4,6 +4,7 @@
 //! are never believed to have delivered it: the receiver's node is tried until the message expires.
 
 use std::{
+    cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
 };
@@ -14,6 +15,7 @@ use super::{
     Agents, OwnAgent,
     card::{Card, NodeContact},
     exchange::{FetchOf, Messages, Request, Verdict},
+    handover::keepers,
     message::{Body, Message, MessageRefusal, SealedMessage},
     rows::{AgentRefusal, Change, Outgoing, Recipient, Relay, Row, Sealed, places},
 };
@@ -41,16 +43,18 @@ pub struct Errand {
 }
 
 /// Requests for one round. A node gets one of each kind at most.
-struct Round<'a> {
-    node: &'a PublicKey,
+pub(super) struct Round<'a> {
+    pub(super) node: &'a PublicKey,
     busy: &'a [PublicKey],
-    now: u64,
+    pub(super) now: u64,
     errands: Vec<Errand>,
     /// Requests with messages, by node, and their bytes.
     deliveries: BTreeMap<PublicKey, (usize, usize)>,
     /// Nodes whose request has no space for another message.
     full: BTreeSet<PublicKey>,
     asked_for_cards: BTreeSet<(PublicKey, RawKey)>,
+    /// The hosts that are sent the card of another node's agent.
+    introduced: BTreeSet<(PublicKey, PublicKey)>,
 }
 
 impl Body {
@@ -170,25 +174,26 @@ impl Agents {
         now: u64,
     ) -> Vec<Errand> {
         self.expire(now);
-        let (errands, deliveries, full, asked_for_cards) = Default::default();
-        let mut round = Round { node, busy, now, errands, deliveries, full, asked_for_cards };
+        let (errands, deliveries, full, asked_for_cards, introduced) = Default::default();
+        let mut round =
+            Round { node, busy, now, errands, deliveries, full, asked_for_cards, introduced };
         let rows: Vec<Arc<Outgoing>> = self.outgoing.values().cloned().collect();
         for row in rows {
             self.deliver(&row, seal, &mut round);
         }
+        self.hand_on(&mut round);
         self.visit_relays(&mut round);
-        for errand in &round.errands {
-            self.retries.asked(&errand.host.key, PAUSES, now);
-        }
+        let asked: BTreeSet<PublicKey> = round.errands.iter().map(|it| it.host.key).collect();
+        asked.iter().for_each(|host| self.retries.asked(host, PAUSES, now));
         round.errands
     }
 
     /// Whether a node can get a request now.
-    fn is_free(&self, host: &PublicKey, round: &Round) -> bool {
+    pub(super) fn is_free(&self, host: &PublicKey, round: &Round) -> bool {
         host != round.node && !round.busy.contains(host) && self.retries.is_due(host, round.now)
     }
 
-    fn is_paused(&self, host: &PublicKey, agent: &PublicKey, now: u64) -> bool {
+    pub(super) fn is_paused(&self, host: &PublicKey, agent: &PublicKey, now: u64) -> bool {
         self.pauses.get(&(*host, *agent)).is_some_and(|until| now < *until)
     }
 
@@ -196,23 +201,34 @@ impl Agents {
     fn deliver(&mut self, row: &Outgoing, seal: &mut Seal, round: &mut Round) {
         let agent = PublicKey::admitted_before(row.to.agent);
         let card = self.cards.get(&agent).map(|known| known.card.clone());
-        let Some(card) =
-            card.filter(|card| card.is_current(round.now) && !card.is_ahead(round.now))
-        else {
+        let hosts = self.hosts_of(&row.to);
+        let Some(card) = card.filter(|card| card.is_usable(round.now)) else {
+            self.ask_for_card(&agent, &hosts, round);
             return self.ask_for_card(&agent, &row.to.hints, round);
         };
         let home = card.home().key;
         let is_away = self.retries.is_silent(&home) || self.is_paused(&home, &agent, round.now);
         if is_away {
             // It may have moved.
+            self.ask_for_card(&agent, &hosts, round);
             self.ask_for_card(&agent, &row.to.hints, round);
+        } else if card.is_old(round.now) && !self.card_pauses.contains_key(&(home, agent)) {
+            // The agent may have deleted the key of this card.
+            return self.ask_for_card(&agent, &card.body().nodes, round);
         }
-        let count = if is_away { CARD_NODES_MAX } else { 1 };
-        for place in card.body().nodes.iter().take(count) {
+        let mut places = vec![card.home()];
+        if is_away {
+            places.extend(&card.body().nodes[1..]);
+            places.extend(keepers(&hosts, &card).into_iter().filter(|it| !card.names(&it.key)));
+        }
+        for place in places {
             let host = &place.key;
             let is_here = host == round.node;
             let may_go = is_here || self.is_free(host, round) && !round.is_full(host);
             if !may_go || self.is_paused(host, &agent, round.now) || row.is_kept_by(host, &card) {
+                continue;
+            }
+            if !is_here && !self.introduce(place, &card, round) {
                 continue;
             }
             let Some(sealed) = self.sealed(&row.id, &card, seal, round.now) else { return };
@@ -293,7 +309,10 @@ impl Agents {
                 row.1.push(card.clone());
             }
         }
-        self.relays.retain(|key, _| named.contains_key(key));
+        for (key, (place, _)) in &named {
+            self.relays.entry(*key).or_default().named = Some((place.clone(), round.now));
+        }
+        self.visit_former_relays(&named, round);
         let is_waiting = self.is_waiting();
         for (key, (place, cards)) in named {
             if !self.is_free(&key, round) {
@@ -316,10 +335,36 @@ impl Agents {
             };
             if round.now >= relay.fetched + pause.as_secs() {
                 let agents = cards.iter().map(|card| card.agent().raw()).collect();
-                let done = relay.done.iter().take(MESSAGES_DONE_MAX).copied().collect();
-                relay.fetched = round.now;
-                let after = relay.after;
-                add(Request::Fetch(FetchOf { agents, done, after }));
+                add(relay.fetch(agents, round.now));
+            }
+        }
+    }
+
+    /// Fetches messages from the nodes that earlier cards named, for as long as a message can wait there.
+    fn visit_former_relays(
+        &mut self,
+        named: &BTreeMap<PublicKey, (NodeContact, Vec<Card>)>,
+        round: &mut Round,
+    ) {
+        let now = round.now;
+        self.relays.retain(|key, relay| {
+            let is_recent = |(_, at): &(NodeContact, u64)| now < at + MESSAGE_LIFE.as_secs();
+            named.contains_key(key)
+                || !relay.cards.is_empty() && relay.named.as_ref().is_some_and(is_recent)
+        });
+        let former = self.relays.iter().filter(|(key, _)| !named.contains_key(*key));
+        let mut former: Vec<(NodeContact, u64)> =
+            former.filter_map(|(_, relay)| relay.named.clone()).collect();
+        former.sort_unstable_by_key(|(_, at)| Reverse(*at));
+        for (host, _) in former.split_off(former.len().min(MAIL_FORMER_HOSTS_MAX)) {
+            self.relays.remove(&host.key);
+        }
+        for (host, _) in former {
+            let is_free = self.is_free(&host.key, round);
+            let Some(relay) = self.relays.get_mut(&host.key) else { continue };
+            if is_free && now >= relay.fetched + MAIL_FETCHED_FORMER.as_secs() {
+                let request = relay.fetch(relay.cards.keys().map(PublicKey::raw).collect(), now);
+                round.errands.push(Errand { host, request, rows: Vec::new() });
             }
         }
     }
@@ -341,8 +386,10 @@ impl Agents {
             Request::Card(card) => {
                 let verdict: Verdict = read(answer, &errand.request)?;
                 let Ok(card) = Card::admit(&card.0) else { return Ok(()) };
-                // A node that refuses it is asked again with the next card.
-                if verdict != Verdict::Later {
+                if !self.own.contains_key(&card.agent()) {
+                    self.note_introduced(host, &card, &verdict, now);
+                } else if verdict != Verdict::Later {
+                    // A node that refuses it is asked again with the next card.
                     let relay = self.relays.entry(host).or_default();
                     let is_kept = verdict == Verdict::Taken;
                     relay.cards.insert(card.agent(), (card.body().issued, is_kept));
@@ -382,7 +429,9 @@ impl Agents {
     }
 
     fn note_verdict(&mut self, id: &Id, host: &PublicKey, verdict: Verdict, now: u64) {
-        let Some(row) = self.outgoing.get(id).cloned() else { return };
+        let Some(row) = self.outgoing.get(id).cloned() else {
+            return self.note_passed(id, *host, &verdict, now);
+        };
         let agent = PublicKey::admitted_before(row.to.agent);
         let is_home = self.cards.get(&agent).is_some_and(|known| known.card.home().key == *host);
         match verdict {
@@ -392,6 +441,7 @@ impl Agents {
                 self.pauses.insert((*host, agent), now + MAIL_FULL_PAUSE.as_secs());
             }
             Verdict::Refused(why) => {
+                self.note_card_lost(*host, agent);
                 self.pauses.insert((*host, agent), now + MAIL_FULL_PAUSE.as_secs());
                 // With a newer card the agent may be able to read it.
                 let is_final = why != MessageRefusal::Sealed.to_string() || !row.refusal.is_empty();
@@ -484,9 +534,18 @@ fn read<T: Serialize + DeserializeOwned>(answer: &[u8], request: &Request) -> Re
     codec::decode(answer, request.answer_bytes_max()).map_err(|refusal| refusal.to_string())
 }
 
+impl Relay {
+    /// The request for the messages of these agents.
+    fn fetch(&mut self, agents: Vec<RawKey>, now: u64) -> Request {
+        self.fetched = now;
+        let done = self.done.iter().take(MESSAGES_DONE_MAX).copied().collect();
+        Request::Fetch(FetchOf { agents, done, after: self.after })
+    }
+}
+
 impl Round<'_> {
     /// Adds a message to the request for this node, while it fits.
-    fn add_message(&mut self, host: &NodeContact, id: Id, message: Rdata) {
+    pub(super) fn add_message(&mut self, host: &NodeContact, id: Id, message: Rdata) {
         let bytes = message.0.len() + 8;
         let Some((at, total)) = self.deliveries.get_mut(&host.key) else {
             self.deliveries.insert(host.key, (self.errands.len(), bytes));
@@ -505,7 +564,15 @@ impl Round<'_> {
         }
     }
 
-    fn is_full(&self, host: &PublicKey) -> bool {
+    /// Adds a request that passes a card on to this node, once.
+    pub(super) fn add_card(&mut self, host: &NodeContact, card: &Card) {
+        if self.introduced.insert((host.key, card.agent())) {
+            let request = Request::Card(Rdata(card.bytes().into()));
+            self.errands.push(Errand { host: host.clone(), request, rows: Vec::new() });
+        }
+    }
+
+    pub(super) fn is_full(&self, host: &PublicKey) -> bool {
         self.full.contains(host)
     }
 }

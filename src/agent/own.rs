@@ -12,7 +12,7 @@ use super::{
 use crate::{
     id::Id,
     key::{PublicKey, SecretKey},
-    limits::{CARD_NODES_MAX, MAIL_KEY_LIFE, MESSAGE_LIFE},
+    limits::{CARD_LIFE, CARD_NODES_MAX, MAIL_KEY_LIFE, MESSAGE_LIFE},
 };
 
 /// 32 random octets that keys are made of.
@@ -117,7 +117,13 @@ impl OwnAgent {
     ) -> Result<bool, CardRefusal> {
         let life = MAIL_KEY_LIFE.as_secs();
         let before = self.mail_keys.len();
-        self.mail_keys.retain(|key| now < key.since + life + MESSAGE_LIFE.as_secs());
+        // A key is in use until the next key replaces it, which takes longer while the node is off.
+        let mut replaced = u64::MAX;
+        self.mail_keys.retain(|key| {
+            let used_until = replaced.clamp(key.since + life, key.since + CARD_LIFE.as_secs());
+            replaced = key.since;
+            now < used_until + MESSAGE_LIFE.as_secs()
+        });
         // Keys dated in the future stay for the life of one key: it may be the present clock that is wrong.
         if self.mail_keys.first().is_some_and(|key| now >= key.since + life) {
             self.mail_keys.retain(|key| key.since <= now);
@@ -160,7 +166,7 @@ impl OwnAgent {
             agent: self.public(),
             mail_key: mail_key(&newest.seed.0),
             issued: last.map_or(now, |last| now.max(last.issued + 1)),
-            until: newest.since + MAIL_KEY_LIFE.as_secs(),
+            until: newest.since + CARD_LIFE.as_secs(),
             nodes,
             capabilities: self.capabilities.clone(),
         };

@@ -184,6 +184,8 @@ pub struct Relay {
     pub(super) after: Id,
     /// Whether the inbox had no space for some.
     pub(super) is_full: bool,
+    /// The node, and when a card last named it.
+    pub(super) named: Option<(NodeContact, u64)>,
 }
 
 impl Outgoing {

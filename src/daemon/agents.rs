@@ -19,7 +19,7 @@ use zeroize::Zeroizing;
 
 use crate::{
     agent::{
-        Attachment, NodeContact, TaskState,
+        Attachment, TaskState,
         asked::WantedResult,
         attachment::{Chunks, SealedContent},
         jobs::{Assignment, Outcome},
@@ -31,15 +31,17 @@ use crate::{
     mutex::lock,
     node::Node,
     os::{permissions, process},
-    page::{entry::Rdata, rdata::Track},
-    peers::{content::Progress, handle::PeersHandle},
+    page::entry::Rdata,
+    peers::handle::PeersHandle,
     store::content::Pin,
     system,
 };
 
 pub mod confine;
+mod fetch;
 
 use confine::{ERRORS, INPUT, OUTPUT};
+use fetch::{FetchError, fetch};
 
 /// The hidden command that runs a program within limits.
 pub const CONFINE: &str = "confine";
@@ -122,7 +124,8 @@ fn fetch_results(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<Busy>) {
                 let wanted = node.agent_host().with_agents(|agents| agents.wanted_results());
                 wanted.is_ok_and(|wanted| wanted.iter().any(|one| one.asked == asked))
             };
-            let fetched = match fetch(&node, &peers, &content, from.as_ref(), &is_wanted) {
+            let fetched = match fetch(&node, &peers, &content, from.as_ref(), u64::MAX, &is_wanted)
+            {
                 Ok(()) => Some(Ok(())),
                 Err(FetchError::Never(why)) => Some(Err(why)),
                 // The other node may be off. It is tried again.
@@ -143,75 +146,8 @@ fn fetch_results(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<Busy>) {
     }
 }
 
-/// Why content could not be fetched.
-#[derive(Debug)]
-enum FetchError {
-    /// A later attempt may succeed.
-    Now(String),
-    Never(String),
-}
-
-/// Fetches encrypted content from the node of the agent that named it, or from any other that has it.
-fn fetch(
-    node: &Node,
-    peers: &PeersHandle,
-    content: &SealedContent,
-    from: Option<&NodeContact>,
-    is_wanted: &dyn Fn() -> bool,
-) -> Result<(), FetchError> {
-    let store = node.library().store().map_err(|failure| FetchError::Now(failure.message))?;
-    if store.get(&content.content).is_some() {
-        return Ok(());
-    }
-    let peers = peers.get();
-    let peers = peers.ok_or_else(|| FetchError::Now("this node has no peers".to_owned()))?;
-    let track = Track {
-        title: "a file of a task".to_owned(),
-        artist: String::new(),
-        album: String::new(),
-        duration: 0,
-        content: content.content,
-        size: content.size,
-        media_type: "application/octet-stream".to_owned(),
-        created: 0,
-        root: content.root,
-    };
-    let transfer = peers.fetch_content(&track, Pin::Task);
-    let state = transfer.progress();
-    let (mut last, mut changed, mut reached) = (None, system::ticks(), None);
-    loop {
-        let (now, ticks) = (state.borrow().clone(), system::ticks());
-        let idle = Duration::from_millis(ticks - changed);
-        let stop = |why: &str| {
-            peers.cancel_content(&content.content);
-            Err(FetchError::Now(why.to_owned()))
-        };
-        match &now {
-            Progress::Done => return Ok(()),
-            Progress::Failed(why) => return Err(FetchError::Never(why.clone())),
-            _ if !is_wanted() => return stop("the task's file is no longer needed"),
-            Progress::Waiting(why) if idle > TASK_FILE_PATIENCE => return stop(why),
-            Progress::Fetching(_) if idle > TASK_FILE_PATIENCE => {
-                return stop("no peer is sending the task's file");
-            }
-            Progress::Waiting(_) if reached.is_none_or(|at| ticks > at + TASK_NODE_TRIED_EVERY) => {
-                reached = Some(ticks);
-                from.inspect(|place| peers.reach(place));
-            }
-            _ => {}
-        }
-        if last.as_ref() != Some(&now) {
-            changed = ticks;
-            last = Some(now);
-        }
-        system::pause(LOOK);
-    }
-}
-
 /// Interval at which a fetch or a program is looked at (choice).
 const LOOK: Duration = Duration::from_millis(100);
-/// Milliseconds between two attempts to connect to the node that has a file (choice).
-const TASK_NODE_TRIED_EVERY: u64 = 10_000;
 
 /// Works on a task, in a folder of its own that is removed afterwards.
 fn work(node: &Node, peers: &PeersHandle, assignment: &Assignment) -> Outcome {
@@ -270,7 +206,8 @@ fn work_in(
             let from = node
                 .agent_host()
                 .with_agents(|agents| agents.card_of(&giver).map(|card| card.home().clone()));
-            match fetch(node, peers, content, from.unwrap_or_default().as_ref(), &is_wanted) {
+            let from = from.unwrap_or_default();
+            match fetch(node, peers, content, from.as_ref(), job.order.deadline, &is_wanted) {
                 Ok(()) => decrypt(node, content, &input)?,
                 Err(FetchError::Now(why) | FetchError::Never(why)) => {
                     return failed(&format!("the input cannot be fetched: {why}"));

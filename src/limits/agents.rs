@@ -1,4 +1,4 @@
-//! Limits of agents: cards, messages, tasks, and what nodes keep of them (A1 to A5).
+//! Limits of agents: cards, messages, tasks, and what nodes keep of them (A1 to A6).
 
 use std::time::Duration;
 
@@ -20,6 +20,11 @@ pub const CARD_BYTES_MAX: usize = 8 * KIB;
 pub const MAIL_KEY_LIFE: Duration = Duration::from_secs(7 * 86_400);
 /// How long a message waits for its receiver: as a petition (G13). A key is deleted when no message to it can wait.
 pub const MESSAGE_LIFE: Duration = Duration::from_secs(14 * 86_400);
+/// How long a card stays usable while its agent's node is off, and cannot replace it (choice: longer than any absence
+/// after which people still expect their messages).
+pub(crate) const CARD_LIFE: Duration = Duration::from_secs(365 * 86_400);
+/// Hosts of its page that keep an agent's messages (choice: with the agent's node and one correspondent they fill a card).
+pub(crate) const MAIL_HOSTS_OF_PAGE: usize = 2;
 /// How far ahead of this clock a card or a message may be dated: one hour, as for attestations (T7).
 pub const MESSAGE_AHEAD_MAX: Duration = Duration::from_secs(3600);
 /// Bytes of the text of a message (choice: some pages).
@@ -57,6 +62,10 @@ pub const MAIL_FETCHED_EVERY_WAITING: Duration = Duration::from_secs(2);
 pub const MAIL_FETCHED_EVERY: Duration = Duration::from_secs(60);
 /// The same while the inbox has no room for some of them (choice: its owner has to read first).
 pub const MAIL_FETCHED_FULL: Duration = Duration::from_secs(600);
+/// The same at a node that only earlier cards name, and how many such nodes are remembered (choice: few senders still
+/// use them).
+pub(crate) const MAIL_FETCHED_FORMER: Duration = Duration::from_secs(600);
+pub(crate) const MAIL_FORMER_HOSTS_MAX: usize = 16;
 /// The longest time for an answer about messages (choice: the other node writes them to its disk).
 pub const MAIL_ANSWER_PATIENCE: Duration = Duration::from_secs(10);
 /// Nodes that are asked at a time (choice).

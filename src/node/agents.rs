@@ -1,4 +1,4 @@
-//! Keeps the agents of this node, and messages for others, on disk (A1 to A5).
+//! Keeps the agents of this node, and messages for others, on disk (A1 to A6).
 //!
 //! [`crate::agent`] decides. This module reads the files when agents are first needed, and stores every change before it
 //! counts. A node without agents has no files for them.
@@ -25,7 +25,7 @@ use crate::{
     governance::Governance,
     id::Id,
     key::PublicKey,
-    limits::CARDS_LOOKED_EVERY,
+    limits::{CARDS_LOOKED_EVERY, MAIL_HOSTS_OF_PAGE},
     mutex::lock,
     page::{name::Owner, rdata::AgentEntry},
     store::{Record, StoreError, mail::MailLog},
@@ -233,12 +233,28 @@ impl AgentHost<'_> {
             let page = pages.iter().find(|one| Some(one.page().id()) == page.copied());
             let hosts = page.map(|page| self.hosts_of(page)).unwrap_or_default();
             let others = hosts.into_iter().filter(|place| place.key != home.key);
-            [home.clone()].into_iter().chain(others).take(NODES_NAMED).collect()
+            [home.clone()].into_iter().chain(others).take(1 + MAIL_HOSTS_OF_PAGE).collect()
         };
         let (mut random, now) = (|| (self.node.env.random)(), self.node.now());
         let refreshed = self.with_agents(|agents| agents.refresh(&nodes, &mut random, now))?;
         self.room.refreshed.store(now, Ordering::Relaxed);
+        self.note_page_hosts()?;
         refreshed.map_err(Failure::refused)
+    }
+
+    /// Tells the agents which nodes now host the pages of the other agents that they know (A6).
+    fn note_page_hosts(&self) -> Result<(), Failure> {
+        let mut listed = self.node.library().listed_agents(|page| !page.page().is_demonstration());
+        let followed = self.with_agents(|agents| agents.followed())?;
+        listed.retain(|(.., entry)| followed.contains(&entry.agent));
+        let (mut of_page, mut hosts) = (BTreeMap::new(), BTreeMap::new());
+        for (page, _, entry) in listed {
+            let of_page = of_page.entry(page.page().id()).or_insert_with(|| self.hosts_of(&page));
+            hosts
+                .entry(entry.agent)
+                .or_insert_with(|| of_page.iter().take(HINTS_MAX).cloned().collect());
+        }
+        self.with_agents(|agents| agents.set_page_hosts(&self.node.key(), hosts))
     }
 
     /// The nodes that host a page, those with the most power first. The demonstration never leaves a machine.
@@ -333,8 +349,6 @@ impl AgentHost<'_> {
 
 /// Marks the removal of a row.
 const REMOVED: u8 = 0x80;
-/// Nodes in a card that come from the page; others keep the answers of agents to which it wrote (choice).
-const NODES_NAMED: usize = 3;
 /// Nodes that are asked for a card (choice).
 const HINTS_MAX: usize = 8;
 

@@ -22,6 +22,12 @@ impl Peers {
         let Some(shared) = self.shared.me.upgrade() else { return };
         self.shared.runtime.block_on(shared.reach_for_mail(place.key, place.beacon.clone()));
     }
+
+    /// As [`Peers::reach`], without waiting for the result.
+    pub(crate) fn dial_for_file(&self, place: &NodeContact) {
+        let Some(shared) = self.shared.me.upgrade() else { return };
+        self.shared.runtime.spawn(shared.reach_for_mail(place.key, place.beacon.clone()));
+    }
 }
 
 impl Shared {

@@ -48,6 +48,11 @@ impl PeersHandle {
         }
     }
 
+    /// Whether it is not known yet if this node has peers.
+    pub(crate) fn is_starting(&self) -> bool {
+        self.peers.get().is_none()
+    }
+
     /// The peers, once they have started.
     pub fn get(&self) -> Option<&Peers> {
         self.peers.get()?.as_deref()

@@ -1,4 +1,4 @@
-//! The files of agents: `agents` with their keys, and `mail` with messages and tasks (A1 to A5).
+//! The files of agents: `agents` with their keys, and `mail` with messages and tasks (A1 to A6).
 //!
 //! `mail` is a log like that of a page. Its last record with an id counts, and it is rewritten when most of it is out
 //! of date. The content of both files is opaque.

@@ -1,4 +1,4 @@
-//! Agents of several nodes, with nodes between them that are off, or that cheat (A1 to A5).
+//! Agents of several nodes, with nodes between them that are off, or that cheat (A1 to A6).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,6 +18,8 @@ use crate::{
     limits::*,
     page::{codec, entry::Rdata},
 };
+
+mod absence;
 
 const NOW: u64 = 1_800_000_000;
 
@@ -42,6 +44,8 @@ struct World {
     /// Messages that a cheat has seen.
     seen: BTreeMap<PublicKey, Vec<Rdata>>,
     offers: Vec<(String, Recipient)>,
+    /// Nodes that host no page with the agents.
+    strangers: BTreeSet<PublicKey>,
     now: u64,
     random: u64,
 }
@@ -57,8 +61,8 @@ fn place(n: u8) -> NodeContact {
 impl World {
     fn new(nodes: impl IntoIterator<Item = u8>) -> World {
         let nodes = nodes.into_iter().map(|n| (key(n), Agents::default())).collect();
-        let (off, cheats, seen, offers) = Default::default();
-        World { nodes, off, cheats, seen, offers, now: NOW, random: 0 }
+        let (off, cheats, seen, offers, strangers) = Default::default();
+        World { nodes, off, cheats, seen, offers, strangers, now: NOW, random: 0 }
     }
 
     fn random(&mut self) -> [u8; 32] {
@@ -172,7 +176,7 @@ impl World {
         }
         let agents = self.nodes.get_mut(host).unwrap();
         let request = Request::decode(&request.encode()).expect("it is one");
-        agents.serve(&request, client, host, &|_| true, now)
+        agents.serve(&request, client, host, &|_| !self.strangers.contains(host), now)
     }
 
     fn texts(&mut self, n: u8, agent: &PublicKey) -> Vec<String> {
