@@ -31,6 +31,18 @@ pub enum ContentRequest {
     Keep { page: PageSelector, copies: usize, bytes_max: u64 },
     /// How players sign in.
     Player,
+    /// Adds many files on this connection.
+    Import(ImportRequest),
+}
+
+/// A step of adding many files. The counts reveal that files were lost with an earlier connection.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum ImportRequest {
+    /// Bytes of a file. Files are numbered from 0. The last part is answered with the file's hashes, before the file is
+    /// on disk.
+    Part { file: u64, is_first: bool, is_last: bool, bytes: Rdata },
+    /// Returns when all files, of which there are so many, survive a crash.
+    Commit { files: u64 },
 }
 
 /// The answer to a request about content.

@@ -20,6 +20,7 @@ pub(crate) mod forget;
 mod gateway;
 mod grant;
 pub(crate) mod history;
+mod import;
 pub(crate) mod invitations;
 pub(crate) mod keys;
 pub(crate) mod lost_nodes;

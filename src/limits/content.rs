@@ -61,3 +61,9 @@ pub(crate) const CONTENT_TREE_SOURCES: usize = 4;
 pub(crate) const MUSIC_TAG_VALUES_MAX: usize = 32;
 /// Words of a search that are compared (choice: more than an artist and a title have, and each costs a pass over the library).
 pub(crate) const MUSIC_SEARCH_WORDS_MAX: usize = 32;
+/// Added files that are synced together (choice: four for each of the store's 256 folders, which are synced too).
+pub(crate) const CONTENT_BATCH_FILES_MAX: usize = 1024;
+/// Bytes of added files that are synced together (choice: a few seconds of an SD card).
+pub(crate) const CONTENT_BATCH_BYTES_MAX: u64 = 64 * MIB as u64;
+/// Syncs that a batch requests at the same time (choice: the length of a SATA disk's queue).
+pub(crate) const CONTENT_SYNCS_MAX: usize = 32;

@@ -5,7 +5,7 @@
 //! content/ab/abcd….tree   its size, the hashes of its pieces, and whether it is pinned
 //! content/ab/abcd….part   a content that is being fetched
 //! content/ab/abcd….have   its tree, and which pieces are there; beside a whole content: it may not be synced yet
-//! content/new-…           a file that is being added
+//! content/new-…           a file that is being added, or its tree
 //! ```
 //! The time of the tree's file is the last use: the least used content that is not pinned goes first when there is no room.
 
@@ -20,8 +20,10 @@ use std::{
 
 use sha2::{Digest, Sha256};
 
+mod batch;
 mod pinned;
 
+pub(crate) use batch::Batch;
 pub use pinned::{PinnedContent, pinned};
 
 use super::disk::sync_dir;
@@ -289,18 +291,10 @@ impl ContentStore {
     ///
     /// # Errors
     /// [`ContentError`].
-    pub fn finish(&self, mut incoming: Incoming, now: u64) -> Result<Digested, ContentError> {
-        let digested = std::mem::take(&mut incoming.digester).finish().ok_or(ContentError::Size)?;
-        let Digested { content, tree } = digested.clone();
-        if self.get(&content).is_none() {
-            self.make_room(tree.size())?;
-            let file = incoming.file.take();
-            file.map_or(Ok(()), |file| file.sync_data()).map_err(failed(&incoming.path))?;
-            self.settle(&incoming.path, &content, tree, Pin::Person, now)?;
-        } else {
-            self.pin(&content, Pin::Person)?;
-        }
-        Ok(digested)
+    pub fn finish(&self, incoming: Incoming, now: u64) -> Result<Digested, ContentError> {
+        let mut batch = Batch::default();
+        let digested = self.stage(&mut batch, incoming, now)?;
+        self.commit(&mut batch, now).map(|()| digested)
     }
 
     /// Moves a synced file to its place, behind its tree.
@@ -342,6 +336,9 @@ impl ContentStore {
     pub fn make_room(&self, wanted: u64) -> Result<Vec<Id>, ContentError> {
         let leaving = {
             let contents = self.lock();
+            if contents.bytes.saturating_add(wanted) <= contents.max {
+                return Ok(Vec::new());
+            }
             let loose = contents
                 .by_hash
                 .iter()

@@ -1,103 +1,120 @@
 //! Sends files to the node's content store.
 
-use std::{fs::File, io::Read, path::Path};
+use std::{io::Read, path::Path};
 
 use super::requests::{content, done};
 use crate::{
     client::{Client, ClientError, Result},
     content::tree::Digester,
-    control::content::{ContentAnswer, ContentRequest, Stored},
+    control::content::{ContentAnswer, ContentRequest, ImportRequest, Stored},
     limits::{CONTENT_BYTES_MAX, CONTENT_PIECE_BYTES},
+    os::file_system,
     page::entry::Rdata,
 };
 
 /// Bytes that are sent to the node in one request.
-const PART_BYTES: usize = 4 * CONTENT_PIECE_BYTES;
+const PART_BYTES: u64 = 4 * CONTENT_PIECE_BYTES as u64;
 
-/// Stores many files. They are on disk when [`Import::finish`] returns.
+/// Stores many files, over one connection. They are on disk when [`Import::finish`] returns.
 pub struct Import {
     dry_run: bool,
+    /// The files that have been sent.
+    files: u64,
 }
 
 impl Import {
     /// With `dry_run`, files are only hashed.
     pub fn new(dry_run: bool) -> Import {
-        Import { dry_run }
+        Import { dry_run, files: 0 }
     }
 
-    /// Stores a file, and reports the progress of a large one.
+    /// Stores a file, and reports the progress of a large file.
     pub fn file(&mut self, client: &mut Client, path: &Path) -> Result<Stored> {
-        store_file(client, path, self.dry_run)
+        let failed = |error: std::io::Error| ClientError::file("read", path, &error);
+        let mut file = file_system::open_without_blocking(path).map_err(failed)?;
+        let size = file.metadata().map_err(failed)?.len();
+        if size > CONTENT_BYTES_MAX {
+            let (path, most) = (path.display(), CONTENT_BYTES_MAX >> 30);
+            return Err(ClientError::refused(format!(
+                "{path} is too large\nThe limit for a track is {most} GiB"
+            )));
+        }
+        self.send(client, &mut file, size, path)
     }
 
     /// Stores bytes, such as a picture.
-    pub fn bytes(&mut self, client: &mut Client, bytes: &[u8]) -> Result<Stored> {
-        store(client, bytes, &mut |_| {}, bytes.len() as u64, self.dry_run)
+    pub fn bytes(&mut self, client: &mut Client, mut bytes: &[u8]) -> Result<Stored> {
+        let size = bytes.len() as u64;
+        self.send(client, &mut bytes, size, Path::new("a picture"))
     }
 
     /// Waits until all files are on disk.
-    pub fn finish(self, _client: &mut Client) -> Result<()> {
-        Ok(())
-    }
-}
-
-fn store_file(client: &mut Client, path: &Path, dry_run: bool) -> Result<Stored> {
-    let failed = |error: std::io::Error| ClientError::file("read", path, &error);
-    let file = File::open(path).map_err(failed)?;
-    let size = file.metadata().map_err(failed)?.len();
-    if size > CONTENT_BYTES_MAX {
-        let (path, most) = (path.display(), CONTENT_BYTES_MAX >> 30);
-        return Err(ClientError::refused(format!(
-            "{path} is too large\nThe limit for a track is {most} GiB"
-        )));
-    }
-    let mut progress = client.progress();
-    let label = if dry_run { "hashing" } else { "storing" };
-    store(client, file, &mut |done| progress.tell(label, done, size), size, dry_run)
-}
-
-/// Sends bytes to the node, or only hashes them.
-fn store(
-    client: &mut Client,
-    mut from: impl Read,
-    tell: &mut dyn FnMut(u64),
-    size: u64,
-    dry_run: bool,
-) -> Result<Stored> {
-    let mut digester = Digester::default();
-    if !dry_run {
-        done(client, ContentRequest::Add)?;
-    }
-    let mut at = 0;
-    loop {
-        let mut part = Vec::with_capacity(PART_BYTES.min(size as usize + 1));
-        let read = from.by_ref().take(PART_BYTES as u64).read_to_end(&mut part);
-        read.map_err(|error| {
-            ClientError::refused(format!("reading the music file failed after {at} bytes: {error}"))
-        })?;
-        if part.is_empty() {
-            break;
+    pub fn finish(self, client: &mut Client) -> Result<()> {
+        match self.files {
+            0 => Ok(()),
+            files => done(client, ContentRequest::Import(ImportRequest::Commit { files })),
         }
-        at += part.len() as u64;
-        match dry_run {
-            true => digester.update(&part),
-            false => done(client, ContentRequest::Part(Rdata(part.into())))?,
+    }
+
+    fn send(
+        &mut self,
+        client: &mut Client,
+        from: &mut dyn Read,
+        size: u64,
+        name: &Path,
+    ) -> Result<Stored> {
+        let (mut digester, mut progress, mut at) = (Digester::default(), client.progress(), 0);
+        loop {
+            let is_last = size - at <= PART_BYTES;
+            let length = (size - at).min(PART_BYTES);
+            let mut part = Vec::with_capacity(length as usize + 1);
+            // One more byte shows whether the file has grown.
+            let read = Read::take(&mut *from, length + u64::from(is_last)).read_to_end(&mut part);
+            if read.map_err(|error| ClientError::file("read", name, &error))? as u64 != length {
+                return Err(ClientError::refused(format!(
+                    "a file changed while it was read, so nothing was proposed: {}",
+                    name.display()
+                )));
+            }
+            if self.dry_run {
+                digester.update(&part);
+            } else if let Some(stored) = self.send_part(client, part, at == 0, is_last)? {
+                return Ok(stored);
+            }
+            if is_last {
+                break;
+            }
+            at += length;
+            progress.tell(if self.dry_run { "hashing" } else { "storing" }, at, size);
         }
-        tell(at);
-    }
-    if at != size {
-        return Err(ClientError::refused(format!(
-            "a file changed from {size} to {at} bytes while it was read. Nothing was proposed"
-        )));
-    }
-    if dry_run {
         let digested =
             digester.finish().ok_or_else(|| ClientError::refused("the file is empty"))?;
         let (size, root) = (digested.tree.size(), digested.tree.root());
-        return Ok(Stored { content: digested.content, size, root });
+        Ok(Stored { content: digested.content, size, root })
     }
-    match content(client, ContentRequest::Finish)? {
-        ContentAnswer::Stored(stored) => Ok(stored),
-        _ => Err(ClientError::UnexpectedResponse),
+
+    /// Returns the file's hashes after its last part.
+    fn send_part(
+        &mut self,
+        client: &mut Client,
+        part: Vec<u8>,
+        is_first: bool,
+        is_last: bool,
+    ) -> Result<Option<Stored>> {
+        let (file, bytes) = (self.files, Rdata(part.into()));
+        let request =
+            ContentRequest::Import(ImportRequest::Part { file, is_first, is_last, bytes });
+        match content(client, request) {
+            Ok(ContentAnswer::Stored(stored)) if is_last => {
+                self.files += 1;
+                Ok(Some(stored))
+            }
+            Ok(ContentAnswer::Done) if !is_last => Ok(None),
+            Ok(_) => Err(ClientError::UnexpectedResponse),
+            Err(error) if file == 0 && is_first => {
+                Err(client.explain_old_daemon(error, "did not store the music"))
+            }
+            Err(error) => Err(error),
+        }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::Api;
+use super::{Api, import::Importing};
 use crate::{
     content::replicas::Keep,
     control::{
@@ -21,20 +21,20 @@ use crate::{
     node::{Node, Progress},
     page::{entry::Rdata, rdata::Track},
     peers::{Peers, content::Progress as Fetching},
-    store::content::{Incoming, Pin},
+    store::content::Pin,
     system,
 };
 
 /// Interval at which the progress of a fetch is looked at (choice: a bar that moves).
 const LOOK: Duration = Duration::from_millis(100);
 
-/// Answers a request. `incoming` is the file that the client is adding.
+/// Answers a request. `importing` has the files that the client is adding.
 ///
 /// # Errors
 /// A [`Failure`] with a sentence for the user.
 pub fn handle(
     api: Api<'_>,
-    incoming: &mut Option<Incoming>,
+    importing: &mut Importing,
     request: ContentRequest,
     progress: Progress,
 ) -> Result<ContentAnswer, Failure> {
@@ -68,23 +68,24 @@ pub fn handle(
             })
         }
         ContentRequest::Add => {
-            *incoming = Some(store.add(node.nonce()).map_err(Failure::refused)?);
+            importing.incoming = Some(store.add(node.nonce()).map_err(Failure::refused)?);
             ContentAnswer::Done
         }
         ContentRequest::Part(bytes) => {
-            let file = incoming.as_mut().ok_or_else(no_file)?;
+            let file = importing.incoming.as_mut().ok_or_else(no_file)?;
             if let Err(error) = file.write(&bytes.0) {
-                *incoming = None;
+                importing.incoming = None;
                 return Err(Failure::refused(error));
             }
             ContentAnswer::Done
         }
         ContentRequest::Finish => {
-            let file = incoming.take().ok_or_else(no_file)?;
+            let file = importing.incoming.take().ok_or_else(no_file)?;
             let stored = store.finish(file, now).map_err(Failure::refused)?;
             let (size, root) = (stored.tree.size(), stored.tree.root());
             ContentAnswer::Stored(Stored { content: stored.content, size, root })
         }
+        ContentRequest::Import(request) => importing.handle(node, request)?,
         ContentRequest::Fetch { content, pin } => {
             let pin = if pin { Pin::Person } else { Pin::None };
             if let Some(held) = store.get(&content) {

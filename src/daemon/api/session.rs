@@ -42,7 +42,7 @@ use crate::{
     os::users,
     page::{entry::Rdata, name::Owner},
     peers::Peers,
-    store::{Cursor, content::Incoming},
+    store::Cursor,
 };
 
 /// A client's session, with a page that is being uploaded or read in parts.
@@ -53,8 +53,8 @@ pub struct NodeSession {
     reading: Option<Reading>,
     /// The rest of a snapshot that is being exported.
     exporting: Option<Records>,
-    /// A file that is being added.
-    incoming: Option<Incoming>,
+    /// Files that are being added.
+    importing: super::import::Importing,
     /// The user of the client, by number.
     user: u32,
     /// The pipe that the last request has opened.
@@ -223,7 +223,7 @@ impl Session for NodeSession {
             ),
             Request::Secret(request) => Answer::Secret(secrets::handle(api, request)?),
             Request::Content(request) => {
-                Answer::Content(content::handle(api, &mut self.incoming, request, progress)?)
+                Answer::Content(content::handle(api, &mut self.importing, request, progress)?)
             }
             Request::Agent(request) => Answer::Agent(agents::handle(&node, self.user, request)?),
             Request::Service(request) => {
@@ -260,14 +260,14 @@ pub(crate) fn choose(api: Api<'_>, page: &PageSelector, digits: &str) -> Result<
 
 impl NodeSession {
     pub fn new(node: Arc<Node>, daemon: Option<Arc<DaemonHandle>>) -> NodeSession {
-        let (reading, incoming, user) = (None, None, users::real_id());
+        let (reading, importing, user) = (None, Default::default(), users::real_id());
         NodeSession {
             node,
             daemon,
             staged: PageLog::default(),
             reading,
             exporting: None,
-            incoming,
+            importing,
             user,
             takeover: None,
         }
