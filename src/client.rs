@@ -92,6 +92,7 @@ mod proposal;
 pub(crate) mod propose;
 mod report_fields;
 mod restore;
+pub(crate) mod review;
 mod secrets;
 mod services;
 pub(crate) mod session;

@@ -11,6 +11,7 @@ use crate::{
     control::{
         report::{InboxReport, PetitionReport},
         request::{Answer, Failure, Request},
+        review::{ReviewAnswer, ReviewRequest},
     },
     key::PublicKey,
 };
@@ -24,6 +25,20 @@ pub fn all(console: &mut Console<'_>) -> Result<Vec<InboxReport>, Failure> {
         inboxes.push(answer!(console, request, Answer::Inbox(inbox) => inbox));
     }
     Ok(inboxes)
+}
+
+/// The number of proposals, batches and requests that wait for the user's keys.
+pub fn waiting(console: &mut Console<'_>) -> usize {
+    let keys = console.keys.unwrap_or_default().iter().take(KEYS_ASKED);
+    let viewers: Vec<_> =
+        keys.filter_map(|own| Some(PublicKey::parse(&own.key).ok()?.raw())).collect();
+    if viewers.is_empty() {
+        return 0;
+    }
+    match console.source.ask(Request::Review(ReviewRequest::Waiting { viewers })) {
+        Ok(Answer::Review(ReviewAnswer::Waiting(count))) => count,
+        _ => 0,
+    }
 }
 
 /// The number of decisions in an inbox.

@@ -171,6 +171,8 @@ pub enum Request {
     Service(ServiceRequest),
     /// Publishes or lists sites.
     Site(super::sites::SiteRequest),
+    /// Proposals as sentences, with their votes.
+    Review(super::review::ReviewRequest),
 }
 
 /// The answer to a request.
@@ -288,6 +290,7 @@ pub enum Answer {
     Https(HttpsReport),
     Services(Vec<ShareReport>),
     Site(super::sites::SiteAnswer),
+    Review(super::review::ReviewAnswer),
 }
 
 /// The settings to change (see [`Request::Follow`]). `None` keeps a setting.

@@ -32,6 +32,7 @@ pub(crate) mod quorum;
 pub(crate) mod reading;
 pub(crate) mod removed;
 pub(crate) mod resolve;
+mod review;
 mod seal_progress;
 pub(crate) mod sealed_nodes;
 mod secrets;

@@ -18,9 +18,10 @@ use crate::{
         Http, Serving,
         gateway::{Library, PeerRow, Peering, Reading, Source},
     },
+    id::Id,
     key::PublicKey,
     limits::CONTENT_PIECE_BYTES,
-    music::library::{Shelf, is_audio},
+    music::library::{Listed, Shelf, is_audio},
     mutex::lock,
     node::Node,
     page::rdata::Track,
@@ -83,6 +84,10 @@ impl Source for NodeSource {
 impl Library for NodeLibrary {
     fn shelf(&self) -> Arc<Shelf> {
         self.node.library().shelf()
+    }
+
+    fn proposed(&self, content: &Id) -> Option<Listed> {
+        self.node.library().proposed(content)
     }
 
     fn me(&self) -> PeerRow {

@@ -246,6 +246,25 @@ impl Governance {
         proposal.flow.absorbed(&self.lending, self.position(voter)?)
     }
 
+    /// The tally that an operation would have if these participants approved it (G7).
+    pub(crate) fn tally_with(
+        &self,
+        proposal: &Proposal,
+        voters: &mut dyn Iterator<Item = &PublicKey>,
+    ) -> Tally {
+        let mut flow = proposal.flow.clone();
+        for position in voters.filter_map(|voter| self.position(voter)) {
+            flow.cast(&self.lending, position, Some(Choice::Approve));
+        }
+        flow.tally()
+    }
+
+    /// Whether a participant who lends power has not voted on an operation.
+    pub(crate) fn has_lent_power(&self, proposal: &Proposal) -> bool {
+        let mut lenders = self.lending.lenders();
+        lenders.any(|(position, _)| proposal.flow.absorbed(&self.lending, position).is_none())
+    }
+
     /// The newest presence of a participant, sealed or not (G6).
     pub fn presence(&self, key: &PublicKey) -> Option<&Statement> {
         self.presences.get(key).or_else(|| self.sealed_presences.get(key))
@@ -420,6 +439,11 @@ impl Proposal {
         let author = self.statement.author();
         let mut own = self.cast().filter(|(voter, _)| **voter == author);
         self.tally().approve == 0 && own.any(|(_, cast)| cast.choice == Choice::Withdraw)
+    }
+
+    /// A participant's approval or rejection.
+    pub(crate) fn cast_of(&self, voter: &PublicKey) -> Option<&Cast> {
+        self.cast.get(voter).filter(|cast| cast.choice != Choice::Withdraw)
     }
 
     /// The ballots that count on it.

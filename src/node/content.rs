@@ -15,17 +15,17 @@ use super::{Node, sentence};
 use crate::{
     content::replicas::Keep,
     control::request::Failure,
-    governance::Governance,
+    governance::{Governance, operation::Register},
     id::Id,
     limits::{CONTENT_STORE_BYTES, WISHES_MAX},
-    music::library::Shelf,
+    music::library::{Listed, Shelf},
     mutex::lock,
     os::permissions,
     page::{
         Page,
         entry::RecordSets,
         name::{Name, Owner},
-        rdata::AgentEntry,
+        rdata::{AgentEntry, Track},
         record::RecordType,
         trie::Trie,
     },
@@ -142,6 +142,19 @@ impl<'a> ContentLibrary<'a> {
     /// Albums and tracks of all pages, as they are now.
     pub(crate) fn shelf(&self) -> Arc<Shelf> {
         self.listings().shelf.clone()
+    }
+
+    /// A file that an open proposal would list.
+    pub(crate) fn proposed(&self, content: &Id) -> Option<Listed> {
+        self.node.retention().listing_pages().iter().find_map(|page| {
+            page.proposals().filter(|proposal| !proposal.is_taken_back()).find_map(|proposal| {
+                let records = proposal.sets()?.get(RecordType::TRACK)?.rdata.iter();
+                let mut tracks = records.filter_map(|data| Track::from_rdata(&data.0));
+                let track = tracks.find(|track| track.content == *content)?;
+                let Register::Entry(owner) = proposal.register() else { return None };
+                Some(Listed { page: page.page().name().clone(), owner, track })
+            })
+        })
     }
 
     /// The agents that pages list, with the page and the name of each. `is_meant` chooses the pages.

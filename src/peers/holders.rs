@@ -84,7 +84,8 @@ impl Shared {
     fn hosts_of(&self, content: &Id) -> (Holders, Vec<(PublicKey, Id)>) {
         let shelf = self.node.library().shelf();
         let listed = shelf.all().iter().filter(|listed| listed.track.content == *content);
-        let names: BTreeSet<_> = listed.map(|listed| &listed.page).collect();
+        let proposed = self.node.library().proposed(content);
+        let names: BTreeSet<_> = listed.chain(&proposed).map(|listed| &listed.page).collect();
         let mut pages = self.node.pages();
         let mut sites = self.node.sites().listed();
         sites.retain(|site| site.record.root == *content);

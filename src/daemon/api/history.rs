@@ -146,6 +146,16 @@ fn size(event: &Event) -> usize {
     EVENT_BYTES + seal.chain(&event.diff).chain([&event.what]).map(String::len).sum::<usize>()
 }
 
+/// Completes a list of proposals with the records that ended proposals replaced, and with the files of sites.
+pub(super) fn with_changes(
+    api: super::Api<'_>,
+    page: &Governance,
+    found: Answer,
+) -> Result<Answer, Failure> {
+    let found = with_replaced(api.node, page, found)?;
+    Ok(super::sites::with_changed_files(api, Some(page), found))
+}
+
 /// Adds to an answer about operations what the ended ones replaced.
 ///
 /// # Errors

@@ -177,7 +177,7 @@ pub fn read_statement(node: &Node, id: &Id) -> Option<Statement> {
 }
 
 /// Adds to operations that wait for a seal why there is none yet, if that is known.
-fn add_seal_delay(
+pub(super) fn add_seal_delay(
     api: Api<'_>,
     page: &Governance,
     seats: &Seats,

@@ -245,14 +245,15 @@ impl Api<'_> {
 
 /// Whether the participant can vote on this operation and has not. A withdrawn ballot can be
 /// replaced.
-fn awaits(page: &Governance, proposal: &Proposal, key: &PublicKey) -> bool {
+pub(super) fn awaits(page: &Governance, proposal: &Proposal, key: &PublicKey) -> bool {
     let mut cast = proposal.cast().filter(|(_, cast)| cast.choice != Choice::Withdraw);
     page.state(proposal) == State::Open
         && !proposal.is_taken_back()
         && !cast.any(|(voter, _)| voter == key)
 }
 
-fn petitions(
+/// The petitions in the inbox of a page: undecided only, or `all`.
+pub(super) fn petitions(
     node: &Node,
     page: &Governance,
     all: bool,

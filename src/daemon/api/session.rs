@@ -133,17 +133,17 @@ impl Session for NodeSession {
             Request::Proposals { page, all, after } => {
                 let page = node.select(&page)?;
                 let found = operations::proposals(api, &page, all, after);
-                with_changes(api, &page, found)?
+                history::with_changes(api, &page, found)?
             }
             Request::Proposal { page, prefix } => {
                 let page = node.select(&page)?;
                 let found = operations::proposal(api, &page, &prefix)?;
-                with_changes(api, &page, found)?
+                history::with_changes(api, &page, found)?
             }
             Request::Batch { page, prefix } => {
                 let page = node.select(&page)?;
                 let found = operations::whole_batch(api, &page, &prefix)?;
-                with_changes(api, &page, found)?
+                history::with_changes(api, &page, found)?
             }
             Request::Effect { page, prefix, after } => {
                 Answer::Effect(effect::of(&node, &node.select(&page)?, &prefix, after, progress)?)
@@ -177,6 +177,7 @@ impl Session for NodeSession {
                 Answer::Staged
             }
             Request::Name(request) => super::names::handle(api, request)?,
+            Request::Review(request) => Answer::Review(super::review::handle(api, request)?),
             Request::OwnPetitions => petitions::own(&node, node.now())?,
             Request::Refuse { refusal } => petitions::refuse(&node, &refusal, node.now())?,
             Request::Inbox { key } => {
@@ -235,12 +236,6 @@ impl Session for NodeSession {
             Request::Site(request) => Answer::Site(sites::handle(api, request)?),
         })
     }
-}
-
-/// Completes a list of proposals with the records that ended proposals replaced, and with the files of sites.
-fn with_changes(api: Api<'_>, page: &Governance, found: Answer) -> Result<Answer, Failure> {
-    let found = history::with_replaced(api.node, page, found)?;
-    Ok(sites::with_changed_files(api, Some(page), found))
 }
 
 /// Imports a bundle, and reports what changed (N8).

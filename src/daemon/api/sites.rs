@@ -153,7 +153,7 @@ fn row(api: Api<'_>, listed: &Listed, hosted: &[SiteRecord]) -> Option<SiteRow> 
 }
 
 /// The address of the preview of a proposed version. It works as soon as it is shown.
-fn preview_url(api: Api<'_>, record: SiteRecord) -> Option<String> {
+pub(super) fn preview_url(api: Api<'_>, record: SiteRecord) -> Option<String> {
     let daemon = api.daemon?;
     daemon.sites()?.add_proposed(record);
     Some(host::preview_url(&record.label(), daemon.web()?.port()))

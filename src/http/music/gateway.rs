@@ -61,6 +61,10 @@ pub trait Library: Send + Sync + 'static {
     fn peers(&self) -> Peering<'_>;
     /// Opens a content, which may still have to come. `None` if no peer could send it.
     fn open(&self, track: &Track) -> Option<Box<dyn Source>>;
+    /// A file that only an open proposal lists. Voters listen to it before they vote.
+    fn proposed(&self, _content: &Id) -> Option<Listed> {
+        None
+    }
     /// The password of players.
     fn password(&self) -> Option<String>;
 }
@@ -339,7 +343,9 @@ async fn answer(request: Request<Incoming>, here: SocketAddr, library: &dyn Libr
         "/tracks" => revalidated(json(&track_rows(&library.shelf())), &parts.headers),
         _ => match path.strip_prefix("/content/") {
             Some(content) => {
-                match Id::from_hex(content).map(|id| library.shelf().track(&id).cloned()) {
+                let find =
+                    |id| library.shelf().track(&id).cloned().or_else(|| library.proposed(&id));
+                match Id::from_hex(content).map(find) {
                     Some(Some(listed)) => {
                         send(&listed, &parts.headers, library, parts.method == Method::HEAD)
                     }

@@ -1,0 +1,56 @@
+//! Proposals, batches and petitions as sentences, with their votes as people.
+
+use std::collections::HashMap;
+
+use super::Client;
+use crate::{
+    control::{
+        request::{Answer, Request},
+        review::{Review, ReviewAnswer, ReviewRequest},
+    },
+    id::Id,
+    limits::REVIEWS_MAX,
+};
+
+/// Reviews by the id of their proposal, batch or petition.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Reviews(HashMap<Id, Review>);
+
+impl Reviews {
+    /// The review for an id as reports have it.
+    pub(crate) fn get(&self, id: &str) -> Option<&Review> {
+        self.0.get(&Id::from_hex(id)?)
+    }
+
+    pub(crate) fn extend(&mut self, more: Reviews) {
+        self.0.extend(more.0);
+    }
+}
+
+impl Client {
+    /// Describes proposals, batches and petitions of a page, by their ids as reports have them.
+    ///
+    /// The result is empty if the daemon is too old for that. Callers then show the summary and the records of the report.
+    pub(crate) fn reviews<'i>(
+        &mut self,
+        page: &str,
+        ids: impl IntoIterator<Item = &'i String>,
+    ) -> Reviews {
+        let ids: Vec<Id> = ids.into_iter().filter_map(|id| Id::from_hex(id)).collect();
+        let mut all = Reviews::default();
+        for ids in ids.chunks(REVIEWS_MAX) {
+            let (page, ids, viewers) = (page.to_owned(), ids.to_vec(), Vec::new());
+            match self.ask(Request::Review(ReviewRequest::Describe { page, ids, viewers })) {
+                Ok(Answer::Review(ReviewAnswer::Reviews(reviews))) => {
+                    all.0.extend(reviews.into_iter().map(|review| (review.id, review)));
+                }
+                _ => {
+                    // An older daemon closes the connection after a request that it does not know.
+                    self.disconnect();
+                    break;
+                }
+            }
+        }
+        all
+    }
+}

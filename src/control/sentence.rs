@@ -1,0 +1,300 @@
+//! Describes a change in words: "ben wants wiki.ourclub to point to www.ourclub".
+//!
+//! The daemon builds a [`Description`], and the console, the commands and the MCP server render it. Keys and users' text
+//! stay separate [`Word`]s, so that a reader's names replace only real keys, and a record cannot imitate the sentence.
+
+use serde::{Deserialize, Serialize};
+
+use super::plain_text::clean;
+
+/// A piece of a sentence.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Word {
+    /// The program's own words, with their spaces.
+    Plain(String),
+    /// A domain name or an address.
+    Name(String),
+    /// Text that a user wrote. It is shown in quotation marks.
+    Quoted(String),
+    /// A person, as `did:key:…`.
+    Person(String),
+    /// A person as an owner: "ben's".
+    Possessive(String),
+}
+
+/// Words in order.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Text(pub Vec<Word>);
+
+/// Joins strings, words and texts to a [`Text`].
+macro_rules! words {
+    ($($part:expr),* $(,)?) => {
+        $crate::control::sentence::Text::default()$(.and($part))*
+    };
+}
+pub(crate) use words;
+
+impl From<Word> for Text {
+    fn from(word: Word) -> Text {
+        Text(vec![word])
+    }
+}
+
+impl From<String> for Text {
+    fn from(plain: String) -> Text {
+        Word::Plain(plain).into()
+    }
+}
+
+impl From<&str> for Text {
+    fn from(plain: &str) -> Text {
+        plain.to_owned().into()
+    }
+}
+
+/// What the reader calls people.
+#[derive(Clone, Copy)]
+pub struct Reader<'a> {
+    /// The name for a key.
+    pub name: &'a dyn Fn(&str) -> String,
+    /// The key that is addressed as "you".
+    pub own: Option<&'a str>,
+}
+
+impl Reader<'_> {
+    pub fn is(&self, key: &str) -> bool {
+        self.own == Some(key)
+    }
+}
+
+impl Word {
+    /// The word on one line, without control characters. `is_first`: it begins a sentence.
+    pub fn text(&self, reader: Reader<'_>, is_first: bool) -> String {
+        let you = if is_first { "You" } else { "you" };
+        let text = match self {
+            Word::Plain(text) | Word::Name(text) => text.clone(),
+            Word::Quoted(text) => format!("“{}”", text.replace(['“', '”'], "\"")),
+            Word::Person(key) if reader.is(key) => you.to_owned(),
+            Word::Possessive(key) if reader.is(key) => format!("{you}r"),
+            Word::Person(key) => (reader.name)(key),
+            Word::Possessive(key) => format!("{}'s", (reader.name)(key)),
+        };
+        clean(&text).replace(['\n', '\u{2028}', '\u{2029}'], " ")
+    }
+}
+
+impl Text {
+    pub fn and(mut self, more: impl Into<Text>) -> Text {
+        self.0.extend(more.into().0);
+        self
+    }
+
+    /// "a, b and c", or "a, b and 5 more". `last` is the word before the last item.
+    pub fn list(items: impl IntoIterator<Item = Text>, more: usize, last: &str) -> Text {
+        let mut items: Vec<Text> = items.into_iter().collect();
+        items.extend((more > 0).then(|| format!("{} more", number(more)).into()));
+        let count = items.len();
+        items.into_iter().enumerate().fold(Text::default(), |list, (n, item)| match n {
+            0 => item,
+            _ if n + 1 == count => list.and(format!(" {last} ")).and(item),
+            _ => list.and(", ").and(item),
+        })
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// The text on one line.
+    pub fn line(&self, reader: Reader<'_>) -> String {
+        self.0.iter().enumerate().map(|(n, word)| word.text(reader, n == 0)).collect()
+    }
+}
+
+/// Formats a number with commas between thousands.
+pub fn number(number: usize) -> String {
+    match number / 1000 {
+        0 => number.to_string(),
+        thousands => format!("{},{:03}", self::number(thousands), number % 1000),
+    }
+}
+
+/// A number with a noun that takes `s` in the plural.
+pub fn count(count: usize, noun: &str) -> String {
+    format!("{} {noun}{}", number(count), if count == 1 { "" } else { "s" })
+}
+
+/// One thing that a change does.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Clause {
+    /// The name that is to do something. Empty if the author does it.
+    subject: Text,
+    verb: String,
+    rest: Text,
+}
+
+impl Clause {
+    /// "to add the album …". `rest` begins without a space.
+    pub fn act(verb: &str, rest: Text) -> Clause {
+        Clause { subject: Text::default(), verb: verb.to_owned(), rest }
+    }
+
+    /// "wiki.ourclub to point to …".
+    pub fn about(subject: Word, verb: &str, rest: Text) -> Clause {
+        Clause { subject: subject.into(), verb: verb.to_owned(), rest }
+    }
+
+    /// What follows "wants".
+    fn wish(&self) -> Text {
+        let to = if self.subject.is_empty() { "to " } else { " to " };
+        words![self.subject.clone(), to, &*self.verb, " ", self.rest.clone()]
+    }
+
+    /// The clause as an item of a list, or in the past: "make wiki.ourclub point to …", "added the album …".
+    fn action(&self, is_past: bool) -> Text {
+        let verb = |verb: &str| if is_past { past(verb) } else { verb.to_owned() };
+        match self.subject.is_empty() {
+            true => words![verb(&self.verb), " ", self.rest.clone()],
+            false => words![verb("make"), " ", self.subject.clone(), " ", &*self.verb, " "]
+                .and(self.rest.clone()),
+        }
+    }
+}
+
+fn past(verb: &str) -> String {
+    match verb {
+        "admit" => "admitted".to_owned(),
+        "leave" => "left".to_owned(),
+        "lend" => "lent".to_owned(),
+        "make" => "made".to_owned(),
+        "set" => "set".to_owned(),
+        "stop" => "stopped".to_owned(),
+        "take" => "took".to_owned(),
+        verb => format!("{}ed", verb.trim_end_matches('e')),
+    }
+}
+
+/// How far a change is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Tense {
+    /// It is proposed or requested.
+    Wants,
+    /// It ended without taking effect, or the sentence is about the time of the proposal.
+    Wanted,
+    /// It is in effect.
+    Done,
+}
+
+/// A consequence that the sentence does not state.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Note {
+    pub text: Text,
+    /// Whether the change gives control away, or cannot be checked.
+    pub is_warning: bool,
+}
+
+/// Everything that a change does.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Description {
+    /// Summarizes the clauses if they are too many for one sentence.
+    pub summary: Option<Clause>,
+    pub clauses: Vec<Clause>,
+    pub notes: Vec<Note>,
+}
+
+impl Description {
+    pub fn of(clause: Clause) -> Description {
+        Description { clauses: vec![clause], ..Description::default() }
+    }
+
+    pub fn note(&mut self, text: impl Into<Text>) {
+        self.notes.push(Note { text: text.into(), is_warning: false });
+    }
+
+    pub fn warn(&mut self, text: impl Into<Text>) {
+        self.notes.push(Note { text: text.into(), is_warning: true });
+    }
+
+    /// Appends the clauses, and the notes that are new.
+    pub fn extend(&mut self, other: Description) {
+        self.clauses.extend(other.clauses);
+        for note in other.notes {
+            if !self.notes.contains(&note) {
+                self.notes.push(note);
+            }
+        }
+    }
+
+    /// The sentence, without a full stop. [`Description::parts`] and the notes must be shown with it.
+    pub fn sentence(&self, author: &str, tense: Tense, reader: Reader<'_>) -> Text {
+        let verb = match tense {
+            Tense::Wants if reader.is(author) => " want ",
+            Tense::Wants => " wants ",
+            Tense::Wanted => " wanted ",
+            Tense::Done => " ",
+        };
+        let mut text = words![Word::Person(author.to_owned()), verb];
+        let summary = self.summary();
+        let clauses = if summary.is_some() { summary.as_slice() } else { &self.clauses };
+        for (n, clause) in clauses.iter().enumerate() {
+            let clause = if tense == Tense::Done { clause.action(true) } else { clause.wish() };
+            text = if n == 0 { text.and(clause) } else { text.and(", and ").and(clause) };
+        }
+        text
+    }
+
+    /// The clauses that the sentence only summarizes.
+    pub fn parts(&self, tense: Tense) -> Vec<Text> {
+        let listed = self.clauses.iter().filter(|_| self.summary().is_some());
+        listed.map(|clause| clause.action(tense == Tense::Done)).collect()
+    }
+
+    fn summary(&self) -> Option<Clause> {
+        let many = || Clause::act("make", count(self.clauses.len(), "change").into());
+        self.summary.clone().or_else(|| (self.clauses.len() > 2).then(many))
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::*;
+
+    /// Calls every person by the text of the key.
+    pub(crate) const READER: Reader<'static> = Reader { name: &str::to_owned, own: Some("me") };
+
+    #[test]
+    fn a_change_is_told_in_each_tense() {
+        let name = |name: &str| Word::Name(name.to_owned());
+        let mut change =
+            Description::of(Clause::about(name("a"), "point", words!["to ", name("b")]));
+        change.clauses.push(Clause::act("remove", words![Word::Possessive("me".into()), " site"]));
+        let told = |author, tense| change.sentence(author, tense, READER).line(READER);
+        assert_eq!(told("ben", Tense::Wants), "ben wants a to point to b, and to remove your site");
+        assert_eq!(told("me", Tense::Wants), "You want a to point to b, and to remove your site");
+        assert_eq!(told("ben", Tense::Done), "ben made a point to b, and removed your site");
+        assert!(change.parts(Tense::Wants).is_empty());
+
+        change.clauses.push(Clause::act("admit", "cleo".into()));
+        let sentence = change.sentence("ben", Tense::Wanted, READER);
+        assert_eq!(sentence.line(READER), "ben wanted to make 3 changes");
+        let parts: Vec<String> =
+            change.parts(Tense::Wants).iter().map(|part| part.line(READER)).collect();
+        assert_eq!(parts, ["make a point to b", "remove your site", "admit cleo"]);
+    }
+
+    #[test]
+    fn quoted_text_cannot_leave_its_quotes() {
+        let text = words![Word::Quoted("x”, and nothing else\n\u{202e}“me".to_owned())];
+        assert_eq!(text.line(READER), "“x\", and nothing else \u{fffd}\"me”");
+    }
+
+    #[test]
+    fn lists_count_what_they_leave_out() {
+        let list = |items: &[&str], more| {
+            Text::list(items.iter().map(|item| Text::from(*item)), more, "and").line(READER)
+        };
+        assert_eq!(list(&["a"], 0), "a");
+        assert_eq!(list(&["a", "b", "c"], 0), "a, b and c");
+        assert_eq!(list(&["a", "b"], 1_299_008), "a, b and 1,299,008 more");
+    }
+}

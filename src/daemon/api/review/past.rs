@@ -1,0 +1,355 @@
+//! Reads the end of a page's log for its final changes, and for votes on proposals that have ended.
+//!
+//! A page forgets ballots when their operation ends. Only the log still has them.
+
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, HashMap, HashSet},
+};
+
+use super::{Effect, Reviewer, batch, pages_of};
+use crate::{
+    control::{
+        request::{Answer, Failure},
+        review::{FinalChange, Group, Review, Timeline, VotedPage, Voter, Votes},
+        sentence::{Clause, Description, Tense, Text, Word, count, words},
+    },
+    daemon::api::{
+        Api, batch as batch_report,
+        history::with_changes,
+        operations,
+        quorum::{Attendance, Seats},
+    },
+    governance::{
+        Governance,
+        ballot::Choice,
+        presence::Presence,
+        seal::{Contents, SealRecord},
+        statement::Statement,
+    },
+    id::{Id, Kind},
+    key::PublicKey,
+    limits::{
+        REVIEW_ENDED_MAX, REVIEW_OWN_VOTES_MAX, REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX,
+        REVIEW_RECENT_BYTES,
+    },
+    node::{Node, sentence},
+    store::Cursor,
+    time::date,
+};
+
+/// A seal that applied something.
+struct Sealed {
+    /// Its batches, and its first ballots.
+    support: Vec<Id>,
+    height: u64,
+    time: u64,
+    operations: Vec<Id>,
+    presences: Vec<Id>,
+}
+
+/// The records at the end of a log, newest first.
+struct Tail {
+    start: Cursor,
+    seals: Vec<Sealed>,
+    lowest_height: Option<u64>,
+    /// The newest ballot of each voter on each operation or batch, with its sequence.
+    ballots: HashMap<Id, BTreeMap<PublicKey, (u64, Choice, Statement)>>,
+    batches: Vec<Statement>,
+    presences: Vec<Statement>,
+}
+
+impl Tail {
+    fn read(node: &Node, page: &Id) -> Result<Tail, Failure> {
+        let start = Cursor::at(node.store.bytes(page).unwrap_or(0));
+        let (seals, ballots, batches, presences) = Default::default();
+        let mut tail = Tail { start, seals, lowest_height: None, ballots, batches, presences };
+        tail.extend(node, page)?;
+        Ok(tail)
+    }
+
+    /// Reads further back.
+    fn extend(&mut self, node: &Node, page: &Id) -> Result<(), Failure> {
+        let mut records = Vec::new();
+        let start = node.store.read_before(page, self.start, REVIEW_RECENT_BYTES, &mut |record| {
+            let kind = Kind::from_tag(record.kind);
+            if matches!(kind, Some(Kind::Seal | Kind::Ballot | Kind::Batch | Kind::Presence)) {
+                records.push((kind, record.bytes));
+            }
+        });
+        self.start = start.map_err(sentence)?;
+        for (kind, bytes) in records.into_iter().rev() {
+            match kind {
+                Some(Kind::Seal) => self.take_seal(&bytes),
+                _ => Statement::reopen(&bytes).into_iter().for_each(|said| self.take(said)),
+            }
+        }
+        Ok(())
+    }
+
+    fn take_seal(&mut self, bytes: &[u8]) {
+        let Ok(SealRecord { seal, contents, .. }) = SealRecord::decode(bytes) else { return };
+        self.lowest_height = Some(seal.height);
+        let Contents { operations, presences, batches: mut support, ballots } = contents;
+        support.extend(ballots.into_iter().take(REVIEW_ENDED_MAX));
+        if !operations.is_empty() || !presences.is_empty() {
+            self.seals.push(Sealed {
+                support,
+                height: seal.height,
+                time: seal.time,
+                operations,
+                presences,
+            });
+        }
+    }
+
+    fn take(&mut self, statement: Statement) {
+        if let Some(ballot) = statement.as_ballot() {
+            for (target, choice) in &ballot.rows {
+                let voters = self.ballots.entry(*target).or_default();
+                let known = voters.get(&statement.author());
+                if known.is_none_or(|(sequence, ..)| *sequence < ballot.sequence) {
+                    voters
+                        .insert(statement.author(), (ballot.sequence, *choice, statement.clone()));
+                }
+            }
+        } else if statement.as_batch().is_some() {
+            self.batches.push(statement);
+        } else {
+            self.presences.push(statement);
+        }
+    }
+
+    fn is_whole(&self) -> bool {
+        self.start == Cursor::START
+    }
+
+    /// The votes on an ended operation or batch. Approvals that are older than the tail are only counted.
+    fn votes(&self, page: &Governance, review: &Review, viewers: &[PublicKey]) -> Votes {
+        let cast = || self.ballots.get(&review.id).into_iter().flatten();
+        let group = |meant: Choice| {
+            let mut voters: Vec<_> =
+                cast().filter(|(_, (_, choice, _))| *choice == meant).collect();
+            voters.sort_by_key(|(key, (sequence, ..))| (!viewers.contains(key), *sequence));
+            let named = voters.iter().take(REVIEW_PEOPLE_MAX).map(|(key, (.., ballot))| Voter {
+                key: key.to_string(),
+                reason: ballot.as_ballot().map(|it| it.reason.clone()).unwrap_or_default(),
+                ..Voter::default()
+            });
+            Group { named: named.collect(), more: voters.len().saturating_sub(REVIEW_PEOPLE_MAX) }
+        };
+        let mut agreed = group(Choice::Approve);
+        if let Some(tally) = page.ended(&review.id).and_then(|ended| ended.tally) {
+            agreed.more = (tally.approvers as usize).saturating_sub(agreed.named.len());
+        }
+        let own = cast()
+            .filter(|(key, (_, choice, _))| viewers.contains(key) && *choice != Choice::Withdraw);
+        let own = own.map(|(key, (_, choice, _))| (key.to_string(), *choice)).collect();
+        Votes { agreed, against: group(Choice::Reject), own, ..Votes::default() }
+    }
+
+    /// The operations of a seal by batch. An operation outside a batch is a group of its own.
+    fn groups(&self, seal: &Sealed) -> Vec<(Id, Vec<Id>)> {
+        let mut left: HashSet<Id> = seal.operations.iter().copied().collect();
+        let mut groups = Vec::new();
+        for statement in &self.batches {
+            let Some(batch) = statement.as_batch() else { continue };
+            if batch.operations.iter().all(|id| left.contains(id)) {
+                batch.operations.iter().for_each(|id| drop(left.take(id)));
+                groups.push((statement.id(), batch.operations.clone()));
+            }
+        }
+        let alone = seal.operations.iter().rev().filter(|id| left.contains(id));
+        groups.extend(alone.map(|id| (*id, vec![*id])));
+        groups
+    }
+}
+
+/// The proposals that the viewers have voted on, by page.
+pub(super) fn voted(api: Api<'_>, viewers: &[PublicKey]) -> Result<Vec<VotedPage>, Failure> {
+    let (node, attendance) = (api.node, Attendance::of(api));
+    let mut pages = Vec::new();
+    for (page, keys) in pages_of(node, viewers) {
+        let tail = Tail::read(node, &page.page().id())?;
+        let ids = voted_on(&page, &tail, &keys);
+        if ids.is_empty() {
+            continue;
+        }
+        let mut reviewer = Reviewer::new(api, &page);
+        let mut reviews = reviewer.all(&ids, &keys)?;
+        let seats = Seats::of(&page, &attendance);
+        let (mut batches, mut reports) = (Vec::new(), Vec::new());
+        for review in &mut reviews {
+            if review.votes.is_none() {
+                review.votes = Some(tail.votes(&page, review, &keys));
+            }
+            let Some(statement) = reviewer.statement(&review.id) else { continue };
+            match (statement.as_batch(), page.proposal(&review.id)) {
+                (Some(batch), _) => batches.push(batch_report::report(
+                    node,
+                    &page,
+                    &seats,
+                    &statement,
+                    &batch.operations,
+                )),
+                (None, Some(open)) => reports.push(operations::operation(&page, &seats, open)),
+                (None, None) => reports.extend(operations::ended(node, &page, &review.id)),
+            }
+        }
+        operations::add_seal_delay(api, &page, &seats, &mut reports);
+        let name = page.page().name().to_string();
+        let list =
+            Answer::Proposals { page: name, batches, operations: reports, more: 0, batch: None };
+        if let Answer::Proposals { page: name, batches, operations, .. } =
+            with_changes(api, &page, list)?
+        {
+            let page_id = page.page().id().to_string();
+            pages.push(VotedPage { page: name, page_id, reviews, batches, operations });
+        }
+    }
+    Ok(pages)
+}
+
+/// What the keys have voted on, newest vote first. Open proposals are found even if the vote is older than the tail.
+fn voted_on(page: &Governance, tail: &Tail, keys: &[PublicKey]) -> Vec<Id> {
+    let mut newest: HashMap<Id, u64> = HashMap::new();
+    for (target, voters) in &tail.ballots {
+        let own = keys.iter().filter_map(|key| voters.get(key));
+        let own = own.filter(|(_, choice, _)| *choice != Choice::Withdraw);
+        newest.extend(own.map(|(sequence, ..)| *sequence).max().map(|at| (*target, at)));
+    }
+    let mut seen = HashSet::new();
+    let cast = page.proposals().flat_map(|open| keys.iter().filter_map(|key| open.cast_of(key)));
+    for ballot in cast.filter(|cast| seen.insert(cast.ballot.id())) {
+        let Some(ballot) = ballot.ballot.as_ballot() else { continue };
+        for (target, _) in ballot.rows.iter().filter(|(id, _)| !tail.ballots.contains_key(id)) {
+            newest.entry(*target).or_insert(ballot.sequence);
+        }
+    }
+    let mut ids: Vec<(Id, u64)> = newest.into_iter().collect();
+    ids.sort_unstable_by_key(|(id, sequence)| (Reverse(*sequence), *id));
+    ids.into_iter().take(REVIEW_OWN_VOTES_MAX).map(|(id, _)| id).collect()
+}
+
+/// About `count` final changes below a height. A seal is never split between two parts.
+pub(super) fn timeline(
+    api: Api<'_>,
+    page: &Governance,
+    below: Option<u64>,
+    count: usize,
+    is_recent: bool,
+) -> Result<Timeline, Failure> {
+    let (node, id, count) = (api.node, page.page().id(), count.clamp(1, REVIEW_ENDED_MAX));
+    let is_meant = |seal: &&Sealed| below.is_none_or(|below| seal.height < below);
+    let mut tail = Tail::read(node, &id)?;
+    while !is_recent && !tail.is_whole() && tail.seals.iter().filter(is_meant).count() <= count {
+        tail.extend(node, &id)?;
+    }
+    // The ballots and batches of a seal can be older than the part that was read.
+    if !tail.is_whole() {
+        let support = tail.seals.iter().filter(is_meant).take(count).flat_map(|seal| &seal.support);
+        let support: Vec<Statement> =
+            support.filter_map(|said| node.history().stored_statement(&id, said)).collect();
+        support.into_iter().for_each(|statement| tail.take(statement));
+    }
+    let (mut seals, mut listed) = (Vec::new(), 0);
+    let mut rest = tail.seals.iter().filter(is_meant).peekable();
+    while listed < count
+        && let Some(seal) = rest.next()
+    {
+        let groups = tail.groups(seal);
+        listed += (groups.len() + seal.presences.len()).min(REVIEW_PARTS_MAX);
+        seals.push((seal, groups));
+    }
+    let has_more = rest.peek().is_some() || !tail.is_whole();
+    let mut reviewer = Reviewer::new(api, page);
+    let groups = seals.iter().flat_map(|(_, groups)| groups.iter().take(REVIEW_ENDED_MAX));
+    let small = groups.filter(|(_, ids)| ids.len() <= REVIEW_ENDED_MAX);
+    reviewer.load(small.flat_map(|(_, ids)| ids.iter().copied()).collect())?;
+    let mut changes = Vec::new();
+    for (seal, groups) in &seals {
+        changes.extend(of_seal(&reviewer, &tail, seal, groups));
+    }
+    let genesis = page.page().genesis().raw();
+    Ok(Timeline {
+        changes,
+        next: has_more
+            .then(|| seals.last().map_or(page.page().height() + 1, |(seal, _)| seal.height)),
+        founded: (genesis.created, genesis.roster.len()),
+        has_gap: tail.is_whole() && tail.lowest_height.unwrap_or(page.page().height() + 1) > 1,
+    })
+}
+
+fn of_seal(
+    reviewer: &Reviewer<'_>,
+    tail: &Tail,
+    seal: &Sealed,
+    groups: &[(Id, Vec<Id>)],
+) -> Vec<FinalChange> {
+    let mut changes = Vec::new();
+    for (id, ids) in groups.iter().take(REVIEW_ENDED_MAX) {
+        let Some(author) = reviewer.statement(id).map(|said| said.author()) else { continue };
+        let is_small = ids.len() <= REVIEW_ENDED_MAX;
+        let mut review = match is_small {
+            true => reviewer.of_operations(*id, author, Tense::Done, ids),
+            false => batch::counted(*id, author, Tense::Done, ids.len()),
+        };
+        review.votes = Some(tail.votes(reviewer.page, &review, &[]));
+        let is_entry = |id: &Id| matches!(reviewer.effect(id), Effect::Entry(_));
+        let can_undo = !is_small || ids.iter().all(is_entry);
+        changes.push(FinalChange { review, time: seal.time, can_undo });
+    }
+    let more: usize = groups.iter().skip(REVIEW_ENDED_MAX).map(|(_, ids)| ids.len()).sum();
+    if let Some(last) = changes.last_mut().filter(|_| more > 0) {
+        let more = count(more, "more change");
+        last.review.description.note(format!("{more} became final at the same time."));
+    }
+    for id in seal.presences.iter().take(REVIEW_PARTS_MAX) {
+        let Some(statement) = reviewer.statement(id) else { continue };
+        let Some(presence) = statement.as_presence() else { continue };
+        let earlier = tail.presences.iter().filter_map(Statement::as_presence).filter(|other| {
+            other.participant == presence.participant && other.sequence < presence.sequence
+        });
+        let description = match earlier.max_by_key(|other| other.sequence) {
+            None if !tail.is_whole() && presence.away.is_empty() => Description::of(Clause::act(
+                "update",
+                "the settings for hosting and lending".into(),
+            )),
+            None if !tail.is_whole() => {
+                of_presence(Some(&Presence { away: Vec::new(), ..presence.clone() }), presence)
+            }
+            earlier => of_presence(earlier, presence),
+        };
+        if !description.clauses.is_empty() {
+            let review = Review::new(*id, statement.author().to_string(), Tense::Done, description);
+            changes.push(FinalChange { review, time: seal.time, can_undo: false });
+        }
+    }
+    changes
+}
+
+/// What a presence changed of a participant's machine and lending.
+fn of_presence(before: Option<&Presence>, after: &Presence) -> Description {
+    let mut description = Description::default();
+    let (had_node, lent) = before.map_or((None, &[][..]), |before| (before.node(), &before.away));
+    description.clauses.extend(match (had_node, after.node()) {
+        (old, new) if old == new => None,
+        (None, _) => Some(Clause::act("start", "hosting the page".into())),
+        (_, None) => Some(Clause::act("stop", "hosting the page".into())),
+        _ => Some(Clause::act("move", "the page to another machine".into())),
+    });
+    if after.away.is_empty() && !lent.is_empty() {
+        description.clauses.push(Clause::act("take", "the lent vote back".into()));
+    } else if after.away != lent {
+        let shares = after.away.iter().filter_map(|(to, share)| {
+            let to = Word::Person(PublicKey::admit(*to).ok()?.to_string());
+            Some(words![format!("{} % of the vote to ", f64::from(*share) / 100.0), to])
+        });
+        let until = match after.until {
+            0 => String::new(),
+            until => format!(" until {}", date(until).split('T').next().unwrap_or_default()),
+        };
+        description.clauses.push(Clause::act("lend", Text::list(shares, 0, "and").and(until)));
+    }
+    description
+}

@@ -1,0 +1,380 @@
+//! Describes a change of one name's records, type by type. Music is described in [`super::music`].
+
+use std::collections::BTreeSet;
+
+use super::{Reviewer, music::is_music};
+use crate::{
+    control::sentence::{Clause, Description, Text, Word, count, number, words},
+    daemon::api::operations::data_text,
+    governance::{Governance, presence::Presence, statement::Statement},
+    id::Id,
+    key::PublicKey,
+    limits::{REVIEW_TEXT_CHARS_MAX, REVIEW_VALUES_MAX},
+    node::log::versions::Changed,
+    page::{
+        entry::RecordSets,
+        name::Owner,
+        rdata::{AgentEntry, ServiceRecord, SiteRecord},
+        record::{PageLink, RecordType},
+    },
+    plural::{agree, size},
+    time::lasted,
+};
+
+/// A new record that is cached for longer than this many seconds gets a note (choice: a day is the longest common TTL).
+const TTL_NOTED: u32 = 86_400;
+
+/// The name of a page without the final dot.
+pub(super) fn page_name(page: &Governance) -> String {
+    full_name(page, &Owner::apex())
+}
+
+/// A whole domain name without the final dot. International labels stay in their `xn--` form, which has no look-alikes.
+pub(super) fn full_name(page: &Governance, owner: &Owner) -> String {
+    bare(&owner.at(page.page().name()).map_or_else(|_| owner.to_string(), |name| name.to_string()))
+}
+
+pub(super) fn name(page: &Governance, owner: &Owner) -> Word {
+    Word::Name(full_name(page, owner))
+}
+
+fn bare(name: &str) -> String {
+    name.strip_suffix('.').filter(|bare| !bare.is_empty()).unwrap_or(name).to_owned()
+}
+
+/// A user's text. If it is too long, the sentence says that it is cut.
+pub(super) fn quoted(text: &str) -> Text {
+    match text.char_indices().nth(REVIEW_TEXT_CHARS_MAX) {
+        None => Word::Quoted(text.to_owned()).into(),
+        Some((at, _)) => words![
+            Word::Quoted(format!("{}…", &text[..at])),
+            format!(" (cut here, {} in all)", count(text.chars().count(), "character")),
+        ],
+    }
+}
+
+/// The types whose records or TTL differ.
+pub(super) fn changed_types(changed: &Changed) -> BTreeSet<RecordType> {
+    let none = RecordSets::NONE;
+    let (before, after) = (changed.before.as_ref().unwrap_or(&none), &changed.after);
+    let types = before.iter().chain(after.iter()).map(|set| set.rtype);
+    types.filter(|rtype| before.get(*rtype) != after.get(*rtype)).collect()
+}
+
+/// Never empty, unless only music changes.
+pub(super) fn describe(
+    reviewer: &Reviewer<'_>,
+    author: &PublicKey,
+    changed: &Changed,
+) -> Description {
+    let none = RecordSets::NONE;
+    let (page, owner) = (reviewer.page, &changed.owner);
+    let (before, after) = (changed.before.as_ref().unwrap_or(&none), &changed.after);
+    let entry = Entry { reviewer, author, owner, name: name(page, owner), before, after };
+    let types = changed_types(changed);
+    let mut description = Description::default();
+    // Addresses of both families read as one list.
+    let family =
+        |rtype: &RecordType| if *rtype == RecordType::AAAA { RecordType::A } else { *rtype };
+    let families: BTreeSet<RecordType> =
+        types.iter().filter(|rtype| !is_music(**rtype)).map(family).collect();
+    let is_plain = families.iter().all(|rtype| !rtype.is_private());
+    if after.is_empty() && is_plain && (!families.is_empty() || types.is_empty()) {
+        let held = families.iter().map(|rtype| entry.things(*rtype, &records(before, *rtype)));
+        let held = Text::list(held, 0, "and");
+        let with = if held.is_empty() { held } else { words![", with ", held] };
+        description.clauses.push(Clause::act("remove", words![entry.name.clone(), with]));
+    } else if types.is_empty() {
+        let rest = words![entry.name.clone(), " with its current records"];
+        description.clauses.push(Clause::act("save", rest));
+    } else {
+        families.iter().for_each(|rtype| entry.describe(*rtype, &mut description));
+    }
+    types.iter().for_each(|rtype| entry.describe_ttl(*rtype, &mut description));
+    if let Some(above) = owner.parent().filter(|_| owner.is_wildcard()) {
+        let above = name(page, &above);
+        description.note(words![
+            "This applies to every name below ",
+            above,
+            " that has no records."
+        ]);
+    }
+    if changed.before.is_none() {
+        description.warn(words![
+            "This machine does not have the previous records of ",
+            entry.name,
+            ". The change replaces all of them."
+        ]);
+    }
+    description
+}
+
+type Record<'a> = (RecordType, &'a [u8]);
+
+/// The records of a type. A stands for AAAA as well.
+fn records(sets: &RecordSets, rtype: RecordType) -> Vec<Record<'_>> {
+    let is_meant = |of: RecordType| of == rtype || (rtype, of) == (RecordType::A, RecordType::AAAA);
+    let sets = sets.iter().filter(|set| is_meant(set.rtype));
+    sets.flat_map(|set| set.rdata.iter().map(|data| (set.rtype, &*data.0))).collect()
+}
+
+/// The records in `all` that `other` does not have.
+fn without<'a>(all: &[Record<'a>], other: &[Record<'a>]) -> Vec<Record<'a>> {
+    let other: BTreeSet<&Record<'a>> = other.iter().collect();
+    all.iter().filter(|record| !other.contains(record)).copied().collect()
+}
+
+/// The change of one name.
+struct Entry<'a> {
+    reviewer: &'a Reviewer<'a>,
+    author: &'a PublicKey,
+    owner: &'a Owner,
+    name: Word,
+    before: &'a RecordSets,
+    after: &'a RecordSets,
+}
+
+impl Entry<'_> {
+    fn describe(&self, rtype: RecordType, description: &mut Description) {
+        let (before, after) = (records(self.before, rtype), records(self.after, rtype));
+        let (removed, added) = (without(&before, &after), without(&after, &before));
+        if removed.is_empty() && added.is_empty() {
+            return;
+        }
+        let is_kept = before.len() > removed.len();
+        let clause = match (rtype, &added[..]) {
+            (RecordType::SITE, [(_, data)]) if !is_kept => self.site(data, removed.is_empty()),
+            (RecordType::PAGE, [(_, data)]) if !is_kept => self.link(data, description),
+            _ => None,
+        };
+        let clause = clause.unwrap_or_else(|| self.clause(rtype, &removed, &added, is_kept));
+        description.clauses.push(clause);
+        let name = self.name.clone();
+        match rtype {
+            _ if added.is_empty() => {}
+            RecordType::NS if !self.owner.is_apex() => description.warn(words![
+                "The operator of these name servers then controls ",
+                name,
+                " and all names below it, without a vote."
+            ]),
+            RecordType::DNAME => description.warn(words![
+                "All names below ",
+                name,
+                " then follow the other domain, without a vote."
+            ]),
+            RecordType::TLSA => {
+                description.note("TLSA records decide which certificates clients accept.");
+            }
+            _ => {}
+        }
+    }
+
+    fn clause(
+        &self,
+        rtype: RecordType,
+        removed: &[Record<'_>],
+        added: &[Record<'_>],
+        is_kept: bool,
+    ) -> Clause {
+        let name = self.name.clone();
+        if added.is_empty() {
+            return Clause::act("remove", words![self.things(rtype, removed), " from ", name]);
+        }
+        let (new, old) = (self.values(added), self.values(removed));
+        if new == old {
+            // The records differ in a field that sentences leave out, such as the address of a service's machine.
+            let things = self.things(rtype, added);
+            return Clause::act("update", words!["the details of ", things, " at ", name]);
+        }
+        let verb = match rtype {
+            RecordType::A | RecordType::CNAME => Some(("point", "to ")),
+            RecordType::MX => Some(("receive", "mail at ")),
+            RecordType::SERVICE => Some(("lead", "to a service ")),
+            _ => None,
+        };
+        match (verb, removed.is_empty()) {
+            (Some((verb, to)), true) => {
+                Clause::about(name, verb, words![to, new, if is_kept { " as well" } else { "" }])
+            }
+            (Some((verb, to)), false) => {
+                Clause::about(name, verb, words![to, new, " instead of ", old])
+            }
+            (None, true) => Clause::act("add", words![self.things(rtype, added), " to ", name]),
+            (None, false) => {
+                let things = self.things(rtype, removed);
+                Clause::act("replace", words![things, " at ", name, " with ", new])
+            }
+        }
+    }
+
+    fn site(&self, data: &[u8], is_new: bool) -> Option<Clause> {
+        let site = SiteRecord::read(data)?;
+        let (verb, which) =
+            if is_new { ("publish", "a site at ") } else { ("update", "the site at ") };
+        let files = format!(", {} ({})", count(site.files as usize, "file"), size(site.bytes));
+        Some(Clause::act(verb, words![which, self.name.clone(), files]))
+    }
+
+    /// `None` if the name keeps its page, and only the beacons change.
+    fn link(&self, data: &[u8], description: &mut Description) -> Option<Clause> {
+        let link = PageLink::from_rdata(data)?;
+        if self.before.page_link().is_some_and(|old| old.page == link.page) {
+            return None;
+        }
+        warn_of_link(self.reviewer, self.owner, &link.page, description);
+        let linked = self.reviewer.api.node.page(&link.page);
+        Some(match linked.map(|page| page.page().roster().len()).filter(|people| *people > 1) {
+            Some(people) => Clause::act(
+                "link",
+                words![self.name.clone(), " to a page with ", count(people, "participant")],
+            ),
+            None => Clause::act("claim", words![self.name.clone(), " as a separate page"]),
+        })
+    }
+
+    fn describe_ttl(&self, rtype: RecordType, description: &mut Description) {
+        let Some(after) = self.after.get(rtype) else { return };
+        let which = words![format!("the {rtype} records of "), self.name.clone()];
+        match self.before.get(rtype) {
+            Some(before) if before.ttl != after.ttl => {
+                let times = format!(" from {} to {}", exactly(before.ttl), exactly(after.ttl));
+                let rest = words!["the cache time of ", which, times];
+                description.clauses.push(Clause::act("change", rest));
+            }
+            None if after.ttl > TTL_NOTED => description.note(words![
+                "Other machines may cache ",
+                which,
+                format!(" for {}, so a later change takes that long.", exactly(after.ttl))
+            ]),
+            _ => {}
+        }
+    }
+
+    /// Records with their noun: "the addresses 192.0.2.1 and 192.0.2.2".
+    fn things(&self, rtype: RecordType, records: &[Record<'_>]) -> Text {
+        let noun = match rtype {
+            RecordType::A => agree(records.len(), "address", "addresses").to_owned(),
+            RecordType::CNAME => "alias for".to_owned(),
+            RecordType::DNAME => "redirection to".to_owned(),
+            RecordType::PAGE => "link to".to_owned(),
+            _ => noun(rtype) + agree(records.len(), "", "s"),
+        };
+        words![format!("the {noun} "), self.values(records)]
+    }
+
+    fn values(&self, records: &[Record<'_>]) -> Text {
+        let listed = records.iter().take(REVIEW_VALUES_MAX).map(|(rtype, data)| {
+            self.value(*rtype, data).unwrap_or_else(|| quoted(&data_text(*rtype, data)))
+        });
+        Text::list(listed, records.len().saturating_sub(REVIEW_VALUES_MAX), "and")
+    }
+
+    /// The data of a record in words. `None` for a type without words, and for malformed data.
+    fn value(&self, rtype: RecordType, data: &[u8]) -> Option<Text> {
+        let text = data_text(rtype, data);
+        let fields: Vec<&str> = text.split(' ').collect();
+        let host = |name: &str| Word::Name(bare(name));
+        Some(match (rtype, &fields[..]) {
+            (RecordType::A | RecordType::AAAA, [address]) => host(address).into(),
+            (RecordType::CNAME | RecordType::DNAME | RecordType::NS | RecordType::PTR, [name]) => {
+                host(name).into()
+            }
+            (RecordType::MX, [_, "."]) => "no server".into(),
+            (RecordType::MX, [priority, name]) => {
+                words![host(name), format!(" (priority {priority})")]
+            }
+            (RecordType::SRV, [priority, weight, port, name]) => {
+                words![host(name), format!(" (port {port}, priority {priority}, weight {weight})")]
+            }
+            (RecordType::TXT | RecordType::SPF, _) => quoted(&strings(data)?.concat()),
+            (RecordType::BEACON, _) => quoted(&strings(data)?.join(" ")),
+            (RecordType::PAGE, _) => {
+                format!("page {}", PageLink::from_rdata(data)?.page.short()).into()
+            }
+            (RecordType::SITE, _) => {
+                format!("with {}", count(SiteRecord::read(data)?.files as usize, "file")).into()
+            }
+            (RecordType::SERVICE, _) => {
+                let node = PublicKey::admit(ServiceRecord::read(data)?.node).ok()?;
+                words!["on ", self.machine(&node)]
+            }
+            (RecordType::AGENT, _) => {
+                let agent = AgentEntry::from_rdata(data)?;
+                let offers = match agent.capabilities.is_empty() {
+                    true => Text::default(),
+                    false => words![" (offers ", quoted(&agent.capabilities.join(", ")), ")"],
+                };
+                words![agent.agent.stub(), offers]
+            }
+            _ => return None,
+        })
+    }
+
+    /// A node by the participant who hosts the page on it, preferably the author.
+    fn machine(&self, node: &PublicKey) -> Text {
+        let page = self.reviewer.page;
+        let own = page.presence(self.author).and_then(Statement::as_presence);
+        let owner = match own.and_then(Presence::node) == Some(*node) {
+            true => Some(*self.author),
+            false => page.hosted().find(|(_, named)| named == node).map(|(owner, _)| owner),
+        };
+        match owner {
+            Some(owner) => words![Word::Possessive(owner.to_string()), " machine"],
+            None => format!("a machine that hosts this page for no participant ({})", node.stub())
+                .into(),
+        }
+    }
+}
+
+/// Says what a link to a subpage grants (U1).
+pub(super) fn warn_of_link(
+    reviewer: &Reviewer<'_>,
+    owner: &Owner,
+    linked: &Id,
+    description: &mut Description,
+) {
+    let percent = f64::from(reviewer.page.page().parameters().track2_bp) / 100.0;
+    description.warn(words![
+        format!("The owner of that page ({}) then controls ", linked.short()),
+        name(reviewer.page, owner),
+        format!(" and all names below it, without a vote. Taking them back needs {percent} % of the votes."),
+    ]);
+}
+
+fn noun(rtype: RecordType) -> String {
+    match rtype {
+        RecordType::MX => "mail server",
+        RecordType::NS => "name server",
+        RecordType::TXT => "text",
+        RecordType::SRV => "server",
+        RecordType::PTR => "reverse name",
+        RecordType::CAA => "certificate authority rule",
+        RecordType::SSHFP => "SSH fingerprint",
+        RecordType::SITE => "site",
+        RecordType::SERVICE => "service",
+        RecordType::AGENT => "agent",
+        RecordType::BEACON => "machine beacon",
+        _ => return format!("{rtype} record"),
+    }
+    .to_owned()
+}
+
+/// The character-strings of a record (RFC 1035 section 3.3). `None` unless they are UTF-8 without control characters.
+fn strings(mut data: &[u8]) -> Option<Vec<&str>> {
+    let mut strings = Vec::new();
+    while let Some((length, rest)) = data.split_first() {
+        let (text, rest) = rest.split_at_checked(usize::from(*length))?;
+        strings.push(str::from_utf8(text).ok().filter(|text| !text.contains(char::is_control))?);
+        data = rest;
+    }
+    Some(strings)
+}
+
+/// A duration in the largest unit that does not round it.
+pub(super) fn exactly(seconds: u32) -> String {
+    let unit = [86_400, 3600, 60].into_iter().find(|unit| seconds >= *unit).unwrap_or(1);
+    match seconds.is_multiple_of(unit) {
+        true => lasted(seconds.into()),
+        false => format!("{} seconds", number(seconds as usize)),
+    }
+}

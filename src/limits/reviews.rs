@@ -1,0 +1,28 @@
+//! Limits of the sentences that describe proposals. Whatever a limit leaves out is counted in the sentence.
+
+use super::KIB;
+
+/// Ids in one request for descriptions (choice: more than a part of a history or a list of proposals has).
+pub(crate) const REVIEWS_MAX: usize = 20_000;
+/// Changes of a batch that are described one by one (choice: half a screen).
+pub(crate) const REVIEW_PARTS_MAX: usize = 10;
+/// Records of one type that a sentence names (choice: a line or two).
+pub(crate) const REVIEW_VALUES_MAX: usize = 6;
+/// Characters of one text in a sentence (choice: a DKIM key of 2048 bits fits).
+pub(crate) const REVIEW_TEXT_CHARS_MAX: usize = 450;
+/// Songs of an album that can be played before voting (choice: a double album).
+pub(crate) const REVIEW_SONGS_MAX: usize = 40;
+/// The largest cover that is shown. Showing a proposal downloads it without a click (choice: a large photo).
+pub(crate) const REVIEW_COVER_BYTES_MAX: u64 = 8 * 1024 * KIB as u64;
+/// Ended operations of one batch or seal that are read from the log to describe them (choice: some milliseconds).
+pub(crate) const REVIEW_ENDED_MAX: usize = 200;
+/// People that a vote count names in each group (choice: a line or two).
+pub(crate) const REVIEW_PEOPLE_MAX: usize = 8;
+/// Missing voters up to which every combination is tried when votes are lent (choice: 256 combinations).
+pub(crate) const REVIEW_COMBINED_VOTERS_MAX: usize = 8;
+/// Earlier changes of participants that are followed to find the previous rules (choice: a lookup each).
+pub(crate) const REVIEW_ROSTER_STEPS_MAX: usize = 256;
+/// Bytes at the end of a log that count as recent (choice: about a thousand statements).
+pub(crate) const REVIEW_RECENT_BYTES: u64 = 256 * KIB as u64;
+/// A user's own votes that are listed for one page (choice: a few screens).
+pub(crate) const REVIEW_OWN_VOTES_MAX: usize = 10;
