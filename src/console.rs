@@ -22,6 +22,7 @@ mod pages;
 mod participants;
 mod peers;
 mod people;
+mod player;
 mod proposals;
 pub(crate) mod response;
 mod ui;
@@ -36,6 +37,7 @@ use std::sync::Arc;
 use maud::{Markup, html};
 use zeroize::Zeroize;
 
+use self::frame::Frame;
 use crate::{
     control::{
         report::PageSummary,
@@ -170,12 +172,11 @@ impl Route {
 pub(crate) struct View {
     title: String,
     main: Markup,
-    media: Option<String>,
 }
 
 impl View {
     fn new(title: impl Into<String>, main: Markup) -> View {
-        View { title: title.into(), main, media: None }
+        View { title: title.into(), main }
     }
 }
 
@@ -196,22 +197,36 @@ impl Console<'_> {
             Ok(view) => (200, view),
             Err(failure) => (status(failure.kind), failed(&failure)),
         };
+        let is_refused = self.report.as_ref().is_some_and(|report| !report.succeeded);
         // An error that stands at its field is not repeated above the view.
         self.report.take_if(|report| {
             report.notes.is_empty() && report.refused.as_ref().is_some_and(|form| form.is_shown())
         });
-        let html = frame::frame(self.report.as_ref(), route, &view).into_string();
-        Some(Page { status, html, media: view.media })
+        let waiting = inbox::waiting(self);
+        // Every view allows the content server, because the browser keeps the policy of the first view that it loads.
+        let media = self.media();
+        let (report, is_read_only) = (self.report.as_ref(), self.keys.is_none());
+        let frame = Frame {
+            route: Some(route),
+            report,
+            is_refused,
+            waiting,
+            is_read_only,
+            media: media.as_deref(),
+        };
+        let html = frame.around(&view).into_string();
+        Some(Page { status, html, media })
     }
 
     /// The page after an action that failed. The browser still has the form on the page before.
     pub fn refused(report: &ActionReport) -> Page {
         let main = html! {
+            h1 { "That did not work" }
             p { "Go " strong { "back" } " in your browser to correct it." }
         };
         let view = View::new("Failed", main);
-        let html = frame::frame(Some(report), Route::Inbox, &view).into_string();
-        Page { status: 400, html, media: None }
+        let frame = Frame { report: Some(report), is_refused: true, ..Frame::default() };
+        Page { status: 400, html: frame.around(&view).into_string(), media: None }
     }
 
     /// Whether the user can sign here.
@@ -259,8 +274,8 @@ fn status(kind: FailureKind) -> u16 {
 fn failed(failure: &Failure) -> View {
     let main = html! {
         h1 { "That did not work" }
-        p .notice role="alert" { (markup::sentence(&failure.message)) }
-        p { a href="./" { "Back to the overview" } }
+        (ui::notice(markup::Tone::Bad, "", html! { @for line in failure.message.lines() { p { (markup::sentence(line)) } } }))
+        p { a .button .secondary href="./" { "Go to Home" } }
     };
     View::new("Failed", main)
 }

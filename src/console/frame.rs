@@ -1,70 +1,175 @@
-//! The frame of every page: navigation, the outcome of the last action, and the content.
+//! The frame of every view: navigation, the outcome of the last action, the content, and the player.
 
 use maud::{DOCTYPE, Markup, html};
 
 use super::{
     ActionReport, Route, View,
-    markup::{clean, sentence},
+    markup::{Tone, clean, sentence},
+    player,
+    ui::{Icon, command_toggle, icon, notice},
 };
 
-const TABS: [(Route, &str, &str); 6] = [
-    (Route::Home, "./", "Overview"),
-    (Route::Pages, "pages", "Pages"),
-    (Route::Inbox, "inbox", "Decide"),
-    (Route::Why, "why", "Why?"),
-    (Route::Peers, "peers", "Peers"),
-    (Route::Music, "music", "Music"),
+/// The navigation. Six entries fit in one row on a phone.
+const SECTIONS: [(Route, &str, &str, Icon); 6] = [
+    (Route::Home, "./", "Home", Icon::Home),
+    (Route::Inbox, "inbox", "Votes", Icon::Vote),
+    (Route::Pages, "pages", "Pages", Icon::Page),
+    (Route::Music, "music", "Music", Icon::Music),
+    (Route::Peers, "peers", "Network", Icon::Network),
+    (Route::Why, "why", "Why?", Icon::Search),
 ];
 
-/// A whole HTML document.
-pub fn frame(report: Option<&ActionReport>, route: Route, view: &View) -> Markup {
-    let here = if route == Route::Page { Route::Pages } else { route };
-    html! {
-        (DOCTYPE)
-        html lang="en" {
-            head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
-                meta name="color-scheme" content="light dark";
-                title { (clean(&view.title)) " – djdns" }
-                link rel="stylesheet" href="console.css";
-                link rel="icon" href="icon.svg" type="image/svg+xml";
-                script src="console.js" defer {}
-            }
-            body {
-                a .skip href="#main" { "Skip to the content" }
-                header .top {
-                    a .brand href="./" { "djdns" }
-                    nav aria-label="Console" {
-                        @for (route, href, title) in TABS {
-                            a href=(href) aria-current=[(route == here).then_some("page")] { (title) }
+/// The largest count that is shown exactly (choice: more digits do not fit on the icon).
+const COUNT_MAX: usize = 99;
+
+/// The entry of the navigation that a route belongs to.
+fn section(route: Route) -> Route {
+    match route {
+        Route::Page => Route::Pages,
+        other => other,
+    }
+}
+
+/// What is shown around a view.
+#[derive(Default)]
+pub struct Frame<'a> {
+    pub route: Option<Route>,
+    /// The outcome of the last action, unless the view shows it.
+    pub report: Option<&'a ActionReport>,
+    /// Whether the last action failed.
+    pub is_refused: bool,
+    /// The number of proposals and requests that wait for the user's vote.
+    pub waiting: usize,
+    pub is_read_only: bool,
+    /// The content server that the content policy allows.
+    pub media: Option<&'a str>,
+}
+
+impl Frame<'_> {
+    /// A whole HTML document.
+    pub fn around(&self, view: &View) -> Markup {
+        html! {
+            (DOCTYPE)
+            html lang="en" {
+                head {
+                    meta charset="utf-8";
+                    meta name="viewport" content="width=device-width, initial-scale=1";
+                    meta name="color-scheme" content="light dark";
+                    title { @if let Some(count) = self.count() { "(" (count) ") " } (clean(&view.title)) " – djdns" }
+                    link rel="stylesheet" href="console.css";
+                    link rel="icon" href="icon.svg" type="image/svg+xml";
+                    script src="console.js" defer {}
+                }
+                body data-media=[self.media] {
+                    a .skip href="#main" { "Skip to the content" }
+                    header .top {
+                        a .brand href="./" { img src="icon.svg" alt="" width="28" height="28"; "djdns" }
+                        (self.navigation())
+                        @if self.is_read_only {
+                            p .read-only { "This address is read-only. To vote or make changes, run " code { "djdns open" } "." }
                         }
                     }
+                    main #main tabindex="-1" data-refused[self.is_refused] {
+                        div #outcome role="status" { @if let Some(report) = self.report { (outcome(report)) } }
+                        div #live { (view.main) }
+                    }
+                    div #news role="status" {}
+                    (player::bar())
                 }
-                main #main tabindex="-1" {
-                    @if let Some(report) = report { (outcome(report)) }
-                    div #live { (view.main) }
+            }
+        }
+    }
+
+    fn count(&self) -> Option<String> {
+        match self.waiting {
+            0 => None,
+            1..=COUNT_MAX => Some(self.waiting.to_string()),
+            _ => Some(format!("{COUNT_MAX}+")),
+        }
+    }
+
+    fn navigation(&self) -> Markup {
+        let here = self.route.map(section);
+        html! {
+            nav #sections aria-label="Console" {
+                @for (route, href, title, symbol) in SECTIONS {
+                    a href=(href) aria-current=[(Some(route) == here).then_some("page")] {
+                        (icon(symbol)) (title)
+                        @if let (Route::Inbox, Some(count)) = (route, self.count()) {
+                            " " span .count { (count) span .visually-hidden { " waiting" } }
+                        }
+                    }
                 }
             }
         }
     }
 }
 
+/// The first line of the result is the headline. Warnings have their own box, so that they do not look like a success.
 fn outcome(report: &ActionReport) -> Markup {
-    let class = if report.succeeded { "said good" } else { "said bad" };
-    // An error may refer to the notes before it, such as the comparison of two pages.
-    let (first, second) = match report.succeeded {
-        true => (&report.result, &report.notes),
-        false => (&report.notes, &report.result),
+    let mut result = lines(&report.result);
+    let headline = result.next().unwrap_or_default();
+    let headline = if report.succeeded { headline.to_owned() } else { capitalised(headline) };
+    let (warnings, remarks): (Vec<&str>, Vec<&str>) =
+        lines(&report.notes).partition(|line| line.starts_with(WARNING));
+    let body = html! {
+        @for line in result.chain(remarks) { p { (sentence(line)) } }
+        @if !report.command.is_empty() { (command_toggle(&report.command)) }
     };
-    let lines = first.lines().chain(second.lines()).filter(|line| !line.trim().is_empty());
     html! {
-        section class=(class) role="status" {
-            p {
-                strong { @if report.succeeded { "Done" } @else { "That did not work" } }
-                @if !report.command.is_empty() { " " code { (clean(&report.command)) } }
+        div .stack {
+            (notice(if report.succeeded { Tone::Good } else { Tone::Bad }, &headline, body))
+            @for warning in warnings {
+                (notice(Tone::Notice, "", html! { p { (sentence(&capitalised(&warning[WARNING.len()..]))) } }))
             }
-            @for line in lines { p { (sentence(line)) } }
         }
+    }
+}
+
+/// How the client begins a note that is a warning.
+const WARNING: &str = "warning: ";
+
+fn lines(text: &str) -> impl Iterator<Item = &str> {
+    text.lines().map(str::trim).filter(|line| !line.is_empty())
+}
+
+/// Errors and warnings are written to follow "error: ". A line that begins with a domain name keeps its case.
+fn capitalised(line: &str) -> String {
+    let first = line.split(' ').next().unwrap_or_default();
+    let mut line = line.to_owned();
+    if !first.is_empty() && first.bytes().all(|byte| byte.is_ascii_lowercase()) {
+        line[..1].make_ascii_uppercase();
+    }
+    line
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_title_counts_waiting_votes() {
+        let check = |waiting: usize, expect: &str| {
+            let frame = Frame { waiting, ..Frame::default() };
+            let html = frame.around(&View::new("Home", html! {})).into_string();
+            assert!(html.contains(&format!("<title>{expect} – djdns</title>")), "{html}");
+        };
+        check(0, "Home");
+        check(99, "(99) Home");
+        check(100, "(99+) Home");
+    }
+
+    #[test]
+    fn a_warning_does_not_look_like_a_success() {
+        let report = ActionReport {
+            succeeded: true,
+            result: "You founded club.\nIt has 2 participants.".to_owned(),
+            notes: "warning: the key of <b> is public".to_owned(),
+            ..ActionReport::default()
+        };
+        let html = outcome(&report).into_string();
+        let (success, warning) = html.split_once("message notice").unwrap();
+        assert!(success.contains(r#"title">You founded club.</p><p>It has 2"#), "{html}");
+        assert!(warning.contains("<p>The key of &lt;b&gt; is public</p>"), "{html}");
     }
 }

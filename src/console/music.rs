@@ -62,7 +62,7 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
             (command(&["track", "add", "ALBUM/", "--page", "PAGE"]))
         }
     };
-    Ok(View { media: address, ..View::new("Music", main) })
+    Ok(View::new("Music", main))
 }
 
 /// The content server, as the browser reaches it.

@@ -83,7 +83,9 @@ impl ConsoleSite {
         let keys = keys(&client);
         let people = People::new(Acquaintances::of(&mut client).rows());
         let machine = if path.is_empty() { of_machine(&mut client) } else { None };
-        let report = lock(&self.report).take();
+        // A live update must not take the outcome that the next view is about to show.
+        let is_update = request.headers().get("x-djdns").is_some_and(|kind| kind == "update");
+        let report = if is_update { None } else { lock(&self.report).take() };
         let report =
             report.map(|report| ActionReport { result: people.named(&report.result), ..report });
         let mut console = Console {
