@@ -1,149 +1,191 @@
-//! Albums that pages list, with a player.
-
-use std::net::{IpAddr, SocketAddr};
+//! The albums of all pages, and the songs of one album.
 
 use maud::{Markup, html};
 
 use super::{
     Console, Fields, View, answer,
-    markup::{Tone, badge, bare, command, link, number, plain},
+    markup::{Tone, bare, command, counted, link, plain},
+    player::{self, Song, clock, cover},
+    ui::{Icon, back_link, empty, icon, notice, page_header},
 };
-use crate::control::{
-    content::{AlbumRow, ContentAnswer, ContentRequest, TrackRow},
-    request::{Answer, Failure, Request},
+use crate::{
+    control::{
+        content::{AlbumRow, ContentAnswer, ContentRequest, TrackRow},
+        request::{Answer, Failure, Request},
+    },
+    music::search::Query,
 };
 
-/// Albums that are shown at once (choice: some screens of covers).
+/// Albums in one view (choice: some screens of covers).
 const ALBUMS_SHOWN: usize = 60;
 
 pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> {
     let request = Request::Content(ContentRequest::Albums { page: None });
     let albums =
-        answer!(console, request, Answer::Content(ContentAnswer::Albums(albums)) => albums);
-    let address = server(console);
-    let base = address.as_deref();
-    let chosen = albums.albums.iter().find(|album| album.id == query.get("album"));
-    let find = query.get("find").to_lowercase();
-    let is_meant = |album: &&AlbumRow| {
-        [&album.title, &album.artist, &album.page]
-            .iter()
-            .any(|text| text.to_lowercase().contains(&find))
-    };
-    let found: Vec<&AlbumRow> = albums.albums.iter().filter(is_meant).collect();
-    let from: usize = query.get("from").parse().unwrap_or(0);
-    let next = from + ALBUMS_SHOWN;
+        answer!(console, request, Answer::Content(ContentAnswer::Albums(albums)) => albums.albums);
+    let base = console.media();
+    let base = base.as_deref();
+    let chosen = query.get("album");
+    if let Some(album) = albums.iter().find(|album| album.id == chosen) {
+        return Ok(View::new(&*album.title, songs(album, base)));
+    }
+    let add = add_button(console);
+    let songs: usize = albums.iter().map(|album| album.tracks.len()).sum();
     let main = html! {
-        h1 { "Music" }
-        @if base.is_none() {
-            p .notice { "The content server is off, so music cannot be played. Start the daemon with " code { "--content" } "." }
+        @if albums.is_empty() {
+            (page_header("Music", html! {}, html! {}))
+            (empty(Icon::Music, "No music yet", "Albums that you and your friends add to a page appear here.", add))
+        } @else {
+            (page_header("Music", html! { (counted(albums.len(), "album")) ", " (counted(songs, "song")) }, add))
+            @if !chosen.is_empty() { (notice(Tone::Dim, "That album is no longer listed", html! {})) }
+            (unplayable(base))
+            (shelf(&albums, query, base))
         }
-        @if let Some(album) = chosen { (tracks(album, base)) } @else {
-            @if albums.albums.len() > 12 {
-                form .find role="search" {
-                    label { "Find music" input type="search" name="find" value=(find); }
-                    button { "Find" }
-                }
-            }
-            @if albums.albums.is_empty() { p { "No page on this machine lists music yet." } }
-            ul .albums {
-                @for album in found.iter().skip(from).take(ALBUMS_SHOWN) {
-                    li {
-                        a href=(link("music", &[("album", &album.id)])) {
-                            (cover(album, base))
-                            strong { (plain(&album.title)) }
-                            span { (plain(&album.artist)) }
-                        }
-                    }
-                }
-            }
-            @if next < found.len() {
-                p { a href=(link("music", &[("find", &find), ("from", &next.to_string())])) { (number(found.len() - next)) " more" } }
-            }
-            (command(&["track", "add", "ALBUM/", "--page", "PAGE"]))
-        }
+        (command(&["track", "list"]))
     };
     Ok(View::new("Music", main))
 }
 
-/// The content server, as the browser reaches it.
-fn server(console: &mut Console<'_>) -> Option<String> {
-    let request = Request::Content(ContentRequest::Player);
-    let Ok(Answer::Content(ContentAnswer::Player(player))) = console.source.ask(request) else {
-        return None;
+/// Leads to the form of each page in which the user votes.
+fn add_button(console: &mut Console<'_>) -> Markup {
+    let (true, Ok(Answer::Pages(pages))) = (console.keys.is_some(), console.source.ask(Request::Pages)) else {
+        return html! {};
     };
-    reached(console.host, player.address?.parse().ok()?)
-}
-
-/// The address of a server on this machine, by the name that the browser uses for this machine.
-fn reached(host: &str, server: SocketAddr) -> Option<String> {
-    let named = host.trim_matches(['[', ']']).parse::<IpAddr>().ok();
-    let is_local =
-        named.map_or(host.eq_ignore_ascii_case("localhost"), |named| named.is_loopback());
-    let ip = server.ip();
-    let fits = ip.is_unspecified() || Some(ip) == named || is_local && ip.is_loopback();
-    fits.then(|| format!("http://{host}:{}", server.port()))
-}
-
-fn cover(album: &AlbumRow, base: Option<&str>) -> Markup {
+    let own = pages.iter().filter(|page| !page.demonstration).take(PAGES_ASKED);
+    let own: Vec<_> = own.filter(|page| !console.seats(&page.page_id).is_empty()).collect();
+    let form = |id: &str| link("page", &[("id", id), ("show", "music")]);
     html! {
-        @match (&album.cover, base) {
-            (Some(cover), Some(base)) => img src={ (base) "/content/" (cover) } alt="" loading="lazy" width="200" height="200";,
-            _ => span .no-cover aria-hidden="true" { "♪" },
+        @match &own[..] {
+            [] => a .button .secondary href="pages" { "Found or join a club" },
+            [page] => a .button href=(form(&page.page_id)) { (icon(Icon::Plus)) "Add music" },
+            several => @for page in several {
+                a .button .secondary href=(form(&page.page_id)) { (icon(Icon::Plus)) span { "Add to " (plain(bare(&page.name))) } }
+            },
         }
     }
 }
 
-fn tracks(album: &AlbumRow, base: Option<&str>) -> Markup {
+/// The most pages in which the user's keys are looked up (choice: each costs requests).
+const PAGES_ASKED: usize = 16;
+
+fn unplayable(base: Option<&str>) -> Markup {
+    let why = html! {
+        p { "The daemon's content server is off, or does not listen on this address. Start the daemon with " code { "--content" } "." }
+    };
+    html! { @if base.is_none() { (notice(Tone::Notice, "Music cannot be played here", why)) } }
+}
+
+/// Whether the words of a search occur in the album, or in the album and one of its songs.
+fn matches(album: &AlbumRow, search: &Query) -> bool {
+    search.is_empty()
+        || search.matches(&[&album.title, &album.artist, &album.page])
+        || album.tracks.iter().any(|track| {
+            search.matches(&[&album.title, &album.artist, &track.title, &track.artist])
+        })
+}
+
+fn shelf(albums: &[AlbumRow], query: &Fields, base: Option<&str>) -> Markup {
+    let find = query.get("find");
+    let search = Query::new(find);
+    let found: Vec<&AlbumRow> = albums.iter().filter(|album| matches(album, &search)).collect();
+    let from = query.get("from").parse().ok().filter(|from| *from < found.len()).unwrap_or(0);
+    let next = from + ALBUMS_SHOWN;
+    let starting = |from: usize| link("music", &[("find", find), ("from", &from.to_string())]);
     html! {
-        article .album {
-            (cover(album, base))
+        // Each update reads the whole library.
+        form .find role="search" data-live=[(albums.len() > ALBUMS_SHOWN).then_some(30_000)] {
+            input type="search" name="find" value=(find) aria-label="Find music" placeholder="Album, artist or song";
+            button .secondary { (icon(Icon::Search)) "Find" }
+        }
+        @if found.is_empty() {
+            (empty(Icon::Search, "No music matches", "Try fewer words.", html! { a .button .secondary href="music" { "Show all albums" } }))
+        } @else {
+            ul .albums {
+                @for album in found.iter().skip(from).take(ALBUMS_SHOWN) {
+                    li id={ "album-" (album.id) } {
+                        a href=(link("music", &[("album", &album.id)])) {
+                            (cover(base, album.cover.as_deref(), &album.title))
+                            strong { (plain(&album.title)) }
+                            span .dim .small { (plain(&album.artist)) }
+                        }
+                    }
+                }
+            }
+        }
+        @if found.len() > ALBUMS_SHOWN {
+            nav .buttons aria-label="More albums" {
+                @if from > 0 { a .button .secondary href=(starting(from.saturating_sub(ALBUMS_SHOWN))) { (icon(Icon::Back)) "Previous" } }
+                @if next < found.len() { a .button .secondary href=(starting(next)) { "Next" (icon(Icon::Forward)) } }
+                span .dim { (from + 1) " to " (next.min(found.len())) " of " (counted(found.len(), "album")) }
+            }
+        }
+    }
+}
+
+fn song<'a>(album: &'a AlbumRow, track: &'a TrackRow) -> Song<'a> {
+    Song {
+        content: &track.content,
+        title: &track.title,
+        artist: if track.artist.is_empty() { &album.artist } else { &track.artist },
+        cover: album.cover.as_deref(),
+        seconds: track.duration,
+    }
+}
+
+fn songs(album: &AlbumRow, base: Option<&str>) -> Markup {
+    let all: Vec<Song<'_>> = album.tracks.iter().map(|track| song(album, track)).collect();
+    let seconds = all.iter().fold(0u32, |sum, song| sum.saturating_add(song.seconds));
+    let is_away = |track: &&TrackRow| !["here", "pinned", "copy"].contains(&&*track.state);
+    let away = album.tracks.iter().filter(is_away).count();
+    let page = bare(&album.page);
+    html! {
+        (back_link("music", "All albums"))
+        header .album-header {
+            (cover(base, album.cover.as_deref(), &album.title))
             div {
-                h2 { (plain(&album.title)) }
-                p {
-                    @for text in [&album.artist, &album.date].into_iter().filter(|text| !text.is_empty()) { (plain(text)) ", " }
-                    "on the page " (plain(bare(&album.page)))
+                h1 { (plain(&album.title)) }
+                @if !album.artist.is_empty() { p { a href=(link("music", &[("find", &album.artist)])) { (plain(&album.artist)) } } }
+                p .dim .small {
+                    @if !album.date.is_empty() { (plain(&album.date)) " · " }
+                    (counted(all.len(), "song")) " · " (clock(seconds)) " · on " (plain(page))
                 }
-                ol .tracks {
-                    @for track in &album.tracks { (row(track, base)) }
+                @if let Some(base) = base {
+                    div .buttons .needs-script {
+                        button type="button" data-play=(player::playlist(base, &all)) { (player::play_icon()) "Play" }
+                    }
                 }
-                p { a href="music" { "All albums" } }
             }
         }
-        (command(&["track", "list", bare(&album.page)]))
+        (unplayable(base))
+        div .card .songs data-queue {
+            ol { @for (place, song) in (1u32..).zip(&all) { (row(&place.to_string(), song, &album.artist, base)) } }
+        }
+        @if away > 0 {
+            p .dim .small { "This machine fetches " (counted(away, "song")) " of this album from other machines when you play." }
+        }
+        (command(&["track", "list", page]))
     }
 }
 
-fn row(track: &TrackRow, base: Option<&str>) -> Markup {
-    let is_here = ["here", "pinned", "copy"].contains(&&*track.state);
+fn row(place: &str, song: &Song<'_>, album_artist: &str, base: Option<&str>) -> Markup {
     html! {
-        li {
-            span .title { (plain(&track.title)) }
-            span .dim { (track.duration / 60) ":" (format!("{:02}", track.duration % 60)) }
-            @if !is_here { (badge(Tone::Dim, "fetched when played")) }
+        li .song {
+            span .place { (place) }
             @if let Some(base) = base {
-                audio controls preload="none" src={ (base) "/content/" (track.content) } data-title=(super::markup::clean(&track.title)) {}
+                button .quiet .icon-only .needs-script type="button" data-play=(player::playlist(base, &[*song])) {
+                    span .place aria-hidden="true" { (place) }
+                    (player::play_icon())
+                    span .visually-hidden { "Play " (plain(song.title)) }
+                }
+            }
+            div .row-text {
+                div .row-title { (plain(song.title)) }
+                @if song.artist != album_artist { div .row-details { (plain(song.artist)) } }
+            }
+            @if song.seconds > 0 { span .number .dim .small { (clock(song.seconds)) } }
+            @if let Some(base) = base {
+                noscript { audio controls preload="none" src=(player::address(base, song.content)) {} }
             }
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_server_is_reached_by_the_name_of_the_machine() {
-        let check = |host: &str, server: &str, expect: Option<&str>| {
-            assert_eq!(
-                reached(host, server.parse().unwrap()).as_deref(),
-                expect,
-                "{host} {server}"
-            );
-        };
-        check("localhost", "127.0.0.1:8054", Some("http://localhost:8054"));
-        check("127.0.0.1", "127.0.0.1:8054", Some("http://127.0.0.1:8054"));
-        check("[::1]", "[::]:8054", Some("http://[::1]:8054"));
-        check("192.0.2.1", "0.0.0.0:80", Some("http://192.0.2.1:80"));
-        check("192.0.2.1", "127.0.0.1:8054", None);
     }
 }
