@@ -7,6 +7,7 @@ pub type Asset = (&'static str, &'static str);
 const STYLES: &str = concat!(
     include_str!("assets/console.css"),
     include_str!("assets/music.css"),
+    include_str!("assets/why.css"),
     include_str!("assets/start.css"),
     include_str!("assets/votes.css"),
     include_str!("assets/names.css"),

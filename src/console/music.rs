@@ -48,7 +48,9 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
 
 /// Leads to the form of each page in which the user votes.
 fn add_button(console: &mut Console<'_>) -> Markup {
-    let (true, Ok(Answer::Pages(pages))) = (console.keys.is_some(), console.source.ask(Request::Pages)) else {
+    let (true, Ok(Answer::Pages(pages))) =
+        (console.keys.is_some(), console.source.ask(Request::Pages))
+    else {
         return html! {};
     };
     let own = pages.iter().filter(|page| !page.demonstration).take(PAGES_ASKED);

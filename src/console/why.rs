@@ -3,31 +3,61 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, Fields, View,
+    Console, Fields, OwnKey, View, answer,
     markup::{Tone, badge, bare, command, link, plain, sentence, short},
     proposals::{Voters, hidden, signature},
+    ui::{Icon, card, empty, field, fold, notice, page_header, row, tile},
 };
 use crate::{
     control::{
-        report::{Explanation, Resolution},
+        report::{Explanation, ForwardedStep, PageStep, Resolution},
         request::{Answer, Failure, Request},
         states::NameStatus,
     },
     page::{name::Name, record::RecordType},
+    time::lasted,
 };
 
+/// The record types to choose from. The address of the view accepts any other type too.
+const TYPES: [&str; 12] =
+    ["A", "AAAA", "CNAME", "MX", "TXT", "SRV", "HTTPS", "CAA", "NS", "PTR", "SOA", "ANY"];
+
 pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> {
-    let (typed, rtype) = (query.get("name"), query.get("type"));
-    let rtype = if rtype.is_empty() { "A" } else { rtype };
-    let found = match typed {
-        "" => html! {},
-        typed => explained(console, typed, rtype)?,
+    let typed = query.get("name");
+    let chosen = query.get("type").to_uppercase();
+    let chosen = if chosen.is_empty() { "A" } else { &chosen };
+    let (mut name_error, mut type_error) = (String::new(), "");
+    let found = match (Name::parse(host(typed)), chosen.parse::<RecordType>()) {
+        _ if typed.is_empty() => {
+            let text = "Enter a name to see its answer, which page it comes from, and who set it.";
+            empty(Icon::Search, "Look up any name", text, html! {})
+        }
+        (Ok(name), Ok(rtype)) => explained(console, name, rtype)?,
+        (Err(refusal), _) => {
+            name_error = format!("This is not a valid name: {refusal}");
+            html! {}
+        }
+        (_, Err(_)) => {
+            type_error = "Unknown record type";
+            html! {}
+        }
+    };
+    let invalid = |error: &str| (!error.is_empty()).then_some("true");
+    let name = html! {
+        input type="search" name="name" value=(typed) required maxlength="1000" autofocus[typed.is_empty()]
+            autocapitalize="none" spellcheck="false" placeholder="www.ourclub" aria-invalid=[invalid(&name_error)];
+    };
+    let types = html! {
+        select name="type" aria-invalid=[invalid(type_error)] {
+            @for rtype in TYPES { option selected[rtype == chosen] { (rtype) } }
+            @if !TYPES.contains(&chosen) { option selected { (super::markup::clean(chosen)) } }
+        }
     };
     let main = html! {
-        h1 { "Why does a name resolve this way?" }
-        form .find role="search" {
-            label { "Name" input type="search" name="name" value=(typed) required maxlength="1000" autofocus[typed.is_empty()] placeholder="www.ourclub"; }
-            label .short { "Type" input name="type" value=(rtype) size="6"; }
+        (page_header("Why?", html! { "Find out why a name opens, or why it does not." }, html! {}))
+        form .card .lookup role="search" {
+            (field("Name", name, "", &name_error))
+            (field("Type", types, "", type_error))
             button { "Explain" }
         }
         (found)
@@ -35,115 +65,220 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
     Ok(View::new("Why?", main))
 }
 
-fn explained(console: &mut Console<'_>, typed: &str, rtype: &str) -> Result<Markup, Failure> {
-    let name = match Name::parse(typed) {
-        Ok(name) => name,
-        Err(refusal) => {
-            return Ok(
-                html! { p .notice { "`" (plain(typed)) "` is not a valid name: " (plain(&refusal.to_string())) } },
-            );
-        }
-    };
-    let Ok(rtype) = rtype.to_uppercase().parse::<RecordType>() else {
-        return Ok(
-            html! { p .notice { "`" (plain(rtype)) "` is not a record type. Try A, AAAA, MX or TXT." } },
-        );
-    };
+/// The name in what was typed, which may be a whole URL from the browser's address bar.
+fn host(typed: &str) -> &str {
+    typed
+        .split_once("://")
+        .and_then(|(_, rest)| rest.split(['/', ':', '?', '#']).next())
+        .unwrap_or(typed)
+}
+
+fn explained(console: &mut Console<'_>, name: Name, rtype: RecordType) -> Result<Markup, Failure> {
     // Other resolvers are not asked on behalf of a page that only shows: its visitors may be others.
     let offline = console.keys.is_none();
     let request = Request::Resolve { name: name.clone(), rtype, offline };
-    let resolved = super::answer!(console, request, Answer::Resolved(resolved) => resolved);
+    let resolved = answer!(console, request, Answer::Resolved(resolved) => resolved);
     let explanation =
-        super::answer!(console, Request::Explain { name }, Answer::Explained(found) => found);
-    let page = explanation.page.as_ref().map(|page| page.page_id.clone());
-    let seats = page.as_ref().map_or_else(Vec::new, |page| console.seats(page));
-    let (page, id) = explanation.page.as_ref().map_or(("", ""), |page| (&page.name, &page.page_id));
-    let hints = console.keys.is_none() || !seats.is_empty();
-    let voters = Voters { page, id, back: "", hints, seats: &seats, people: console.people };
+        answer!(console, Request::Explain { name }, Answer::Explained(found) => found);
+    let seats =
+        explanation.page.as_ref().map_or_else(Vec::new, |page| console.seats(&page.page_id));
     Ok(html! {
+        // Each update would query the upstream resolvers again.
+        @if resolved.forwarded.is_some() { span hidden data-still {} }
         (answers(&resolved, &explanation))
-        section {
-            @if !resolved.pages.is_empty() || resolved.forwarded.is_some() { h2 { "Resolution path" } }
-            ul .way {
-                @for step in &resolved.pages {
-                    li {
-                        a href=(link("page", &[("id", &step.page_id)])) { (plain(bare(&step.name))) }
-                        ", height " (step.height) ": " (sentence(&console.people.named(&step.proof)))
-                        @if let Some(id) = &step.operation { " – set by " code { (short(id)) } }
-                        @if let Some(why) = &step.stale { p .notice { (sentence(&console.people.named(why))) } }
-                    }
-                }
-                @if let Some(step) = &resolved.forwarded {
-                    li { "Outside the pages: " (step.source) @if let Some(from) = &step.upstream { " by " (plain(from)) } }
-                }
-            }
-            @for words in &explanation.why { p { (sentence(&console.people.named(words))) } }
-            @for note in &resolved.notes { p .dim { (plain(note)) } }
-            (command(&["explain", bare(&explanation.name)]))
-        }
-        @if !explanation.operations.is_empty() {
-            section { h2 { "Proposals for this name" } @for one in &explanation.operations { (voters.operation(one)) } }
-        }
-        @if explanation.rcode == "NXDOMAIN" { (ask_for(console, &explanation, &seats)) }
+        @if explanation.rcode == "NXDOMAIN" { (request_form(console, &explanation, &seats)) }
+        (path(console, &resolved, &explanation))
+        (proposals(console, &explanation, &seats))
     })
 }
 
 fn answers(resolved: &Resolution, explanation: &Explanation) -> Markup {
-    let (tone, words) = match NameStatus::parse(&explanation.status) {
-        Some(NameStatus::Sealed) => (Tone::Good, "final"),
-        Some(NameStatus::Soft) => (Tone::Notice, "not final yet"),
-        Some(NameStatus::Contested) => (Tone::Notice, "contested"),
-        Some(NameStatus::None) if !resolved.answers.is_empty() => {
-            (Tone::Good, "answered by djdns itself")
+    let is_found = !resolved.answers.is_empty();
+    let (tone, state, meaning) = match NameStatus::parse(&explanation.status) {
+        Some(NameStatus::Sealed) => {
+            (Tone::Good, "final", "The page's participants agreed on this answer.")
         }
-        Some(NameStatus::None) => (Tone::Dim, "not found"),
-        Some(NameStatus::Outside) => (Tone::Dim, "outside the pages"),
-        None => (Tone::Dim, &*explanation.status),
+        Some(NameStatus::Soft) => (
+            Tone::Notice,
+            "not final yet",
+            "A change has enough votes and is in use. It becomes final with the page's next seal.",
+        ),
+        Some(NameStatus::Contested) => (
+            Tone::Notice,
+            "contested",
+            "Conflicting changes of this name have enough votes. The page's next seal decides.",
+        ),
+        Some(NameStatus::None) if is_found => {
+            (Tone::Good, "built in", "djdns itself answers this name.")
+        }
+        Some(NameStatus::None) => (Tone::Dim, "not found", ""),
+        Some(NameStatus::Outside) => (Tone::Dim, "outside the pages", "No page has this name."),
+        None => (Tone::Dim, &*explanation.status, ""),
     };
-    html! {
-        section .card {
-            h2 { (plain(bare(&resolved.name))) " " (badge(tone, words)) }
-            @if resolved.answers.is_empty() {
-                p { @match &*resolved.rcode {
-                    "NXDOMAIN" => "The name does not exist.",
-                    "NOERROR" => { "The name has no record of type " (resolved.rtype) "." },
-                    rcode => { "The query failed (" (rcode) ")." },
-                } }
-            } @else {
-                div .wide {
-                    table {
+    let body = html! {
+        @if is_found {
+            @if !meaning.is_empty() { p .dim { (meaning) } }
+            div .wide {
+                table .stacked {
+                    thead { tr { th { "Name" } th { "Type" } th { "Value" } th .number { "Cached for" } } }
+                    tbody {
                         @for row in &resolved.answers {
-                            tr { td { (plain(&row.name)) } td { (row.rtype) } td .data { code { (plain(&row.data)) } } td .dim { (row.ttl) " s" } }
+                            tr {
+                                td .data { (plain(bare(&row.name))) }
+                                td { span .badge .dim { (row.rtype) } }
+                                td .data { code { (plain(&row.data)) } }
+                                td .number .dim { (lasted(row.ttl.into())) }
+                            }
                         }
                     }
                 }
             }
-            (command(&["resolve", bare(&resolved.name), &resolved.rtype, "--trace"]))
+        } @else {
+            p { @match &*resolved.rcode {
+                "NXDOMAIN" => "The name does not exist.",
+                "NOERROR" => { "The name has no record of type " (resolved.rtype) "." },
+                rcode => { "The query failed (" (rcode) ")." },
+            } }
+        }
+        (command(&["resolve", bare(&resolved.name), &resolved.rtype, "--trace"]))
+    };
+    card(bare(&resolved.name), badge(tone, state), body)
+}
+
+/// The pages and resolvers that the answer came through, and the daemon's explanation.
+fn path(console: &Console<'_>, resolved: &Resolution, explanation: &Explanation) -> Markup {
+    let named = |text: &str| sentence(&console.people.named(text));
+    let reasons = html! {
+        @for line in explanation.why.iter().flat_map(|words| words.lines()) { p { (named(line)) } }
+        @for note in &resolved.notes { p { (plain(note)) } }
+    };
+    let proofs = html! {
+        @for step in &resolved.pages {
+            p {
+                (plain(page_name(step))) ", seal " (step.height) ": " (named(&step.proof))
+                @if let Some(id) = &step.operation { "; set by " code { (short(id)) } }
+            }
+        }
+    };
+    // The reasons are what a user came for if something is wrong. Otherwise they are details.
+    let is_settled = NameStatus::parse(&explanation.status) == Some(NameStatus::Sealed)
+        && resolved.notes.is_empty()
+        && !resolved.answers.is_empty();
+    let body = html! {
+        @if !resolved.pages.is_empty() || resolved.forwarded.is_some() {
+            ul .rows {
+                @for (n, step) in resolved.pages.iter().enumerate() {
+                    (page_row(step, n.checked_sub(1).map(|above| &resolved.pages[above])))
+                }
+                @if let Some(step) = &resolved.forwarded { (upstream_row(step)) }
+            }
+        }
+        @for step in &resolved.pages {
+            @if let Some(why) = &step.stale {
+                (notice(Tone::Notice, &format!("{} may be out of date", page_name(step)), html! { p { (named(why)) } }))
+            }
+        }
+        @if !is_settled && !reasons.0.is_empty() { div .stack { (reasons) } }
+        @if !proofs.0.is_empty() {
+            (fold("Technical details", html! { div .stack .small .dim { @if is_settled { (reasons) } (proofs) } }))
+        }
+        (command(&["explain", bare(&explanation.name)]))
+    };
+    card("Where the answer comes from", html! {}, body)
+}
+
+fn page_name(step: &PageStep) -> &str {
+    if step.name == "." { "The root page" } else { bare(&step.name) }
+}
+
+fn page_row(step: &PageStep, above: Option<&PageStep>) -> Markup {
+    let is_proved = !step.proof.starts_with("NOT PROVED");
+    let (tone, state) = match (is_proved, step.forked, &step.stale) {
+        (false, ..) => (Tone::Bad, "not verified"),
+        (_, Some(_), _) => (Tone::Bad, "contradicts itself"),
+        (_, _, Some(_)) => (Tone::Notice, "may be out of date"),
+        _ => (Tone::Good, "verified"),
+    };
+    let title =
+        html! { a href=(link("page", &[("id", &step.page_id)])) { (plain(page_name(step))) } };
+    let details = html! {
+        @match above {
+            None => "This machine trusts this page.",
+            Some(above) if is_proved => { (plain(page_name(above))) " links to this page." },
+            Some(_) => "The link to this page could not be verified.",
+        }
+    };
+    row(tile(Icon::Page, tone), title, details, badge(tone, state))
+}
+
+fn upstream_row(step: &ForwardedStep) -> Markup {
+    let (tone, title) = match &*step.source {
+        "override" => (Tone::Dim, "A local entry on this machine"),
+        "cache" => (Tone::Dim, "This machine's cache"),
+        "stale" => (Tone::Notice, "An expired answer from this machine's cache"),
+        "failed" => (Tone::Bad, "No upstream resolver responded"),
+        _ => (Tone::Dim, "An upstream resolver"),
+    };
+    let details = html! { @if let Some(from) = &step.upstream { "Answered by " (plain(from)) } };
+    row(tile(Icon::Globe, tone), html! { (title) }, details, html! {})
+}
+
+/// The proposals that set the name or would change it.
+fn proposals(console: &mut Console<'_>, explanation: &Explanation, seats: &[OwnKey]) -> Markup {
+    let (page, id) = explanation.page.as_ref().map_or(("", ""), |page| (&page.name, &page.page_id));
+    let hints = console.keys.is_none() || !seats.is_empty();
+    let voters = Voters { page, id, back: "", hints, seats, people: console.people };
+    html! {
+        @if !explanation.operations.is_empty() {
+            h2 { "Proposals for this name" }
+            div .stack { @for one in &explanation.operations { (voters.operation(one)) } }
         }
     }
 }
 
-/// The form that asks for a name that does not exist.
-fn ask_for(console: &Console<'_>, explanation: &Explanation, seats: &[super::OwnKey]) -> Markup {
+/// The form that proposes or requests a name that does not exist.
+fn request_form(console: &Console<'_>, explanation: &Explanation, seats: &[OwnKey]) -> Markup {
     let (Some(page), Some(owner)) = (&explanation.page, &explanation.owner) else {
         return html! {};
     };
     let votes = !seats.is_empty();
     let keys = if votes { seats } else { console.keys.unwrap_or_default() };
-    let verb = if votes { "propose" } else { "request" };
-    html! {
-        section .card {
-            h2 { "Do you want this name?" }
-            @if !keys.is_empty() {
-                form method="post" action="do" {
-                    (hidden("page", &page.page_id)) (hidden("owner", owner)) (hidden("type", "A"))
-                    label { "Address" input name="data" required autocomplete="off" placeholder="192.0.2.1"; }
-                    label { "Message" input name="reason" maxlength="500"; }
-                    (signature(keys))
-                    button name="act" value={ @if votes { "set" } @else { "ask" } } { @if votes { "Propose it" } @else { "Request it" } }
+    let (verb, act, label) =
+        if votes { ("propose", "set", "Propose it") } else { ("request", "ask", "Request it") };
+    let form = console.form("wanted");
+    let input = |label: &str, name: &str, example: &str, is_required: bool| {
+        let error = form.error(name);
+        let control = html! {
+            input name=(name) value=(form.value(name, "")) required[is_required] maxlength="500" autocomplete="off"
+                placeholder=(example) aria-invalid=[error.map(|_| "true")];
+        };
+        field(label, control, "", error.unwrap_or_default())
+    };
+    let body = html! {
+        p .dim { "The participants of " (plain(bare(&page.name))) " decide." }
+        @if !keys.is_empty() {
+            form method="post" action="do" {
+                (form.marker()) (hidden("page", &page.page_id)) (hidden("owner", owner)) (hidden("type", "A"))
+                div .fields {
+                    (input("Address", "data", "192.0.2.1", true))
+                    (input("Message", "reason", "Optional", false))
                 }
+                (signature(keys))
+                button name="act" value=(act) { (label) }
             }
-            (command(&[verb, bare(&page.name), "set", owner, "A", "ADDRESS"]))
         }
+        (command(&[verb, bare(&page.name), "set", owner, "A", "ADDRESS"]))
+    };
+    card("Do you want this name?", html! {}, body)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pasted_url_is_read_as_its_host() {
+        assert_eq!(host("https://www.ourclub:8443/a?b"), "www.ourclub");
+        assert_eq!(host("0/25.2.0.192.in-addr.arpa"), "0/25.2.0.192.in-addr.arpa");
     }
 }
