@@ -32,6 +32,7 @@ mod input;
 mod join;
 mod key;
 mod logs;
+mod mcp;
 mod music;
 mod name;
 mod open;
@@ -126,6 +127,7 @@ enum Command {
     Peers(peers::Peers),
     Connect(connect::Connect),
     Open(open::Open),
+    Mcp(mcp::Mcp),
     Logs(logs::Logs),
     Cache(cache::Cache),
     System(system::System),
@@ -195,6 +197,7 @@ pub fn main() -> ExitCode {
             cli.command,
             Command::Confine(_)
                 | Command::Pipe(_)
+                | Command::Mcp(_)
                 | Command::Inbox(_)
                 | Command::Status(_)
                 | Command::Serve(_)
@@ -270,6 +273,7 @@ impl Command {
             Command::Peers(command) => command.run(context),
             Command::Connect(command) => command.run(context),
             Command::Open(command) => command.run(context),
+            Command::Mcp(command) => command.run(context),
             Command::Logs(command) => command.run(context),
             Command::Cache(command) => command.run(context),
             Command::System(command) => command.run(context),

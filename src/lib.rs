@@ -13,6 +13,7 @@
 //! ```text
 //! layer 8  main, cli, client, simulation      commands, their library, and many nodes in one process
 //!          console_server                     the console of `djdns open`, which signs
+//!          mcp                                the tools of `djdns mcp` for assistants
 //! layer 7  daemon                             the process: sockets, systemd, reports
 //! layer 6  peers                              drives sync, network and discovery
 //! layer 5  node                               pages of one data directory
@@ -151,6 +152,7 @@ pub mod id;
 pub mod key;
 #[doc(hidden)]
 pub mod limits;
+pub(crate) mod mcp;
 pub(crate) mod music;
 mod mutex;
 #[doc(hidden)]

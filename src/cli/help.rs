@@ -25,7 +25,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
         ],
     ),
     ("Sites and services", &["site", "share", "unshare", "pipe"]),
-    ("Music and agents", &["track", "agent"]),
+    ("Music and agents", &["track", "agent", "mcp"]),
     ("Peers", &["peers", "connect", "beacon"]),
     ("This machine", &["config", "backup", "restore", "logs", "stats", "cache", "clock"]),
     ("Tools", &["completions", "man", "simulate"]),

@@ -45,6 +45,17 @@ impl Client {
         Proposal::of(submit(self, &proposer, change)?)
     }
 
+    /// [`Client::propose`] with an unlocked key. It signs no vote, also if an equal proposal is open.
+    pub(crate) fn propose_without_vote(
+        &mut self,
+        page: &str,
+        change: &Change,
+        key: &SecretKey,
+    ) -> Result<Proposal> {
+        let proposer = Proposer::of(self, page, key.clone(), None)?;
+        Proposal::of(submit(self, &proposer, change)?)
+    }
+
     /// Proposes exactly what a petition requests. `id` is the petition's id, or its first six or more digits.
     ///
     /// # Errors

@@ -115,3 +115,14 @@ const _: () = {
     assert!(ATTACHMENT_INLINE_BYTES_MAX + CARD_BYTES_MAX + 4 * KIB <= MESSAGE_BYTES_MAX);
     assert!(MESSAGE_TEXT_BYTES_MAX <= ATTACHMENT_INLINE_BYTES_MAX);
 };
+
+/// Bytes of one message from an assistant (choice: more than a model writes).
+pub(crate) const MCP_LINE_BYTES_MAX: usize = 4 * MIB;
+/// Calls of tools that run at a time (choice).
+pub(crate) const MCP_CALLS_MAX: usize = 16;
+/// Rows of a list, and bytes of a task's result, in one response to an assistant (choice: a model reads all of it).
+pub(crate) const MCP_ROWS_MAX: usize = 100;
+pub(crate) const MCP_RESULT_BYTES_MAX: usize = 48 * KIB;
+/// How long a call waits for a task, by default and at most (choice: clients commonly give up after a minute).
+pub(crate) const MCP_WAIT: Duration = Duration::from_secs(20);
+pub(crate) const MCP_WAIT_MAX: Duration = Duration::from_secs(50);

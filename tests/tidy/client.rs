@@ -32,7 +32,7 @@ pub fn check(sources: &[Source]) -> Vec<String> {
     let mut refusals = Vec::new();
     for source in sources.iter().filter(|source| !tests.contains(&source.module())) {
         let (here, tokens) = (source.module(), source.tokens_outside_tests());
-        if here.first().is_none_or(|name| name != "client" && name != "console_server") {
+        if here.first().is_none_or(|name| !["client", "console_server", "mcp"].contains(&&**name)) {
             continue;
         }
         let mut refuse = |line: usize, what: &str| {

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use serde::Serialize;
 
 use crate::{
-    client::{Client, ClientError, Result, ask},
+    client::{Client, ClientError, Page, Result, ask},
     control::{
         report::AnswerRow,
         request::{Answer, PageSelector, Request},
@@ -110,13 +110,19 @@ struct Source {
 }
 
 impl Source {
-    /// The request for the records after this owner.
-    fn request(&self, after: Option<Owner>) -> Request {
+    /// The records after this owner, and whether more follow.
+    fn part(&self, client: &mut Client, after: Option<Owner>) -> Result<(Part, bool)> {
         let page = self.page.clone();
-        match self.height {
+        let request = match self.height {
             None => Request::Contents { page, after },
             Some(height) => Request::ContentsAt { page, height, after },
-        }
+        };
+        ask!(
+            client,
+            request,
+            Answer::Contents { name, serial, entries, refused, more }
+                => Ok((Part { name, serial, entries, refused }, more))
+        )
     }
 }
 
@@ -156,6 +162,26 @@ pub fn contents(client: &mut Client, page: &str) -> Result<Contents> {
     Ok(Contents { name, entries: all })
 }
 
+/// The records of at most `most` names that follow the name `after`, and the last of these names if more follow.
+///
+/// # Errors
+/// If `after` is not a name in the page; or the node's refusal.
+pub(crate) fn some_records(
+    client: &mut Client,
+    page: &Page,
+    after: Option<&str>,
+    most: usize,
+) -> Result<(Vec<AnswerRow>, Option<String>)> {
+    let after = after.map(|name| Owner::parse(name, &page.name)).transpose();
+    let source = Source { page: page.id.to_string(), height: None };
+    let (mut part, more) = source.part(client, after.map_err(ClientError::invalid)?)?;
+    let more = more || part.entries.len() > most;
+    part.entries.truncate(most);
+    let rows = rows(&part)?;
+    let next = rows.last().filter(|_| more).map(|row| row.name.clone());
+    Ok((rows, next))
+}
+
 /// Calls `take` with every part of a page, and returns its last result.
 fn each_part<T>(
     client: &mut Client,
@@ -164,13 +190,7 @@ fn each_part<T>(
 ) -> Result<T> {
     let mut after = None;
     loop {
-        let request = source.request(after);
-        let (part, more) = ask!(
-            client,
-            request,
-            Answer::Contents { name, serial, entries, refused, more }
-                => (Part { name, serial, entries, refused }, more)
-        );
+        let (part, more) = source.part(client, after)?;
         // The next part begins after the last entry of this one, so an empty part is the end.
         after = part.entries.last().map(|(owner, _)| owner.clone()).filter(|_| more);
         let taken = take(client, part)?;

@@ -49,7 +49,7 @@ pub(super) fn fetch(
     let peers = peers.ok_or_else(|| FetchError::Now("this node has no peers".to_owned()))?;
     let transfer = peers.fetch_content(&as_track(content), Pin::Task);
     let state = transfer.progress();
-    let (mut pieces, mut advanced, mut dialed) = (0, system::ticks(), None);
+    let (mut pieces, mut advanced, mut dialed) = (0, system::ticks(), None::<u64>);
     loop {
         let (progress, ticks) = (state.borrow().clone(), system::ticks());
         let why = match &progress {

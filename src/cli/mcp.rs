@@ -1,0 +1,43 @@
+//! `djdns mcp`: the tools for an assistant, on standard input and output.
+
+use std::io::{self, IsTerminal};
+
+use clap::Args;
+
+use super::context::Context;
+use crate::{
+    client::{ClientError, Result, signing},
+    mcp::{self, Toolbox},
+};
+
+/// Let an assistant use djdns (Model Context Protocol).
+///
+/// An assistant starts this command, and talks to it on standard input and output. The assistant can resolve and explain
+/// names, read pages and proposals, find agents, send and read messages, give tasks and get their results.
+///
+/// It signs nothing with your keys unless you give --propose-as, and it never votes.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns mcp")]
+pub struct Mcp {
+    /// Let the assistant propose changes of names with this key, without a vote
+    #[arg(long, value_name = "KEY")]
+    propose_as: Option<String>,
+    /// The agent that sends and receives the assistant's messages, and gives its tasks [default: your own agent]
+    #[arg(long, value_name = "AGENT")]
+    from: Option<String>,
+}
+
+impl Mcp {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let proposer =
+            self.propose_as.map(|key| signing::signer(context, Some(&key))).transpose()?;
+        if io::stdin().is_terminal() {
+            context.note(
+                "Waiting for MCP requests. An assistant should start this command. Ctrl-D ends it",
+            );
+        }
+        let toolbox = Toolbox { options: context.options().clone(), proposer, agent: self.from };
+        mcp::serve(&toolbox, &mut io::stdin().lock(), &mut io::stdout())
+            .map_err(|error| ClientError::refused(format!("the MCP server cannot go on: {error}")))
+    }
+}

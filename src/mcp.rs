@@ -1,0 +1,118 @@
+//! The MCP server of `djdns mcp`: lets an assistant call [`crate::client::Client`] as tools.
+//!
+//! [`protocol`] decides what each line of input means, and [`tools`] does the work. This module reads the lines, and runs each
+//! call on a thread of its own, so that a call that waits for a task delays no other request.
+//!
+//! A server with only tools needs five methods of the protocol. The crate `rmcp` would add about a minute of processor time
+//! to every first build, and over 2 MB to the program.
+
+mod protocol;
+mod tools;
+
+use std::{
+    collections::BTreeMap,
+    io::{self, BufRead, Read, Write},
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicBool, Ordering},
+    },
+    thread,
+};
+
+use protocol::{Reply, Step};
+use serde_json::Value;
+pub(crate) use tools::Toolbox;
+
+use crate::{
+    client::json,
+    limits::{MCP_CALLS_MAX, MCP_LINE_BYTES_MAX},
+    mutex::lock,
+};
+
+/// Serves requests until the input ends, and then finishes the calls that are running.
+///
+/// # Errors
+/// If the input cannot be read, or no thread can be started.
+pub(crate) fn serve(
+    toolbox: &Toolbox,
+    input: &mut dyn BufRead,
+    output: &mut (dyn Write + Send),
+) -> io::Result<()> {
+    let output = Mutex::new(output);
+    let send = |message: &Value| {
+        let line = json::to_string(message).unwrap_or_default() + "\n";
+        let mut output = lock(&output);
+        // A client that has gone also closes the input.
+        let _ = output.write_all(line.as_bytes()).and_then(|()| output.flush());
+    };
+    // The running calls by request id, each with the flag that cancels it.
+    let calls: Mutex<BTreeMap<String, Arc<AtomicBool>>> = Mutex::default();
+    let is_closed = AtomicBool::new(false);
+    thread::scope(|scope| {
+        let served = (|| {
+            while let Some(line) = read_line(input)? {
+                match protocol::step(&line, &|| toolbox.list()) {
+                    Step::Nothing => {}
+                    Step::Send(message) => send(&message),
+                    Step::Cancel(id) => {
+                        if let Some(flag) = lock(&calls).get(&id.to_string()) {
+                            flag.store(true, Ordering::Relaxed);
+                        }
+                    }
+                    Step::Call { reply, tool, arguments } => {
+                        let is_cancelled = match begin(&calls, &reply) {
+                            Ok(flag) => flag,
+                            Err(refusal) => {
+                                send(&refusal);
+                                continue;
+                            }
+                        };
+                        let (calls, send, is_closed) = (&calls, &send, &is_closed);
+                        thread::Builder::new().spawn_scoped(scope, move || {
+                            let is_cancelled = || is_cancelled.load(Ordering::Relaxed);
+                            let may_wait = || !is_cancelled() && !is_closed.load(Ordering::Relaxed);
+                            let result = toolbox.call(&tool, &arguments, &may_wait);
+                            lock(calls).remove(&reply.id.to_string());
+                            if !is_cancelled() {
+                                send(&reply.of_call(&tool, result));
+                            }
+                        })?;
+                    }
+                }
+            }
+            Ok(())
+        })();
+        is_closed.store(true, Ordering::Relaxed);
+        served
+    })
+}
+
+/// Registers a call, and returns the flag that cancels it.
+///
+/// # Errors
+/// The response that refuses the call.
+fn begin(
+    calls: &Mutex<BTreeMap<String, Arc<AtomicBool>>>,
+    reply: &Reply,
+) -> Result<Arc<AtomicBool>, Value> {
+    let (mut calls, id) = (lock(calls), reply.id.to_string());
+    if calls.contains_key(&id) {
+        return Err(reply.refuse("a call with this id is still running"));
+    }
+    if calls.len() >= MCP_CALLS_MAX {
+        return Err(
+            reply.refuse(&format!("{MCP_CALLS_MAX} calls are running. Retry when one has ended"))
+        );
+    }
+    Ok(calls.entry(id).or_default().clone())
+}
+
+/// Reads a line. A line that is too long is cut after one byte more than the limit, and its rest is skipped.
+fn read_line(input: &mut dyn BufRead) -> io::Result<Option<Vec<u8>>> {
+    let mut line = Vec::new();
+    (&mut *input).take(MCP_LINE_BYTES_MAX as u64 + 1).read_until(b'\n', &mut line)?;
+    if line.len() > MCP_LINE_BYTES_MAX && line.last() != Some(&b'\n') {
+        input.skip_until(b'\n')?;
+    }
+    Ok(Some(line).filter(|line| !line.is_empty()))
+}

@@ -1,0 +1,246 @@
+//! Tools that read names, pages and proposals, and that propose changes of names.
+
+use serde_json::{Value, json};
+
+use super::{Call, Effect, Kind, Parameter, Tool, optional, required};
+use crate::{
+    client::{
+        Change, ClientError, Name, NewRecord, Page, Proposal, RecordType, Result, pages::export,
+        parse, signing::Acquaintances,
+    },
+    limits::MCP_ROWS_MAX,
+};
+
+const NAME: Parameter = required("name", Kind::Text, "A domain name, such as www.ourclub");
+const PAGE: Parameter =
+    required("page", Kind::Text, "The page's name, or the first digits of its id");
+
+pub const TOOLS: &[Tool] = &[
+    Tool {
+        name: "resolve_name",
+        description: "Look up the DNS records of a name, in pages or on the internet. `status` says whether the answer \
+            comes from a page, and whether it is final there.",
+        effect: Effect::Reads,
+        parameters: &[
+            NAME,
+            optional("type", Kind::Text, "The record type, such as AAAA, TXT or MX. Default: A"),
+        ],
+        run: resolve,
+    },
+    Tool {
+        name: "explain_name",
+        description: "Explain why a name is answered as it is: its page, whether it is final, and which votes are missing.",
+        effect: Effect::Reads,
+        parameters: &[NAME],
+        run: explain,
+    },
+    Tool {
+        name: "list_pages",
+        description: "List the pages on this machine.",
+        effect: Effect::Reads,
+        parameters: &[optional("offset", Kind::Number(u32::MAX as u64), "Skip this many pages")],
+        run: list_pages,
+    },
+    Tool {
+        name: "read_page",
+        description: "Read a page's participants and records. If the result has `next`, pass it as `after` for more records.",
+        effect: Effect::Reads,
+        parameters: &[PAGE, optional("after", Kind::Text, "The `next` of the previous result")],
+        run: read_page,
+    },
+    Tool {
+        name: "list_proposals",
+        description: "List the proposed changes of a page, with their votes.",
+        effect: Effect::Reads,
+        parameters: &[
+            PAGE,
+            optional("include_ended", Kind::Flag, "Also list the proposals that have ended"),
+            optional("batch", Kind::Text, "List the proposals of the batch with this id instead"),
+            optional("offset", Kind::Number(u32::MAX as u64), "Skip this many proposals"),
+        ],
+        run: list_proposals,
+    },
+    Tool {
+        name: "propose_change",
+        description: "Propose a change of a name in the user's name, without a vote. Nothing changes until enough \
+            participants approve it themselves.",
+        effect: Effect::Proposes,
+        parameters: &[
+            PAGE,
+            required(
+                "action",
+                Kind::OneOf(&["set", "add", "delete"]),
+                "set replaces the name's records of this type, add keeps them, delete removes them",
+            ),
+            required(
+                "name",
+                Kind::Text,
+                "The name within the page, such as www, or @ for the page itself",
+            ),
+            optional(
+                "type",
+                Kind::Text,
+                "The record type. Without it, delete removes all records of the name",
+            ),
+            optional(
+                "data",
+                Kind::Text,
+                "The record's data as in a zone file, such as 192.0.2.1 or `10 mail`",
+            ),
+            optional("ttl", Kind::Number(i32::MAX as u64), "The time to live in seconds"),
+        ],
+        run: propose,
+    },
+];
+
+impl Call<'_> {
+    fn name(&self) -> Result<Name> {
+        parse::name(self.given("name")).map_err(ClientError::invalid)
+    }
+
+    fn page(&self) -> Result<String> {
+        parse::page(self.given("page")).map_err(ClientError::invalid)
+    }
+
+    fn record_type(&self) -> Result<Option<RecordType>> {
+        self.text("type").map(|text| text.parse().map_err(ClientError::invalid)).transpose()
+    }
+
+    fn offset(&self) -> usize {
+        self.number("offset").and_then(|offset| offset.try_into().ok()).unwrap_or(0)
+    }
+}
+
+fn resolve(call: &mut Call) -> Result<Value> {
+    let (name, rtype) = (call.name()?, call.record_type()?.unwrap_or(RecordType::A));
+    let resolution = call.client.resolve(&name, rtype)?;
+    Ok(json!({
+        "code": resolution.report.rcode,
+        "status": resolution.report.status,
+        "is_fresh": resolution.is_fresh,
+        "page": resolution.pages.last().map(|page| page.name.to_string()),
+        "untrusted": { "records": resolution.report.answers, "notes": resolution.notes },
+    }))
+}
+
+fn explain(call: &mut Call) -> Result<Value> {
+    let name = call.name()?;
+    let explanation = call.client.explain(&name)?;
+    let people = Acquaintances::of(&mut call.client);
+    let reasons: Vec<String> = explanation.reasons.iter().map(|it| people.named(it)).collect();
+    let proposals = explanation.proposals.iter().take(MCP_ROWS_MAX).map(ToString::to_string);
+    Ok(json!({
+        "status": explanation.report.status,
+        "page": explanation.page.map(|page| page.name.to_string()),
+        "proposals": proposals.collect::<Vec<_>>(),
+        "untrusted": { "reasons": reasons },
+    }))
+}
+
+fn summary(page: &Page) -> Value {
+    json!({
+        "name": page.name.to_string(),
+        "id": page.id.to_string(),
+        "names": page.entries,
+        "participants": page.participants,
+        "open_proposals": page.open_proposals,
+        "resolves": page.is_linked,
+        "may_be_outdated": page.is_stale,
+        "is_demonstration": page.is_demonstration,
+    })
+}
+
+fn list_pages(call: &mut Call) -> Result<Value> {
+    let pages = call.client.pages()?;
+    let shown: Vec<Value> =
+        pages.iter().skip(call.offset()).take(MCP_ROWS_MAX).map(summary).collect();
+    Ok(json!({ "pages": shown, "total": pages.len() }))
+}
+
+fn read_page(call: &mut Call) -> Result<Value> {
+    let (selector, after) = (call.page()?, call.text("after"));
+    let report = call.client.page_report(&selector)?;
+    let page = Page::of(report.summary.clone())?;
+    let (records, next) = export::some_records(&mut call.client, &page, after, MCP_ROWS_MAX)?;
+    let people = Acquaintances::of(&mut call.client);
+    let participants = report.roster.iter().take(if after.is_none() { MCP_ROWS_MAX } else { 0 });
+    let participants: Vec<Value> = participants
+        .map(|it| json!({ "key": it.key, "name": people.name(&it.key), "power": it.power }))
+        .collect();
+    Ok(json!({
+        "page": summary(&page),
+        "next": next,
+        "untrusted": { "participants": participants, "records": records },
+    }))
+}
+
+fn proposal(proposal: &Proposal, people: &Acquaintances) -> Value {
+    let votes = proposal.report.ballots.iter().take(MCP_ROWS_MAX).map(|ballot| {
+        json!({ "voter": people.short(&ballot.voter), "choice": ballot.choice, "reason": ballot.reason })
+    });
+    json!({
+        "id": proposal.id.to_string(),
+        "state": proposal.report.state,
+        "votes_needed": proposal.votes_needed,
+        "untrusted": {
+            "author": people.short(&proposal.report.author),
+            "summary": people.named(&proposal.summary),
+            "records": proposal.diff.iter().take(MCP_ROWS_MAX).collect::<Vec<_>>(),
+            "warning": proposal.warning,
+            "votes": votes.collect::<Vec<_>>(),
+        },
+    })
+}
+
+fn list_proposals(call: &mut Call) -> Result<Value> {
+    let (page, offset, all) = (call.page()?, call.offset(), call.flag("include_ended"));
+    let mut list = match call.text("batch") {
+        Some(id) => {
+            let mut list = call.client.batch(&page, id)?;
+            list.proposals.drain(..offset.min(list.proposals.len()));
+            list
+        }
+        None => call.client.proposals_after(&page, all, offset)?,
+    };
+    let more = list.more + list.proposals.len().saturating_sub(MCP_ROWS_MAX);
+    list.proposals.truncate(MCP_ROWS_MAX);
+    let people = Acquaintances::of(&mut call.client);
+    let batches = list.batches.iter().take(MCP_ROWS_MAX).map(|batch| {
+        json!({
+            "id": batch.id.to_string(),
+            "proposals": batch.states.iter().map(|(_, count)| count).sum::<usize>(),
+            "votes_needed": batch.votes_needed,
+            "untrusted": { "author": people.short(&batch.author.to_string()) },
+        })
+    });
+    Ok(json!({
+        "page": list.page,
+        "batches": batches.collect::<Vec<_>>(),
+        "proposals": list.proposals.iter().map(|it| proposal(it, &people)).collect::<Vec<_>>(),
+        "more": more,
+    }))
+}
+
+fn propose(call: &mut Call) -> Result<Value> {
+    let key = call.toolbox.proposer.as_ref();
+    let key =
+        key.ok_or_else(|| ClientError::refused("the server was started without --propose-as"))?;
+    let (page, name, rtype) = (call.page()?, call.given("name"), call.record_type()?);
+    let ttl = call.number("ttl").and_then(|seconds| seconds.try_into().ok());
+    let record = |rtype, data| NewRecord { ttl, ..NewRecord::new(name, rtype, data) };
+    let change = match (call.given("action"), rtype, call.text("data")) {
+        ("set", Some(rtype), Some(data)) => Change::Set(record(rtype, data)),
+        ("add", Some(rtype), Some(data)) => Change::Add(record(rtype, data)),
+        ("delete", _, None) => Change::Delete { name: name.to_owned(), rtype },
+        ("delete", _, Some(_)) => {
+            return Err(ClientError::invalid(
+                "delete removes all records of a type, so it takes no `data`",
+            ));
+        }
+        _ => return Err(ClientError::invalid("set and add need a `type` and `data`")),
+    };
+    let proposed = call.client.propose_without_vote(&page, &change, key)?;
+    let mut result = proposal(&proposed, &Acquaintances::of(&mut call.client));
+    result["next_step"] = "People vote on it in the console, or with `djdns inbox`.".into();
+    Ok(result)
+}
