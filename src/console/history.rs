@@ -1,23 +1,52 @@
-//! The history of a page, newest first, with the way to undo what was changed.
-
-use std::collections::HashSet;
+//! The history of a page, newest first: its final changes as sentences, or every signed statement.
 
 use maud::{Markup, html};
 
 use super::{
     Console, Fields, OwnKey, answer,
-    markup::{bare, command, link, number, plain, short, time},
-    proposals::{hidden, signature},
+    markup::{Tone, bare, command, counted, link, number, plain, short, time},
+    proposals::{Reviews, Voice, details, hidden, signature},
+    ui::{Icon, avatar, card, icon, notice, row, tile},
 };
 use crate::control::{
+    excerpt::{ExcerptOf, HistoryOf, Position, Subject},
     history::Event,
     report::PageSummary,
     request::{Answer, Failure, Request},
+    review::{FinalChange, Review, ReviewAnswer, ReviewRequest, Timeline},
+    sentence::Tense,
 };
 
-/// Events that are shown at once, and changes of one seal (choice: some screens).
-const EVENTS_SHOWN: usize = 50;
-const CHANGES_SHOWN: usize = 20;
+/// Changes or events in one view (choice: some screens).
+const SHOWN: usize = 30;
+/// The changes that are listed with a seal among all events (choice: a few lines).
+const APPLIED_SHOWN: usize = 10;
+
+fn timeline(
+    console: &mut Console<'_>,
+    page: &PageSummary,
+    below: Option<u64>,
+    count: usize,
+    is_recent: bool,
+) -> Result<Timeline, Failure> {
+    let request = ReviewRequest::Timeline { page: page.page_id.clone(), below, count, is_recent };
+    Ok(answer!(console, Request::Review(request), Answer::Review(ReviewAnswer::Timeline(it)) => it))
+}
+
+/// Items of a `ul.rows` for the newest final changes of a page. Empty if there are none.
+pub fn recent(console: &mut Console<'_>, page: &PageSummary, most: usize) -> Markup {
+    let changes = timeline(console, page, None, most, true).unwrap_or_default().changes;
+    let voice = Voice::of(console);
+    html! {
+        @for FinalChange { review, time: at, .. } in changes.iter().take(most) {
+            (row(avatar(&voice.name(&review.author)), voice.sentence(review), time(*at, console.now), html! {}))
+        }
+    }
+}
+
+fn address(page: &PageSummary, query: &[(&str, &str)]) -> String {
+    link("page", &[&[("id", &*page.page_id), ("show", "history")], query].concat())
+}
 
 pub fn section(
     console: &mut Console<'_>,
@@ -25,72 +54,119 @@ pub fn section(
     seats: &[OwnKey],
     query: &Fields,
 ) -> Result<Markup, Failure> {
-    let request = Request::History { page: page.page_id.clone() };
-    let events = answer!(console, request, Answer::History(events) => events);
-    let from: usize = query.get("from").parse().unwrap_or(0);
-    let operations: HashSet<&str> =
-        events.iter().filter(|event| event.kind == "operation").map(|event| &*event.id).collect();
-    let shown = events.iter().skip(from).take(EVENTS_SHOWN);
-    let next = from + EVENTS_SHOWN;
-    Ok(html! {
-        section {
-            h2 { "History" }
-            ol .events reversed { @for event in shown { (row(event, console, page, seats, &operations)) } }
-            @if next < events.len() {
-                p {
-                    a href=(link("page", &[("id", &page.page_id), ("show", "history"), ("from", &next.to_string())])) {
-                        "Earlier: " (number(events.len() - next)) " more"
-                    }
-                }
+    if !query.get("events").is_empty() || !query.get("from").is_empty() {
+        return events(console, page, query);
+    }
+    let below = query.get("below").parse().ok();
+    let Timeline { changes, next, founded, has_gap } = timeline(console, page, below, SHOWN, false)?;
+    let all = html! { a href=(address(page, &[("events", "all")])) { "All events" } };
+    let founding = html! { (plain(bare(&page.name))) " was founded with " (counted(founded.1, "participant")) };
+    let body = html! {
+        ul .rows .history {
+            @for change in &changes { (change_row(console, page, seats, change)) }
+            @if next.is_none() {
+                @if has_gap { (row(tile(Icon::Info, Tone::Dim), html! { "Earlier changes are not stored on this machine" }, html! {}, html! {})) }
+                (row(tile(Icon::Page, Tone::Good), founding, time(founded.0, console.now), html! {}))
             }
-            (command(&["page", "history", bare(&page.name), "--diff"]))
         }
+        @if let Some(next) = next {
+            a .button .secondary href=(address(page, &[("below", &next.to_string())])) { "Earlier changes" }
+        }
+    };
+    Ok(html! {
+        @if page.soft_entries > 0 && below.is_none() {
+            (notice(Tone::Dim, "", html! { p {
+                (counted(page.soft_entries, "changed name")) " will be listed here once final. "
+                a href=(link("page", &[("id", &page.page_id), ("show", "people")])) { "See how far that is" }
+            } }))
+        }
+        (card("Final changes", all, body))
+        (command(&["page", "history", bare(&page.name), "--diff"]))
     })
 }
 
-fn row(
-    event: &Event,
-    console: &Console<'_>,
-    page: &PageSummary,
-    seats: &[OwnKey],
-    operations: &HashSet<&str>,
-) -> Markup {
-    let people = console.people;
+fn change_row(console: &Console<'_>, page: &PageSummary, seats: &[OwnKey], change: &FinalChange) -> Markup {
+    let (voice, review) = (Voice::of(console), &change.review);
+    let cast = review.votes.as_ref().map(|votes| votes.cast()).unwrap_or_default();
+    let voters = review.votes.iter().flat_map(|votes| votes.agreed.named.iter().chain(&votes.against.named));
+    let about = html! {
+        p { (time(change.time, console.now)) @if !cast.is_empty() { " · " (voice.texts(&cast)) } }
+        @for voter in voters.filter(|voter| !voter.reason.is_empty()) {
+            blockquote { (plain(&voice.name(&voter.key))) ": " (plain(&voter.reason)) }
+        }
+        (details(voice, review))
+        @if change.can_undo && !seats.is_empty() { (undo(console, page, &review.id.to_string(), seats)) }
+    };
+    row(avatar(&voice.name(&review.author)), voice.sentence(review), about, html! {})
+}
+
+fn undo(console: &Console<'_>, page: &PageSummary, id: &str, seats: &[OwnKey]) -> Markup {
+    let form = console.form(&format!("undo-{id}"));
     html! {
-        li {
-            p {
-                strong { (event.kind) } " " code { (short(&event.id)) } " "
-                @if let Some(author) = &event.author { "by " (plain(&people.name(author))) " " }
-                @if let Some(at) = event.time { span .dim { (time(at, console.now)) } }
-            }
-            p { (plain(&people.named(&event.what))) }
-            @if let Some(seal) = event.seal.as_ref().filter(|seal| !seal.applied.is_empty()) {
-                ul {
-                    @for (id, what) in seal.applied.iter().take(CHANGES_SHOWN) {
-                        li {
-                            (plain(&people.named(what)))
-                            @if !seats.is_empty() && operations.contains(&**id) { (undo(page, id, seats)) }
-                        }
-                    }
-                    @if seal.applied.len() > CHANGES_SHOWN {
-                        li { "and " (number(seal.applied.len() - CHANGES_SHOWN)) " more" }
-                    }
+        details .fold id={ "undo-" (short(id)) } open[form.is_refused()] {
+            summary { "Undo" }
+            div {
+                form method="post" action="do" {
+                    (hidden("act", "revert")) (hidden("page", &page.page_id)) (hidden("id", id)) (form.marker())
+                    (signature(seats))
+                    button .secondary .small { (icon(Icon::Undo)) "Propose to undo this change" }
                 }
+                (command(&["propose", bare(&page.name), "revert", &short(id)]))
             }
         }
     }
 }
 
-fn undo(page: &PageSummary, id: &str, seats: &[OwnKey]) -> Markup {
-    html! {
-        details .inline {
-            summary { "Undo" }
-            form method="post" action="do" {
-                (hidden("act", "revert")) (hidden("page", &page.page_id)) (hidden("id", id))
-                (signature(seats))
-                button { "Propose to undo this change" }
-            }
-            (command(&["propose", bare(&page.name), "revert", &short(id)]))
+/// Every statement and seal, with proposals that did not become final, forks and snapshots.
+fn events(console: &mut Console<'_>, page: &PageSummary, query: &Fields) -> Result<Markup, Failure> {
+    let position = |text: &str| {
+        let mut numbers = text.split('-').map(|number| number.parse::<u64>().ok());
+        let (log, end, sent) = (numbers.next()??, numbers.next()??, numbers.next()??);
+        Some(Position { log, end, sent: usize::try_from(sent).ok()? })
+    };
+    let of = HistoryOf { from: position(query.get("events")), count: SHOWN, diff: false };
+    let request = Request::Excerpt(ExcerptOf::only(&page.page_id, Subject::History(of)));
+    let part = answer!(console, request, Answer::Excerpt(excerpt) => excerpt.history);
+    let part = part.ok_or_else(super::other_answer)?;
+    let ids: Vec<&str> = part.events.iter().flat_map(|event| event.described(APPLIED_SHOWN)).map(String::as_str).collect();
+    let reviews = Reviews::ask(console, &page.page_id, &ids, &[]);
+    let body = html! {
+        ul .rows .history { @for event in &part.events { (event_row(console, event, &reviews)) } }
+        @if let Some(Position { log, end, sent }) = part.next {
+            a .button .secondary href=(address(page, &[("events", &format!("{log}-{end}-{sent}"))])) { "Earlier events" }
         }
-    }
+    };
+    Ok(html! {
+        (card("All events", html! { a href=(address(page, &[])) { "Final changes" } }, body))
+        (command(&["page", "history", bare(&page.name), "--diff"]))
+    })
+}
+
+fn event_row(console: &Console<'_>, event: &Event, reviews: &Reviews) -> Markup {
+    let (voice, people) = (Voice::of(console), console.people);
+    let told = |id: &str, tense: Tense, summary: &str| match reviews.get(id) {
+        Some(review) => voice.sentence(&Review { tense, ..review.clone() }),
+        None => plain(&people.named(summary)),
+    };
+    let applied = event.seal.as_ref().map_or(&[][..], |seal| &seal.applied);
+    let about = html! {
+        p {
+            (plain(&event.kind)) " " code { (short(&event.id)) }
+            @if let Some(author) = &event.author { " by " (plain(&people.name(author))) }
+            @if let Some(at) = event.time { " · " (time(at, console.now)) }
+        }
+        @if let Some(review) = reviews.get(&event.id) { (details(voice, &Review { tense: Tense::Wanted, ..review.clone() })) }
+        @if !applied.is_empty() {
+            ul {
+                @for (id, summary) in applied.iter().take(APPLIED_SHOWN) { li { (told(id, Tense::Done, summary)) } }
+                @if applied.len() > APPLIED_SHOWN { li { "and " (number(applied.len() - APPLIED_SHOWN)) " more" } }
+            }
+        }
+    };
+    let picture = match &event.author {
+        Some(author) => avatar(&people.name(author)),
+        None if event.kind == "fork" => tile(Icon::Warning, Tone::Bad),
+        None => tile(Icon::Page, Tone::Dim),
+    };
+    row(picture, told(&event.id, Tense::Wanted, &event.what), about, html! {})
 }

@@ -1,37 +1,45 @@
-//! What waits for the decision of the user's keys.
+//! What waits for the user's vote, the user's own votes, and the user's requests.
+
+use std::collections::HashSet;
 
 use maud::{Markup, html};
 
 use super::{
-    Console, KEYS_ASKED, People, View, answer,
-    markup::{bare, command, link, plain, sentence},
-    proposals::{Voters, hidden, signature},
+    Console, Fields, KEYS_ASKED, OwnKey, View, answer,
+    markup::{Tone, badge, bare, command, counted, link, number, plain, short},
+    proposals::{self, Item, Place, Reviews, Voice, advice, details, hidden, signature, viewers},
+    ui::{Icon, avatar, card, copy_box, empty, fold, notice, page_header, row},
 };
 use crate::{
     control::{
-        report::{InboxReport, PetitionReport},
+        report::{InboxPage, InboxReport, PetitionReport},
         request::{Answer, Failure, Request},
-        review::{ReviewAnswer, ReviewRequest},
+        review::{ReviewAnswer, ReviewRequest, VotedPage},
+        states::{OperationState, PetitionState},
     },
-    key::PublicKey,
+    governance::ballot::Choice,
 };
+
+/// The user's requests that are listed (choice: a screen).
+const REQUESTS_SHOWN: usize = 10;
+
+fn own_keys<'s>(console: &Console<'s>) -> &'s [OwnKey] {
+    let keys = console.keys.unwrap_or_default();
+    &keys[..keys.len().min(KEYS_ASKED)]
+}
 
 /// The inboxes of the user's keys.
 pub fn all(console: &mut Console<'_>) -> Result<Vec<InboxReport>, Failure> {
     let mut inboxes = Vec::new();
-    for own in console.keys.unwrap_or_default().iter().take(KEYS_ASKED) {
-        let Ok(key) = PublicKey::parse(&own.key) else { continue };
-        let request = Request::Inbox { key: key.raw() };
-        inboxes.push(answer!(console, request, Answer::Inbox(inbox) => inbox));
+    for key in viewers(own_keys(console)) {
+        inboxes.push(answer!(console, Request::Inbox { key }, Answer::Inbox(inbox) => inbox));
     }
     Ok(inboxes)
 }
 
 /// The number of proposals, batches and requests that wait for the user's keys.
 pub fn waiting(console: &mut Console<'_>) -> usize {
-    let keys = console.keys.unwrap_or_default().iter().take(KEYS_ASKED);
-    let viewers: Vec<_> =
-        keys.filter_map(|own| Some(PublicKey::parse(&own.key).ok()?.raw())).collect();
+    let viewers = viewers(own_keys(console));
     if viewers.is_empty() {
         return 0;
     }
@@ -41,103 +49,226 @@ pub fn waiting(console: &mut Console<'_>) -> usize {
     }
 }
 
-/// The number of decisions in an inbox.
-pub fn decisions(inbox: &InboxReport) -> usize {
-    let pages = inbox.pages.iter();
-    let count = pages.map(|page| {
-        page.batches.len() + page.operations.len() + page.more_operations + page.petitions.len()
-    });
-    count.sum::<usize>() + inbox.unhosted.len()
+/// What waits on one page for any of the user's keys.
+struct Waiting<'i> {
+    page: &'i InboxPage,
+    items: Vec<Item<'i>>,
+    /// The number of items that are left out.
+    more: usize,
 }
 
-pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
+fn by_page(inboxes: &[InboxReport]) -> Vec<Waiting<'_>> {
+    let mut pages: Vec<Waiting<'_>> = Vec::new();
+    for page in inboxes.iter().flat_map(|inbox| &inbox.pages) {
+        let mut items = Item::first(&page.batches, &page.operations, &page.petitions);
+        let all = page.batches.len() + page.operations.len() + page.petitions.len();
+        let more = all + page.more_operations - items.len();
+        match pages.iter_mut().find(|known| known.page.page_id == page.page_id) {
+            Some(known) => {
+                items.retain(|item| known.items.iter().all(|other| other.id() != item.id()));
+                known.items.extend(items);
+                known.more = known.more.max(more);
+            }
+            None => pages.push(Waiting { page, items, more }),
+        }
+    }
+    pages.retain(|page| !page.items.is_empty());
+    pages
+}
+
+/// Items of a `ul.rows` for the first things that wait. Each leads to its card. Empty if nothing waits.
+pub fn waiting_rows(console: &mut Console<'_>, most: usize) -> Markup {
+    let inboxes = all(console).unwrap_or_default();
+    let mut rows = Vec::new();
+    for Waiting { page, items, .. } in by_page(&inboxes) {
+        let ids: Vec<&str> = items.iter().take(most - rows.len()).map(|item| item.id()).collect();
+        let (reviews, voice) = (Reviews::ask(console, &page.page_id, &ids, &[]), Voice::of(console));
+        for (id, review) in ids.iter().filter_map(|id| Some((id, reviews.get(id)?))) {
+            let title = html! { a href={ "inbox#p" (short(id)) } { (voice.sentence(review)) } };
+            let outlook = review.votes.as_ref().map(|votes| voice.texts(&votes.outlook()));
+            let outlook = outlook.unwrap_or_else(|| html! { "A request to " (plain(bare(&page.page))) });
+            rows.push(row(avatar(&voice.name(&review.author)), title, outlook, html! {}));
+        }
+    }
+    html! { @for row in rows { (row) } }
+}
+
+pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> {
+    if !query.get("batch").is_empty() {
+        return proposals::batch_view(console, query);
+    }
     if console.keys.is_none() {
+        let text = "To vote with your keys, open the console with this command.";
         let main = html! {
-            h1 { "Decide" }
-            p { "This address is read-only. To vote and propose with your keys, run:" }
-            (command(&["open"]))
+            (page_header("Votes", html! {}, html! {}))
+            (empty(Icon::Vote, "This address is read-only", text, copy_box("the command", "djdns open")))
         };
-        return Ok(View::new("Decide", main));
+        return Ok(View::new("Votes", main));
     }
     let inboxes = all(console)?;
     let requests = answer!(console, Request::OwnPetitions,
         Answer::Petitions { petitions, .. } => petitions);
-    let keys = console.keys.unwrap_or_default();
-    let people = console.people;
+    let pages = by_page(&inboxes);
+    let count: usize = pages.iter().map(|page| page.items.len() + page.more).sum();
+    let shown: HashSet<&str> = pages.iter().flat_map(|page| &page.items).map(|item| item.id()).collect();
+    let lead = html! { @if count > 0 { (counted(count, "decision")) @if count == 1 { " waits" } @else { " wait" } " for you." } };
     let main = html! {
-        h1 { "Decide" }
-        @if keys.is_empty() {
-            p { "You have no key yet. You need a key to participate in a page." }
-            (super::page::new_key())
-        } @else if inboxes.iter().all(|inbox| decisions(inbox) == 0) {
-            p { "Nothing needs your decision." }
+        (page_header("Votes", lead, html! {}))
+        @for inbox in &inboxes { (notices(console, inbox)) }
+        @if own_keys(console).is_empty() {
+            (empty(Icon::Vote, "Nothing to vote on yet", "You vote on the changes of a club that you belong to.", html! {
+                a .button href="./" { "Found or join a club" }
+            }))
+        } @else if count == 0 {
+            (empty(Icon::Success, "Nothing waits for your vote", "Proposals appear here as your friends make them.", html! {
+                a .button .secondary href="pages" { "Propose a change on a page" }
+            }))
         }
-        @for inbox in &inboxes {
-            @let own: Vec<_> = keys.iter().filter(|own| own.key == inbox.key).cloned().collect();
-            @for page in &inbox.pages {
-                @let voters = Voters { page: &page.page, id: &page.page_id, back: "inbox", hints: true, seats: &own, people };
-                section {
-                    h2 {
-                        a href=(link("page", &[("id", &page.page_id)])) { (plain(bare(&page.page))) }
-                        @if keys.len() > 1 { " as " (plain(&people.name(&inbox.key))) }
-                    }
-                    @for batch in &page.batches { (voters.batch(batch)) }
-                    @for operation in &page.operations { (voters.operation(operation)) }
-                    @if page.more_operations > 0 { p { "and " (page.more_operations) " more" } }
-                    @for petition in &page.petitions { (voters.petition(petition)) }
-                    @for one in &page.superseded {
-                        p .notice {
-                            "Your proposal " (plain(&people.named(&one.change))) " was replaced by "
-                            (plain(&people.named(&one.by.change))) ". If you still want it, propose it again."
-                        }
-                    }
-                }
-            }
-            @for page in &inbox.unhosted {
-                form .card method="post" action="do" {
-                    p { "No machine hosts " (plain(bare(page))) " for you yet, so your vote power does not help to make changes final." }
-                    (hidden("page", page)) (signature(&own))
-                    button name="act" value="host" { "Host the page" }
-                    (command(&["host", bare(page)]))
-                }
-            }
-            @for words in &inbox.unsealed { p .notice { (sentence(&people.named(words))) } }
-            @for one in &inbox.removed {
-                p .notice {
-                    "You are no longer a participant of " (plain(&one.page)) ", as " (plain(&people.name(&one.by))) " proposed"
-                    @if !one.reason.is_empty() { ": " (plain(&one.reason)) } "."
-                }
-            }
-        }
+        @for page in &pages { (of_page(console, page)) }
+        (voted(console, &shown))
+        (own_requests(console, &requests))
+        (keys(own_keys(console)))
         (command(&["inbox"]))
-        @if !requests.is_empty() {
-            section {
-                h2 { "Your requests" }
-                ul { @for one in &requests { (own_request(one, people)) } }
-                (command(&["request", "status"]))
-            }
-        }
-        @if !keys.is_empty() {
-            section {
-                h2 { "Your keys" }
-                p { "These are your public keys, which you can share. Friends use them to found a page with you." }
-                ul { @for key in keys { li { strong { (plain(&key.name)) } " " code .key { (key.key) } } } }
-                (command(&["key", "list"]))
-                details { summary { "Create another key" } (super::page::new_key()) }
-            }
-        }
     };
-    Ok(View::new("Decide", main))
+    Ok(View::new("Votes", main))
+}
+
+fn of_page(console: &mut Console<'_>, waiting: &Waiting<'_>) -> Markup {
+    let Waiting { page, items, more } = waiting;
+    let seats = console.seats(&page.page_id);
+    let place = Place { page: &page.page, id: &page.page_id, back: "inbox", seats: &seats };
+    html! {
+        section .stack id={ "waiting-" (short(&page.page_id)) } {
+            h2 { a .page-name href=(link("page", &[("id", &page.page_id)])) { (plain(bare(&page.page))) } }
+            (proposals::cards(console, place, items))
+            @if *more > 0 { p .dim { (number(*more)) " more will appear as you decide." } }
+        }
+    }
+}
+
+/// What a key should know besides proposals: hosting, replaced proposals, and removals.
+fn notices(console: &mut Console<'_>, inbox: &InboxReport) -> Markup {
+    let own: Vec<OwnKey> = own_keys(console).iter().filter(|own| own.key == inbox.key).cloned().collect();
+    let (people, voice) = (console.people, Voice::of(console));
+    html! {
+        @for page in &inbox.unhosted {
+            (notice(Tone::Notice, &format!("No machine hosts {} for you yet", bare(page)), html! {
+                p { "Changes become final when enough participants' machines sign them." }
+                form method="post" action="do" {
+                    (hidden("page", page)) (hidden("back", "inbox")) (signature(&own))
+                    button name="act" value="host" { "Host the page" }
+                }
+                (command(&["host", bare(page)]))
+            }))
+        }
+        @for words in &inbox.unsealed { (advice(Tone::Notice, people, words)) }
+        @for page in inbox.pages.iter().filter(|page| !page.superseded.is_empty()) {
+            @let replaced = &page.superseded[..page.superseded.len().min(REQUESTS_SHOWN)];
+            @let ids: Vec<&str> = replaced.iter().flat_map(|one| [&*one.id, &*one.by.id]).collect();
+            @let reviews = Reviews::ask(console, &page.page_id, &ids, &[]);
+            @let aim = |id: &str, summary: &str| reviews.get(id).map_or_else(|| plain(&people.named(summary)), |review| voice.aim(review));
+            @for one in replaced {
+                (notice(Tone::Notice, "", html! { p {
+                    "Your proposal " (aim(&one.id, &one.change)) " was replaced by the proposal " (aim(&one.by.id, &one.by.change))
+                    ". If you still want it, propose it again."
+                } }))
+            }
+        }
+        @for one in &inbox.removed {
+            (notice(Tone::Notice, "", html! { p {
+                "You are no longer a participant of " (plain(bare(&one.page))) ", as " (plain(&people.name(&one.by))) " proposed"
+                @if !one.reason.is_empty() { ": " (plain(&one.reason)) } "."
+            } }))
+        }
+    }
+}
+
+/// The proposals that the user has voted on, except those that are `shown` already: cards while the vote can be
+/// changed, and then rows.
+fn voted(console: &mut Console<'_>, shown: &HashSet<&str>) -> Markup {
+    let request = Request::Review(ReviewRequest::Voted { viewers: viewers(own_keys(console)) });
+    let Ok(Answer::Review(ReviewAnswer::Voted(pages))) = console.source.ask(request) else {
+        return html! {};
+    };
+    let (mut cards, mut rows) = (Vec::new(), Vec::new());
+    for VotedPage { page, page_id, reviews, batches, operations } in pages {
+        let mut items = Item::first(&batches, &operations, &[]);
+        items.retain(|item| !shown.contains(item.id()));
+        items.sort_by_key(|item| reviews.iter().position(|one| one.id.to_string() == item.id()));
+        let (open, ended): (Vec<Item<'_>>, Vec<Item<'_>>) = items.into_iter().partition(|item| match item {
+            Item::Batch(batch) => batch.seconds_left.is_some(),
+            Item::Operation(operation) => operation.seconds_left.is_some(),
+            Item::Petition(_) => false,
+        });
+        let (reviews, seats) = (Reviews::of(reviews), console.seats(&page_id));
+        let place = Place { page: &page, id: &page_id, back: "inbox", seats: &seats };
+        cards.extend((!open.is_empty()).then(|| proposals::reviewed_cards(console, place, &open, &reviews)));
+        rows.extend(ended.into_iter().filter_map(|item| ended_row(Voice::of(console), item, &reviews)));
+    }
+    html! {
+        @if !cards.is_empty() || !rows.is_empty() {
+            section .stack #voted {
+                h2 { "Your votes" }
+                @for card in &cards { (card) }
+                @if !rows.is_empty() { ul .card .rows { @for row in &rows { (row) } } }
+            }
+        }
+    }
+}
+
+fn ended_row(voice: Voice<'_>, item: Item<'_>, reviews: &Reviews) -> Option<Markup> {
+    let review = reviews.get(item.id())?;
+    let votes = review.votes.as_ref()?;
+    let own = match votes.own.first() {
+        Some((_, Choice::Approve)) => "You approved this. ",
+        Some(_) => "You rejected this. ",
+        None => "",
+    };
+    let about = html! { (own) (voice.texts(&votes.cast())) (details(voice, review)) };
+    let picture = avatar(&voice.name(&review.author));
+    Some(row(picture, voice.sentence(review), about, proposals::state_badge(item)))
+}
+
+fn own_requests(console: &mut Console<'_>, requests: &[PetitionReport]) -> Markup {
+    let rows = html! {
+        @for one in requests.iter().take(REQUESTS_SHOWN) { (own_request(console, one)) }
+    };
+    let body = html! { ul .rows { (rows) } (command(&["request", "status"])) };
+    html! { @if !requests.is_empty() { (card("Your requests", html! {}, body)) } }
 }
 
 /// What became of a request that this user made.
-fn own_request(one: &PetitionReport, people: &People) -> Markup {
-    html! {
-        li {
-            a href=(link("page", &[("id", &one.page_id)])) { (plain(bare(&one.page))) } ": "
-            (plain(&people.named(&one.change))) " – " strong { (plain(&one.state)) }
-            @if let Some(by) = &one.refused_by { " by " (plain(&people.name(by))) }
-            @if !one.reason.is_empty() { ": " (plain(&one.reason)) }
+fn own_request(console: &mut Console<'_>, one: &PetitionReport) -> Markup {
+    use OperationState::{Open, Passed, Ratified, Sealed};
+    let (reviews, voice) = (Reviews::ask(console, &one.page_id, &[&one.id], &[]), Voice::of(console));
+    let proposal = one.operation_state.as_deref().and_then(OperationState::parse);
+    let (tone, state) = match (PetitionState::parse(&one.state), proposal) {
+        (Some(PetitionState::TakenUp), Some(Open)) => (Tone::Dim, "being voted on"),
+        (Some(PetitionState::TakenUp), None | Some(Ratified | Passed | Sealed)) => (Tone::Good, "granted"),
+        (Some(PetitionState::TakenUp), _) => (Tone::Bad, "not accepted"),
+        (Some(PetitionState::Refused), _) => (Tone::Bad, "refused"),
+        (Some(PetitionState::NotTaken), _) => (Tone::Bad, "not delivered"),
+        _ => (Tone::Dim, &*one.state),
+    };
+    let title = html! {
+        @match reviews.get(&one.id) {
+            Some(review) => { "You asked " (voice.aim(review)) }
+            None => { (plain(&console.people.named(&one.change))) }
         }
-    }
+    };
+    let about = html! {
+        a href=(link("page", &[("id", &one.page_id)])) { (plain(bare(&one.page))) }
+        @if let Some(by) = &one.refused_by { " · refused by " (plain(&voice.name(by))) }
+        @if !one.reason.is_empty() { ": " (plain(&one.reason)) }
+    };
+    row(html! {}, title, about, badge(tone, state))
+}
+
+fn keys(keys: &[OwnKey]) -> Markup {
+    let body = html! {
+        @if !keys.is_empty() { p { "These are your public keys, which you can share. Friends can found a page with them." } }
+        @for key in keys { p { strong { (plain(&key.name)) } } (copy_box(&format!("the key {}", key.name), &key.key)) }
+        (super::page::new_key())
+    };
+    fold("Your keys", body)
 }

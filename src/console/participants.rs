@@ -1,120 +1,152 @@
-//! The participants of a page with their machines, and the forms that lend a vote and name a key.
+//! The participants of a page with their machines, and the forms that lend a vote and name a person.
 
 use maud::{Markup, html};
 
 use super::{
     Console, OwnKey,
-    markup::{Tone, badge, bare, clean, command, number, plain, short, time},
+    machines::{self, Network},
+    markup::{bare, clean, command, counted, link, number, plain, time},
     proposals::{hidden, signature},
+    ui::{Icon, card, copy_box, field, fold, icon},
 };
-use crate::control::report::{PageReport, Participant};
+use crate::limits::BASIS_POINTS;
+use crate::control::{
+    machines::MachinesOf,
+    report::{PageReport, Participant},
+};
 
 pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
     let PageReport { summary, roster, .. } = page;
-    let name = bare(&summary.name);
-    html! {
-        section {
-            h2 { "Participants" }
-            div .wide {
-                table {
-                    thead { tr { th { "Name" } th .number { "Share" } th { "Node" } } }
-                    tbody { @for one in roster { (participant(one, console)) } }
-                }
-            }
-            @if summary.participants > roster.len() {
-                p .dim { "The most powerful " (roster.len()) " of " (number(summary.participants)) ". This command shows all:" }
-            }
-            (command(&["page", "participants", name]))
-            @if console.keys.is_some() { (name_a_key(page, console)) }
-            @if !seats.is_empty() { (own_seat(page, seats)) }
+    let network = Network::ask(console, MachinesOf::Page(summary.page_id.clone()));
+    let console = &*console;
+    let is_equal = roster.iter().all(|one| one.power == roster[0].power);
+    let invite = html! {
+        @if !seats.is_empty() && !summary.demonstration {
+            a .button .secondary .small href=(link("page", &[("id", &summary.page_id), ("show", "invite")])) { (icon(Icon::Invite)) "Invite a friend" }
         }
+    };
+    let people = html! {
+        ul .rows .people { @for one in roster { (network.person(console, one, vote(console, one, is_equal))) } }
+        @if summary.participants > roster.len() {
+            p .dim .small { "The " (roster.len()) " with the most vote power, of " (number(summary.participants)) "." }
+        }
+        (command(&["page", "participants", bare(&summary.name)]))
+    };
+    html! {
+        (card(&counted(summary.participants, "participant"), invite, people))
+        @for one in &network.machines.pages { (card("Final changes", html! {}, machines::seal(console, &one.seal))) }
+        @if !seats.is_empty() && roster.len() > 1 { (lending(console, page, seats)) }
+        @if console.keys.is_some() { (naming(console, page)) }
     }
 }
 
-fn participant(one: &Participant, console: &Console<'_>) -> Markup {
-    html! {
-        tr {
-            td {
-                (plain(&console.people.name(&one.key)))
-                @if let Some([_, _]) = &one.contradiction { " " (badge(Tone::Bad, "signed conflicting statements")) }
-                @if !one.away.is_empty() {
-                    div .dim {
-                        "away, lends "
-                        @for (n, (to, share)) in one.away.iter().enumerate() {
-                            @if n > 0 { " and " }
-                            (f64::from(*share) / 100.0) " % to " (plain(&console.people.name(to)))
-                        }
-                        @if let Some(until) = one.until { ", ends " (time(until, console.now)) }
-                    }
-                }
-            }
-            td .number { (f64::from(one.share_bp) / 100.0) " %" }
-            td {
-                @match (&one.node, one.there, one.last_met) {
-                    (None, ..) => span .dim { "none" },
-                    (_, Some(true), _) => (badge(Tone::Good, "online")),
-                    (_, _, Some(met)) => { "last seen " (time(met, console.now)) },
-                    (_, Some(false), None) => (badge(Tone::Notice, "not seen yet")),
-                    (Some(node), None, None) => span .dim { (short(node)) },
-                }
-            }
-        }
+fn percent(basis_points: u32) -> String {
+    match basis_points {
+        0 => "less than 0.01 %".to_owned(),
+        _ => format!("{} %", f64::from(basis_points) / 100.0),
     }
 }
 
-/// What a participant does with the own seat: lend it, or leave.
-fn own_seat(page: &PageReport, seats: &[OwnKey]) -> Markup {
-    let summary = &page.summary;
-    let (id, name) = (&summary.page_id, bare(&summary.name));
+/// A participant's share if the shares differ, and to whom the vote is lent.
+fn vote(console: &Console<'_>, one: &Participant, is_equal: bool) -> Markup {
     html! {
-        details .card {
-            summary { "Lend your vote, or leave the page" }
-            form method="post" action="do" {
-                (hidden("page", id)) (signature(seats))
-                div .fields {
-                    label { "Lend your vote to" input name="to" autocomplete="off" placeholder="ben"; }
-                    label .short { "Percent" input name="percent" inputmode="decimal" placeholder="100"; }
-                    label .short { "Until" input name="until" placeholder="14d"; }
-                }
-                div .buttons {
-                    button name="act" value="lend" { "Lend" }
-                    button .quiet name="act" value="take-back" { "Take my vote back" }
-                }
-                (command(&["delegate", name, "--to", "KEY"]))
-            }
-            form method="post" action="do" {
-                (hidden("page", id)) (signature(seats))
-                label { "Reason" input name="reason" maxlength="500"; }
-                button .quiet name="act" value="leave" { "Leave the page" }
-                (command(&["page", "leave", name]))
-            }
-        }
+        @if !is_equal { " · " (percent(one.share_bp)) " of the vote power" }
+        @if !one.away.is_empty() { p { "Lends " (loans(console, one)) } }
     }
 }
 
-/// The form that gives a participant a name, which then works in place of the key.
-fn name_a_key(page: &PageReport, console: &Console<'_>) -> Markup {
-    let keys = console.keys.unwrap_or_default();
-    let others: Vec<&Participant> =
-        page.roster.iter().filter(|one| keys.iter().all(|own| own.key != one.key)).collect();
+fn loans(console: &Console<'_>, one: &Participant) -> Markup {
     html! {
-        @if !others.is_empty() {
-            details .card {
-                summary { "Name a participant" }
+        @for (n, (to, share)) in one.away.iter().enumerate() {
+            @if n > 0 { " and " }
+            @if *share < BASIS_POINTS { (percent((*share).into())) " of " }
+            "the vote to " (plain(&console.people.name(to)))
+        }
+        @if let Some(until) = one.until { ", ending " (time(until, console.now)) }
+    }
+}
+
+/// The participants as options of a list, without the user's key if the user has only one here.
+fn options(console: &Console<'_>, page: &PageReport, own: &[OwnKey], chosen: &str) -> Markup {
+    let others = page.roster.iter().filter(|one| !matches!(own, [only] if only.key == one.key));
+    html! {
+        @for one in others { option value=(one.key) selected[one.key == chosen] { (clean(&console.people.name(&one.key))) } }
+    }
+}
+
+fn lending(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
+    let (id, form) = (&page.summary.page_id, console.form("lend"));
+    let error = |name| form.error(name).unwrap_or_default();
+    let invalid = |name| (!error(name).is_empty()).then_some("true");
+    let lenders = page.roster.iter().filter(|one| !one.away.is_empty());
+    let lenders = lenders.filter_map(|one| Some((one, seats.iter().find(|own| own.key == one.key)?)));
+    let to = html! {
+        // A large page lists only some participants, so the name is typed.
+        @if page.summary.participants > page.roster.len() {
+            input name="to" required autocomplete="off" value=(form.value("to", "")) aria-invalid=[invalid("to")];
+        } @else {
+            select name="to" aria-invalid=[invalid("to")] { (options(console, page, seats, form.value("to", ""))) }
+        }
+    };
+    let share = html! { input name="percent" inputmode="decimal" value=(form.value("percent", "100")) aria-invalid=[invalid("percent")]; };
+    let until = html! { input type="date" name="until" value=(form.value("until", "")) aria-invalid=[invalid("until")]; };
+    let body = html! {
+        p .dim { "While you are away, a friend's vote can count for you. If you vote yourself, your own vote counts." }
+        @for (one, own) in lenders {
+            form .cluster method="post" action="do" {
+                (hidden("page", id)) (signature(std::slice::from_ref(own)))
+                p { @if seats.len() == 1 { "You lend " } @else { (plain(&own.name)) " lends " } (loans(console, one)) "." }
+                button .secondary name="act" value="take-back" { "Take my vote back" }
+            }
+        }
+        details .fold #lend open[form.is_refused()] {
+            summary { "Lend your vote" }
+            div {
                 form method="post" action="do" {
-                    (hidden("page", &page.summary.page_id))
-                    p { "Participants can call themselves anything. Give a key a name yourself, and use that name instead of the key." }
+                    (hidden("page", id)) (form.marker())
                     div .fields {
-                        label {
-                            "Key"
-                            select name="key" { @for one in others { option value=(one.key) { (clean(&console.people.name(&one.key))) } } }
-                        }
-                        label { "Name" input name="name" required maxlength="63" autocomplete="off"; }
+                        (field("Lend to", to, "", error("to")))
+                        (field("Percent", share, "", error("percent")))
+                        (field("Until", until, "Without a date, until you take it back.", error("until")))
                     }
-                    button name="act" value="name-key" { "Save the name" }
-                    (command(&["key", "name", "NAME", "KEY"]))
+                    (signature(seats))
+                    button name="act" value="lend" { "Lend" }
                 }
+                (command(&["delegate", bare(&page.summary.name), "--to", "NAME"]))
             }
         }
-    }
+    };
+    card("Your vote", html! {}, body)
+}
+
+/// The form that gives a participant a name, and the keys to compare.
+fn naming(console: &Console<'_>, page: &PageReport) -> Markup {
+    let (keys, form) = (console.keys.unwrap_or_default(), console.form("name-key"));
+    let error = form.error("name").unwrap_or_default();
+    let person = html! { select name="key" { (options(console, page, keys, form.value("key", ""))) } };
+    let name = html! {
+        input name="name" required maxlength="63" autocomplete="off" value=(form.value("name", "")) aria-invalid=[(!error.is_empty()).then_some("true")];
+    };
+    let compared = html! {
+        @for one in &page.roster {
+            @let name = console.people.name(&one.key);
+            p { strong { (plain(&name)) } } (copy_box(&format!("the key of {name}"), &one.key))
+        }
+    };
+    let body = html! {
+        p .dim { "People can call themselves anything. A name that you give stays with the person's key, and only you see it." }
+        details .fold #name-key open[form.is_refused()] {
+            summary { "Name a participant" }
+            div {
+                form method="post" action="do" {
+                    (hidden("page", &page.summary.page_id)) (form.marker())
+                    div .fields { (field("Participant", person, "", "")) (field("Name", name, "", error)) }
+                    button name="act" value="name-key" { "Save the name" }
+                }
+                (command(&["key", "name", "NAME", "KEY"]))
+            }
+        }
+        (fold("Their keys", compared))
+    };
+    html! { @if page.roster.iter().any(|one| keys.iter().all(|own| own.key != one.key)) { (card("Names of people", html! {}, body)) } }
 }

@@ -1,116 +1,180 @@
-//! The connected peers, and how each was found.
+//! The network: whether this machine can be reached, the people of the user's pages, and all connections.
 
 use maud::{Markup, html};
 
 use super::{
-    Console, View,
-    markup::{Tone, badge, command, counted, plain, sentence, short},
+    Console, View, charts,
+    machines::{self, Network},
+    markup::{Tone, bare, command, counted, link, number, plain, sentence, short},
+    proposals::{advice, viewers},
+    ui::{Icon, card, copy_box, empty, field, fold, notice, page_header, row, status, tile},
 };
 use crate::{
     control::{
-        connections::Connections,
+        connections::Reachability,
+        machines::{MachinesOf, PageMachines},
+        peers::{Peer, Peers},
         request::{Answer, Failure, Request},
     },
     key::PublicKey,
     time::lasted,
 };
 
-/// Peers that are listed at once (choice: a readable number).
+/// Connections that are listed (choice: a readable number).
 const ROWS_SHOWN: usize = 100;
 
 pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
+    let header = html! { (page_header("Network", html! {}, html! {})) (charts::tabs(false)) };
     let peers = match console.source.ask(Request::Peers) {
         Ok(Answer::Peers(peers)) => peers,
         Ok(_) => return Err(super::other_answer()),
-        // Without peers djdns is as the user wants it, or without a daemon.
+        // Peers are off because the user wants that, or no daemon runs.
         Err(why) => {
-            let main = html! { h1 { "Peers" } p .notice { (sentence(&why.message)) } (command(&["peers"])) };
-            return Ok(View::new("Peers", main));
+            let main = html! { (header) (advice(Tone::Notice, console.people, &why.message)) (command(&["peers"])) };
+            return Ok(View::new("Network", main));
         }
     };
-    let connections = connections(console).unwrap_or_default();
-    let stub = |key: &str| PublicKey::parse(key).map_or_else(|_| short(key), |key| key.stub());
+    let own = viewers(console.keys.unwrap_or_default());
+    let network = Network::ask(console, MachinesOf::Own(own));
+    let console = &*console;
     let main = html! {
-        h1 { "Peers" }
-        p {
-            (counted(peers.peers.len(), "peer")) " connected, " (peers.known) " more known. This node: "
-            code { (stub(&peers.node)) }
-            @if let Some(beacon) = &peers.beacon { ", beacon: " code { (beacon) } }
+        (header)
+        (this_machine(console, &peers, &network))
+        @for page in &network.machines.pages { (people(console, page, &network)) }
+        (connections(console, &peers, &network))
+        (command(&["peers"]))
+    };
+    Ok(View::new("Network", main))
+}
+
+fn stub(key: &str) -> String {
+    PublicKey::parse(key).map_or_else(|_| short(key), |key| key.stub())
+}
+
+fn this_machine(console: &Console<'_>, peers: &Peers, network: &Network) -> Markup {
+    let unknown = Reachability::default();
+    let reach = network.connections.as_ref().map_or(&unknown, |all| &all.reachability);
+    let (symbol, tone, title, meaning) = match (reach.reachable, &reach.address) {
+        (Some(true), _) => {
+            (Icon::Globe, Tone::Good, "Reachable from the internet", "Friends in other homes can connect directly.")
         }
-        (reachability(&connections))
-        @for remark in &peers.remarks { p .notice { (sentence(&console.people.named(remark))) } }
-        @if !peers.peers.is_empty() {
-            div .wide {
-                table {
-                    thead { tr { th { "Node" } th { "Name" } th { "Route" } th { "Address" } th { "Found through" } th .number { "Round trip" } th { "Since" } th { "Pages" } } }
-                    tbody {
-                        @for peer in peers.peers.iter().take(ROWS_SHOWN) {
-                            tr {
-                                td { code { (stub(&peer.key)) } }
-                                @let route = connections.route(&peer.key);
-                                td { @if let Some(name) = route.and_then(|route| route.name.as_ref()) { (plain(name)) } }
-                                td { @if let Some(route) = route { (plain(&connections.way(route))) } }
-                                td { (peer.place()) }
-                                td { (found(&peer.found)) }
-                                td .number {
-                                    @match peer.silent_seconds {
-                                        Some(seconds) => (badge(Tone::Notice, &format!("silent for {seconds} s"))),
-                                        None => { (format!("{:.1}", peer.round_trip_seconds * 1000.0)) " ms" },
-                                    }
-                                }
-                                td { (lasted(peer.connected_seconds)) }
-                                td { @for (n, shared) in peer.pages.iter().take(5).enumerate() {
-                                    @if n > 0 { ", " }
-                                    (plain(&shared.page.chars().take(40).collect::<String>()))
-                                } @if peer.pages.len() > 5 { " …" } }
-                            }
-                        }
-                    }
+        (Some(false), _) => (
+            Icon::Machine,
+            Tone::Notice,
+            "Not reachable from the internet",
+            "This is common behind a router. This machine connects to friends itself, or through a friend's machine.",
+        ),
+        (None, Some(_)) => (
+            Icon::Machine,
+            Tone::Dim,
+            "Not known yet whether it can be reached",
+            "A machine on another network tests that after it connects.",
+        ),
+        (None, None) => (
+            Icon::Machine,
+            Tone::Dim,
+            "No internet address is known yet",
+            "Machines on the same network can connect without one.",
+        ),
+    };
+    let facts = html! {
+        dl .facts {
+            @if !reach.words.is_empty() { dt { "From outside" } dd { (sentence(&reach.words)) } }
+            dt { "Listens on" } dd { (peers.listening.join(", ")) }
+            @if let Some(router) = &peers.router { dt { "Router" } dd { (sentence(router)) } }
+            @if let Some(dht) = &peers.dht { dt { "DHT" } dd { (sentence(dht)) } }
+            dt { "Node key" } dd { code { (stub(&peers.node)) } }
+        }
+        @if let Some(beacon) = &peers.beacon { (copy_box("this machine's beacon", beacon)) }
+    };
+    let body = html! {
+        ul .rows { (row(tile(symbol, tone), html! { (title) }, html! { (meaning) }, html! {})) }
+        @for remark in &peers.remarks { (advice(Tone::Notice, console.people, remark)) }
+        (fold("Addresses and details", facts))
+    };
+    card("This machine", html! {}, body)
+}
+
+fn people(console: &Console<'_>, page: &PageMachines, network: &Network) -> Markup {
+    let all = html! { a href=(link("page", &[("id", &page.page_id), ("show", "people")])) { "People and lending" } };
+    let more = page.participants.saturating_sub(page.roster.len());
+    let body = html! {
+        ul .rows .people { @for one in &page.roster { (network.person(console, one, html! {})) } }
+        @if more > 0 { p .dim .small { "and " (number(more)) " more" } }
+        (machines::seal(console, &page.seal))
+    };
+    card(bare(&page.page), all, body)
+}
+
+fn connections(console: &Console<'_>, peers: &Peers, network: &Network) -> Markup {
+    let more = peers.peers.len().saturating_sub(ROWS_SHOWN);
+    let invite = html! { a .button .secondary href="pages" { "Invite friends to a page" } };
+    let body = html! {
+        @if peers.peers.is_empty() {
+            (empty(Icon::Network, "No other machine is connected", "Machines connect by themselves when they share a page and are on.", invite))
+        } @else {
+            ul .rows { @for peer in peers.peers.iter().take(ROWS_SHOWN) { (connection(peer, network)) } }
+            @if more > 0 { p .dim .small { "and " (number(more)) " more" } }
+        }
+        @for faulty in &peers.liars {
+            (notice(Tone::Bad, &format!("The machine {} is blocked", stub(&faulty.key)), html! { p { (plain(&faulty.what)) } }))
+        }
+        @if console.keys.is_some() { (connect(console)) }
+    };
+    let count = html! { span .dim .small { (counted(peers.peers.len(), "machine")) " connected, " (number(peers.known)) " more known" } };
+    card("Connections", count, body)
+}
+
+fn connection(peer: &Peer, network: &Network) -> Markup {
+    let route = network.connections.as_ref().and_then(|all| all.route(&peer.key));
+    let title = html! {
+        @match route.and_then(|route| route.name.as_ref()) {
+            Some(name) => { "The machine of " (plain(name)) }
+            None => { "A machine without a name (" (stub(&peer.key)) ")" }
+        }
+    };
+    let about = html! {
+        @if let Some(route) = route { (network.way(route)) " · " }
+        (plain(&peer.place())) " · for " (lasted(peer.connected_seconds)) " · " (found(&peer.found))
+        @if !peer.pages.is_empty() { " · shares " (counted(peer.pages.len(), "page")) }
+    };
+    let state = match peer.silent_seconds {
+        Some(seconds) => status(Tone::Notice, &format!("Silent for {}", lasted(seconds))),
+        None => status(Tone::Good, &format!("{:.0} ms", (peer.round_trip_seconds * 1000.0).ceil())),
+    };
+    row(tile(Icon::Machine, Tone::Dim), title, about, state)
+}
+
+fn connect(console: &Console<'_>) -> Markup {
+    let form = console.form("connect");
+    let error = form.error("to").unwrap_or_default();
+    let to = html! {
+        input name="to" required autocomplete="off" value=(form.value("to", "")) aria-invalid=[(!error.is_empty()).then_some("true")];
+    };
+    html! {
+        details .fold #connect open[form.is_refused()] {
+            summary { "Connect to a machine by its address" }
+            div {
+                form method="post" action="do" {
+                    (form.marker())
+                    (field("Connect to", to, "An address such as 192.0.2.1:31415, or a beacon.", error))
+                    button name="act" value="connect" { "Connect" }
                 }
             }
         }
-        @if !peers.liars.is_empty() {
-            h2 { "Faulty peers" }
-            ul { @for liar in &peers.liars { li { code { (stub(&liar.key)) } ": " (plain(&liar.what)) } } }
-        }
-        @if console.keys.is_some() {
-            form method="post" action="do" .card {
-                label { "Connect to" input name="to" required autocomplete="off" placeholder="192.0.2.1:31415, or a beacon"; }
-                button name="act" value="connect" { "Connect" }
-            }
-        }
-        (command(&["peers"]))
-    };
-    Ok(View::new("Peers", main))
+    }
 }
 
-/// The daemon's connections with their names. `None` without peers, or if the daemon is too old to report them.
-///
-/// Such a daemon closes the connection, so this is the last request for a page of the console.
-fn connections(console: &mut Console<'_>) -> Option<Connections> {
-    let Ok(Answer::Connections(connections)) = console.source.ask(Request::Connections) else {
-        return None;
-    };
-    Some(connections.named(|key| console.people.known(key).map(str::to_owned)))
-}
-
-/// Whether nodes on other networks can reach this node.
-fn reachability(connections: &Connections) -> Markup {
-    let words = &connections.reachability.words;
-    html! { @if !words.is_empty() { p { (sentence(words)) } } }
-}
-
-/// By which way a peer was found, as people say it.
+/// How a peer was found.
 fn found(word: &str) -> &str {
     match word {
-        "inbound" => "incoming connection",
-        "told" => "your request",
-        "lan" => "local network",
-        "broadcast" => "local network",
-        "dht" => "DHT",
-        "page" => "a page",
-        "exchange" => "another peer",
-        "remembered" => "an earlier connection",
+        "inbound" => "it connected to this machine",
+        "told" => "you connected to it",
+        "lan" | "broadcast" => "found on the local network",
+        "dht" => "found in the DHT",
+        "page" => "found through a page",
+        "exchange" => "found through another machine",
+        "remembered" => "known from before",
         other => other,
     }
 }

@@ -1,0 +1,117 @@
+//! People with their machines: on or last seen, direct or relayed, and how far the next seal is.
+
+use maud::{Markup, html};
+
+use super::{
+    Console,
+    markup::{Tone, badge, counted, plain, time},
+    proposals::advice,
+    ui::{Icon, avatar, progress, row, status, tile},
+};
+use crate::control::{
+    connections::{Connections, Route},
+    machines::{Machines, MachinesOf, NextSeal},
+    report::Participant,
+    request::{Answer, Request},
+};
+
+/// A machine that signed within this many seconds without being connected has only just left (choice: the daemon counts
+/// it as present for a minute).
+const JUST_LEFT_SECONDS: u64 = 60;
+
+/// What this machine knows about the machines of pages. Empty where a daemon is missing or too old.
+pub struct Network {
+    pub machines: Machines,
+    /// `None` without peers.
+    pub connections: Option<Connections>,
+}
+
+impl Network {
+    pub fn ask(console: &mut Console<'_>, of: MachinesOf) -> Network {
+        let connections = match console.source.ask(Request::Connections) {
+            Ok(Answer::Connections(found)) => {
+                Some(found.named(|key| console.people.known(key).map(str::to_owned)))
+            }
+            _ => None,
+        };
+        let machines = match console.source.ask(Request::Machines(of)) {
+            Ok(Answer::Machines(machines)) => machines,
+            _ => Machines::default(),
+        };
+        Network { machines, connections }
+    }
+
+    /// "Direct connection", or "Relayed by ben".
+    pub fn way(&self, route: &Route) -> Markup {
+        html! {
+            @match (&route.relay, &self.connections) {
+                (Some(relay), Some(all)) => { "Relayed by " (plain(&all.name(relay))) }
+                _ => { "Direct connection" }
+            }
+        }
+    }
+
+    /// A participant as an item of a `ul.rows`. `more` follows the state of the machine.
+    pub fn person(&self, console: &Console<'_>, one: &Participant, more: Markup) -> Markup {
+        let name = console.people.name(&one.key);
+        let is_user = console.keys.unwrap_or_default().iter().any(|own| own.key == one.key);
+        let (state, about) = self.machine(one, console.now);
+        let title = html! {
+            (plain(&name))
+            @if is_user { " " (badge(Tone::Dim, "you")) }
+            @if one.contradiction.is_some() { " " (badge(Tone::Bad, "signed conflicting statements")) }
+        };
+        row(avatar(&name), title, html! { (about) (more) }, state)
+    }
+
+    /// Whether a participant's machine is on, and how it is connected or when it was last seen.
+    fn machine(&self, one: &Participant, now: u64) -> (Markup, Markup) {
+        let Some(node) = one.node.as_ref().or(one.voting_node.as_ref()) else {
+            return (status(Tone::Notice, "No machine"), html! { "No machine hosts the page for this person" });
+        };
+        if *node == self.machines.node {
+            return (status(Tone::Good, "On"), html! { "This machine" });
+        }
+        let Some(connections) = &self.connections else {
+            return (status(Tone::Dim, "Unknown"), html! { "This machine does not look for other machines" });
+        };
+        let has_just_left = one.last_met.is_some_and(|met| now.saturating_sub(met) < JUST_LEFT_SECONDS);
+        match (connections.route(node), one.last_met) {
+            (Some(route), _) => (status(Tone::Good, "On"), self.way(route)),
+            (None, _) if one.there == Some(true) && !has_just_left => {
+                (status(Tone::Good, "On"), html! { "Heard through other machines" })
+            }
+            (None, Some(met)) => (status(Tone::Dim, "Off"), html! { "Last seen " (time(met.min(now), now)) }),
+            (None, None) => (status(Tone::Dim, "Not seen"), html! { "Not seen from this machine yet" }),
+        }
+    }
+}
+
+/// How far the changes of a page are from being final.
+pub fn seal(console: &Console<'_>, seal: &NextSeal) -> Markup {
+    let (now, people) = (console.now, console.people);
+    let needs = html! { "A change becomes final when the machines of " (seal.quorum) " have signed it." };
+    let waits = html! { (counted(seal.waiting, "change")) @if seal.waiting == 1 { " is" } @else { " are" } " not final yet" };
+    let (picture, title, about) = match seal.waiting {
+        0 => {
+            let about = html! { "Last signed " (time(seal.sealed.min(now), now)) ". " (needs) };
+            (tile(Icon::Success, Tone::Good), html! { "All accepted changes are final" }, about)
+        }
+        _ if seal.obstacle.is_some() => (tile(Icon::Warning, Tone::Notice), waits, needs),
+        _ if seal.due > now && seal.delay.is_none() => {
+            (tile(Icon::Clock, Tone::Dim), waits, html! { "Signing begins " (time(seal.due, now)) ". " (needs) })
+        }
+        _ => {
+            let bar = progress("Signatures", seal.percent, 100);
+            (tile(Icon::Clock, Tone::Notice), waits, html! { (bar) (seal.percent) " % of the signatures are here. " (needs) })
+        }
+    };
+    html! {
+        ul .rows .seal { (row(picture, title, about, html! {})) }
+        @if let Some(why) = &seal.obstacle { (advice(Tone::Notice, people, why)) }
+        @if let Some(why) = &seal.delay {
+            // The text before the colon repeats the progress.
+            (advice(Tone::Dim, people, why.split_once(": ").filter(|_| why.starts_with("the next seal")).map_or(why.as_str(), |(_, next)| next)))
+        }
+    }
+}

@@ -1,0 +1,193 @@
+//! The card of one proposal, batch or request.
+
+use maud::{Markup, html};
+
+use super::{Item, Place, Reviews, Voice, advice, contents, forms, tally::tally};
+use crate::{
+    console::{
+        Console,
+        markup::{Tone, badge, bare, command, link, number, plain, sentence, short, time},
+        ui::{avatar, fold, notice},
+    },
+    control::{
+        report::{OperationReport, PetitionReport},
+        review::Review,
+        states::OperationState,
+    },
+    time::left,
+};
+
+/// What the cards of one page share.
+pub struct Cards<'c, 's> {
+    pub console: &'c Console<'s>,
+    pub place: Place<'c>,
+    pub reviews: &'c Reviews,
+    /// The address of the content server.
+    pub media: Option<&'c str>,
+}
+
+impl Cards<'_, '_> {
+    pub fn card(&self, item: Item<'_>) -> Markup {
+        let (voice, people) = (Voice::of(self.console), self.console.people);
+        let (id, review) = (item.id(), self.reviews.get(item.id()));
+        let (author, summary, seconds_left, diffs): (_, _, _, Vec<&[String]>) = match item {
+            Item::Operation(one) => (&one.author, one.change.clone(), one.seconds_left, vec![&one.diff]),
+            Item::Petition(one) => {
+                (&one.author, one.change.clone(), Some(one.seconds_left), vec![&one.diff])
+            }
+            Item::Batch(batch) => {
+                let diffs = batch.first.iter().map(|one| &one.diff[..]).collect();
+                (&batch.author, format!("{} changes", batch.operations), batch.seconds_left, diffs)
+            }
+        };
+        let votes = review.and_then(|review| review.votes.as_ref());
+        let own = votes.map_or(&[][..], |votes| &votes.own);
+        let reason = match item {
+            Item::Petition(petition) => Some(&petition.words),
+            _ => votes.and_then(|votes| {
+                let mut voters = votes.agreed.named.iter().chain(&votes.against.named);
+                voters.find(|voter| voter.key == *author).map(|voter| &voter.reason)
+            }),
+        };
+        let needs_votes = votes.is_none_or(|votes| votes.needed.is_some());
+        let records = contents::records(&diffs);
+        html! {
+            article .card .proposal id={ "p" (short(id)) } {
+                header {
+                    (avatar(&voice.name(author)))
+                    div {
+                        h3 {
+                            @match review {
+                                Some(review) => { (voice.sentence(review)) }
+                                None => { (plain(&voice.name(author))) ": " (plain(&people.named(&summary))) }
+                            }
+                        }
+                        p .dim .small {
+                            (state_badge(item))
+                            @if let Some(seconds) = seconds_left.filter(|_| needs_votes) { " Expires in " (left(seconds)) }
+                        }
+                    }
+                }
+                @if let Some(reason) = reason.filter(|reason| !reason.is_empty()) { blockquote { (plain(reason)) } }
+                @match review {
+                    Some(review) => { (self.contents(item, review, &diffs)) }
+                    // Without a sentence, the records are all that a voter can read.
+                    None => { (records) }
+                }
+                @if let Item::Operation(operation) = item { (self.remarks(operation)) }
+                @if let Some(votes) = votes { (tally(voice, votes, author)) }
+                (forms::own_votes(voice, own))
+                @match item {
+                    Item::Petition(petition) => { (forms::decide(self.console, self.place, petition)) }
+                    _ => { @if seconds_left.is_some() { (forms::vote(self.console, self.place, id, own)) } }
+                }
+                footer {
+                    @if review.is_some() && !records.0.is_empty() { (fold(records_title(item), records)) }
+                    (self.command(item))
+                }
+            }
+        }
+    }
+
+    fn contents(&self, item: Item<'_>, review: &Review, diffs: &[&[String]]) -> Markup {
+        html! {
+            (contents::details(Voice::of(self.console), review))
+            @if let Item::Batch(batch) = item {
+                @if batch.operations > 2 {
+                    p { a href=(link("inbox", &[("page", self.place.id), ("batch", &batch.id)])) { "Read all " (number(batch.operations)) " changes" } }
+                }
+            }
+            @if !review.albums.is_empty() {
+                div .cards { @for album in &review.albums { (contents::album(album, self.media)) } }
+            }
+            (contents::sites(review, diffs))
+        }
+    }
+
+    /// Warnings, conflicts, and what an operation waits for besides votes.
+    fn remarks(&self, operation: &OperationReport) -> Markup {
+        use OperationState::{Faulty, Outvoted, Passed, Ratified, Waiting, Withdrawn};
+        let (voice, people) = (Voice::of(self.console), self.console.people);
+        let state = OperationState::parse(&operation.state);
+        let due = operation.seal_due.filter(|due| *due > self.console.now);
+        html! {
+            @if !operation.warning.is_empty() { (advice(Tone::Notice, people, &operation.warning)) }
+            @for rival in &operation.excludes {
+                (notice(Tone::Notice, "", html! { p {
+                    "Only one of the two can take effect: this proposal, or "
+                    a href={ "#p" (short(&rival.id)) } {
+                        @match self.reviews.get(&rival.id) {
+                            Some(other) => { "the proposal " (voice.aim(other)) }
+                            None => { "the proposal " (plain(&people.named(&rival.change))) }
+                        }
+                    }
+                    " by " (plain(&voice.name(&rival.author))) "."
+                } }))
+            }
+            @match state {
+                Some(Ratified | Passed) => {
+                    p .dim .small {
+                        @if state == Some(Ratified) { "This is in effect. It becomes final " } @else { "This has enough votes. It takes effect " }
+                        @match due {
+                            Some(due) => { (time(due, self.console.now)) "." }
+                            None => { "when enough machines have signed it. " a href=(link("page", &[("id", self.place.id), ("show", "people")])) { "See how far that is" } }
+                        }
+                    }
+                }
+                Some(Outvoted) => { p .dim .small { "Another change of the same name has more votes. To apply this change as well, propose it again." } }
+                Some(Withdrawn) => { p .dim .small { "The author withdrew this. An approval opens it again." } }
+                Some(Waiting | Faulty) => { (notice(Tone::Notice, "", html! { p { (sentence(&people.named(&operation.reason))) } })) }
+                _ => {}
+            }
+        }
+    }
+
+    /// The command that decides the item, for users who can run it.
+    fn command(&self, item: Item<'_>) -> Markup {
+        let (page, id) = (bare(self.place.page), short(item.id()));
+        match item {
+            _ if self.console.keys.is_some() && self.place.seats.is_empty() => html! {},
+            Item::Petition(PetitionReport { joins_as: Some(_), author, .. }) => {
+                command(&["admit", page, author])
+            }
+            Item::Petition(_) => command(&["propose", page, "--from-request", &id]),
+            _ => command(&["vote", page, &id]),
+        }
+    }
+}
+
+fn records_title(item: Item<'_>) -> &'static str {
+    match item {
+        Item::Batch(batch) if batch.first.len() < batch.operations => "First records",
+        _ => "Records",
+    }
+}
+
+/// How far an item is, in a word or two. A batch has a badge for each state of its operations.
+pub fn state_badge(item: Item<'_>) -> Markup {
+    let of = |state: &str| match OperationState::parse(state) {
+        Some(OperationState::Open) => (Tone::Dim, "needs votes"),
+        Some(OperationState::Ratified) => (Tone::Good, "in effect"),
+        Some(OperationState::Passed) => (Tone::Good, "accepted"),
+        Some(OperationState::Sealed) => (Tone::Good, "final"),
+        Some(OperationState::Defeated) => (Tone::Bad, "rejected"),
+        Some(OperationState::Faulty | OperationState::Dropped) => (Tone::Bad, "not possible"),
+        Some(OperationState::Outvoted) => (Tone::Notice, "outvoted"),
+        Some(OperationState::Displaced | OperationState::Superseded) => (Tone::Notice, "replaced"),
+        Some(OperationState::Withdrawn) => (Tone::Dim, "withdrawn"),
+        Some(OperationState::Expired) => (Tone::Dim, "expired"),
+        Some(OperationState::Waiting) | None => (Tone::Notice, "waiting"),
+    };
+    html! {
+        @match item {
+            Item::Petition(_) => { (badge(Tone::Notice, "request")) }
+            Item::Operation(operation) => { @let (tone, words) = of(&operation.state); (badge(tone, words)) }
+            Item::Batch(batch) => {
+                @for (state, count) in &batch.states {
+                    @let (tone, words) = of(state);
+                    @if batch.states.len() == 1 { (badge(tone, words)) } @else { (badge(tone, &format!("{words}: {}", number(*count)))) " " }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! The votes on a proposal as people: who agreed, who is against, who is missing, and how many more are needed.
+
+use maud::{Markup, html};
+
+use super::Voice;
+use crate::{
+    console::{
+        markup::{counted, number, plain},
+        ui::{Icon, icon, progress},
+    },
+    control::review::{Group, Voter, Votes},
+};
+
+/// `author` is the key whose reason the card shows elsewhere.
+pub fn tally(voice: Voice<'_>, votes: &Votes, author: &str) -> Markup {
+    let groups = [
+        (&votes.agreed, "Agreed", "good", Icon::Check),
+        (&votes.against, "Against", "bad", Icon::Cross),
+        (&votes.missing, "Not voted", "dim", Icon::Clock),
+    ];
+    let voters = votes.agreed.named.iter().chain(&votes.against.named);
+    html! {
+        div .tally .stack {
+            dl {
+                @for (group, label, tone, symbol) in groups {
+                    @if !group.is_empty() {
+                        div class=(tone) { dt { (icon(symbol)) (label) } dd { (people(voice, group)) } }
+                    }
+                }
+            }
+            @if votes.needed.is_some() {
+                (progress("Approval, of what is needed", votes.percent.into(), 100))
+                p .outlook { (voice.texts(&votes.outlook())) }
+            }
+            @for voter in voters.filter(|voter| voter.key != author && !voter.reason.is_empty()) {
+                blockquote { strong { (name(voice, &voter.key)) ":" } " " (plain(&voter.reason)) }
+            }
+        }
+    }
+}
+
+fn name(voice: Voice<'_>, key: &str) -> Markup {
+    html! { @if voice.is_own(key) { "you" } @else { (plain(&voice.name(key))) } }
+}
+
+fn people(voice: Voice<'_>, group: &Group) -> Markup {
+    html! {
+        @for (n, voter) in group.named.iter().enumerate() { @if n > 0 { ", " } (person(voice, voter)) }
+        @if group.named.is_empty() { (counted(group.more, "participant")) }
+        @else if group.more > 0 { " and " (number(group.more)) " more" }
+    }
+}
+
+fn person(voice: Voice<'_>, voter: &Voter) -> Markup {
+    html! {
+        (name(voice, &voter.key))
+        @if voter.has_lent_power { " " span .dim { "(with lent votes)" } }
+        @if !voter.lends_to.is_empty() {
+            " " span .dim {
+                "(vote lent to "
+                @for (n, key) in voter.lends_to.iter().enumerate() { @if n > 0 { " and " } (name(voice, key)) }
+                ")"
+            }
+        }
+    }
+}

@@ -1,0 +1,110 @@
+//! Renders the daemon's sentences with the names that the user knows.
+
+use maud::{Markup, html};
+
+use crate::{
+    console::{
+        Console, People,
+        markup::{Tone, sentence},
+        ui::{fold, notice},
+    },
+    control::{
+        review::Review,
+        sentence::{Reader, Text, Word},
+    },
+};
+
+/// What the console calls people. A user with one key is "you".
+#[derive(Clone, Copy)]
+pub struct Voice<'v> {
+    people: &'v People,
+    own: Option<&'v str>,
+}
+
+impl<'v> Voice<'v> {
+    pub fn of(console: &Console<'v>) -> Voice<'v> {
+        let own = match console.keys {
+            Some([only]) => Some(&*only.key),
+            _ => None,
+        };
+        Voice { people: console.people, own }
+    }
+
+    pub fn is_own(self, key: &str) -> bool {
+        self.own == Some(key)
+    }
+
+    /// A person's name, also the user's.
+    pub fn name(self, key: &str) -> String {
+        self.people.name(key)
+    }
+
+    /// Users' text has its own direction, so that it cannot reorder the sentence around it.
+    pub fn text(self, text: &Text) -> Markup {
+        let reader = Reader { name: &|key| self.people.name(key), own: self.own };
+        html! {
+            @for (n, word) in text.0.iter().enumerate() {
+                @let shown = word.text(reader, n == 0);
+                @match word {
+                    Word::Plain(_) => { (shown) }
+                    Word::Name(_) | Word::Quoted(_) => { bdi .named { (shown) } }
+                    Word::Person(_) | Word::Possessive(_) => { bdi { (shown) } }
+                }
+            }
+        }
+    }
+
+    /// Sentences in a row.
+    pub fn texts(self, texts: &[Text]) -> Markup {
+        html! { @for (n, text) in texts.iter().enumerate() { @if n > 0 { " " } (self.text(text)) } }
+    }
+
+    pub fn sentence(self, review: &Review) -> Markup {
+        self.text(&review.sentence(Reader { name: &|key| self.people.name(key), own: self.own }))
+    }
+
+    /// "to make wiki.ourclub point to …".
+    pub fn aim(self, review: &Review) -> Markup {
+        self.text(&review.description.aim())
+    }
+}
+
+/// A message of the daemon as a notice. Its remedies need a terminal, so they are folded away.
+pub fn advice(tone: Tone, people: &People, message: &str) -> Markup {
+    let message = people.named(message);
+    let end = message.find('\n').or_else(|| message.find(": ").filter(|_| message.contains('`')));
+    let (fact, remedy) = message.split_at(end.unwrap_or(message.len()));
+    let remedy = remedy.trim_start_matches([':', ' ', '\n']);
+    let body = html! {
+        p { (sentence(&full_sentence(fact))) }
+        @if !remedy.is_empty() { (fold("What helps", html! { p { (sentence(&full_sentence(remedy))) } })) }
+    };
+    notice(tone, "", body)
+}
+
+/// The daemon's clause with a capital and a full stop. A name at its beginning keeps its case.
+fn full_sentence(clause: &str) -> String {
+    let mut text = clause.trim_end_matches('.').to_owned() + ".";
+    let first = clause.split(' ').next().unwrap_or_default();
+    if !first.is_empty() && first.bytes().all(|byte| byte.is_ascii_lowercase()) {
+        text[..1].make_ascii_uppercase();
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::control::sentence::words;
+
+    #[test]
+    fn text_in_a_record_stays_text() {
+        let people = People::new([("did:key:z1".to_owned(), "ann".to_owned())]);
+        let quoted = Word::Quoted("<b>did:key:z1\u{202e}".to_owned());
+        let text = words![Word::Person("did:key:z1".to_owned()), " adds ", quoted];
+        assert_eq!(
+            Voice { people: &people, own: None }.text(&text).into_string(),
+            "<bdi>ann</bdi> adds <bdi class=\"named\">“&lt;b&gt;did:key:z1\u{fffd}”</bdi>"
+        );
+    }
+}

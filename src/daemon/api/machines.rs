@@ -1,0 +1,66 @@
+//! Reports whose machines are on, and how far the next seal of each page is (S8).
+
+use super::{
+    Api, operations,
+    quorum::{Attendance, Seats},
+    status,
+};
+use crate::{
+    control::{
+        machines::{Machines, MachinesOf, NextSeal, PageMachines},
+        request::Failure,
+        shares::Shares,
+    },
+    governance::{Governance, State},
+    key::PublicKey,
+};
+
+/// The pages, and the participants of each, that are listed (choice: a few screens).
+const PAGES_MAX: usize = 12;
+const PARTICIPANTS_MAX: usize = 30;
+
+pub(super) fn report(api: Api<'_>, of: &MachinesOf) -> Result<Machines, Failure> {
+    let (node, attendance) = (api.node, Attendance::of(api));
+    let (pages, listed) = match of {
+        MachinesOf::Page(page) => (vec![node.select(page)?], 0),
+        MachinesOf::Own(keys) => {
+            let keys: Vec<PublicKey> = keys.iter().filter_map(|key| PublicKey::admit(*key).ok()).collect();
+            let is_own = |page: &Governance| {
+                let takes_part = keys.iter().any(|key| page.page().roster().power(key).is_some());
+                // The page of a claimed name has a key of this node as its only participant.
+                let is_claimed = node.name_keys().get(&page.page().id()).is_some();
+                (takes_part || page.is_named(&node.key()))
+                    && !is_claimed
+                    && !page.page().is_demonstration()
+                    && node.name_sources().successor(page.page()).is_none()
+            };
+            let pages = status::in_order(node).into_iter().filter(is_own);
+            (pages.take(PAGES_MAX).collect(), PARTICIPANTS_MAX)
+        }
+    };
+    let of_page = |page: &Governance| PageMachines {
+        page: page.page().name().to_string(),
+        page_id: page.page().id().to_string(),
+        roster: if listed > 0 { api.page_report_with(page, listed).roster } else { Vec::new() },
+        participants: page.page().roster().len(),
+        seal: next_seal(api, page, &Seats::of(page, &attendance)),
+    };
+    Ok(Machines { node: node.key().to_string(), pages: pages.iter().map(of_page).collect() })
+}
+
+fn next_seal(api: Api<'_>, page: &Governance, seats: &Seats<'_>) -> NextSeal {
+    let accepted = page.proposals().map(|proposal| page.state(proposal));
+    let waiting = accepted.filter(|state| matches!(state, State::Ratified | State::Passed)).count();
+    let progress = api.node.consensus().seal_progress(&page.page().id());
+    let (sealed, is_possible) = (page.page().head().time, seats.are_enough());
+    let delay = || operations::unsealed(api.node, page).or_else(|| seats.progress(page));
+    NextSeal {
+        waiting,
+        sealed,
+        due: sealed.saturating_add(page.page().parameters().seal_interval.into()),
+        quorum: Shares::of(page.page().roster().iter().map(|(_, power)| power)).reaching(seats.quorum),
+        percent: progress.map_or(0, |progress| progress.percent),
+        delay: (waiting > 0 && is_possible).then(delay).flatten(),
+        obstacle: (!is_possible).then(|| seats.missing(page)),
+    }
+}
