@@ -106,7 +106,7 @@ fn answers(resolved: &Resolution, explanation: &Explanation) -> Markup {
         Some(NameStatus::Contested) => (
             Tone::Notice,
             "contested",
-            "Conflicting changes of this name have enough votes. The page's next seal decides.",
+            "Conflicting changes have enough votes. The change with the most votes is in use.",
         ),
         Some(NameStatus::None) if is_found => {
             (Tone::Good, "built in", "djdns itself answers this name.")

@@ -1,0 +1,114 @@
+"""Every view of the console, in both themes and at both widths: accessible, whole, and readable without scripts.
+
+The views are found by following links, so a new view is checked as soon as a link leads to it.
+"""
+
+import re
+import urllib.parse
+
+from club import LivedIn
+from people import Person, lab
+
+LOOKS = ((1280, "light"), (1280, "dark"), (390, "dark"), (390, "light"))
+# The views of a first visit, to which a member's console has few links.
+FIRST_VISIT = ("", "found", "join", "inbox", "pages", "music", "peers")
+LINKS = "return [...document.querySelectorAll('a[href]')].map(a => a.href).filter(href => href.startsWith(args[0]))"
+# Visible text and controls that reach beyond the window, or beyond an element that hides or scrolls them.
+CUT = """
+    const cut = [];
+    for (const e of document.querySelectorAll("header *, main *")) {
+        const shows = e.matches("input, select, textarea, button, img, svg")
+            || [...e.childNodes].some(node => node.nodeType === Node.TEXT_NODE && node.data.trim());
+        if (!shows || !e.checkVisibility({visibilityProperty: true, opacityProperty: true})) continue;
+        const box = e.getBoundingClientRect();
+        let [left, right] = [0, document.documentElement.clientWidth], isForReaders = box.width <= 1;
+        for (let above = e.parentElement; above !== document.body; above = above.parentElement) {
+            if (getComputedStyle(above).overflowX === "visible") continue;
+            const frame = above.getBoundingClientRect();
+            isForReaders ||= frame.width <= 1;
+            [left, right] = [Math.max(left, frame.left), Math.min(right, frame.right)];
+        }
+        const isClipped = !e.matches("input, select, textarea") && getComputedStyle(e).overflowX !== "visible" && e.scrollWidth > e.clientWidth + 1;
+        if (!isForReaders && (isClipped || box.left < left - 1 || box.right > right + 1)) cut.push(e.outerHTML.slice(0, 160));
+    }
+    return cut;
+"""
+NAVIGATION_ROWS = "return new Set([...document.querySelectorAll('#sections a')].map(a => a.getBoundingClientRect().top)).size"
+INLINE_CODE = """
+    const page = new DOMParser().parseFromString(await (await fetch(location.href)).text(), "text/html");
+    return [...page.querySelectorAll("*")]
+        .filter(e => e.matches("style, script:not([src]), [style]") || e.getAttributeNames().some(name => name.startsWith("on")))
+        .map(e => e.outerHTML.slice(0, 160));
+"""
+
+
+def kind(address):
+    """Addresses of the same kind lead to the same view with other content."""
+    path, _, query = address.partition("?")
+    fields = urllib.parse.parse_qs(query)
+    return path, tuple(sorted(fields)), tuple(fields.get("show", ()))
+
+
+class Looks(lab.Test):
+    @classmethod
+    def setUpClass(cls):
+        cls.club = LivedIn()
+        cls.ann = Person(cls.club.ann)
+        cls.headings = {}
+
+    def check(self, person, address):
+        name = f"{person.name}-" + (re.sub(r"\W+", "-", re.sub(r"[0-9a-f]{16,}", "", address)).strip("-") or "home")
+        for width, theme in LOOKS:
+            with self.subTest(address=address, width=width, theme=theme):
+                person.look(width, theme)
+                person.screenshot(name)
+                self.assertEqual(person.faults(), [])
+                self.assertEqual(person.js(CUT), [])
+                if width == 390:
+                    self.assertEqual(person.js(NAVIGATION_ROWS), 1)
+        with self.subTest(address=address):
+            person.js("document.querySelectorAll('details').forEach(fold => fold.open = true)")
+            self.assertEqual(person.faults() + person.js(CUT), [], "with every fold open")
+            self.assertEqual(person.js(INLINE_CODE), [])
+            hosts = person.js("return performance.getEntriesByType('resource').map(entry => new URL(entry.name).hostname)")
+            self.assertEqual({host for host in hosts if not host.endswith("localhost")} - {"127.0.0.1"}, set())
+
+    def test_every_view_of_a_member(self):
+        ann, waiting = self.ann, ["", "why?name=nas.ourclub", "why?type=A&name=nothing.ourclub"]
+        known = {kind(address) for address in waiting}
+        while waiting:
+            address = waiting.pop(0)
+            self.assertEqual(ann.go(address).status, 200, address)
+            self.headings[address] = ann.js("return [...document.querySelectorAll('h1, h2')].map(heading => heading.textContent)")
+            for link in ann.js(LINKS, ann.console):
+                link = link.removeprefix(ann.console).partition("#")[0]
+                if kind(link) not in known:
+                    known.add(kind(link))
+                    waiting.append(link)
+            self.check(ann, address)
+        self.assertLessEqual({"", "inbox", "pages", "page", "music", "peers", "charts", "why"}, {path for path, *_ in known})
+
+    def test_every_view_reads_without_scripts(self):
+        ann = self.ann
+        ann.browser.command("Emulation.setScriptExecutionDisabled", value=True)
+        self.assertGreater(len(self.headings), 8)
+        for address, headings in self.headings.items():
+            with self.subTest(address=address):
+                text = " ".join(ann.go(address).text.split())
+                self.assertFalse(ann.js("return document.documentElement.classList.contains('scripted')"))
+                self.assertIn(" ".join(headings[0].split()), text)
+                self.assertEqual(ann.js(CUT), [])
+                idle = "return [...document.querySelectorAll('button[type=button]')].filter(e => e.checkVisibility()).map(e => e.outerHTML)"
+                self.assertEqual(ann.js(idle), [], "buttons that do nothing without scripts")
+        ann.leave()
+
+    def test_every_view_of_a_first_visit(self):
+        eve = Person(lab.Home("eve"))
+        for address in FIRST_VISIT:
+            self.assertEqual(eve.go(address).status, 200, address)
+            self.check(eve, address)
+        self.assertEqual(eve.go("page?id=nowhere").status, 404)
+        self.check(eve, "page?id=nowhere")
+
+
+lab.main()
