@@ -15,6 +15,7 @@ mod home;
 mod icon;
 mod inbox;
 pub(crate) mod invite;
+mod machines;
 mod markup;
 mod music;
 mod page;
@@ -191,7 +192,7 @@ impl Console<'_> {
             Route::Why => why::view(self, query),
             Route::Peers => peers::view(self),
             Route::Music => music::view(self, query),
-            Route::Inbox => inbox::view(self),
+            Route::Inbox => inbox::view(self, query),
         };
         let (status, view) = match view {
             Ok(view) => (200, view),

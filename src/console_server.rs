@@ -6,6 +6,7 @@ mod actions;
 mod command_line;
 mod form_ui;
 mod gate;
+mod outcome;
 mod site;
 mod submission;
 

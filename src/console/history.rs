@@ -33,13 +33,17 @@ fn timeline(
     Ok(answer!(console, Request::Review(request), Answer::Review(ReviewAnswer::Timeline(it)) => it))
 }
 
-/// Items of a `ul.rows` for the newest final changes of a page. Empty if there are none.
+/// A list of the newest final changes of a page. Empty if there are none.
 pub fn recent(console: &mut Console<'_>, page: &PageSummary, most: usize) -> Markup {
     let changes = timeline(console, page, None, most, true).unwrap_or_default().changes;
     let voice = Voice::of(console);
     html! {
-        @for FinalChange { review, time: at, .. } in changes.iter().take(most) {
-            (row(avatar(&voice.name(&review.author)), voice.sentence(review), time(*at, console.now), html! {}))
+        @if !changes.is_empty() {
+            ul .rows .history {
+                @for change in changes.iter().take(most) {
+                    (row(avatar(&voice.name(&change.review.author)), voice.sentence(&change.review), time(change.time, console.now), html! {}))
+                }
+            }
         }
     }
 }
@@ -58,7 +62,8 @@ pub fn section(
         return events(console, page, query);
     }
     let below = query.get("below").parse().ok();
-    let Timeline { changes, next, founded, has_gap } = timeline(console, page, below, SHOWN, false)?;
+    let Timeline { changes, next, founded, has_gap } =
+        timeline(console, page, below, SHOWN, false)?;
     let all = html! { a href=(address(page, &[("events", "all")])) { "All events" } };
     let founding = html! { (plain(bare(&page.name))) " was founded with " (counted(founded.1, "participant")) };
     let body = html! {
@@ -85,10 +90,16 @@ pub fn section(
     })
 }
 
-fn change_row(console: &Console<'_>, page: &PageSummary, seats: &[OwnKey], change: &FinalChange) -> Markup {
+fn change_row(
+    console: &Console<'_>,
+    page: &PageSummary,
+    seats: &[OwnKey],
+    change: &FinalChange,
+) -> Markup {
     let (voice, review) = (Voice::of(console), &change.review);
     let cast = review.votes.as_ref().map(|votes| votes.cast()).unwrap_or_default();
-    let voters = review.votes.iter().flat_map(|votes| votes.agreed.named.iter().chain(&votes.against.named));
+    let voters =
+        review.votes.iter().flat_map(|votes| votes.agreed.named.iter().chain(&votes.against.named));
     let about = html! {
         p { (time(change.time, console.now)) @if !cast.is_empty() { " · " (voice.texts(&cast)) } }
         @for voter in voters.filter(|voter| !voter.reason.is_empty()) {
@@ -118,7 +129,11 @@ fn undo(console: &Console<'_>, page: &PageSummary, id: &str, seats: &[OwnKey]) -
 }
 
 /// Every statement and seal, with proposals that did not become final, forks and snapshots.
-fn events(console: &mut Console<'_>, page: &PageSummary, query: &Fields) -> Result<Markup, Failure> {
+fn events(
+    console: &mut Console<'_>,
+    page: &PageSummary,
+    query: &Fields,
+) -> Result<Markup, Failure> {
     let position = |text: &str| {
         let mut numbers = text.split('-').map(|number| number.parse::<u64>().ok());
         let (log, end, sent) = (numbers.next()??, numbers.next()??, numbers.next()??);
@@ -128,7 +143,12 @@ fn events(console: &mut Console<'_>, page: &PageSummary, query: &Fields) -> Resu
     let request = Request::Excerpt(ExcerptOf::only(&page.page_id, Subject::History(of)));
     let part = answer!(console, request, Answer::Excerpt(excerpt) => excerpt.history);
     let part = part.ok_or_else(super::other_answer)?;
-    let ids: Vec<&str> = part.events.iter().flat_map(|event| event.described(APPLIED_SHOWN)).map(String::as_str).collect();
+    let ids: Vec<&str> = part
+        .events
+        .iter()
+        .flat_map(|event| event.described(APPLIED_SHOWN))
+        .map(String::as_str)
+        .collect();
     let reviews = Reviews::ask(console, &page.page_id, &ids, &[]);
     let body = html! {
         ul .rows .history { @for event in &part.events { (event_row(console, event, &reviews)) } }

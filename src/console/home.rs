@@ -43,8 +43,7 @@ pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
 
 /// Number of decisions that wait for the user's keys.
 fn waiting(console: &mut Console<'_>) -> usize {
-    let inboxes = super::inbox::all(console).unwrap_or_default();
-    inboxes.iter().map(super::inbox::decisions).sum()
+    super::inbox::waiting(console)
 }
 
 fn health(console: &Console<'_>, status: &Status) -> Markup {

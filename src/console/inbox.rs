@@ -76,21 +76,23 @@ fn by_page(inboxes: &[InboxReport]) -> Vec<Waiting<'_>> {
     pages
 }
 
-/// Items of a `ul.rows` for the first things that wait. Each leads to its card. Empty if nothing waits.
+/// A list of the first things that wait. Each leads to its card. Empty if nothing waits.
 pub fn waiting_rows(console: &mut Console<'_>, most: usize) -> Markup {
     let inboxes = all(console).unwrap_or_default();
     let mut rows = Vec::new();
     for Waiting { page, items, .. } in by_page(&inboxes) {
         let ids: Vec<&str> = items.iter().take(most - rows.len()).map(|item| item.id()).collect();
-        let (reviews, voice) = (Reviews::ask(console, &page.page_id, &ids, &[]), Voice::of(console));
+        let (reviews, voice) =
+            (Reviews::ask(console, &page.page_id, &ids, &[]), Voice::of(console));
         for (id, review) in ids.iter().filter_map(|id| Some((id, reviews.get(id)?))) {
             let title = html! { a href={ "inbox#p" (short(id)) } { (voice.sentence(review)) } };
             let outlook = review.votes.as_ref().map(|votes| voice.texts(&votes.outlook()));
-            let outlook = outlook.unwrap_or_else(|| html! { "A request to " (plain(bare(&page.page))) });
+            let outlook =
+                outlook.unwrap_or_else(|| html! { "A request to " (plain(bare(&page.page))) });
             rows.push(row(avatar(&voice.name(&review.author)), title, outlook, html! {}));
         }
     }
-    html! { @for row in rows { (row) } }
+    html! { @if !rows.is_empty() { ul .rows { @for row in rows { (row) } } } }
 }
 
 pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> {
@@ -110,7 +112,8 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
         Answer::Petitions { petitions, .. } => petitions);
     let pages = by_page(&inboxes);
     let count: usize = pages.iter().map(|page| page.items.len() + page.more).sum();
-    let shown: HashSet<&str> = pages.iter().flat_map(|page| &page.items).map(|item| item.id()).collect();
+    let shown: HashSet<&str> =
+        pages.iter().flat_map(|page| &page.items).map(|item| item.id()).collect();
     let lead = html! { @if count > 0 { (counted(count, "decision")) @if count == 1 { " waits" } @else { " wait" } " for you." } };
     let main = html! {
         (page_header("Votes", lead, html! {}))
@@ -148,7 +151,8 @@ fn of_page(console: &mut Console<'_>, waiting: &Waiting<'_>) -> Markup {
 
 /// What a key should know besides proposals: hosting, replaced proposals, and removals.
 fn notices(console: &mut Console<'_>, inbox: &InboxReport) -> Markup {
-    let own: Vec<OwnKey> = own_keys(console).iter().filter(|own| own.key == inbox.key).cloned().collect();
+    let own: Vec<OwnKey> =
+        own_keys(console).iter().filter(|own| own.key == inbox.key).cloned().collect();
     let (people, voice) = (console.people, Voice::of(console));
     html! {
         @for page in &inbox.unhosted {
@@ -195,15 +199,20 @@ fn voted(console: &mut Console<'_>, shown: &HashSet<&str>) -> Markup {
         let mut items = Item::first(&batches, &operations, &[]);
         items.retain(|item| !shown.contains(item.id()));
         items.sort_by_key(|item| reviews.iter().position(|one| one.id.to_string() == item.id()));
-        let (open, ended): (Vec<Item<'_>>, Vec<Item<'_>>) = items.into_iter().partition(|item| match item {
-            Item::Batch(batch) => batch.seconds_left.is_some(),
-            Item::Operation(operation) => operation.seconds_left.is_some(),
-            Item::Petition(_) => false,
-        });
+        let (open, ended): (Vec<Item<'_>>, Vec<Item<'_>>) =
+            items.into_iter().partition(|item| match item {
+                Item::Batch(batch) => batch.seconds_left.is_some(),
+                Item::Operation(operation) => operation.seconds_left.is_some(),
+                Item::Petition(_) => false,
+            });
         let (reviews, seats) = (Reviews::of(reviews), console.seats(&page_id));
         let place = Place { page: &page, id: &page_id, back: "inbox", seats: &seats };
-        cards.extend((!open.is_empty()).then(|| proposals::reviewed_cards(console, place, &open, &reviews)));
-        rows.extend(ended.into_iter().filter_map(|item| ended_row(Voice::of(console), item, &reviews)));
+        cards.extend(
+            (!open.is_empty()).then(|| proposals::reviewed_cards(console, place, &open, &reviews)),
+        );
+        rows.extend(
+            ended.into_iter().filter_map(|item| ended_row(Voice::of(console), item, &reviews)),
+        );
     }
     html! {
         @if !cards.is_empty() || !rows.is_empty() {
@@ -240,11 +249,14 @@ fn own_requests(console: &mut Console<'_>, requests: &[PetitionReport]) -> Marku
 /// What became of a request that this user made.
 fn own_request(console: &mut Console<'_>, one: &PetitionReport) -> Markup {
     use OperationState::{Open, Passed, Ratified, Sealed};
-    let (reviews, voice) = (Reviews::ask(console, &one.page_id, &[&one.id], &[]), Voice::of(console));
+    let (reviews, voice) =
+        (Reviews::ask(console, &one.page_id, &[&one.id], &[]), Voice::of(console));
     let proposal = one.operation_state.as_deref().and_then(OperationState::parse);
     let (tone, state) = match (PetitionState::parse(&one.state), proposal) {
         (Some(PetitionState::TakenUp), Some(Open)) => (Tone::Dim, "being voted on"),
-        (Some(PetitionState::TakenUp), None | Some(Ratified | Passed | Sealed)) => (Tone::Good, "granted"),
+        (Some(PetitionState::TakenUp), None | Some(Ratified | Passed | Sealed)) => {
+            (Tone::Good, "granted")
+        }
         (Some(PetitionState::TakenUp), _) => (Tone::Bad, "not accepted"),
         (Some(PetitionState::Refused), _) => (Tone::Bad, "refused"),
         (Some(PetitionState::NotTaken), _) => (Tone::Bad, "not delivered"),

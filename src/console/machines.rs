@@ -67,22 +67,33 @@ impl Network {
     /// Whether a participant's machine is on, and how it is connected or when it was last seen.
     fn machine(&self, one: &Participant, now: u64) -> (Markup, Markup) {
         let Some(node) = one.node.as_ref().or(one.voting_node.as_ref()) else {
-            return (status(Tone::Notice, "No machine"), html! { "No machine hosts the page for this person" });
+            return (
+                status(Tone::Notice, "No machine"),
+                html! { "No machine hosts the page for this person" },
+            );
         };
         if *node == self.machines.node {
             return (status(Tone::Good, "On"), html! { "This machine" });
         }
         let Some(connections) = &self.connections else {
-            return (status(Tone::Dim, "Unknown"), html! { "This machine does not look for other machines" });
+            return (
+                status(Tone::Dim, "Unknown"),
+                html! { "This machine does not look for other machines" },
+            );
         };
-        let has_just_left = one.last_met.is_some_and(|met| now.saturating_sub(met) < JUST_LEFT_SECONDS);
+        let has_just_left =
+            one.last_met.is_some_and(|met| now.saturating_sub(met) < JUST_LEFT_SECONDS);
         match (connections.route(node), one.last_met) {
             (Some(route), _) => (status(Tone::Good, "On"), self.way(route)),
             (None, _) if one.there == Some(true) && !has_just_left => {
                 (status(Tone::Good, "On"), html! { "Heard through other machines" })
             }
-            (None, Some(met)) => (status(Tone::Dim, "Off"), html! { "Last seen " (time(met.min(now), now)) }),
-            (None, None) => (status(Tone::Dim, "Not seen"), html! { "Not seen from this machine yet" }),
+            (None, Some(met)) => {
+                (status(Tone::Dim, "Off"), html! { "Last seen " (time(met.min(now), now)) })
+            }
+            (None, None) => {
+                (status(Tone::Dim, "Not seen"), html! { "Not seen from this machine yet" })
+            }
         }
     }
 }
@@ -90,7 +101,8 @@ impl Network {
 /// How far the changes of a page are from being final.
 pub fn seal(console: &Console<'_>, seal: &NextSeal) -> Markup {
     let (now, people) = (console.now, console.people);
-    let needs = html! { "A change becomes final when the machines of " (seal.quorum) " have signed it." };
+    let needs =
+        html! { "A change becomes final when the machines of " (seal.quorum) " have signed it." };
     let waits = html! { (counted(seal.waiting, "change")) @if seal.waiting == 1 { " is" } @else { " are" } " not final yet" };
     let (picture, title, about) = match seal.waiting {
         0 => {
@@ -98,12 +110,18 @@ pub fn seal(console: &Console<'_>, seal: &NextSeal) -> Markup {
             (tile(Icon::Success, Tone::Good), html! { "All accepted changes are final" }, about)
         }
         _ if seal.obstacle.is_some() => (tile(Icon::Warning, Tone::Notice), waits, needs),
-        _ if seal.due > now && seal.delay.is_none() => {
-            (tile(Icon::Clock, Tone::Dim), waits, html! { "Signing begins " (time(seal.due, now)) ". " (needs) })
-        }
+        _ if seal.due > now && seal.delay.is_none() => (
+            tile(Icon::Clock, Tone::Dim),
+            waits,
+            html! { "Signing begins " (time(seal.due, now)) ". " (needs) },
+        ),
         _ => {
             let bar = progress("Signatures", seal.percent, 100);
-            (tile(Icon::Clock, Tone::Notice), waits, html! { (bar) (seal.percent) " % of the signatures are here. " (needs) })
+            (
+                tile(Icon::Clock, Tone::Notice),
+                waits,
+                html! { (bar) (seal.percent) " % of the signatures are here. " (needs) },
+            )
         }
     };
     html! {

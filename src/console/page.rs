@@ -8,7 +8,7 @@ use super::{
         Tone, badge, bare, clean, command, counted, link, number, plain, sentence, short, time,
     },
     participants,
-    proposals::{Voters, hidden, signature},
+    proposals::{self, hidden, signature},
 };
 use crate::{
     control::{
@@ -27,8 +27,6 @@ use crate::{
 const NAMES_SHOWN: usize = 100;
 /// The most participants that are shown. The notice of a founding needs the whole roster.
 const PARTICIPANTS_SHOWN: usize = founding::PARTICIPANTS_MAX;
-/// The most proposals that are shown (choice: each fills a screen).
-const PROPOSALS_SHOWN: usize = 20;
 
 /// An excerpt with the page's report.
 struct Overview {
@@ -80,7 +78,7 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
             _ => {
                 (missing(&excerpt, console, &seats))
                 (founding::end_form(&excerpt.page, &seats))
-                (proposals(console, summary, &seats)?)
+                (proposals::section(console, summary, &seats)?)
                 (names(&excerpt, query))
                 (change(console, summary, &seats))
                 (participants::section(console, &excerpt.page, &seats))
@@ -188,42 +186,6 @@ fn join_form(console: &Console<'_>, page: &PageSummary) -> Markup {
             }
         }
     }
-}
-
-fn proposals(
-    console: &mut Console<'_>,
-    page: &PageSummary,
-    seats: &[OwnKey],
-) -> Result<Markup, Failure> {
-    let request = Request::Proposals { page: page.page_id.clone(), all: false, after: 0 };
-    let (batches, operations, more) = answer!(console, request,
-        Answer::Proposals { batches, operations, more, .. } => (batches, operations, more));
-    let petitions = Request::Petitions { page: page.page_id.clone(), all: false };
-    let petitions = answer!(console, petitions, Answer::Petitions { petitions, .. } => petitions);
-    let hints = console.keys.is_none() || !seats.is_empty();
-    let voters = Voters {
-        page: &page.name,
-        id: &page.page_id,
-        back: "",
-        hints,
-        seats,
-        people: console.people,
-    };
-    let all = batches.len() + operations.len() + more;
-    let shown = PROPOSALS_SHOWN;
-    Ok(html! {
-        section {
-            h2 { "Proposals" }
-            @if all == 0 && petitions.is_empty() { p .dim { "No proposal is open." } }
-            @for batch in batches.iter().take(shown) { (voters.batch(batch)) }
-            @for operation in operations.iter().take(shown.saturating_sub(batches.len())) { (voters.operation(operation)) }
-            @if all > shown {
-                p { "The first " (shown) " of " (number(all)) ". This command shows all:" }
-                (command(&["proposals", bare(&page.name)]))
-            }
-            @for petition in petitions.iter().take(shown) { (voters.petition(petition)) }
-        }
-    })
 }
 
 fn names(excerpt: &Overview, query: &Fields) -> Markup {

@@ -9,11 +9,11 @@ use super::{
     proposals::{hidden, signature},
     ui::{Icon, card, copy_box, field, fold, icon},
 };
-use crate::limits::BASIS_POINTS;
 use crate::control::{
     machines::MachinesOf,
     report::{PageReport, Participant},
 };
+use crate::limits::BASIS_POINTS;
 
 pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
     let PageReport { summary, roster, .. } = page;
@@ -79,7 +79,8 @@ fn lending(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup
     let error = |name| form.error(name).unwrap_or_default();
     let invalid = |name| (!error(name).is_empty()).then_some("true");
     let lenders = page.roster.iter().filter(|one| !one.away.is_empty());
-    let lenders = lenders.filter_map(|one| Some((one, seats.iter().find(|own| own.key == one.key)?)));
+    let lenders =
+        lenders.filter_map(|one| Some((one, seats.iter().find(|own| own.key == one.key)?)));
     let to = html! {
         // A large page lists only some participants, so the name is typed.
         @if page.summary.participants > page.roster.len() {
@@ -123,7 +124,8 @@ fn lending(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup
 fn naming(console: &Console<'_>, page: &PageReport) -> Markup {
     let (keys, form) = (console.keys.unwrap_or_default(), console.form("name-key"));
     let error = form.error("name").unwrap_or_default();
-    let person = html! { select name="key" { (options(console, page, keys, form.value("key", ""))) } };
+    let person =
+        html! { select name="key" { (options(console, page, keys, form.value("key", ""))) } };
     let name = html! {
         input name="name" required maxlength="63" autocomplete="off" value=(form.value("name", "")) aria-invalid=[(!error.is_empty()).then_some("true")];
     };

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, View, charts,
+    Console, View,
     machines::{self, Network},
     markup::{Tone, bare, command, counted, link, number, plain, sentence, short},
     proposals::{advice, viewers},
@@ -24,7 +24,7 @@ use crate::{
 const ROWS_SHOWN: usize = 100;
 
 pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
-    let header = html! { (page_header("Network", html! {}, html! {})) (charts::tabs(false)) };
+    let header = html! { (page_header("Network", html! {}, html! {})) };
     let peers = match console.source.ask(Request::Peers) {
         Ok(Answer::Peers(peers)) => peers,
         Ok(_) => return Err(super::other_answer()),
@@ -55,9 +55,12 @@ fn this_machine(console: &Console<'_>, peers: &Peers, network: &Network) -> Mark
     let unknown = Reachability::default();
     let reach = network.connections.as_ref().map_or(&unknown, |all| &all.reachability);
     let (symbol, tone, title, meaning) = match (reach.reachable, &reach.address) {
-        (Some(true), _) => {
-            (Icon::Globe, Tone::Good, "Reachable from the internet", "Friends in other homes can connect directly.")
-        }
+        (Some(true), _) => (
+            Icon::Globe,
+            Tone::Good,
+            "Reachable from the internet",
+            "Friends in other homes can connect directly.",
+        ),
         (Some(false), _) => (
             Icon::Machine,
             Tone::Notice,

@@ -60,7 +60,8 @@ impl<'r> Item<'r> {
         operations: &'r [OperationReport],
         petitions: &'r [PetitionReport],
     ) -> Vec<Item<'r>> {
-        let proposals = batches.iter().map(Item::Batch).chain(operations.iter().map(Item::Operation));
+        let proposals =
+            batches.iter().map(Item::Batch).chain(operations.iter().map(Item::Operation));
         proposals.take(SHOWN).chain(petitions.iter().take(SHOWN).map(Item::Petition)).collect()
     }
 
@@ -88,7 +89,8 @@ impl Reviews {
         if ids.is_empty() {
             return Reviews::default();
         }
-        let request = ReviewRequest::Describe { page: page.to_owned(), ids, viewers: viewers(seats) };
+        let request =
+            ReviewRequest::Describe { page: page.to_owned(), ids, viewers: viewers(seats) };
         match console.source.ask(Request::Review(request)) {
             Ok(Answer::Review(ReviewAnswer::Reviews(reviews))) => Reviews::of(reviews),
             _ => Reviews::default(),
@@ -163,7 +165,8 @@ pub fn batch_view(console: &mut Console<'_>, query: &Fields) -> Result<View, Fai
     let (page, id) = (query.get("page"), query.get("batch"));
     let batch = Id::from_hex(id).ok_or_else(|| Failure::not_found("there is no such batch"))?;
     let from: usize = query.get("from").parse().unwrap_or(0);
-    let request = ReviewRequest::Members { page: page.to_owned(), batch, from, count: MEMBERS_SHOWN };
+    let request =
+        ReviewRequest::Members { page: page.to_owned(), batch, from, count: MEMBERS_SHOWN };
     let (reviews, total) = answer!(console, Request::Review(request),
         Answer::Review(ReviewAnswer::Members { reviews, total }) => (reviews, total));
     let (voice, next) = (Voice::of(console), from.saturating_add(MEMBERS_SHOWN));

@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use super::{
     Console, Fields, OwnKey, View, answer,
     markup::{Tone, badge, bare, command, link, plain, sentence, short},
-    proposals::{Voters, hidden, signature},
+    proposals::{Item, Place, cards, hidden, signature},
     ui::{Icon, card, empty, field, fold, notice, page_header, row, tile},
 };
 use crate::{
@@ -226,12 +226,11 @@ fn upstream_row(step: &ForwardedStep) -> Markup {
 /// The proposals that set the name or would change it.
 fn proposals(console: &mut Console<'_>, explanation: &Explanation, seats: &[OwnKey]) -> Markup {
     let (page, id) = explanation.page.as_ref().map_or(("", ""), |page| (&page.name, &page.page_id));
-    let hints = console.keys.is_none() || !seats.is_empty();
-    let voters = Voters { page, id, back: "", hints, seats, people: console.people };
+    let items = Item::first(&[], &explanation.operations, &[]);
     html! {
         @if !explanation.operations.is_empty() {
             h2 { "Proposals for this name" }
-            div .stack { @for one in &explanation.operations { (voters.operation(one)) } }
+            div .stack { (cards(console, Place { page, id, back: "", seats }, &items)) }
         }
     }
 }

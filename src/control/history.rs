@@ -78,6 +78,15 @@ pub struct Decided {
     pub seal: String,
 }
 
+impl Event {
+    /// The ids that have a sentence: of an operation or a batch, or of the first `most` statements that a seal applied.
+    pub(crate) fn described(&self, most: usize) -> impl Iterator<Item = &String> {
+        let own = matches!(&*self.kind, "operation" | "batch").then_some(&self.id);
+        let applied = self.seal.iter().flat_map(move |seal| seal.applied.iter().take(most));
+        own.into_iter().chain(applied.map(|(id, _)| id))
+    }
+}
+
 impl AuditRow {
     /// The chain value that this row must have after the row `before`.
     pub fn chained_to(&self, before: Option<&AuditRow>) -> String {

@@ -173,6 +173,8 @@ pub enum Request {
     Site(super::sites::SiteRequest),
     /// Proposals as sentences, with their votes.
     Review(super::review::ReviewRequest),
+    /// The people of pages with their machines, and the progress of seals.
+    Machines(super::machines::MachinesOf),
 }
 
 /// The answer to a request.
@@ -291,6 +293,7 @@ pub enum Answer {
     Services(Vec<ShareReport>),
     Site(super::sites::SiteAnswer),
     Review(super::review::ReviewAnswer),
+    Machines(super::machines::Machines),
 }
 
 /// The settings to change (see [`Request::Follow`]). `None` keeps a setting.

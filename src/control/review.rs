@@ -79,6 +79,8 @@ pub struct Votes {
     pub needed: Option<Needed>,
     /// The approving power as a percentage of what is needed, at most 100.
     pub percent: u8,
+    /// Whether it has enough votes, and no conflicting proposal has more.
+    pub is_accepted: bool,
     /// The choices of the viewers. A viewer who voted on only a part of a batch has none.
     pub own: Vec<(String, Choice)>,
     /// Whether other operations of the batch have other votes.

@@ -243,6 +243,13 @@ impl Description {
         text
     }
 
+    /// What follows "the proposal": "to make wiki.ourclub point to …".
+    pub fn aim(&self) -> Text {
+        let summary = self.summary();
+        let clauses = if summary.is_some() { summary.as_slice() } else { &self.clauses };
+        Text::list(clauses.iter().map(|clause| words!["to ", clause.action(false)]), 0, "and")
+    }
+
     /// The clauses that the sentence only summarizes.
     pub fn parts(&self, tense: Tense) -> Vec<Text> {
         let listed = self.clauses.iter().filter(|_| self.summary().is_some());

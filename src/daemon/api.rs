@@ -24,6 +24,7 @@ mod import;
 pub(crate) mod invitations;
 pub(crate) mod keys;
 pub(crate) mod lost_nodes;
+mod machines;
 mod names;
 pub(crate) mod open_already;
 pub(crate) mod operations;

@@ -31,7 +31,9 @@ impl Cards<'_, '_> {
         let (voice, people) = (Voice::of(self.console), self.console.people);
         let (id, review) = (item.id(), self.reviews.get(item.id()));
         let (author, summary, seconds_left, diffs): (_, _, _, Vec<&[String]>) = match item {
-            Item::Operation(one) => (&one.author, one.change.clone(), one.seconds_left, vec![&one.diff]),
+            Item::Operation(one) => {
+                (&one.author, one.change.clone(), one.seconds_left, vec![&one.diff])
+            }
             Item::Petition(one) => {
                 (&one.author, one.change.clone(), Some(one.seconds_left), vec![&one.diff])
             }

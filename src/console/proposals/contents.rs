@@ -80,7 +80,8 @@ fn split(diff: &[String]) -> (&[String], &[String]) {
 /// The previews of proposed sites, and how their files change.
 pub fn sites(review: &Review, diffs: &[&[String]]) -> Markup {
     let lines = diffs.iter().flat_map(|diff| split(diff).1);
-    let lines = lines.filter(|line| !line.starts_with(SITE_LINE) && !line.starts_with(PREVIEW_LINE));
+    let lines =
+        lines.filter(|line| !line.starts_with(SITE_LINE) && !line.starts_with(PREVIEW_LINE));
     let (files, remarks): (Vec<&String>, Vec<&String>) =
         lines.partition(|line| !line.starts_with(' ') || line.starts_with("  and "));
     html! {

@@ -21,9 +21,9 @@ pub fn hidden(name: &str, value: &str) -> Markup {
 /// Which key signs, and its passphrase.
 pub fn signature(keys: &[OwnKey]) -> Markup {
     let locked: Vec<&str> = keys.iter().filter(|key| key.locked).map(|key| &*key.name).collect();
-    let choice = html! { select name="as" { @for key in keys { option value=(key.name) { (key.name) } } } };
-    let passphrase =
-        html! { input type="password" name="passphrase" autocomplete="off" required[keys.len() == 1]; };
+    let choice =
+        html! { select name="as" { @for key in keys { option value=(key.name) { (key.name) } } } };
+    let passphrase = html! { input type="password" name="passphrase" autocomplete="off" required[keys.len() == 1]; };
     html! {
         @match keys {
             [] => {}
@@ -70,7 +70,12 @@ pub fn vote(console: &Console<'_>, place: Place<'_>, id: &str, own: &[(String, C
     };
     let form = console.form(&format!("vote-{id}"));
     let reason = html! { input name="reason" maxlength="500" autocomplete="off" value=(form.value("reason", "")); };
-    let reason = field("Reason", reason, "The other participants can read it.", form.error("reason").unwrap_or_default());
+    let reason = field(
+        "Reason",
+        reason,
+        "The other participants can read it.",
+        form.error("reason").unwrap_or_default(),
+    );
     let fields = html! {
         form .vote method="post" action="do" {
             (target(place, id)) (form.marker()) (signature(&seats))

@@ -1,9 +1,11 @@
 //! Actions on the names of a page.
 
-use super::votes::{proposed, short_id};
 use crate::{
     client::{Change, NewRecord, RecordType, RequestOptions},
-    console_server::submission::{AtField, Parsed, Refusal, Submission, action},
+    console_server::{
+        outcome,
+        submission::{AtField, Parsed, Refusal, Submission, action},
+    },
 };
 
 pub fn parse(form: &mut Submission<'_>) -> Parsed {
@@ -20,7 +22,8 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
             let (page, change) = (form.page()?, Change::Set(NewRecord::new(owner, rtype, data)));
             if act == "set" {
                 return action(move |client, form| {
-                    Ok(proposed(&client.propose(&page, &change, &form.propose_options())?))
+                    let proposal = client.propose(&page, &change, &form.propose_options())?;
+                    Ok(outcome::proposed(client, &page, proposal.id))
                 });
             }
             form.reason_option = "words";
@@ -28,11 +31,7 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
                 let options =
                     RequestOptions { key: form.key(), message: form.reason().unwrap_or_default() };
                 let petition = client.request(&page, &change, &options)?;
-                Ok(format!(
-                    "You requested: {}\nThe participants decide on request {}.",
-                    petition.summary,
-                    short_id(petition.id)
-                ))
+                Ok(outcome::requested(client, &page, petition.id))
             })
         }
         "delete" => {
@@ -40,13 +39,17 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
             form.command.arguments(&["propose", &short_page, "delete", &name]);
             let change = Change::Delete { name, rtype: None };
             action(move |client, form| {
-                Ok(proposed(&client.propose(&page, &change, &form.propose_options())?))
+                let proposal = client.propose(&page, &change, &form.propose_options())?;
+                Ok(outcome::proposed(client, &page, proposal.id))
             })
         }
         "leave" => {
             let page = form.page()?;
             form.command.arguments(&["page", "leave", &short_page]);
-            action(move |client, form| Ok(proposed(&client.leave(&page, &form.sign_options())?)))
+            action(move |client, form| {
+                let proposal = client.leave(&page, &form.sign_options())?;
+                Ok(outcome::proposed(client, &page, proposal.id))
+            })
         }
         _ => Ok(None),
     }

@@ -2,13 +2,12 @@
 
 use super::start::next_step;
 use crate::{
-    client::{AdmitOptions, Choice, Client, FoundingState, Id, Proposal, Result, Reverted},
-    console::short,
+    client::{AdmitOptions, Choice, Client, FoundingState, Id, Result, Reverted},
     console_server::{
         command_line::{CommandLine, abbreviated},
+        outcome,
         submission::{Parsed, Refusal, Submission, action},
     },
-    control::states::state_text,
     plural::counted,
 };
 
@@ -25,8 +24,9 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
             };
             action(move |client, form| {
                 let tally = client.vote(&page, &[id], choice, &form.sign_options())?;
-                let states: Vec<String> = tally.proposals.iter().map(state).collect();
-                Ok(format!("Your vote is recorded.\n{}", states.join("\n")))
+                let batch = tally.batches.first().map(|batch| batch.id);
+                let voted = batch.or(tally.proposals.first().map(|proposal| proposal.id));
+                Ok(outcome::voted(client, &page, voted.unwrap_or(Id::ZERO), choice))
             })
         }
         "take-up" => {
@@ -41,7 +41,7 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
             form.command.arguments(&["request", "refuse", &id_word]);
             action(move |client, form| {
                 let petition = client.refuse_petition(&id, &reason, form.key().as_deref())?;
-                Ok(format!("You refused request {}.", short_id(petition.id)))
+                Ok(outcome::refused(client, &petition.report.page_id, petition.id))
             })
         }
         "revert" => {
@@ -49,11 +49,14 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
             form.command.arguments(&["propose", &page_word, "revert", &id_word]);
             action(move |client, form| {
                 Ok(match client.revert(&page, &id, &form.propose_options())? {
-                    Reverted::Proposal(proposal) => proposed(&proposal),
-                    Reverted::Batch(batch) => format!(
-                        "You proposed to undo the changes of {}.",
-                        counted(batch.changes.len(), "name")
-                    ),
+                    Reverted::Proposal(proposal) => outcome::proposed(client, &page, proposal.id),
+                    Reverted::Batch(batch) => match batch.vote_on[..] {
+                        [id] => outcome::proposed(client, &page, id),
+                        _ => format!(
+                            "You proposed to undo the changes of {}.",
+                            counted(batch.changes.len(), "name")
+                        ),
+                    },
                 })
             })
         }
@@ -71,7 +74,8 @@ fn take_up(client: &mut Client, page: &str, id: &str, form: &mut Submission<'_>)
     let applicants = if admits { client.applicants(page)? } else { Vec::new() };
     let Some(applicant) = applicants.into_iter().find(|person| person.key == petition.author)
     else {
-        return Ok(proposed(&client.propose_petition(page, id, options)?));
+        let proposal = client.propose_petition(page, id, options)?;
+        return Ok(outcome::proposed(client, page, proposal.id));
     };
     let person = applicant.key.to_string();
     form.command = CommandLine::default();
@@ -82,17 +86,4 @@ fn take_up(client: &mut Client, page: &str, id: &str, form: &mut Submission<'_>)
     let verb =
         if admitted.founding == FoundingState::Ended { "voted to admit" } else { "admitted" };
     Ok(format!("You {verb} {person}.\n{}", next_step(&admitted.page, admitted.founding)))
-}
-
-pub fn short_id(id: Id) -> String {
-    short(&id.to_string())
-}
-
-/// Says what the user proposed, and what became of the proposal.
-pub fn proposed(proposal: &Proposal) -> String {
-    format!("You proposed: {}\n{}", proposal.summary, state(proposal))
-}
-
-fn state(proposal: &Proposal) -> String {
-    format!("State of proposal {}: {}.", short_id(proposal.id), state_text(&proposal.report.state))
 }

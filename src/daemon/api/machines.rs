@@ -24,7 +24,8 @@ pub(super) fn report(api: Api<'_>, of: &MachinesOf) -> Result<Machines, Failure>
     let (pages, listed) = match of {
         MachinesOf::Page(page) => (vec![node.select(page)?], 0),
         MachinesOf::Own(keys) => {
-            let keys: Vec<PublicKey> = keys.iter().filter_map(|key| PublicKey::admit(*key).ok()).collect();
+            let keys: Vec<PublicKey> =
+                keys.iter().filter_map(|key| PublicKey::admit(*key).ok()).collect();
             let is_own = |page: &Governance| {
                 let takes_part = keys.iter().any(|key| page.page().roster().power(key).is_some());
                 // The page of a claimed name has a key of this node as its only participant.
@@ -58,7 +59,8 @@ fn next_seal(api: Api<'_>, page: &Governance, seats: &Seats<'_>) -> NextSeal {
         waiting,
         sealed,
         due: sealed.saturating_add(page.page().parameters().seal_interval.into()),
-        quorum: Shares::of(page.page().roster().iter().map(|(_, power)| power)).reaching(seats.quorum),
+        quorum: Shares::of(page.page().roster().iter().map(|(_, power)| power))
+            .reaching(seats.quorum),
         percent: progress.map_or(0, |progress| progress.percent),
         delay: (waiting > 0 && is_possible).then(delay).flatten(),
         obstacle: (!is_possible).then(|| seats.missing(page)),

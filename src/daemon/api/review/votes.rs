@@ -40,6 +40,9 @@ pub(super) fn of(
         agreed: group(page, weakest, Choice::Approve, viewers),
         against: group(page, weakest, Choice::Reject, viewers),
         percent: (tally.approve * 100 / required(weakest).max(1)).min(100) as u8,
+        is_accepted: open
+            .iter()
+            .all(|one| matches!(page.state(one), State::Ratified | State::Passed)),
         own: own.collect(),
         is_uneven: open.iter().any(|one| one.tally() != tally),
         ..Votes::default()

@@ -1,0 +1,84 @@
+//! Says what a vote or a proposal has done, in the sentences that the views use.
+
+use crate::{
+    client::{Choice, Client, Id, signing::Acquaintances},
+    console::People,
+    control::{
+        review::Review,
+        sentence::{Reader, Tense, Text, Word, words},
+    },
+};
+
+/// "You proposed to …", and what became of the proposal or batch.
+pub fn proposed(client: &mut Client, page: &str, id: Id) -> String {
+    told(client, page, id, "You proposed the change.", &|review| {
+        words!["You proposed ", review.description.aim(), "."]
+    })
+}
+
+/// "You approved ben's proposal to …", and what became of the proposal or batch.
+pub fn voted(client: &mut Client, page: &str, id: Id, choice: Choice) -> String {
+    let verb = match choice {
+        Choice::Approve => "You approved ",
+        Choice::Reject => "You rejected ",
+        Choice::Withdraw => "You withdrew your vote on ",
+    };
+    told(client, page, id, "Your vote is recorded.", &|review| {
+        words![
+            verb,
+            Word::Possessive(review.author.clone()),
+            " proposal ",
+            review.description.aim(),
+            "."
+        ]
+    })
+}
+
+/// "You refused dan's request to …".
+pub fn refused(client: &mut Client, page: &str, id: Id) -> String {
+    let told = told(client, page, id, "You refused the request.", &|review| {
+        words![
+            "You refused ",
+            Word::Possessive(review.author.clone()),
+            " request ",
+            review.description.aim(),
+            "."
+        ]
+    });
+    told + "\nThe sender can read your reason."
+}
+
+/// "You asked to …".
+pub fn requested(client: &mut Client, page: &str, id: Id) -> String {
+    let told = told(client, page, id, "You sent the request.", &|review| {
+        words!["You asked ", review.description.aim(), "."]
+    });
+    told + "\nThe participants decide. “Votes” shows what became of your request."
+}
+
+/// The headline, and a line about the votes. `plain` is the headline if the daemon is too old for sentences.
+fn told(
+    client: &mut Client,
+    page: &str,
+    id: Id,
+    plain: &str,
+    headline: &dyn Fn(&Review) -> Text,
+) -> String {
+    let id = id.to_string();
+    let reviews = client.reviews(page, [&id]);
+    let Some(review) = reviews.get(&id) else { return plain.to_owned() };
+    let people = People::new(Acquaintances::of(client).rows());
+    let keys = client.keys().unwrap_or_default();
+    let own = keys.first().filter(|_| keys.len() == 1).map(|own| own.key.to_string());
+    let reader = Reader { name: &|key| people.name(key), own: own.as_deref() };
+    let outlook = review.votes.as_ref().map(|votes| votes.outlook()).unwrap_or_default();
+    let state = match review.tense {
+        Tense::Done => "The change has enough votes and is in effect.".to_owned(),
+        _ if outlook.is_empty() && review.votes.as_ref().is_some_and(|votes| votes.is_accepted) => {
+            "The change has enough votes. It takes effect when enough machines have signed it."
+                .to_owned()
+        }
+        _ => outlook.iter().map(|text| text.line(reader)).collect::<Vec<_>>().join(" "),
+    };
+    format!("{}\n{state}", headline(review).line(reader)).trim_end().to_owned()
+}
