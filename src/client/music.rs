@@ -10,6 +10,7 @@ mod listing;
 mod requests;
 mod tags;
 mod unlist;
+mod walk;
 
 use std::net::SocketAddr;
 

@@ -67,3 +67,9 @@ pub(crate) const CONTENT_BATCH_FILES_MAX: usize = 1024;
 pub(crate) const CONTENT_BATCH_BYTES_MAX: u64 = 64 * MIB as u64;
 /// Syncs that a batch requests at the same time (choice: the length of a SATA disk's queue).
 pub(crate) const CONTENT_SYNCS_MAX: usize = 32;
+/// Folders within each other in which music is searched (choice: collections have five).
+pub(crate) const MUSIC_FOLDER_DEPTH_MAX: usize = 32;
+/// Bytes of a music file's tags or tables that are held in memory (choice: two of the largest pictures).
+pub(crate) const MUSIC_TAGS_BYTES_MAX: u64 = 2 * CONTENT_PICTURE_BYTES_MAX as u64;
+/// Artists or genres of one track that are read (choice: the soloists of an opera).
+pub(crate) const MUSIC_TAG_VALUES_MAX: usize = 16;

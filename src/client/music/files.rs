@@ -1,15 +1,15 @@
 //! Finds music in folders, and sorts it into albums.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     path::{Path, PathBuf},
 };
 
-use super::tags::{self, Tags};
+use super::{
+    tags::{self, Refusal, Tags},
+    walk::{self, Candidate, Walk},
+};
 use crate::client::{Client, ClientError, Result};
-
-/// Folders within each other that are searched (choice: artist, album, disc, and some more).
-const DEPTH_MAX: usize = 8;
 
 /// A file with its tags.
 pub struct TaggedFile {
@@ -38,29 +38,22 @@ pub fn collect(client: &Client, paths: &[PathBuf]) -> Result<Vec<Vec<TaggedFile>
 
 /// Finds the music at these paths, and reads its tags. Every file comes once. Notes name the music that is left out.
 pub fn find(client: &Client, paths: &[PathBuf]) -> Result<Vec<TaggedFile>> {
-    let (mut files, mut seen) = (Vec::new(), BTreeSet::new());
-    for path in paths {
-        let meta = path.metadata().map_err(|error| ClientError::file("read", path, &error))?;
-        match meta.is_dir() {
-            true => search(path, 0, &mut seen, &mut files)?,
-            false if seen.insert(real(path)) => files.push(path.clone()),
-            false => {}
-        }
-    }
-    let mut progress = client.progress();
+    let Walk { files, mut left_out, .. } = Walk::of(paths)?;
+    let (mut progress, count) = (client.progress(), files.len() as u64);
     let (mut found, mut errors) = (Vec::new(), Vec::new());
-    for (n, path) in files.iter().enumerate() {
-        progress.tell("reading tags", n as u64, files.len() as u64);
-        match tags::read(path) {
-            Ok(Some(mut tags)) => {
-                complete(&mut tags, path);
-                found.push(TaggedFile { path: path.clone(), tags });
-            }
-            Ok(None) => errors.push(format!("{}: it is not music", path.display())),
+    for (n, Candidate { path, is_named }) in files.into_iter().enumerate() {
+        progress.tell("reading tags", n as u64, count);
+        match tags::read(&path) {
+            Ok(tags) => found.push(TaggedFile { path, tags }),
+            Err(Refusal::Unsupported(why)) if !is_named => left_out.push((path, why)),
             Err(why) => errors.push(format!("{}: {why}", path.display())),
         }
     }
     drop(progress);
+    left_out.sort();
+    for (path, why) in &left_out {
+        client.note(format!("warning: {} is left out: {why}", path.display()));
+    }
     if !errors.is_empty() {
         return Err(ClientError::refused(format!(
             "nothing was added, because some files cannot be read. Repair or remove them:\n{}",
@@ -68,11 +61,24 @@ pub fn find(client: &Client, paths: &[PathBuf]) -> Result<Vec<TaggedFile>> {
         )));
     }
     if found.is_empty() {
-        return Err(ClientError::not_found(
-            "no music files were found. Supported formats: MP3, FLAC, Ogg, Opus, WAV or M4A",
+        return Err(ClientError::not_found(format!(
+            "no supported music files were found\ndjdns reads {}",
+            tags::FORMATS
+        )));
+    }
+    for TaggedFile { path, .. } in found.iter().filter(|file| file.tags.is_damaged) {
+        client.note(format!(
+            "warning: the tags of {} are damaged, so its name is used as its title",
+            path.display()
         ));
     }
     Ok(found)
+}
+
+/// Reads a file as [`find`] would in its folder, without notes. `None` if it would not be taken.
+pub fn read_quietly(path: &Path) -> Option<TaggedFile> {
+    let tags = walk::is_called_music(path).then(|| tags::read(path))?.ok()?;
+    Some(TaggedFile { path: path.to_owned(), tags })
 }
 
 /// The path without links, by which a file is known again.
@@ -96,80 +102,9 @@ pub fn album_folder(file: &Path) -> PathBuf {
     }
 }
 
-fn search(
-    folder: &Path,
-    depth: usize,
-    seen: &mut BTreeSet<PathBuf>,
-    files: &mut Vec<PathBuf>,
-) -> Result<()> {
-    if !seen.insert(real(folder)) {
-        return Ok(());
-    }
-    let failed = |error: std::io::Error| ClientError::file("read", folder, &error);
-    let entries =
-        folder.read_dir().map_err(failed)?.collect::<Result<Vec<_>, _>>().map_err(failed)?;
-    let mut paths: Vec<PathBuf> = entries.iter().map(std::fs::DirEntry::path).collect();
-    paths.sort();
-    for path in paths {
-        let is_hidden =
-            path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."));
-        if is_hidden {
-            continue;
-        }
-        match path.metadata() {
-            Ok(meta) if meta.is_dir() && depth < DEPTH_MAX => {
-                search(&path, depth + 1, seen, files)?;
-            }
-            Ok(meta) if meta.is_dir() => {}
-            // A link to nowhere is named when it is read.
-            _ if is_called_music(&path) && seen.insert(real(&path)) => files.push(path),
-            _ => {}
-        }
-    }
-    Ok(())
-}
-
-/// Whether a file in a folder is music. Folders also hold pictures and texts.
-fn is_called_music(path: &Path) -> bool {
-    const ENDINGS: [&str; 10] =
-        ["mp3", "flac", "ogg", "oga", "opus", "wav", "wave", "m4a", "m4b", "mp4"];
-    let ending = path.extension().map(|ending| ending.to_string_lossy().to_lowercase());
-    ending.is_some_and(|ending| ENDINGS.contains(&ending.as_str()))
-}
-
-/// Fills in missing tags from the file's name: `03 - Title.mp3`.
-fn complete(tags: &mut Tags, path: &Path) {
-    let stem = path.file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default();
-    let digits = stem.bytes().take_while(u8::is_ascii_digit).count();
-    let rest = stem[digits..].trim_start_matches([' ', '-', '.', '_']);
-    let is_numbered =
-        (1..=3).contains(&digits) && !rest.is_empty() && rest.len() < stem.len() - digits;
-    if is_numbered && tags.number == 0 {
-        tags.number = stem[..digits].parse().unwrap_or(0);
-    }
-    if tags.title.is_empty() {
-        tags.title = tags::plain(if is_numbered { rest } else { &stem });
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn names_of_files_fill_gaps() {
-        let check = |name: &str, title: &str, number: u32| {
-            let mut tags = Tags::default();
-            complete(&mut tags, Path::new(name));
-            assert_eq!((tags.title.as_str(), tags.number), (title, number), "{name}");
-        };
-        check("03 - So What.flac", "So What", 3);
-        check("12.Blue.mp3", "Blue", 12);
-        check("99 Luftballons.mp3", "Luftballons", 99);
-        check("1999.ogg", "1999", 0);
-        check("7.wav", "7", 0);
-        check("Untitled.wav", "Untitled", 0);
-    }
 
     #[test]
     fn discs_belong_to_one_album() {

@@ -1,21 +1,64 @@
-//! Reads the tags of music files.
+//! Reads the format, the playing time and the tags of music files.
+
+mod fields;
+mod flac;
+mod format;
+mod iff;
+mod mp4;
+mod mpeg;
+mod ogg;
+mod quiet;
+#[cfg(test)]
+pub mod samples;
+mod source;
 
 use std::{
     fs::File,
-    io::{BufReader, Read},
-    panic::{self, AssertUnwindSafe},
+    io::{self, BufReader, Cursor, Read, Seek},
     path::Path,
 };
 
 use lofty::{
     config::{ParseOptions, ParsingMode},
-    file::{AudioFile, FileType, TaggedFileExt},
+    file::{AudioFile, TaggedFile, TaggedFileExt},
     picture::PictureType,
     probe::Probe,
-    tag::{ItemKey, Tag},
+    tag::{Tag, TagType},
 };
+use unicode_normalization::UnicodeNormalization;
 
+use self::{format::Audio, source::Source};
 use crate::{control::plain_text::is_bidi_control, limits::CONTENT_PICTURE_BYTES_MAX};
+
+/// The formats that are read, for messages.
+pub const FORMATS: &str = "MP3, FLAC, Ogg, Opus, M4A, AAC, WAV, AIFF, APE, WavPack and Musepack";
+
+/// Why a file is not taken.
+#[derive(Debug, thiserror::Error)]
+pub enum Refusal {
+    #[error("it is not music")]
+    NotMusic,
+    /// It may be whole, but djdns does not take its kind.
+    #[error("{0}")]
+    Unsupported(String),
+    #[error("{0}")]
+    Damaged(String),
+    #[error(transparent)]
+    Unreadable(#[from] io::Error),
+}
+
+impl Refusal {
+    /// For a format that players play and djdns does not read.
+    pub fn format(name: &str) -> Refusal {
+        Refusal::Unsupported(format!(
+            "its format ({name}) is not supported. Convert it, for example to FLAC"
+        ))
+    }
+
+    fn no_audio() -> Refusal {
+        Refusal::Damaged("it has no audio, and may be truncated".to_owned())
+    }
+}
 
 /// The tags of a file. Texts may be empty.
 #[derive(Debug, Default)]
@@ -50,86 +93,105 @@ pub struct Tags {
     pub size: u64,
     /// Whether [`picture`] finds a picture. The pictures of a whole collection would not fit in memory.
     pub has_picture: bool,
-    pub picture: Option<Vec<u8>>,
+    /// Whether the file has tags that cannot be parsed.
+    pub is_damaged: bool,
+}
+
+/// Reads a file. Its name supplies a missing title and number.
+pub fn read(path: &Path) -> Result<Tags, Refusal> {
+    let source = Source::open(path)?;
+    let audio = format::recognise(&source, true)?;
+    let parsed = parse(&source, &audio);
+    let seconds = match (audio.seconds, &parsed) {
+        (Some(seconds), _) => seconds,
+        (None, Ok(file)) => file.properties().duration().as_secs_f64(),
+        (None, Err(_)) => {
+            let file = parse_with(&source, &audio, ParseOptions::new().read_tags(false))?;
+            file.properties().duration().as_secs_f64()
+        }
+    };
+    if seconds <= 0.0 {
+        return Err(Refusal::no_audio());
+    }
+    let found = parsed.as_ref().map(ranked).unwrap_or_default();
+    let mut tags = Tags {
+        duration: seconds.round().max(1.0) as u32,
+        media_type: audio.media_type,
+        size: source.size,
+        has_picture: cover(&found).is_some(),
+        is_damaged: parsed.is_err(),
+        ..Tags::default()
+    };
+    fields::fill(&mut tags, &found);
+    fields::complete(&mut tags, path);
+    Ok(tags)
+}
+
+/// Checks whether a file begins like music, without reading its tags.
+pub fn is_music(path: &Path) -> Result<(), Refusal> {
+    format::recognise(&Source::open(path)?, false).map(drop)
 }
 
 /// Reads the picture in the tags of a file.
 pub fn picture(path: &Path) -> Option<Vec<u8>> {
-    read(path).ok()??.picture
+    let source = Source::open(path).ok()?;
+    let parsed = parse(&source, &format::recognise(&source, true).ok()?).ok()?;
+    cover(&ranked(&parsed)).map(<[u8]>::to_vec)
 }
 
-/// Reads a file. `None`: it is not music.
-///
-/// # Errors
-/// Why it cannot be used.
-pub fn read(path: &Path) -> Result<Option<Tags>, String> {
-    // The parser panics on some malformed files.
-    let hook = panic::take_hook();
-    panic::set_hook(Box::new(|_| {}));
-    let read = panic::catch_unwind(AssertUnwindSafe(|| {
-        // A picture that is too large for the parser is not needed.
-        parse(path, true).or_else(|_| parse(path, false))
-    }));
-    panic::set_hook(hook);
-    read.unwrap_or_else(|_| Err("its tags are damaged".to_owned()))
+fn parse(source: &Source, audio: &Audio) -> Result<TaggedFile, Refusal> {
+    // A picture that is too large for the parser is not needed.
+    parse_with(source, audio, ParseOptions::new())
+        .or_else(|_| parse_with(source, audio, ParseOptions::new().read_cover_art(false)))
 }
 
-fn parse(path: &Path, with_pictures: bool) -> Result<Option<Tags>, String> {
-    let file = File::open(path).map_err(|error| error.to_string())?;
+fn parse_with(
+    source: &Source,
+    audio: &Audio,
+    mut options: ParseOptions,
+) -> Result<TaggedFile, Refusal> {
+    trait Input: Read + Seek {}
+    impl<T: Read + Seek> Input for T {}
+    let mut input: Box<dyn Input> = match &audio.tags {
+        Some(bytes) => Box::new(Cursor::new(bytes)),
+        None => Box::new(BufReader::new(&source.file)),
+    };
+    input.rewind()?;
     // Odd dates, and other fields that djdns does not need, are left out.
     let options =
-        ParseOptions::new().read_cover_art(with_pictures).parsing_mode(ParsingMode::Relaxed);
-    let probe = Probe::new(BufReader::new(file)).options(options);
-    let probe = probe.guess_file_type().map_err(|error| error.to_string())?;
-    let Some(media_type) = probe.file_type().and_then(media_type) else { return Ok(None) };
-    let read = probe.read().map_err(|error| format!("{:#}", anyhow::Error::from(error)))?;
-    let duration = read.properties().duration().as_secs_f64().round();
-    let mut tags = Tags { duration: duration as u32, media_type, ..Tags::default() };
-    if duration < 0.01 {
-        return Err("it has no audio, and may be truncated".to_owned());
+        options.parsing_mode(ParsingMode::Relaxed).read_properties(audio.seconds.is_none());
+    match quiet::catch(|| Probe::with_file_type(input, audio.parser).options(options).read()) {
+        Some(Ok(file)) => Ok(file),
+        Some(Err(error)) => Err(Refusal::Damaged(format!("{:#}", anyhow::Error::from(error)))),
+        None => Err(Refusal::Damaged("its header is damaged".to_owned())),
     }
-    if let Some(tag) = read.primary_tag().or_else(|| read.first_tag()) {
-        fill(&mut tags, tag);
-    }
-    Ok(Some(tags))
 }
 
-fn fill(tags: &mut Tags, tag: &Tag) {
-    let text = |key: ItemKey| tag.get_string(key).map(plain).unwrap_or_default();
-    tags.title = text(ItemKey::TrackTitle);
-    tags.artist = text(ItemKey::TrackArtist);
-    tags.album = text(ItemKey::AlbumTitle);
-    tags.album_artist = text(ItemKey::AlbumArtist);
-    let dates = [ItemKey::RecordingDate, ItemKey::ReleaseDate, ItemKey::Year].map(text);
-    tags.date = dates.into_iter().find(|date| !date.is_empty()).unwrap_or_default();
-    // `3/12` is the third of twelve.
-    let number = |key| text(key).split('/').next().and_then(|n| n.trim().parse().ok()).unwrap_or(0);
-    (tags.disc, tags.number) = (number(ItemKey::DiscNumber), number(ItemKey::TrackNumber));
-    let pictures = tag.pictures();
-    let front = pictures.iter().find(|picture| picture.pic_type() == PictureType::CoverFront);
-    let picture = front.or_else(|| pictures.first()).map(|picture| picture.data().to_vec());
-    tags.picture = picture.filter(|bytes| picture_type(bytes).is_some());
-    tags.has_picture = tags.picture.is_some();
+/// The tags of a file, the format's own tag first. ID3v1 is last, because it cuts texts at 30 bytes.
+fn ranked(file: &TaggedFile) -> Vec<&Tag> {
+    let mut tags: Vec<&Tag> = file.tags().iter().collect();
+    tags.sort_by_key(|tag| {
+        (tag.tag_type() != file.primary_tag_type(), tag.tag_type() == TagType::Id3v1)
+    });
+    tags
 }
 
-/// Text in one line of at most 255 octets, without characters that control a terminal or reverse the text direction.
+/// The front cover, or else the first picture that browsers show.
+fn cover<'t>(tags: &[&'t Tag]) -> Option<&'t [u8]> {
+    let pictures = tags.iter().copied().flat_map(Tag::pictures);
+    let usable = pictures.filter(|picture| {
+        picture_type(picture.data()).is_some() && picture.data().len() <= CONTENT_PICTURE_BYTES_MAX
+    });
+    Some(usable.min_by_key(|picture| picture.pic_type() != PictureType::CoverFront)?.data())
+}
+
+/// Text in one line of at most 255 octets, composed (NFC), without characters that control a terminal or reverse the text
+/// direction.
 pub fn plain(text: &str) -> String {
-    let text = text.chars().filter(|c| !is_bidi_control(*c));
+    let text = text.chars().filter(|c| !is_bidi_control(*c) && *c != '\u{feff}').nfc();
     let text: String = text.map(|c| if c.is_control() { ' ' } else { c }).collect();
     let text = text.trim();
     text[..text.floor_char_boundary(255)].trim_end().to_owned()
-}
-
-fn media_type(file_type: FileType) -> Option<&'static str> {
-    Some(match file_type {
-        FileType::Mpeg => "audio/mpeg",
-        FileType::Flac => "audio/flac",
-        FileType::Vorbis => "audio/ogg",
-        FileType::Opus => "audio/opus",
-        FileType::Wav => "audio/wav",
-        FileType::Mp4 => "audio/mp4",
-        _ => return None,
-    })
 }
 
 /// The media type of a picture, by its first bytes.
@@ -172,71 +234,4 @@ pub fn picture_in(folder: &Path, tell: &dyn Fn(String)) -> Option<Vec<u8>> {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::{fs, io::Write, path::PathBuf};
-
-    use super::*;
-
-    /// A page of an Ogg stream (RFC 3533 section 6). The parser does not look at the checksum.
-    fn ogg(flags: u8, number: u8, packet: &[u8]) -> Vec<u8> {
-        let head = [&b"OggS\0"[..], &[flags], &[0; 8], &[7, 0, 0, 0, number, 0, 0, 0, 0, 0, 0, 0]];
-        [&head.concat()[..], &[1, packet.len() as u8], packet].concat()
-    }
-
-    fn written(dir: &tempfile::TempDir, name: &str, bytes: &[u8]) -> PathBuf {
-        let path = dir.path().join(name);
-        fs::write(&path, bytes).unwrap();
-        path
-    }
-
-    #[test]
-    fn damaged_files_are_refused_without_a_panic() {
-        let dir = tempfile::tempdir().unwrap();
-        for channels in [0, 2] {
-            let head =
-                [&b"OpusHead\x01"[..], &[channels, 0, 0, 0x80, 0xbb, 0, 0, 0, 0, 0]].concat();
-            let tags = b"OpusTags\0\0\0\0\0\0\0\0";
-            let bytes = [ogg(2, 0, &head), ogg(0, 1, tags), ogg(4, 2, &[0; 9])].concat();
-            let read = read(&written(&dir, "x.opus", &bytes));
-            assert!(read.is_err(), "{channels} channels: {read:?}");
-        }
-        for (name, bytes) in
-            [("x.flac", &b"fLaC\x80\0\0\x22"[..]), ("x.wav", b"RIFF\x24\0\0\0WAVEfmt ")]
-        {
-            assert!(read(&written(&dir, name, bytes)).is_err(), "{name}");
-        }
-        for bytes in [&b""[..], b"hello", b"\0\0\0\0\0\0\0\0"] {
-            assert!(matches!(read(&written(&dir, "x.txt", bytes)), Ok(None)), "{bytes:?}");
-        }
-    }
-
-    #[test]
-    fn a_huge_picture_is_left_out() {
-        let dir = tempfile::tempdir().unwrap();
-        // An ID3v2.4 tag with a title, and a picture of 200 MiB that is only a hole in the file.
-        let synchsafe = |n: u32| [21, 14, 7, 0].map(|shift| (n >> shift & 0x7f) as u8);
-        let frame = |id: &[u8], length: u32| [id, &synchsafe(length), &[0, 0]].concat();
-        let title = [frame(b"TIT2", 5), b"\x03Hole".to_vec()].concat();
-        let picture = 200 << 20;
-        let whole = title.len() as u32 + 10 + picture;
-        let head =
-            [&b"ID3\x04\0\0"[..], &synchsafe(whole), &title, &frame(b"APIC", picture)].concat();
-        let path = written(&dir, "x.mp3", &head);
-        let mut file = fs::OpenOptions::new().append(true).open(&path).unwrap();
-        file.set_len(u64::from(whole) + 10).unwrap();
-        // Twenty frames of silence: MPEG-1 layer III, 128 kbit/s, 44.1 kHz.
-        let silence = [&[0xff, 0xfb, 0x90, 0x64][..], &[0; 413]].concat();
-        (0..20).for_each(|_| file.write_all(&silence).unwrap());
-        let tags = read(&path).unwrap().unwrap();
-        assert_eq!(
-            (tags.title.as_str(), tags.media_type, tags.picture),
-            ("Hole", "audio/mpeg", None)
-        );
-    }
-
-    #[test]
-    fn text_stays_in_one_line() {
-        assert_eq!(plain(" a\nb\u{202e}c\0 "), "a bc");
-        assert_eq!(plain(&"ü".repeat(10_000)).len(), 254);
-    }
-}
+mod tests;

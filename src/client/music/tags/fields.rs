@@ -1,0 +1,138 @@
+//! Turns what taggers write, and the names of files, into titles, artists and numbers.
+
+use std::path::Path;
+
+use lofty::tag::{ItemKey, Tag};
+
+use super::{Tags, plain};
+use crate::limits::MUSIC_TAG_VALUES_MAX;
+
+/// What separates artists in one text. `AC/DC`, `Simon & Garfunkel` and `Tyler, the Creator` are one artist each.
+const BETWEEN_ARTISTS: [&str; 6] = [";", " / ", " feat. ", " Feat. ", " ft. ", " featuring "];
+
+/// Takes each field from the first of a file's tags that has it.
+pub fn fill(tags: &mut Tags, found: &[&Tag]) {
+    let values = |key: ItemKey| {
+        let mut lists = found.iter().map(|tag| distinct(tag.get_strings(key).map(repaired)));
+        lists.find(|list| !list.is_empty()).unwrap_or_default()
+    };
+    let text = |key| values(key).into_iter().next().unwrap_or_default();
+    // Picard writes the credit as it is printed under the first key, and each artist under the second.
+    let artists = |credit, each| match (values(credit), values(each)) {
+        (credit, each) if each.is_empty() => {
+            (plain(&credit.join(", ")), split(&credit, &BETWEEN_ARTISTS))
+        }
+        (credit, each) => {
+            let credit = if credit.is_empty() { &each } else { &credit };
+            (plain(&credit.join(", ")), split(&each, &[";"]))
+        }
+    };
+    tags.title = text(ItemKey::TrackTitle);
+    (tags.artist, tags.artists) = artists(ItemKey::TrackArtist, ItemKey::TrackArtists);
+    tags.album = text(ItemKey::AlbumTitle);
+    (tags.album_artist, tags.album_artists) = artists(ItemKey::AlbumArtist, ItemKey::AlbumArtists);
+    tags.genres = split(&values(ItemKey::Genre), &[";"]);
+    tags.is_compilation = ["1", "true"].contains(&&*text(ItemKey::FlagCompilation).to_lowercase());
+    tags.release_id = text(ItemKey::MusicBrainzReleaseId);
+    let dates = [ItemKey::RecordingDate, ItemKey::ReleaseDate, ItemKey::Year].map(text);
+    // Some taggers write zeros for an unknown date.
+    let is_date = |date: &String| !date.trim_matches(['0', '-']).is_empty();
+    tags.date = dates.into_iter().find(is_date).unwrap_or_default();
+    tags.disc_title = text(ItemKey::SetSubtitle);
+    let place =
+        Place::parse(&text(ItemKey::TrackNumber)).map(|(place, _)| place).unwrap_or_default();
+    let disc =
+        digits(text(ItemKey::DiscNumber).trim_start_matches(|c: char| !c.is_ascii_digit())).0;
+    (tags.disc, tags.side, tags.number) = (disc.unwrap_or(place.disc), place.side, place.number);
+}
+
+/// Fills in a missing title and place from the file's name: `03 - Title.mp3`, `2-03 Title.m4a`, `B1 Title.flac`.
+pub fn complete(tags: &mut Tags, path: &Path) {
+    let stem = plain(&path.file_stem().unwrap_or_default().to_string_lossy());
+    let numbered = Place::parse(&stem).and_then(|(place, rest)| {
+        let title = rest.trim_start_matches([' ', '-', '.', '_']);
+        let is_apart = rest.is_empty() || title.len() < rest.len();
+        // `1999`, `U2` and `D12` are names.
+        let most = if place.side > 0 { 9 } else { 999 };
+        (is_apart
+            && place.side <= 8
+            && place.number <= most
+            && stem.starts_with(|c: char| !c.is_lowercase()))
+        .then_some((place, title))
+    });
+    let (place, title) = numbered.unwrap_or_default();
+    if tags.number == 0 && tags.side == 0 {
+        (tags.side, tags.number) = (place.side, place.number);
+    }
+    if tags.disc == 0 && tags.number == place.number {
+        tags.disc = place.disc;
+    }
+    if tags.title.is_empty() {
+        tags.title = if title.is_empty() { &stem } else { title }.to_owned();
+    }
+}
+
+/// A place in an album. Parts that are not known are 0.
+#[derive(Clone, Copy, Default)]
+struct Place {
+    disc: u32,
+    side: u32,
+    number: u32,
+}
+
+impl Place {
+    /// Reads `3`, `2-03`, `2.03`, `B1` or `B`, and returns the text that follows.
+    fn parse(text: &str) -> Option<(Place, &str)> {
+        if let Some(letter) = text.bytes().next().filter(u8::is_ascii_alphabetic) {
+            let side = u32::from(letter.to_ascii_uppercase() - b'A') + 1;
+            let (number, rest) = digits(text[1..].strip_prefix(['-', '.']).unwrap_or(&text[1..]));
+            // A side with one track has no number.
+            let number = number.or(Some(1).filter(|_| text.len() == 1))?;
+            return Some((Place { disc: 0, side, number }, rest));
+        }
+        let (first, rest) = digits(text);
+        let after = rest.strip_prefix(['-', '.']).unwrap_or_default();
+        let is_disc = text.len() - rest.len() <= 2;
+        Some(match digits(after) {
+            // As iTunes names the files of an album with several discs.
+            (Some(number), rest)
+                if is_disc
+                    && after.len() - rest.len() == 2
+                    && !rest.starts_with(char::is_alphabetic) =>
+            {
+                (Place { disc: first?, side: 0, number }, rest)
+            }
+            _ => (Place { number: first?, ..Place::default() }, rest),
+        })
+    }
+}
+
+/// The number with which a text begins, and the rest.
+fn digits(text: &str) -> (Option<u32>, &str) {
+    let (digits, rest) = text.split_at(text.bytes().take_while(u8::is_ascii_digit).count());
+    (digits.parse().ok(), rest)
+}
+
+/// Splits texts into their values. A text of only separators stays whole.
+fn split(texts: &[String], separators: &[&str]) -> Vec<String> {
+    let lines =
+        separators.iter().fold(texts.join("\n"), |text, between| text.replace(between, "\n"));
+    let values = distinct(lines.lines().map(plain));
+    if values.is_empty() { texts.to_vec() } else { values }
+}
+
+fn distinct(texts: impl Iterator<Item = String>) -> Vec<String> {
+    let mut values = Vec::new();
+    for text in texts {
+        if !text.is_empty() && !values.contains(&text) && values.len() < MUSIC_TAG_VALUES_MAX {
+            values.push(text);
+        }
+    }
+    values
+}
+
+/// Plain text. Many programs write UTF-8 into tags that are defined as Latin-1, which turns `Björk` into `BjÃ¶rk`.
+fn repaired(text: &str) -> String {
+    let bytes: Option<Vec<u8>> = text.chars().map(|c| u8::try_from(c).ok()).collect();
+    plain(bytes.as_deref().and_then(|bytes| str::from_utf8(bytes).ok()).unwrap_or(text))
+}

@@ -1,0 +1,93 @@
+//! Recognises the format of a music file by its bytes, and measures its playing time.
+//!
+//! lofty parses the tags. Its own guess takes unknown formats for broken MP3, and it finds a playing time only in headers,
+//! which streamed and fragmented files leave empty.
+
+use lofty::file::FileType;
+
+use super::{
+    Refusal, flac, iff, mp4, mpeg, ogg,
+    source::{Source, big},
+};
+
+/// The sound in a file.
+pub struct Audio {
+    pub media_type: &'static str,
+    /// lofty's parser for the tags.
+    pub parser: FileType,
+    /// `None` if lofty reads it.
+    pub seconds: Option<f64>,
+    /// The tags as a small file of the parser's format, if the parser cannot read the real file.
+    pub tags: Option<Vec<u8>>,
+}
+
+impl Audio {
+    pub fn new(media_type: &'static str, parser: FileType, seconds: f64) -> Audio {
+        Audio { media_type, parser, seconds: Some(seconds), tags: None }
+    }
+}
+
+/// The first bytes of formats that players play and djdns does not read.
+const UNSUPPORTED: [(&[u8], &str); 18] = [
+    (b"\x30\x26\xb2\x75\x8e\x66\xcf\x11", "WMA"),
+    (b"\x1a\x45\xdf\xa3", "Matroska or WebM"),
+    (b"DSD ", "DSF"),
+    (b"FRM8", "DSDIFF"),
+    (b"TTA1", "True Audio"),
+    (b"tBaK", "TAK"),
+    (b"OFR ", "OptimFROG"),
+    (b"ajkg", "Shorten"),
+    (b"caff", "Core Audio"),
+    (b".snd", "Sun audio"),
+    (b".RMF", "RealAudio"),
+    (b"#!AMR", "AMR"),
+    (b"riff\x2e\x91\xcf\x11", "Wave64"),
+    (b"\x0b\x77", "AC-3"),
+    (b"\x7f\xfe\x80\x01", "DTS"),
+    (b"MThd", "MIDI"),
+    (b"Extended Module:", "FastTracker module"),
+    (b"IMPM", "Impulse Tracker module"),
+];
+
+/// Finds the sound in a file. With `skips_junk`, MP3 and AAC frames need not begin immediately.
+pub fn recognise(source: &Source, skips_junk: bool) -> Result<Audio, Refusal> {
+    let start = after_id3(source)?;
+    let head = source.read(start, 16)?;
+    let by_lofty = |media_type, parser| Ok(Audio { media_type, parser, seconds: None, tags: None });
+    let word = |at: usize| head.get(at..at + 4).unwrap_or_default();
+    match (word(0), word(4), word(8)) {
+        (b"fLaC", ..) => flac::measure(source, start),
+        (b"OggS", ..) => ogg::measure(source, start),
+        (b"RIFF" | b"RF64" | b"BW64", _, b"WAVE") => iff::wave(source, start),
+        (b"FORM", _, b"AIFF" | b"AIFC") => iff::aiff(source, start),
+        (_, b"ftyp" | b"moov", _) => mp4::measure(source, start),
+        (b"MAC ", ..) => by_lofty("audio/x-ape", FileType::Ape),
+        (b"wvpk", ..) => by_lofty("audio/x-wavpack", FileType::WavPack),
+        (b"MPCK" | [b'M', b'P', b'+', _], ..) => by_lofty("audio/x-musepack", FileType::Mpc),
+        _ => {
+            if let Some((_, name)) = UNSUPPORTED.iter().find(|(magic, _)| head.starts_with(magic)) {
+                return Err(Refusal::format(name));
+            }
+            match mpeg::measure(source, start, skips_junk || start > 0)? {
+                Some(audio) => Ok(audio),
+                None if start > 0 => Err(Refusal::no_audio()),
+                None => Err(Refusal::NotMusic),
+            }
+        }
+    }
+}
+
+/// The offset behind the ID3v2 tags, which taggers put before files of every format.
+fn after_id3(source: &Source) -> std::io::Result<u64> {
+    let mut at = 0;
+    loop {
+        let header = source.read(at, 10)?;
+        if header.len() < 10 || !header.starts_with(b"ID3") {
+            return Ok(at);
+        }
+        // Seven bits of each byte count.
+        let length = (6..10).fold(0, |length, at| length << 7 | big(&header, at, 1) & 0x7f);
+        let has_footer = header[3] == 4 && header[5] & 0x10 != 0;
+        at += length + if has_footer { 20 } else { 10 };
+    }
+}

@@ -1,0 +1,99 @@
+//! The playing time and the tags of WAV, RF64 (EBU Tech 3306) and AIFF files, which are all lists of chunks.
+
+use std::io;
+
+use lofty::file::FileType;
+
+use super::{
+    Refusal,
+    format::Audio,
+    source::{Source, big, little, seconds},
+};
+use crate::limits::MUSIC_TAGS_BYTES_MAX;
+
+/// Chunks that are looked at (choice: files have fewer than twenty).
+const CHUNKS_MAX: usize = 1000;
+
+/// What the chunks of a file say.
+#[derive(Default)]
+struct Chunks {
+    /// The start of the chunk that describes the samples.
+    format: Vec<u8>,
+    /// The number of samples in a WAV file that is compressed.
+    samples: u64,
+    sound_bytes: u64,
+    /// The chunks with tags, whole.
+    tags: Vec<u8>,
+}
+
+impl Chunks {
+    fn read(
+        source: &Source,
+        start: u64,
+        number: fn(&[u8], usize, usize) -> u64,
+    ) -> io::Result<Chunks> {
+        let (mut chunks, mut at, mut long_length) = (Chunks::default(), start + 12, None);
+        let has_lengths = start + 8 + number(&source.read(start, 8)?, 4, 4) == source.size;
+        for _ in 0..CHUNKS_MAX {
+            let bytes = source.read(at, 8 + 32)?;
+            let Some((header, body)) = bytes.split_at_checked(8) else { break };
+            let (mut length, rest) = (number(header, 4, 4), source.size - at - 8);
+            match &header[..4] {
+                b"fmt " | b"COMM" if chunks.format.is_empty() => chunks.format = body.to_vec(),
+                b"fact" => chunks.samples = number(body, 0, 4),
+                b"ds64" => long_length = Some(number(body, 8, 8)),
+                b"data" | b"SSND" if chunks.sound_bytes == 0 => {
+                    if length == u64::from(u32::MAX) {
+                        length = long_length.unwrap_or(0);
+                    }
+                    // A program that writes to a pipe cannot go back to fill in the lengths.
+                    length = if length == 0 && !has_lengths { rest } else { length.min(rest) };
+                    chunks.sound_bytes = length;
+                }
+                b"LIST" | b"ID3 " | b"id3 " | b"NAME" | b"AUTH"
+                    if length <= rest
+                        && chunks.tags.len() as u64 + length < MUSIC_TAGS_BYTES_MAX =>
+                {
+                    chunks.tags.extend(source.read(at, 8 + length)?);
+                    chunks.tags.resize(chunks.tags.len().next_multiple_of(2), 0);
+                }
+                _ => {}
+            }
+            at += 8 + length.next_multiple_of(2);
+        }
+        Ok(chunks)
+    }
+}
+
+/// `start` is the offset of `RIFF` or `RF64`.
+pub fn wave(source: &Source, start: u64) -> Result<Audio, Refusal> {
+    let Chunks { format, samples, sound_bytes, tags } = Chunks::read(source, start, little)?;
+    let is_compressed = ![1, 3, 0xfffe].contains(&little(&format, 0, 2));
+    let seconds =
+        match is_compressed && sound_bytes > 0 && (1..u64::from(u32::MAX)).contains(&samples) {
+            true => seconds(samples, little(&format, 4, 4)),
+            false => seconds(sound_bytes, little(&format, 8, 4)),
+        };
+    let length = (tags.len() as u32 + 4).to_le_bytes();
+    let tags = Some([&b"RIFF"[..], &length, b"WAVE", &tags].concat());
+    Ok(Audio { tags, ..Audio::new("audio/wav", FileType::Wav, seconds) })
+}
+
+/// `start` is the offset of `FORM`.
+pub fn aiff(source: &Source, start: u64) -> Result<Audio, Refusal> {
+    let Chunks { format, sound_bytes, tags, .. } = Chunks::read(source, start, big)?;
+    // The sound chunk begins with two numbers.
+    let sound_bytes = sound_bytes.saturating_sub(8);
+    let frame_bytes = big(&format, 0, 2) * big(&format, 6, 2).div_ceil(8);
+    let samples = match big(&format, 2, 4) {
+        _ if sound_bytes == 0 => 0,
+        0 => sound_bytes.checked_div(frame_bytes).unwrap_or(0),
+        packets if format.get(18..22) == Some(&b"ima4"[..]) => packets * 64,
+        frames => frames,
+    };
+    // An 80-bit floating-point number.
+    let rate = big(&format, 10, 8) as f64 * 2f64.powi(big(&format, 8, 2) as i32 - 16_383 - 63);
+    let length = (tags.len() as u32 + 4).to_be_bytes();
+    let tags = Some([&b"FORM"[..], &length, b"AIFF", &tags].concat());
+    Ok(Audio { tags, ..Audio::new("audio/aiff", FileType::Aiff, seconds(samples, rate as u64)) })
+}

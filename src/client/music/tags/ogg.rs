@@ -1,0 +1,104 @@
+//! The codec and the playing time of Ogg files (RFC 3533), and the tags of FLAC in Ogg (RFC 9639 section 10.1).
+
+use std::io;
+
+use lofty::file::FileType;
+
+use super::{
+    Refusal, flac,
+    format::Audio,
+    source::{Source, little, seconds},
+};
+use crate::limits::MUSIC_TAGS_BYTES_MAX;
+
+/// The longest header of a page.
+const HEADER_BYTES_MAX: u64 = 27 + 255;
+/// Bytes at the end of a file in which the last page is searched (choice: two of the longest pages).
+const TAIL_BYTES: u64 = 128 * 1024;
+/// A first page of sound that ends after more seconds comes from the middle of a broadcast (choice: pages last a second).
+const FIRST_PAGE_SECONDS_MAX: u64 = 60;
+
+struct Page {
+    is_first: bool,
+    stream: u64,
+    /// Samples up to the end of the page; 0 for headers, and for pages on which no packet ends.
+    samples: u64,
+    /// The lengths of the header and of the body.
+    lengths: (u64, u64),
+}
+
+impl Page {
+    fn parse(bytes: &[u8]) -> Option<Page> {
+        let segments = bytes.strip_prefix(b"OggS\0").and(bytes.get(26))?;
+        let segments = bytes.get(27..27 + usize::from(*segments))?;
+        let body = segments.iter().copied().map(u64::from).sum();
+        Some(Page {
+            is_first: bytes[5] & 2 != 0,
+            stream: little(bytes, 14, 4),
+            samples: Some(little(bytes, 6, 8)).filter(|samples| samples >> 63 == 0).unwrap_or(0),
+            lengths: (27 + segments.len() as u64, body),
+        })
+    }
+
+    /// Reads the page at an offset, and moves the offset behind the page.
+    fn next(source: &Source, at: &mut u64) -> io::Result<Option<Page>> {
+        let page = Page::parse(&source.read(*at, HEADER_BYTES_MAX)?);
+        Ok(page.inspect(|page| *at += page.lengths.0 + page.lengths.1))
+    }
+}
+
+/// `start` is the offset of the first page.
+pub fn measure(source: &Source, start: u64) -> Result<Audio, Refusal> {
+    let mut at = start;
+    let first = Page::next(source, &mut at)?.ok_or_else(Refusal::no_audio)?;
+    let mut headers = source.read(start + first.lengths.0, first.lengths.1)?;
+    let is = |magic: &[u8]| headers.starts_with(magic);
+    let (media_type, parser, rate) = if is(b"\x01vorbis") {
+        ("audio/ogg", FileType::Vorbis, little(&headers, 12, 4))
+    } else if is(b"OpusHead") {
+        ("audio/opus", FileType::Opus, 48_000)
+    } else if is(b"Speex   ") {
+        ("audio/x-speex", FileType::Speex, little(&headers, 36, 4))
+    } else if is(b"\x7fFLAC") {
+        ("audio/ogg", FileType::Flac, flac::sample_rate(headers.get(17..).unwrap_or_default()))
+    } else if headers.len() < 8 {
+        return Err(Refusal::no_audio());
+    } else {
+        return Err(Refusal::format("Ogg with video or an unknown codec"));
+    };
+    let mut skipped = 0;
+    while let Some(page) = Page::next(source, &mut at)? {
+        if page.samples > 0 {
+            skipped = if page.samples > FIRST_PAGE_SECONDS_MAX * rate { page.samples } else { 0 };
+            break;
+        }
+        if parser == FileType::Flac && (headers.len() as u64) < MUSIC_TAGS_BYTES_MAX {
+            headers.extend(source.read(at - page.lengths.1, page.lengths.1)?);
+        }
+    }
+    let samples = samples(source, start, first.stream)?;
+    let samples = Some(samples.saturating_sub(skipped)).filter(|left| *left > 0).unwrap_or(samples);
+    // Behind nine bytes of their own, the header packets are the start of a FLAC file. A last block of padding ends it.
+    let tags = headers.get(9..).filter(|_| parser == FileType::Flac);
+    let tags = tags.map(|blocks| [blocks, &[0x81, 0, 0, 0]].concat());
+    Ok(Audio { tags, ..Audio::new(media_type, parser, seconds(samples, rate)) })
+}
+
+/// The samples of a stream, and of the streams that are chained behind it.
+fn samples(source: &Source, start: u64, stream: u64) -> io::Result<u64> {
+    let tail = source.read(source.size.saturating_sub(TAIL_BYTES), TAIL_BYTES)?;
+    let mut pages = (0..tail.len()).rev().filter_map(|at| Page::parse(&tail[at..]));
+    if let Some(last) = pages.find(|page| page.samples > 0)
+        && last.stream == stream
+    {
+        return Ok(last.samples);
+    }
+    let (mut at, mut earlier, mut current) = (start, 0u64, 0);
+    while let Some(page) = Page::next(source, &mut at)? {
+        if page.is_first {
+            earlier = earlier.saturating_add(std::mem::take(&mut current));
+        }
+        current = current.max(page.samples);
+    }
+    Ok(earlier.saturating_add(current))
+}
