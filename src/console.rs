@@ -6,6 +6,7 @@
 //!
 //! All addresses are relative and lie in one folder, so that the console works below any path.
 
+mod applicants;
 pub(crate) mod assets;
 mod form;
 mod founding;
@@ -15,6 +16,7 @@ mod home;
 mod icon;
 mod inbox;
 pub(crate) mod invite;
+mod joining;
 mod machines;
 mod markup;
 mod music;
@@ -26,12 +28,16 @@ mod people;
 mod player;
 mod proposals;
 pub(crate) mod response;
+mod this_machine;
 mod ui;
+mod welcome;
 mod why;
 
 pub use form::RefusedForm;
+pub use joining::PendingJoin;
 pub use markup::{link, short, typed_line};
 pub use people::People;
+pub use this_machine::Machine;
 
 use std::sync::Arc;
 
@@ -71,21 +77,16 @@ pub struct Console<'s> {
     pub people: &'s People,
     /// The user's keys. `None`: the console only shows.
     pub keys: Option<&'s [OwnKey]>,
-    /// Whether programs on this machine use djdns, as a sentence, if that is known.
+    /// Whether programs on this machine use djdns, if that is known.
     pub machine: Option<Machine>,
+    /// The user's requests to join pages.
+    pub joins: &'s [PendingJoin],
     /// The outcome of the last action.
     pub report: Option<ActionReport>,
     /// The name of this machine in the browser's address, without the port.
     pub host: &'s str,
     /// Seconds since 1970 (UTC).
     pub now: u64,
-}
-
-/// Whether programs on this machine use djdns.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Machine {
-    pub asks_djdns: bool,
-    pub words: String,
 }
 
 /// The outcome of an action.
@@ -146,6 +147,10 @@ impl Fields {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Route {
     Home,
+    Found,
+    Join,
+    Joining,
+    Demonstration,
     Pages,
     Page,
     Why,
@@ -158,6 +163,10 @@ impl Route {
     fn of(path: &str) -> Option<Route> {
         Some(match path {
             "" => Route::Home,
+            "found" => Route::Found,
+            "join" => Route::Join,
+            "joining" => Route::Joining,
+            "demonstration" => Route::Demonstration,
             "pages" => Route::Pages,
             "page" => Route::Page,
             "why" => Route::Why,
@@ -187,6 +196,10 @@ impl Console<'_> {
         let route = Route::of(path)?;
         let view = match route {
             Route::Home => home::view(self),
+            Route::Found => Ok(founding::view(self)),
+            Route::Join => Ok(joining::form_view(self)),
+            Route::Joining => joining::steps_view(self, query),
+            Route::Demonstration => welcome::demonstration_view(self),
             Route::Pages => pages::view(self, query),
             Route::Page => page::view(self, query),
             Route::Why => why::view(self, query),

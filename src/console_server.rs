@@ -1,11 +1,13 @@
 //! The HTTP server of `djdns open`: shows the pages of [`crate::console`], and performs the actions of their forms.
 //!
-//! It runs as the user and calls [`crate::client::Client`], so the daemon never sees a key. It starts no process.
+//! It runs as the user and calls [`crate::client::Client`], so the daemon never sees a key. The only process that it starts is the daemon.
 
 mod actions;
 mod command_line;
 mod form_ui;
 mod gate;
+mod joins;
+mod machine;
 mod outcome;
 mod site;
 mod submission;

@@ -49,6 +49,7 @@ impl Open {
             }
             return Ok(());
         }
+        context.allow_creating_by_default()?;
         // Fails early if there is neither a daemon nor a data directory.
         context.ask(Request::Status)?;
         context.disconnect();

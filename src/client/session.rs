@@ -296,6 +296,14 @@ impl Client {
         self.may_create = true;
     }
 
+    /// [`Client::allow_creating`] on a new machine: the user has chosen no directory, and there is no system service.
+    pub(crate) fn allow_creating_by_default(&mut self) -> Result<()> {
+        if self.data_dir_from()?.1 == DEFAULT && !Path::new(SERVICE).exists() {
+            self.allow_creating();
+        }
+        Ok(())
+    }
+
     fn open_link(&self, tell: &mut dyn FnMut(&str, u64, u64)) -> Result<Link> {
         let (dir, from) = self.data_dir_from()?;
         let connected = Connection::connect(&dir).map_err(|error| unreachable(&dir, &error))?;

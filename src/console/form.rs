@@ -78,6 +78,11 @@ impl Form {
         self.refused.as_ref().map_or(default, |form| form.input.exact(field))
     }
 
+    /// Whether the error is about this field. Unlike [`Form::error`], this leaves the error to the frame.
+    pub fn is_about(&self, field: &str) -> bool {
+        self.refused.as_ref().is_some_and(|form| form.field == Some(field))
+    }
+
     /// The error of a field. The caller must show it, because the frame then does not.
     pub fn error(&self, field: &str) -> Option<&str> {
         let form = self.refused.as_ref().filter(|form| form.field == Some(field))?;

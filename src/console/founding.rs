@@ -1,11 +1,13 @@
-//! Pages that are being founded: who decides alone, and the forms that start and end a founding.
+//! Founding a page: the form, who decides in the meantime, and the form that ends the founding early.
 
 use maud::{Markup, html};
 
 use super::{
-    Console, OwnKey, People,
-    markup::{bare, command, sentence},
+    Console, OwnKey, People, View,
+    form::Form,
+    markup::{Tone, bare, command, counted, plain},
     proposals::{hidden, signature},
+    ui, welcome,
 };
 use crate::{
     control::{
@@ -14,61 +16,166 @@ use crate::{
         request::{Answer, Request},
     },
     governance::founding::FRIENDS_MAX,
+    key::PublicKey,
+    limits::PERSON_NAME_CHARS_MAX,
 };
 
 /// The most participants that a page has while it is being founded.
 pub const PARTICIPANTS_MAX: usize = FRIENDS_MAX as usize + 1;
 
-/// Says who decides alone. Empty if the page is not being founded.
-pub fn notice(page: &PageReport, people: &People) -> Markup {
-    let notice = admissions::founding_notice(page, |key| people.name(key));
-    html! { @if let Some(notice) = notice { p .notice { (sentence(&notice)) "." } } }
+/// The form that founds a page for a number of friends. A user without a key gets a new key.
+pub fn view(console: &mut Console<'_>) -> View {
+    let lead = html! { "You get an invitation for your friends. You decide alone until they have joined, and then everyone has one vote." };
+    let main = html! {
+        (ui::back_link("./", "Home"))
+        (ui::page_header("Found a club", lead, html! {}))
+        @if let Some(keys) = console.keys {
+            (start_form(console, keys))
+            (by_keys(console, keys))
+        } @else { (welcome::read_only()) }
+    };
+    View::new("Found a club", main)
 }
 
-/// The [`notice`] for a page in a list. Requests the roster only if it is small enough for a founding.
-pub fn notice_in_list(console: &mut Console<'_>, page: &PageSummary) -> Markup {
+fn start_form(console: &mut Console<'_>, keys: &[OwnKey]) -> Markup {
+    let form = console.form("found");
+    let error = |field| form.error(field).unwrap_or_default();
+    let invalid = |field| form.error(field).map(|_| "true");
+    let name = html! {
+        input name="name" required autofocus autocomplete="off" autocapitalize="none" spellcheck="false" placeholder="ourclub"
+            value=(form.value("name", "")) aria-invalid=[invalid("name")];
+    };
+    let count = html! {
+        input .friends type="number" name="count" required min="1" max=(FRIENDS_MAX) value=(form.value("count", "3"))
+            aria-invalid=[invalid("count")];
+    };
+    html! {
+        form .card .start-form method="post" action="do" {
+            (form.marker()) (hidden("act", "found-for-friends"))
+            (ui::field("Name of the club", name, "One word. All of the club's names end in it, as in www.ourclub.", error("name")))
+            (own_name_field(&form, "person", keys))
+            (ui::field("Number of friends", count, "Without you. If fewer friends join, you can continue without the rest.", error("count")))
+            (signature(keys))
+            (welcome::daemon_consent(console))
+            div .buttons { button { "Found the club" } }
+            (command(&["found", "NAME", "--friends", "NUMBER", "--name", "YOU"]))
+        }
+    }
+}
+
+/// The field for the user's own name. A user without a key needs a name, because the new key is named after it.
+pub fn own_name_field(form: &Form, field: &str, keys: &[OwnKey]) -> Markup {
+    let known = if let [key] = keys { key.name.as_str() } else { "" };
+    let error = form.error(field);
+    let control = html! {
+        input name=(field) required[keys.is_empty()] maxlength=(PERSON_NAME_CHARS_MAX) autocomplete="nickname"
+            value=(form.value(field, known)) aria-invalid=[error.map(|_| "true")];
+    };
+    ui::field("Your name", control, "As your friends will see it.", error.unwrap_or_default())
+}
+
+/// The form for a user who has the other participants' keys.
+fn by_keys(console: &Console<'_>, keys: &[OwnKey]) -> Markup {
+    let form = console.form("found-by-keys");
+    let field = |label: &str, name: &str, hint: &str| {
+        let error = form.error(name);
+        let control = html! {
+            input name=(name) required[name == "name"] autocomplete="off" value=(form.value(name, "")) aria-invalid=[error.map(|_| "true")];
+        };
+        ui::field(label, control, hint, error.unwrap_or_default())
+    };
+    let own =
+        html! { select name="me" { @for key in keys { option value=(key.name) { (key.name) } } } };
+    html! {
+        details .fold .start-form open[form.is_refused()] {
+            summary { "I already have the other participants' keys" }
+            div .card {
+                @if keys.is_empty() { (super::page::new_key()) } @else {
+                    form .stack method="post" action="do" {
+                        (form.marker()) (hidden("act", "found"))
+                        (field("Name of the page", "name", ""))
+                        (field("Other participants", "friends", "Their keys, or the names that you gave these keys, separated by commas."))
+                        (ui::field("Your key", own, "", ""))
+                        div .buttons { button { "Found the page" } }
+                        (command(&["page", "create", "NAME", "--participant", "KEY"]))
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// The first letters of a key, which the founder and a friend can compare.
+pub fn code(key: &str) -> Markup {
+    let stub = PublicKey::parse(key).map(|key| key.stub()).unwrap_or_default();
+    html! { code { (stub.trim_end_matches('…')) } }
+}
+
+/// Who decides while a page is being founded, and what has to happen next. `None` if the page is not being founded.
+pub fn state(page: &PageReport, people: &People) -> Option<String> {
+    let (founder, friends) = admissions::founder(page)?;
+    let (founder, admitted) = (people.name(founder), page.summary.participants - 1);
+    let without_node = page.roster.iter().filter(|seat| seat.node.is_none());
+    let without_node: Vec<String> = without_node.map(|seat| seat.key.clone()).collect();
+    let is_open = page.parameters.iter().any(|(name, value)| name == "min_voters" && *value == 1);
+    Some(if is_open {
+        format!(
+            "{founder} decides alone. {admitted} of {} admitted so far.",
+            counted(friends as usize, "friend")
+        )
+    } else if without_node.is_empty() {
+        format!(
+            "{founder} still has nearly all of the vote power. All votes become equal about a minute after a friend has approved that, \
+             while {founder}'s machine is on."
+        )
+    } else {
+        format!(
+            "{founder} still has nearly all of the vote power. All votes become equal when these people have opened their console \
+             and finished joining: {}.",
+            people.names(&without_node)
+        )
+    })
+}
+
+/// The [`state`] in a box. Empty if the page is not being founded.
+pub fn notice(page: &PageReport, people: &People) -> Markup {
+    html! {
+        @if let Some(state) = state(page, people) {
+            (ui::notice(Tone::Dim, &format!("{} is being founded", bare(&page.summary.name)), html! { p { (plain(&state)) } }))
+        }
+    }
+}
+
+/// A page with all its participants, if they are few enough for a founding.
+pub fn small_page(console: &mut Console<'_>, page: &PageSummary) -> Option<PageReport> {
     if page.demonstration || page.participants > PARTICIPANTS_MAX {
-        return html! {};
+        return None;
     }
     match console.source.ask(Request::Page { page: page.page_id.clone() }) {
-        Ok(Answer::Page(report)) => notice(&report, console.people),
-        _ => html! {},
+        Ok(Answer::Page(report)) => Some(report),
+        _ => None,
     }
 }
 
-/// The form that founds a page for a number of friends. A user without a key gets a new key.
-pub fn start_form(keys: &[OwnKey]) -> Markup {
-    html! {
-        form method="post" action="do" {
-            (hidden("act", "found-for-friends"))
-            p { "You get an invitation to send to your friends. You decide alone until they have all joined." }
-            div .fields {
-                label { "Name" input name="name" required autocomplete="off" placeholder="ourclub"; }
-                label .short { "Friends" input type="number" name="count" required min="1" max=(FRIENDS_MAX) value="3"; }
-            }
-            (signature(keys))
-            button { "Found and invite" }
-        }
-        (command(&["found", "NAME", "--friends", "NUMBER"]))
-    }
-}
-
-/// The form that ends the founding. Empty unless one of `seats` is the founder, and a friend is admitted.
-pub fn end_form(page: &PageReport, seats: &[OwnKey]) -> Markup {
+/// The user's key that founded the page. Empty if there is none, or the founding has ended.
+pub fn founder_keys(page: &PageReport, seats: &[OwnKey]) -> Vec<OwnKey> {
     let founder = admissions::founder(page).map(|(key, _)| key);
-    let keys: Vec<OwnKey> =
-        seats.iter().filter(|own| founder == Some(own.key.as_str())).cloned().collect();
-    html! {
-        @if !keys.is_empty() && page.summary.participants > 1 {
-            form .card method="post" action="do" {
-                p {
-                    "The founding ends when you admit the last friend. If fewer friends join, end it here. "
-                    "Afterwards all votes are equal, and a new participant needs 70 % of the votes."
-                }
-                (hidden("page", &page.summary.page_id)) (signature(&keys))
-                button name="act" value="end-founding" { "End the founding" }
-                (command(&["admit", bare(&page.summary.name), "--done"]))
-            }
-        }
+    seats.iter().filter(|own| founder == Some(own.key.as_str())).cloned().collect()
+}
+
+/// The form with which the founder stops waiting for more friends. Empty for other users, and until a friend is admitted.
+pub fn end_form(report: &PageReport, seats: &[OwnKey]) -> Markup {
+    let (page, founder) = (&report.summary, &founder_keys(report, seats));
+    if founder.is_empty() || page.participants < 2 {
+        return html! {};
     }
+    let form = html! {
+        form .stack method="post" action="do" {
+            p { "End the founding with the friends who are here. Then all votes are equal, and a new participant needs 70 % of the votes." }
+            (hidden("page", &page.page_id)) (signature(founder))
+            div .buttons { button .secondary name="act" value="end-founding" { "End the founding" } }
+            (command(&["admit", bare(&page.name), "--done"]))
+        }
+    };
+    ui::fold("No more friends are coming", form)
 }

@@ -26,6 +26,7 @@ const COUNT_MAX: usize = 99;
 fn section(route: Route) -> Route {
     match route {
         Route::Page => Route::Pages,
+        Route::Found | Route::Join | Route::Joining | Route::Demonstration => Route::Home,
         other => other,
     }
 }

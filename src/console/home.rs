@@ -1,208 +1,173 @@
-//! The overview: whether all is well, what needs attention, and where answers come from.
+//! The home view: the user's own pages, and then this machine and the demonstration.
 
 use maud::{Markup, html};
 
 use super::{
-    Console, Machine, View, answer,
-    markup::{Tone, badge, command, counted, number, plain, sentence},
+    Console, OwnKey, View, answer, founding, history, inbox, joining,
+    machines::Network,
+    markup::{Tone, counted, link, plain},
+    pages, this_machine,
+    ui::{self, Icon, icon},
+    welcome,
 };
 use crate::control::{
-    attention::in_words,
-    report::{Status, Waiting},
+    gateway::WebLink,
+    machines::MachinesOf,
+    report::{PageReport, PageSummary, Participant},
     request::{Answer, Failure, Request},
-    running::{Stats, Times, UpstreamReport},
 };
+
+/// The most pages that are shown, and that are searched for the user's seats (choice: each costs several requests).
+const PAGES_SHOWN: usize = 4;
+const PAGES_SEARCHED: usize = 32;
+/// The most rows of each list (choice: the lists of a page fit on one screen).
+const VOTES_SHOWN: usize = 5;
+const PEOPLE_SHOWN: usize = 8;
+const LINKS_SHOWN: usize = 8;
+const CHANGES_SHOWN: usize = 5;
 
 pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
     let status = answer!(console, Request::Status, Answer::Status(status) => status);
-    // Only a daemon counts.
-    let stats = match console.source.ask(Request::Stats) {
-        Ok(Answer::Stats(stats)) => Some(stats),
-        _ => None,
+    let pages = answer!(console, Request::Pages, Answer::Pages(pages) => pages);
+    let has_demonstration = pages.iter().any(|page| page.demonstration);
+    let is_pending =
+        |page: &PageSummary| console.joins.iter().any(|join| join.page == page.page_id);
+    let own: Vec<&PageSummary> =
+        pages.iter().filter(|page| pages::is_own(page) && !is_pending(page)).collect();
+    let seated = own.iter().take(PAGES_SEARCHED).map(|page| (*page, console.seats(&page.page_id)));
+    let mut shown: Vec<(&PageSummary, Vec<OwnKey>)> = seated.collect();
+    shown.sort_by_key(|(page, seats)| (seats.is_empty(), !page.linked));
+    shown.truncate(PAGES_SHOWN);
+    let links = match (!own.is_empty()).then(|| console.source.ask(Request::WebNames)) {
+        Some(Ok(Answer::WebNames(links))) => links,
+        _ => Vec::new(),
     };
-    let waiting = waiting(console);
+    let example = shown.first().map(|(page, _)| {
+        let first = links.iter().find(|link| link.page == page.page_id && !link.is_service);
+        first.map_or_else(|| format!("www.{}", pages::title(page)), |link| link.host.clone())
+    });
+    let is_new = own.is_empty() && console.joins.is_empty();
+    let has_seat = shown.iter().any(|(_, seats)| !seats.is_empty());
     let main = html! {
-        h1 .visually-hidden { "Overview" }
-        (health(console, &status))
-        @if waiting > 0 {
-            p .callout { a href="inbox" { (counted(waiting, "decision")) } " for you" }
+        @if is_new { (welcome::choices(has_demonstration)) } @else {
+            (ui::page_header("Home", html! {}, html! {}))
+            @if status.daemon.is_none() { (welcome::stopped(console)) }
         }
-        @if let Some(machine) = &console.machine { (of_machine(machine)) }
-        @if let Some(stats) = &stats {
-            div .cards {
-                (queries(stats))
-                (sources(stats))
-                (upstreams(&stats.upstreams))
-            }
+        (this_machine::trouble(console, &status))
+        (joining::card(console)?)
+        (votes(console, has_seat))
+        @for (page, seats) in &shown { (club(console, page, seats, &links)) }
+        @if own.len() > shown.len() {
+            p { a href="pages" { "Show " (counted(own.len() - shown.len(), "more page")) } }
         }
-        (open(console, &status.waiting))
-        (command(&["status"]))
+        div .home-last {
+            (this_machine::card(console, &status, example.as_deref()))
+            @if has_demonstration && !is_new { (welcome::demonstration_card()) }
+        }
     };
-    Ok(View::new("Overview", main))
+    Ok(View::new("Home", main))
 }
 
-/// Number of decisions that wait for the user's keys.
-fn waiting(console: &mut Console<'_>) -> usize {
-    super::inbox::waiting(console)
+/// What waits for the user's vote.
+fn votes(console: &mut Console<'_>, has_seat: bool) -> Markup {
+    match inbox::waiting(console) {
+        0 if has_seat => {
+            html! { p .all-decided { (icon(Icon::Success)) "Nothing waits for your vote." } }
+        }
+        0 => html! {},
+        count => {
+            let all = html! { a href="inbox" { @if count > VOTES_SHOWN { "Show all " (count) } @else { "Go to Votes" } } };
+            ui::card("Waiting for your vote", all, inbox::waiting_rows(console, VOTES_SHOWN))
+        }
+    }
 }
 
-fn health(console: &Console<'_>, status: &Status) -> Markup {
-    let words = in_words(status);
-    let todo = &words[words.len().min(1)..];
-    let tone = match (status.daemon.is_some() && status.resolves, todo.is_empty()) {
-        (false, _) => Tone::Bad,
-        (true, false) => Tone::Notice,
-        (true, true) => Tone::Good,
+/// One page: its people, its sites and services, and its last changes.
+fn club(
+    console: &mut Console<'_>,
+    page: &PageSummary,
+    seats: &[OwnKey],
+    links: &[WebLink],
+) -> Markup {
+    let tab = |show: &str| link("page", &[("id", &page.page_id), ("show", show)]);
+    let report = founding::small_page(console, page);
+    let heading = format!("page-{}", page.page_id);
+    let part = |title: &str, more: Markup, body: Markup| html! { div .card { header { h3 { (title) } (more) } (body) } };
+    let links: Vec<&WebLink> = links.iter().filter(|link| link.page == page.page_id).collect();
+    let add_site = html! { @if !seats.is_empty() { a .button .secondary[!links.is_empty()] .small href=(tab("site")) { "Add a site" } } };
+    html! {
+        section .club aria-labelledby=(heading) {
+            header {
+                h2 id=(heading) { a href=(tab("")) { (plain(pages::title(page))) } }
+                div .buttons {
+                    a .button .secondary .small href=(tab("")) { (icon(Icon::Name)) (counted(page.entries, "name")) }
+                    @if !seats.is_empty() { a .button .secondary .small href=(tab("invite")) { (icon(Icon::Invite)) "Invite" } }
+                }
+            }
+            @if let Some(report) = &report { (founding::notice(report, console.people)) }
+            @if !page.linked {
+                (ui::notice(Tone::Notice, "", html! { p { "This page's names do not resolve on this machine. " a href=(tab("")) { "Show why" } } }))
+            }
+            div .club-parts {
+                (part("People", html! { a href=(tab("people")) { "Show all" } }, match &report {
+                    Some(report) => people(console, report, seats),
+                    None => html! { p .dim { (counted(page.participants, "participant")) } },
+                }))
+                @if links.is_empty() {
+                    (part("Sites and services", html! {}, ui::empty(Icon::Globe, "No site yet", "A folder with an index.html is enough.", add_site)))
+                } @else {
+                    (part("Sites and services", add_site, html! {
+                        ul .rows { @for link in links.iter().take(LINKS_SHOWN) { (web_row(console, link)) } }
+                        @if links.len() > LINKS_SHOWN { p { a href=(tab("")) { "Find more among the names" } } }
+                    }))
+                }
+                (part("Changed lately", html! { a href=(tab("history")) { "History" } }, changes(console, page)))
+            }
+        }
+    }
+}
+
+/// The participants, first the user and then the people who are on.
+fn people(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
+    let network = Network::ask(console, MachinesOf::Page(page.summary.page_id.clone()));
+    let is_user = |seat: &Participant| seats.iter().any(|own| own.key == seat.key);
+    let mut roster: Vec<&Participant> = page.roster.iter().collect();
+    roster.sort_by_cached_key(|seat| {
+        (!is_user(seat), seat.there != Some(true), console.people.name(&seat.key))
+    });
+    html! {
+        ul .rows { @for seat in roster.iter().take(PEOPLE_SHOWN) { (network.person(console, seat, html! {})) } }
+        @if roster.len() > PEOPLE_SHOWN { p .dim { "And " (roster.len() - PEOPLE_SHOWN) " more." } }
+    }
+}
+
+fn changes(console: &mut Console<'_>, page: &PageSummary) -> Markup {
+    let recent = history::recent(console, page, CHANGES_SHOWN);
+    html! { @if recent.0.is_empty() { p .dim { "Changes appear here when they are final." } } @else { (recent) } }
+}
+
+/// A site or a service, with its link if this browser can open it.
+fn web_row(console: &Console<'_>, link: &WebLink) -> Markup {
+    let label = link.host.rsplit('.').next().unwrap_or_default();
+    let has_https = console
+        .machine
+        .iter()
+        .flat_map(|machine| &machine.https_labels)
+        .any(|known| known == label);
+    // Names below `localhost` lead to the browser's own machine.
+    let is_local = ["localhost", "127.0.0.1", "[::1]", "::1"].contains(&console.host);
+    let url = if has_https {
+        Some(format!("https://{}/", link.host))
+    } else {
+        link.url.clone().filter(|_| is_local)
     };
-    html! {
-        section .health {
-            p class={ "state " (tone) } { (sentence(&console.people.named(&status.health))) }
-            @if !todo.is_empty() {
-                h2 { "What to do" }
-                ul .todo { @for words in todo { li { (lines(&console.people.named(words))) } } }
-            }
+    let (symbol, kind) =
+        if link.is_service { (Icon::Service, "Service") } else { (Icon::Globe, "Site") };
+    let title = html! {
+        @match url {
+            Some(url) => a .opens href=(url) target="_blank" rel="noopener noreferrer" { (plain(&link.host)) (icon(Icon::Open)) },
+            None => (plain(&link.host)),
         }
-    }
-}
-
-/// A sentence whose further lines are a list of ways.
-fn lines(text: &str) -> Markup {
-    let mut lines = text.lines();
-    let first = lines.next().unwrap_or_default();
-    let ways: Vec<&str> = lines.map(|line| line.trim_start().trim_start_matches("- ")).collect();
-    html! {
-        (sentence(first))
-        @if !ways.is_empty() { ul { @for way in ways { li { (sentence(way)) } } } }
-    }
-}
-
-fn of_machine(machine: &Machine) -> Markup {
-    let tone = if machine.asks_djdns { Tone::Good } else { Tone::Notice };
-    html! { p class={ "machine " (tone) } { (sentence(&machine.words)) } }
-}
-
-fn queries(stats: &Stats) -> Markup {
-    let day: u64 = stats.hours.iter().map(|hour| hour.queries).sum();
-    let most = stats.hours.iter().map(|hour| hour.queries).max().unwrap_or(0).max(1);
-    let width = 100.0 / stats.hours.len().max(1) as f64;
-    html! {
-        section .card {
-            h2 { "Queries" }
-            p .figure { (number(day)) }
-            p .dim { "in the last 24 hours" }
-            svg .hours viewBox="0 0 100 30" preserveAspectRatio="none" role="img"
-                aria-label={ "Queries in each of the last " (counted(stats.hours.len(), "hour")) } {
-                @for (n, hour) in stats.hours.iter().enumerate() {
-                    @let height = 29.0 * hour.queries as f64 / most as f64 + 1.0;
-                    rect x=(format!("{:.2}", n as f64 * width)) y=(format!("{:.2}", 30.0 - height))
-                        width=(format!("{:.2}", width * 0.8)) height=(format!("{height:.2}")) {
-                        title { (number(hour.queries)) }
-                    }
-                }
-            }
-        }
-    }
-}
-
-/// Where answers of the last day came from, in the order of their number.
-fn sources(stats: &Stats) -> Markup {
-    let mut sources: Vec<(&str, u64)> =
-        stats.day_sources.iter().map(|(word, count)| (&**word, *count)).collect();
-    sources.retain(|(_, count)| *count > 0);
-    sources.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
-    let all: u64 = sources.iter().map(|(_, count)| count).sum();
-    html! {
-        section .card {
-            h2 { "Answered from" }
-            @if sources.is_empty() { p .dim { "No queries yet." } }
-            table .bars {
-                @for (word, count) in sources {
-                    tr {
-                        th scope="row" { (source(word)) }
-                        td .number { (number(count)) }
-                        td .bar { meter min="0" max="100" value=(count * 100 / all.max(1)) { (count * 100 / all.max(1)) " %" } }
-                    }
-                }
-            }
-            p .dim { (times("pages", &stats.queries.here)) (times("the cache", &stats.queries.cache)) }
-        }
-    }
-}
-
-fn times(from: &str, times: &Times) -> Markup {
-    let within = times.within(500).filter(|_| times.count > 0);
-    html! { @if let Some(seconds) = within { "Half of the responses from " (from) " took at most " (duration(seconds)) ". " } }
-}
-
-/// The word of a source, as people say it.
-fn source(word: &str) -> &str {
-    match word {
-        "page" => "pages",
-        "special" => "special names",
-        "override" => "local overrides",
-        "cache" => "cache",
-        "forwarded" => "upstream resolvers",
-        "stale" => "cache, expired",
-        "failed" => "not answered",
-        "none" => "refused",
-        other => other,
-    }
-}
-
-fn upstreams(upstreams: &[UpstreamReport]) -> Markup {
-    html! {
-        section .card {
-            h2 { "Upstream resolvers" }
-            @if upstreams.is_empty() { p .notice { "No upstream resolver is known, so names outside the pages do not resolve." } }
-            table {
-                @for one in upstreams {
-                    tr {
-                        th scope="row" { (plain(&one.upstream)) }
-                        td .number {
-                            @match (one.failures, one.round_trip_seconds) {
-                                (0, Some(seconds)) => (duration(seconds)),
-                                (0, None) => span .dim { "not queried yet" },
-                                (failures, _) => (badge(Tone::Bad, &format!("{} in a row", counted(failures as usize, "failure")))),
-                            }
-                        }
-                    }
-                    @if let Some(error) = one.last_error.as_ref().filter(|_| one.failures > 0) {
-                        tr { td colspan="2" .dim { (plain(error)) } }
-                    }
-                }
-            }
-        }
-    }
-}
-
-fn duration(seconds: f64) -> String {
-    match seconds {
-        s if s < 0.001 => format!("{:.0} µs", s * 1e6),
-        s if s < 1.0 => format!("{:.0} ms", s * 1e3),
-        s => format!("{s:.1} s"),
-    }
-}
-
-/// Proposals that need more votes.
-fn open(console: &Console<'_>, waiting: &[Waiting]) -> Markup {
-    html! {
-        @if !waiting.is_empty() {
-            section {
-                h2 { "Open proposals" }
-                ul .todo {
-                    @for one in waiting {
-                        @let id = super::markup::short(&one.id);
-                        li {
-                            a href={ (super::markup::link("page", &[("id", &one.page)])) "#p" (id) } {
-                                (plain(&one.page)) ": " (plain(&console.people.named(&one.change)))
-                            }
-                            " – " (sentence(&console.people.named(&one.reason)))
-                            @if !one.awaited.is_empty() { ". Not voted yet: " (plain(&console.people.names(&one.awaited))) }
-                            @if one.awaited_more > 0 { " and " (one.awaited_more) " more" }
-                        }
-                    }
-                }
-            }
-        }
-    }
+    };
+    ui::row(ui::tile(symbol, Tone::Good), title, html! { (kind) }, html! {})
 }

@@ -4,8 +4,9 @@ use maud::{Markup, html};
 use qrcode::{Color, EcLevel, QrCode};
 
 use super::{
-    Console, Source,
-    markup::{bare, command},
+    Console, Source, applicants,
+    markup::{Tone, bare, command, sentence},
+    ui, welcome,
 };
 use crate::{
     beacon::{Beacon, Invitation},
@@ -41,7 +42,7 @@ pub fn to(page: &PageSummary, beacon: Option<Beacon>) -> Result<String, Failure>
     Ok(invitation.to_string())
 }
 
-/// The invitation, to be copied or scanned.
+/// The invitation, to be copied or scanned, and the people who have answered it.
 pub fn section(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup, Failure> {
     // Only a console with the user's keys acts for the user. Any program can request the daemon's read-only console.
     let request = Request::EnterDht { page: Id::from_hex(&page.page_id), is_shared: true };
@@ -50,19 +51,27 @@ pub fn section(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup, 
         _ => None,
     };
     let (line, has_address) = line(console.source, page)?;
-    Ok(html! {
-        section .card #invite data-still {
-            h2 { "Invite a friend" }
-            p { "Your friend runs " code { "djdns join" } " with this line, or pastes it into the “Pages” tab of the console." }
-            @if let Some(code) = drawn(&line) { (code) }
-            textarea readonly rows="4" aria-label="Invitation" { (line) }
-            @if let Some(notice) = notice { p .notice { (notice.replace('\n', ". ")) "." } }
-            @if !has_address {
-                p .notice {
-                    "This machine's address is unknown, so your friend can find the page only on this network or through the DHT."
-                }
+    let daemon_runs = welcome::daemon_runs(console);
+    let invitation = html! {
+        p { "Send this line to your friends. They open their console, choose “Join a club” and paste it." }
+        (ui::copy_box("the invitation", &line))
+        @if let Some(code) = drawn(&line) { (code) }
+        // The daemon sends the notice only once, so updates must not remove it.
+        div #dht-notice data-keep {
+            @if let Some(notice) = notice {
+                (ui::notice(Tone::Dim, "", html! { @for line in notice.lines() { p { (sentence(line)) } } }))
             }
-            (command(&["page", "invite", bare(&page.name)]))
+        }
+        @if daemon_runs && !has_address {
+            p .dim .small { "This machine's address is not known yet, so your friends may need a minute to find it." }
+        }
+        (command(&["page", "invite", bare(&page.name)]))
+    };
+    Ok(html! {
+        @if !daemon_runs { (welcome::stopped(console)) }
+        div .inviting #invite data-live="2000" {
+            (ui::card("Invitation", html! {}, invitation))
+            (applicants::card(console, page)?)
         }
     })
 }

@@ -1,15 +1,16 @@
-//! The list of pages, with the forms that found one or accept an invitation.
+//! The list of pages: the user's own pages first, the demonstration last.
 
 use maud::{Markup, html};
 
 use super::{
     Console, Fields, KEYS_ASKED, View, answer, founding,
-    markup::{Tone, badge, bare, command, link, number, plain, short},
-    proposals::{hidden, signature},
+    markup::{Tone, badge, bare, command, counted, link, number, plain, short},
+    proposals::hidden,
+    ui::{self, Icon, icon},
 };
 use crate::{
     control::{
-        report::PageSummary,
+        report::{Kept, PageSummary},
         request::{Answer, Failure, Request},
         sync_status,
     },
@@ -21,7 +22,7 @@ pub(super) fn replace_box() -> Markup {
     html! {
         label .check {
             input type="checkbox" name="replace";
-            "Replace the page that currently serves this name (--replace). Leave this unchecked to see a comparison first"
+            "Replace the page that currently serves this name. Leave this unchecked to see a comparison first"
         }
     }
 }
@@ -36,7 +37,8 @@ fn offered(console: &mut Console<'_>) -> Markup {
         _ => Vec::new(),
     };
     html! {
-        section data-still {
+        // The list is left alone, because each update would query the peers again.
+        section .offered .stack data-still {
             @for page in &offered {
                 form .card method="post" action="do" {
                     p {
@@ -44,13 +46,13 @@ fn offered(console: &mut Console<'_>) -> Markup {
                          see: " code { (page.page_id) }
                     }
                     @if let Some(other) = &page.replaces {
-                        p .notice {
-                            "Page " (short(other)) " currently serves this name. “Fetch the page” compares the two pages first."
-                        }
+                        (ui::notice(Tone::Notice, "", html! {
+                            p { "Page " (short(other)) " currently serves this name. “Fetch the page” compares the two pages first." }
+                        }))
                         (replace_box())
                     }
                     (hidden("act", "trust")) (hidden("page", &page.page_id)) (hidden("name", &page.page))
-                    button { "Fetch the page" }
+                    div .buttons { button { "Fetch the page" } }
                     (command(&["page", "join", bare(&page.page), &page.page_id]))
                 }
             }
@@ -58,8 +60,22 @@ fn offered(console: &mut Console<'_>) -> Markup {
     }
 }
 
-/// The most pages that are listed (choice: a readable number).
+/// The most pages that are listed in each group (choice: a readable number).
 const ROWS_SHOWN: usize = 200;
+/// The most pages whose rosters are read to find a founding (choice: each costs a request).
+const ROSTERS_READ: usize = 20;
+/// With more pages, the list has a search field (choice: a screen).
+const ROWS_WITHOUT_SEARCH: usize = 10;
+
+/// Whether a user of this machine chose the page, or participates in it.
+pub(super) fn is_own(page: &PageSummary) -> bool {
+    !page.demonstration && !matches!(page.kept, Some(Kept::Asked | Kept::Way))
+}
+
+/// The name of a page for people.
+pub(super) fn title(page: &PageSummary) -> &str {
+    if page.name == "." { "The root page" } else { bare(&page.name) }
+}
 
 pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> {
     let pages = answer!(console, Request::Pages, Answer::Pages(pages) => pages);
@@ -67,73 +83,72 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
     let is_meant = |page: &&PageSummary| {
         page.name.to_lowercase().contains(&find) || page.page_id.starts_with(&find)
     };
-    let found: Vec<&PageSummary> = pages.iter().filter(is_meant).collect();
+    let (own, rest): (Vec<_>, Vec<_>) =
+        pages.iter().filter(is_meant).partition(|page| is_own(page));
+    let (demonstration, fetched): (Vec<_>, Vec<_>) =
+        rest.into_iter().partition(|page| page.demonstration);
+    let begin = html! {
+        a .button href="found" { (icon(Icon::Plus)) "Found a club" }
+        a .button .secondary href="join" { "Join a club" }
+    };
+    let has_own = pages.iter().any(is_own);
+    let lead = html! { "A page holds the names of one club." };
     let main = html! {
-        h1 { "Pages" }
-        @if pages.len() > 10 {
+        (ui::page_header("Pages", lead, html! { @if has_own && console.keys.is_some() { (begin) } }))
+        @if pages.len() > ROWS_WITHOUT_SEARCH || !find.is_empty() {
             form .find role="search" {
-                label { "Find a page" input type="search" name="find" value=(find); }
-                button { "Find" }
+                (ui::field("Find a page", html! { input type="search" name="find" value=(find); }, "", ""))
+                button .secondary { "Find" }
             }
         }
-        div .wide {
-            table {
-                thead { tr { th { "Page" } th .number { "Names" } th .number { "Participants" } th .number { "Proposals" } th { "State" } } }
-                tbody {
-                    @for page in found.iter().take(ROWS_SHOWN) {
-                        tr {
-                            td { a href=(link("page", &[("id", &page.page_id)])) { (plain(bare(&page.name))) } }
-                            td .number { (number(page.entries)) }
-                            td .number { (number(page.participants)) }
-                            td .number {
-                                @if page.open_operations > 0 { (badge(Tone::Notice, &number(page.open_operations))) }
-                            }
-                            td { (plain(&sync_status::of(page))) (founding::notice_in_list(console, page)) }
-                        }
-                    }
-                }
-            }
+        @if console.keys.is_some() { (offered(console)) }
+        @if !find.is_empty() && own.len() + fetched.len() + demonstration.len() == 0 {
+            (ui::empty(Icon::Search, "No page matches", "", html! { a .button .secondary href="pages" { "Show all pages" } }))
+        } @else if !has_own && find.is_empty() {
+            div .card { (ui::empty(Icon::Page, "You have no page yet", "Found a club with your friends, or join with an invitation.", begin)) }
         }
-        @if found.len() > ROWS_SHOWN { p .dim { "The first " (ROWS_SHOWN) " of " (number(found.len())) "." } }
+        (group(console, "Your pages", &own))
+        (group(console, "Fetched for queries", &fetched))
+        (group(console, "Demonstration", &demonstration))
         (command(&["page", "list"]))
-        @if console.keys.is_some() {
-            (offered(console))
-            div .cards {
-                section .card {
-                    h2 { "Accept an invitation" }
-                    form method="post" action="do" {
-                        input type="hidden" name="act" value="join";
-                        label { "Invitation" input name="line" required autocomplete="off" placeholder="DJDNS:…"; }
-                        label { "Your name" input name="name" maxlength="40" placeholder="shown to the participants"; }
-                        (replace_box())
-                        (signature(console.keys.unwrap_or_default()))
-                        button { "Join" }
-                    }
-                    (command(&["join", "DJDNS:…"]))
-                }
-                section .card {
-                    h2 { "Found a page" }
-                    (founding::start_form(console.keys.unwrap_or_default()))
-                    h3 { "Or list the participants yourself" }
-                    @if console.signs() {
-                        form method="post" action="do" {
-                            input type="hidden" name="act" value="found";
-                            label { "Name" input name="name" required autocomplete="off" placeholder="ourclub"; }
-                            label {
-                                "Other participants"
-                                input name="friends" autocomplete="off" placeholder="their keys, or names that you gave them";
-                            }
-                            label {
-                                "Your key"
-                                select name="me" { @for key in console.keys.unwrap_or_default() { option value=(key.name) { (key.name) } } }
-                            }
-                            button { "Found the page" }
-                        }
-                        (command(&["page", "create", "NAME", "--participant", "KEY"]))
-                    } @else { (super::page::new_key()) }
-                }
-            }
-        }
     };
     Ok(View::new("Pages", main))
+}
+
+/// A card with a list of pages. Empty without pages.
+fn group(console: &mut Console<'_>, title: &str, pages: &[&PageSummary]) -> Markup {
+    if pages.is_empty() {
+        return html! {};
+    }
+    let body = html! {
+        ul .rows {
+            @for (n, page) in pages.iter().take(ROWS_SHOWN).enumerate() {
+                @let report = (n < ROSTERS_READ && is_own(page)).then(|| founding::small_page(console, page)).flatten();
+                (row(page, report.and_then(|report| founding::state(&report, console.people))))
+            }
+        }
+        @if pages.len() > ROWS_SHOWN { p .dim { "The first " (ROWS_SHOWN) " of " (number(pages.len())) ". Search for the other pages." } }
+    };
+    ui::card(title, html! {}, body)
+}
+
+fn row(page: &PageSummary, founding: Option<String>) -> Markup {
+    // The title of the group says why the page is here.
+    let remarks =
+        sync_status::of(&PageSummary { demonstration: false, kept: None, ..page.clone() });
+    let tile = match page {
+        _ if page.damaged.is_some() || page.forked.is_some() => ui::tile(Icon::Error, Tone::Bad),
+        _ if is_own(page) => ui::tile(Icon::Page, Tone::Good),
+        _ => ui::tile(Icon::Page, Tone::Dim),
+    };
+    let name = html! { a href=(link("page", &[("id", &page.page_id)])) { (plain(title(page))) } };
+    let details = html! {
+        (counted(page.entries, "name")) " · " (counted(page.participants, "participant"))
+        @if !remarks.is_empty() { " · " (plain(&remarks)) }
+        @if let Some(founding) = founding { br; "Being founded: " (plain(&founding)) }
+    };
+    let open = html! {
+        @if page.open_operations > 0 { (badge(Tone::Notice, &counted(page.open_operations, "open proposal"))) }
+    };
+    ui::row(tile, name, details, open)
 }

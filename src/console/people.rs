@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use crate::{control::people, key::PublicKey};
+use crate::{control::people, key::PublicKey, limits::PEOPLE_TOLD_MAX, music::search::fold};
 
 /// Names by key.
 #[derive(Clone, Debug, Default)]
@@ -21,6 +21,44 @@ impl People {
             people.names.entry(key).or_insert(name);
         }
         people
+    }
+
+    /// Removes the first letters of the key from each name that cannot be mistaken for another name.
+    ///
+    /// A name that a person has chosen comes as `ben (z6MkAbcd…)`, because several people can choose the same name.
+    #[must_use]
+    pub fn shortened(mut self) -> People {
+        // The daemon's list of names may be cut.
+        if self.names.len() >= PEOPLE_TOLD_MAX {
+            return self;
+        }
+        let chosen =
+            |stub: &str, name: &str| name.strip_suffix(&format!(" ({stub})")).map(str::to_owned);
+        let mut uses: HashMap<String, usize> = HashMap::new();
+        let look = |name: &str| fold(name).replace(['i', '1'], "l").replace('0', "o");
+        for (key, name) in &self.names {
+            *uses
+                .entry(look(&chosen(&stub(key), name).unwrap_or_else(|| name.clone())))
+                .or_default() += 1;
+        }
+        for (key, name) in &mut self.names {
+            let stub = stub(key);
+            // Letters of other scripts can look like Latin letters. "You" stands for the user in sentences.
+            let is_clear = |short: &String| {
+                short.chars().all(|letter| letter < '\u{180}')
+                    && look(short) != "you"
+                    && uses.get(&look(short)) == Some(&1)
+            };
+            if let Some(short) = chosen(&stub, name).filter(is_clear) {
+                self.stubs.entry(stub).and_modify(|known| {
+                    if known == name {
+                        known.clone_from(&short);
+                    }
+                });
+                *name = short;
+            }
+        }
+        self
     }
 
     /// The name of a key, or its first letters.
@@ -55,6 +93,21 @@ fn stub(key: &str) -> String {
 mod tests {
     use super::*;
     use crate::key::SecretKey;
+
+    #[test]
+    fn only_a_clear_name_loses_its_key() {
+        let names = ["ben", "Cleo", "cIeo", "\u{430}nn", "you"];
+        let keys = [1, 2, 3, 4, 5].map(|n| SecretKey::from_seed(&[n; 32]).public());
+        let rows = keys
+            .iter()
+            .zip(names)
+            .map(|(key, name)| (key.to_string(), format!("{name} ({})", key.stub())));
+        let people = People::new(rows).shortened();
+        assert_eq!(people.named(&format!("{} {}", keys[0], keys[0].stub())), "ben ben");
+        for key in &keys[1..] {
+            assert!(people.name(&key.to_string()).contains(&key.stub()));
+        }
+    }
 
     #[test]
     fn sentences_have_names_in_place_of_keys() {

@@ -36,7 +36,7 @@ pub fn parse(form: &mut Submission<'_>, keys: &[OwnKey]) -> Result<Action, Refus
 #[cfg(test)]
 pub mod tests {
     use super::*;
-    use crate::console::Fields;
+    use crate::{beacon::Invitation, console::Fields, id::Id, page::name::Name};
 
     /// The equivalent command of a form.
     pub fn parsed(form: &str) -> Result<String, Refusal> {
@@ -70,13 +70,18 @@ pub mod tests {
             "act=lend&page=ab&to=ben&percent=50+%25&until=14d",
             "delegate ab --to=ben=50 --until=14d",
         );
-        check("act=join&line=DJDNS:CLUB/AA%0D%0AAA&name=ben", "join DJDNS:CLUB/AAAA --name=ben");
+        let (name, page) = (Name::parse("club").unwrap(), Id::hash(&[b"page"]));
+        let line = Invitation { name, page, beacon: None }.to_string();
+        check(&format!("act=join&line={line}%0D%0A&name=ben"), &format!("join {line} --name=ben"));
         check("act=new-key&name=ann&passphrase=+x", "key new ann --passphrase");
         check(
             "act=found&name=club&me=ann&friends=ben,+cleo",
             "page create club --participant=ann --participant=ben --participant=cleo",
         );
-        check("act=found-for-friends&name=club&count=4", "found club --friends=4");
+        check(
+            "act=found-for-friends&name=OurClub&count=4&person=ann&start=on",
+            "found ourclub --friends=4 --name=ann --start-daemon",
+        );
         check("act=end-founding&page=ab&as=ann", "admit ab --done --as=ann");
         let id = "ab".repeat(32);
         check(
@@ -107,6 +112,12 @@ pub mod tests {
         check("act=trust&name=club&page=ab", "not a full page id");
         check("act=found&name=club&me=ann&friends=ben%3D0", "not a power");
         check("act=lend&page=ab&to=ben&percent=half", "not a share");
-        check("act=found-for-friends&name=club&count=many", "not a number of friends");
+        check("act=found-for-friends&name=ourclub&count=many", "not a number of friends");
+        check("act=found-for-friends&name=ourclub&count=0", "not a number of friends");
+        check("act=found-for-friends&name=our+club&count=2", "without spaces");
+        check("act=found-for-friends&name=localhost&count=2", "reserved");
+        check("act=found-for-friends&name=band&count=2", "such as “ourband”");
+        check("act=join&line=hello", "not an invitation");
+        check("act=join&line=DJDNS:CLUB/AAAA", "cut off or damaged");
     }
 }

@@ -17,13 +17,13 @@ use super::{
     actions,
     form_ui::FormUi,
     gate::{Gate, Passage},
+    joins::Joins,
+    machine,
     submission::{Refusal, Submission},
 };
 use crate::{
-    client::{Client, ClientError, Options, signing::Acquaintances, system as machine},
-    console::{
-        ActionReport, Console, Fields, Machine, OwnKey, Page, People, RefusedForm, Source, response,
-    },
+    client::{Client, ClientError, ErrorKind, Options, signing::Acquaintances},
+    console::{ActionReport, Console, Fields, OwnKey, Page, People, RefusedForm, Source, response},
     control::request::{Answer, Failure, Request},
     http::{Site, host_of, plain, refusal},
     mutex::lock,
@@ -36,6 +36,7 @@ pub struct ConsoleSite {
     options: Options,
     /// The client that reads for pages. Each action has its own client, so that a slow action blocks no page.
     reader: Mutex<Client>,
+    joins: Joins,
     /// The result of the last action, for the next page.
     report: Mutex<Option<ActionReport>>,
     /// The time of the browser's last request, in ticks.
@@ -49,6 +50,10 @@ impl Source for Client {
             true => self.explain_old_daemon(error, "made no invitation"),
             false => error,
         });
+        // An older daemon closes the connection on an unknown request. The view's next request needs a new connection.
+        if answer.as_ref().is_err_and(|error| error.kind() == ErrorKind::Unreachable) {
+            self.disconnect();
+        }
         answer.map_err(|error| match error {
             ClientError::Failed(failure) => failure,
             other => Failure::refused(other),
@@ -58,7 +63,10 @@ impl Source for Client {
 
 impl ConsoleSite {
     pub fn new(options: &Options) -> ConsoleSite {
+        let joins = Joins::new(options);
+        joins.resume(None);
         ConsoleSite {
+            joins,
             gate: Mutex::new(Gate::new()),
             options: options.clone(),
             reader: Mutex::new(Client::new(options.clone())),
@@ -81,8 +89,9 @@ impl ConsoleSite {
         let query = Fields::read(request.uri().query().unwrap_or_default().as_bytes());
         let mut client = lock(&self.reader);
         let keys = keys(&client);
-        let people = People::new(Acquaintances::of(&mut client).rows());
-        let machine = if path.is_empty() { of_machine(&mut client) } else { None };
+        let people = People::new(Acquaintances::of(&mut client).rows()).shortened();
+        let machine = if path.is_empty() { machine::of(&mut client) } else { None };
+        let joins = self.joins.pending(&mut client);
         // A live update must not take the outcome that the next view is about to show.
         let is_update = request.headers().get("x-djdns").is_some_and(|kind| kind == "update");
         let report = if is_update { None } else { lock(&self.report).take() };
@@ -93,6 +102,7 @@ impl ConsoleSite {
             people: &people,
             keys: Some(&keys),
             machine,
+            joins: &joins,
             report,
             host: host_of(request).unwrap_or_default(),
             now: system::now(),
@@ -135,6 +145,9 @@ impl ConsoleSite {
             command = form.command_text();
             outcome
         });
+        if let Some(invitation) = form.accepted_invitation.take() {
+            self.joins.resume(Some(invitation));
+        }
         let (result, refused) = match outcome {
             Ok(result) => (result, None),
             Err(Refusal { field, message }) => {
@@ -205,18 +218,4 @@ fn keys(client: &Client) -> Vec<OwnKey> {
         name: identity.name,
     });
     keys.collect()
-}
-
-/// Whether programs on this machine use djdns, for the overview.
-fn of_machine(client: &mut Client) -> Option<Machine> {
-    let Ok(Answer::Status(status)) = Client::ask(client, Request::Status) else { return None };
-    let asks_djdns = machine::asks(&status.dns)?;
-    let words = match asks_djdns {
-        true => "Programs on this machine use djdns as their resolver.",
-        false => {
-            "Programs on this machine use another resolver, so they cannot resolve the names in pages. To change \
-             that, run `sudo djdns system enable`."
-        }
-    };
-    Some(Machine { asks_djdns, words: words.to_owned() })
 }

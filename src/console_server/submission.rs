@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use super::command_line::{CommandLine, abbreviated};
 use crate::{
-    client::{Client, ClientError, Name, Passphrase, ProposeOptions, SignOptions, parse},
+    client::{Client, ClientError, Id, Name, Passphrase, ProposeOptions, SignOptions, parse},
     console::{Fields, link},
 };
 
@@ -70,12 +70,21 @@ pub struct Submission<'f> {
     pub reason_option: &'static str,
     /// The relative address to show after the action. By default, the view of the field `page`.
     pub back: String,
+    /// A page and its invitation, if the console is to complete a request to join in the background.
+    pub accepted_invitation: Option<(Id, String)>,
 }
 
 impl<'f> Submission<'f> {
     pub fn new(fields: &'f Fields, now: u64) -> Submission<'f> {
         let back = link("page", &[("id", fields.get("page"))]);
-        Submission { fields, now, command: CommandLine::default(), reason_option: "reason", back }
+        Submission {
+            fields,
+            now,
+            command: CommandLine::default(),
+            reason_option: "reason",
+            back,
+            accepted_invitation: None,
+        }
     }
 
     /// A field without blanks around it, or an empty text.

@@ -175,6 +175,8 @@ pub enum Request {
     Review(super::review::ReviewRequest),
     /// The people of pages with their machines, and the progress of seals.
     Machines(super::machines::MachinesOf),
+    /// The sites and services of the stored pages.
+    WebNames,
 }
 
 /// The answer to a request.
@@ -294,6 +296,7 @@ pub enum Answer {
     Site(super::sites::SiteAnswer),
     Review(super::review::ReviewAnswer),
     Machines(super::machines::Machines),
+    WebNames(Vec<super::gateway::WebLink>),
 }
 
 /// The settings to change (see [`Request::Follow`]). `None` keeps a setting.

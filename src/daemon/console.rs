@@ -42,6 +42,7 @@ pub fn answer(
         people: &people(node),
         keys: None,
         machine: None,
+        joins: &[],
         report: None,
         host: asked.host,
         now: node.now(),
@@ -58,5 +59,5 @@ fn people(node: &Node) -> People {
         let stub = PublicKey::parse(&key).map_or_else(|_| key.clone(), |key| key.stub());
         (key, format!("{name} ({stub})"))
     });
-    People::new(demo.chain(named))
+    People::new(demo.chain(named)).shortened()
 }

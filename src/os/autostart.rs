@@ -51,6 +51,13 @@ pub(crate) fn enable(config_home: &Path, command: &[String]) -> io::Result<Autos
     Ok(Autostart { file, disable_command: None })
 }
 
+/// The command that restarts a process, if the process is the user service of [`enable`].
+pub(crate) fn restart_command(process: u32) -> Option<&'static str> {
+    let groups = fs::read_to_string(format!("/proc/{process}/cgroup")).ok()?;
+    let is_unit = |line: &str| line.contains("/user@") && line.rsplit('/').next() == Some(UNIT);
+    groups.lines().any(is_unit).then_some("systemctl --user restart djdns")
+}
+
 fn systemctl(arguments: &[&str]) -> io::Result<()> {
     let output =
         Command::new("systemctl").arg("--user").args(arguments).stdin(Stdio::null()).output()?;

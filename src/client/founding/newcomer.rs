@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// The pause between two checks of the page (choice).
-const POLL_INTERVAL: Duration = Duration::from_millis(500);
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Checks of the page for each check of the petition, which sends a request to the hosts (choice: 10 s).
 const POLLS_PER_PETITION: u32 = 20;
@@ -38,21 +38,41 @@ impl Client {
         page: Id,
         request: &JoinRequest,
     ) -> Result<PresenceUpdate> {
-        let page = page.to_string();
         for poll in 0_u32.. {
-            if !self.daemon_runs()? {
-                return Err(ClientError::NoDaemon { data_dir: self.data_dir()? });
-            }
-            match signing::drafted(self, &page, &request.key, Vec::new(), 0) {
-                Ok(draft) if draft.takes_part => break,
-                Ok(_) if poll.is_multiple_of(POLLS_PER_PETITION) => {
-                    self.check_petition(request.petition)?;
-                }
-                Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
-                _ => {}
+            if self.is_admitted(page, request, poll)? {
+                break;
             }
             system::pause(POLL_INTERVAL);
         }
+        self.host_after_admission(page, request)
+    }
+
+    /// One check of [`Client::wait_for_admission`]. `poll` counts the checks, which are [`POLL_INTERVAL`] apart.
+    pub(crate) fn is_admitted(
+        &mut self,
+        page: Id,
+        request: &JoinRequest,
+        poll: u32,
+    ) -> Result<bool> {
+        self.require_daemon()?;
+        match signing::drafted(self, &page.to_string(), &request.key, Vec::new(), 0) {
+            Ok(draft) if draft.takes_part => return Ok(true),
+            Ok(_) if poll.is_multiple_of(POLLS_PER_PETITION) => {
+                self.check_petition(request.petition)?;
+            }
+            Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
+            _ => {}
+        }
+        Ok(false)
+    }
+
+    /// The last step of [`Client::wait_for_admission`].
+    pub(crate) fn host_after_admission(
+        &mut self,
+        page: Id,
+        request: &JoinRequest,
+    ) -> Result<PresenceUpdate> {
+        let page = page.to_string();
         for _ in 0..HANDOVER_POLLS {
             let is_founding = admissions::founder(&self.page_report(&page)?).is_some();
             if !is_founding || self.founding_state(&page)? != (FoundingState::Open { places: 0 }) {

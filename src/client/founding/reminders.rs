@@ -1,14 +1,15 @@
 //! Remembers the pages that the user has requested to join, so that a later command can say when to host them.
 //!
-//! The file is in the key directory. Each line has a page id, a key, and the time of the request. Losing it loses only
-//! the reminders.
+//! The file is in the key directory. Each line has a page id, a key, and the time of the request. The page's name may follow,
+//! and then the petition's id if the console is to host the page. Losing the file loses only the reminders.
 
-use std::{fs, io::Read, path::PathBuf};
+use std::{fs, io::Read, path::PathBuf, sync::Mutex};
 
 use crate::{
     client::{Client, Result, signing},
     id::Id,
     key::PublicKey,
+    mutex::lock,
     page::name::Name,
     system,
 };
@@ -19,7 +20,45 @@ const ROWS_MAX: usize = 64;
 /// Seconds after which a request is forgotten: a petition waits for 14 days, and then its proposal for 30.
 const ROW_LIFETIME: u64 = 44 * 86_400;
 
-type Row = (Id, PublicKey, u64);
+/// The longest line: two ids, a key, a time, and a name in which every octet is escaped.
+const ROW_BYTES_MAX: u64 = 1280;
+
+/// Held while the file is read or changed. The console uses it from several threads.
+static FILE: Mutex<()> = Mutex::new(());
+
+/// A request to join, until the page is hosted.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Reminder {
+    pub page: Id,
+    pub key: PublicKey,
+    requested: u64,
+    pub name: Option<Name>,
+    /// The petition, if the request was made in the console. The console then hosts the page after the admission.
+    pub console_petition: Option<Id>,
+}
+
+impl Reminder {
+    fn parse(line: &str) -> Option<Reminder> {
+        let mut words = line.split(' ');
+        Some(Reminder {
+            page: Id::from_hex(words.next()?)?,
+            key: PublicKey::parse(words.next()?).ok()?,
+            requested: words.next()?.parse().ok()?,
+            name: words.next().and_then(|name| Name::parse(name).ok()),
+            console_petition: words.next().and_then(Id::from_hex),
+        })
+    }
+
+    fn line(&self) -> String {
+        let mut words =
+            vec![self.page.to_string(), self.key.to_string(), self.requested.to_string()];
+        if let Some(name) = &self.name {
+            words.push(name.to_string());
+            words.extend(self.console_petition.map(|id| id.to_string()));
+        }
+        words.join(" ") + "\n"
+    }
+}
 
 impl Client {
     /// The pages that have admitted the user after [`Client::join`], and that still need [`Client::host`].
@@ -29,68 +68,101 @@ impl Client {
     /// # Errors
     /// If a daemon runs and cannot be reached.
     pub fn pages_to_host(&mut self) -> Result<Vec<Name>> {
-        let rows = self.read_reminders();
+        let rows = self.reminders();
         if rows.is_empty() || !self.daemon_runs()? {
             return Ok(Vec::new());
         }
-        let (mut names, mut kept) = (Vec::new(), Vec::new());
-        for row @ (page, key, requested) in &rows {
-            match signing::drafted(self, &page.to_string(), key, Vec::new(), 0) {
+        let (mut names, mut ended) = (Vec::new(), Vec::new());
+        for row in rows {
+            match signing::drafted(self, &row.page.to_string(), &row.key, Vec::new(), 0) {
                 Ok(draft)
                     if draft.takes_part
                         && draft.presence.as_ref().is_some_and(|own| !own.node.is_empty()) =>
                 {
-                    continue;
+                    ended.push(row);
                 }
                 Ok(draft) if draft.takes_part => names.push(draft.name),
-                _ if system::now() > requested.saturating_add(ROW_LIFETIME) => continue,
+                _ if system::now() > row.requested.saturating_add(ROW_LIFETIME) => ended.push(row),
                 _ => {}
             }
-            kept.push(*row);
         }
-        if kept.len() < rows.len() {
-            self.write_reminders(&kept);
-        }
+        self.change_reminders(&|rows| rows.retain(|row| !ended.contains(row)));
         Ok(names)
     }
 
     /// Remembers a request to join.
-    pub(crate) fn remind_to_host(&self, page: Id, key: PublicKey) {
-        let mut rows = self.read_reminders();
-        rows.retain(|row| (row.0, row.1) != (page, key));
-        rows.insert(0, (page, key, system::now()));
-        rows.truncate(ROWS_MAX);
-        self.write_reminders(&rows);
+    pub(crate) fn remind_to_host(
+        &self,
+        name: &Name,
+        page: Id,
+        key: PublicKey,
+        console_petition: Option<Id>,
+    ) {
+        let (requested, name) = (system::now(), Some(name.clone()));
+        let new = Reminder { page, key, requested, name, console_petition };
+        self.change_reminders(&|rows| {
+            rows.retain(|row| (row.page, row.key) != (page, key));
+            rows.insert(0, new.clone());
+            rows.truncate(ROWS_MAX);
+        });
+    }
+
+    /// Forgets the requests to join a page.
+    pub(crate) fn forget_reminders(&self, page: Id) {
+        self.change_reminders(&|rows| rows.retain(|row| row.page != page));
+    }
+
+    /// The remembered requests, newest first.
+    pub(crate) fn reminders(&self) -> Vec<Reminder> {
+        let _file = lock(&FILE);
+        self.read_reminders()
     }
 
     fn reminders_path(&self) -> Option<PathBuf> {
         Some(self.key_dir().ok()?.join("joining"))
     }
 
-    fn read_reminders(&self) -> Vec<Row> {
+    fn read_reminders(&self) -> Vec<Reminder> {
         let mut text = String::new();
         if let Some(Ok(file)) = self.reminders_path().map(fs::File::open) {
             // A damaged file has no usable lines.
-            let _ = file.take(ROWS_MAX as u64 * 256).read_to_string(&mut text);
+            let _ = file.take(ROWS_MAX as u64 * ROW_BYTES_MAX).read_to_string(&mut text);
         }
-        let row = |line: &str| {
-            let mut words = line.split(' ');
-            Some((
-                Id::from_hex(words.next()?)?,
-                PublicKey::parse(words.next()?).ok()?,
-                words.next()?.parse().ok()?,
-            ))
-        };
-        text.lines().filter_map(row).collect()
+        text.lines().filter_map(Reminder::parse).take(ROWS_MAX).collect()
     }
 
-    fn write_reminders(&self, rows: &[Row]) {
-        let Some(path) = self.reminders_path() else { return };
-        let text: String =
-            rows.iter().map(|(page, key, time)| format!("{page} {key} {time}\n")).collect();
-        let written = if rows.is_empty() { fs::remove_file(&path) } else { fs::write(&path, text) };
+    fn change_reminders(&self, change: &dyn Fn(&mut Vec<Reminder>)) {
+        let _file = lock(&FILE);
+        let before = self.read_reminders();
+        let mut rows = before.clone();
+        change(&mut rows);
+        let Some(path) = self.reminders_path().filter(|_| rows != before) else { return };
+        let text: String = rows.iter().map(Reminder::line).collect();
+        let new = path.with_extension("new");
+        let written = match rows.is_empty() {
+            true => fs::remove_file(&path),
+            false => fs::write(&new, text).and_then(|()| fs::rename(&new, &path)),
+        };
         if let Err(error) = written {
             tracing::debug!(%error, "{} cannot be written", path.display());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::key::SecretKey;
+
+    #[test]
+    fn short_and_long_lines_are_read_back() {
+        let (page, key) = (Id::hash(&[b"page"]), SecretKey::from_seed(&[1; 32]).public());
+        let short = Reminder::parse(&format!("{page} {key} 7")).unwrap();
+        assert_eq!((&short.name, short.console_petition), (&None, None));
+        let name = Name::parse(r"our\032club").ok();
+        let long = Reminder { name, console_petition: Some(page), ..short.clone() };
+        for row in [short, long] {
+            assert_eq!(Reminder::parse(row.line().trim_end()), Some(row));
         }
     }
 }

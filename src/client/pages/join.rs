@@ -3,10 +3,10 @@
 use crate::{
     beacon::{Code, Invitation, InvitationRefusal, hints::Hints},
     client::{
-        Client, ClientError, HostOptions, Result, TrustedPage, dht_entry,
+        Client, ClientError, HostOptions, Result, Silent, TrustedPage, ask, dht_entry,
         keys::{file::KeyFile, people::People, ring::Keyring},
         pages::{
-            anchor::NewAnchor,
+            anchor::{NewAnchor, check_name},
             summary::{id_of, key_of},
         },
         participant, signing,
@@ -21,7 +21,7 @@ use crate::{
     },
     id::Id,
     key::{PublicKey, SecretKey},
-    page::entry::Rdata,
+    page::{entry::Rdata, name::Name},
     system,
 };
 
@@ -80,6 +80,15 @@ impl Client {
     /// # Errors
     /// If the line is not an invitation, no daemon runs, or another page would be replaced without consent.
     pub fn trust_invitation(&mut self, line: &str, replace: bool) -> Result<JoinedPage> {
+        let mut joined = self.begin_to_fetch(line, replace)?;
+        let name = joined.trusted.name.clone();
+        let anchor = NewAnchor { name: &name, page: joined.trusted.page, replaces: replace };
+        anchor.wait_for_page(self, &mut joined.trusted, true)?;
+        Ok(joined)
+    }
+
+    /// [`Client::trust_invitation`], which waits only some seconds for the page. The daemon continues the search.
+    pub(crate) fn begin_to_fetch(&mut self, line: &str, replace: bool) -> Result<JoinedPage> {
         let invitation = parse(&[line.to_owned()])?;
         if !self.daemon_runs()? {
             return Err(ClientError::refused(
@@ -91,9 +100,7 @@ impl Client {
         dht_entry::permit(self, Some(*page), false);
         let is_inviter_reachable = look_for_inviter(self, &invitation, line);
         let anchor = NewAnchor { name, page: *page, replaces: replace };
-        let mut trusted = anchor.trust(self)?;
-        anchor.wait_for_page(self, &mut trusted, true)?;
-        Ok(JoinedPage { trusted, is_inviter_reachable, request: None })
+        Ok(JoinedPage { trusted: anchor.trust(self)?, is_inviter_reachable, request: None })
     }
 
     /// Asks the participants of a trusted page to admit the user, or returns the request that already waits.
@@ -143,13 +150,50 @@ impl Client {
                 }));
             }
         }
+        self.send_request(&trusted.name, trusted.page, is_here, options).map(Some)
+    }
+
+    /// Does the part of [`Client::join`] that needs the user's key, without waiting for the page. [`Client::begin_to_fetch`]
+    /// has to follow.
+    ///
+    /// Returns `None` if the page is here already or would replace another page. Only [`Client::join`] handles these cases.
+    pub(crate) fn request_before_arrival(
+        &mut self,
+        line: &str,
+        options: &JoinOptions,
+    ) -> Result<Option<JoinRequest>> {
+        let invitation = parse(&[line.to_owned()])?;
+        let Invitation { name, page, .. } = &invitation;
+        check_name(name)?;
+        self.require_daemon()?;
+        let pages = ask!(self, Request::Pages, Answer::Pages(pages) => pages);
+        if pages.iter().any(|stored| stored.page_id == page.to_string()) {
+            return Ok(None);
+        }
+        dht_entry::permit(self, Some(*page), false);
+        // A comparison fetches the page, which only the inviting node may have.
+        look_for_inviter(&mut self.sharing_link().with_ui(Silent), &invitation, line);
+        let comparison = NewAnchor { name, page: *page, replaces: false }.compare(self)?;
+        if comparison.is_some_and(|comparison| comparison.needs_consent) {
+            return Ok(None);
+        }
+        self.send_request(name, *page, false, options).map(Some)
+    }
+
+    /// Signs a request to join, and hands it to the daemon.
+    fn send_request(
+        &mut self,
+        page_name: &Name,
+        page: Id,
+        is_here: bool,
+        options: &JoinOptions,
+    ) -> Result<JoinRequest> {
         let (key, key_name) =
             signer_or_new_key(self, options.key.as_deref(), options.name.as_deref())?;
         let name = options.name.clone().unwrap_or(key_name);
-        let acceptance = operation::accept(&trusted.page, &key);
+        let acceptance = operation::accept(&page, &key);
         let asking = Joining { acceptance, name }.asking(key.public().raw(), system::now());
-        let petition =
-            Petition::sign(&trusted.page, &asking, &key).map_err(ClientError::refused)?;
+        let petition = Petition::sign(&page, &asking, &key).map_err(ClientError::refused)?;
         let signed = Rdata(petition.bytes().into());
         let request = match is_here {
             true => Request::Ask { petition: signed },
@@ -160,8 +204,8 @@ impl Client {
                 self.explain_old_daemon(error, "cannot keep a request until the page arrives")
             );
         }
-        self.remind_to_host(trusted.page, key.public());
-        Ok(Some(JoinRequest { key: key.public(), petition: petition.id() }))
+        self.remind_to_host(page_name, page, key.public(), None);
+        Ok(JoinRequest { key: key.public(), petition: petition.id() })
     }
 }
 

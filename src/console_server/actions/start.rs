@@ -1,15 +1,27 @@
-//! Actions of the first steps: keys, founding, joining, trusting and hosting a page.
+//! Actions of the first steps: keys, the daemon, founding, joining, admitting, trusting and hosting a page.
+
+use std::env;
 
 use crate::{
+    beacon::{Invitation, InvitationRefusal},
     client::{
-        AdmitOptions, Client, ClientError, FoundOptions, FoundingState, HostOptions, Id,
-        JoinOptions, JoinedPage, Name, NewPage, Result, TrustedPage, parse, presence::person_name,
-        signing,
+        AdmitOptions, Client, ClientError, ErrorKind, FoundOptions, FoundingState, HostOptions, Id,
+        JoinOptions, Name, NewPage, Result, TrustedPage, parse, presence::person_name, signing,
     },
     console::{link, short},
-    console_server::submission::{AtField, Parsed, Refusal, Submission, action},
+    console_server::{
+        command_line::abbreviated,
+        submission::{AtField, Parsed, Refusal, Submission, action},
+    },
+    control::request::Request,
+    governance::founding::FRIENDS_MAX,
+    page::icann,
     plural::counted,
+    web::host::{self, of_name},
 };
+
+/// The reason that a refused person reads.
+const DECLINED: &str = "no reason was given";
 
 pub fn parse(form: &mut Submission<'_>) -> Parsed {
     let (fields, short_page) = (form.fields, form.short("page"));
@@ -27,13 +39,13 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
         "host" => {
             let page = form.page()?;
             form.command.arguments(&["host", &short_page]);
+            if form.get("back") == "joining" {
+                form.back = link("joining", &[("id", &page)]);
+            }
             action(move |client, form| {
                 let update = client
                     .host(&page, &HostOptions { key: form.key(), ..HostOptions::default() })?;
-                Ok(format!(
-                    "You chose this machine to sign the final changes of {} for you.",
-                    update.page
-                ))
+                Ok(format!("This machine now hosts {} for you.", of_name(&update.page)))
             })
         }
         "found" => {
@@ -52,54 +64,41 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
                 Ok(result)
             })
         }
-        "found-for-friends" => {
-            let (name, count) = (form.name()?, form.required("count")?);
-            form.command.arguments(&["found", fields.get("name")]).option("friends", &count);
-            let friends = count.parse::<u32>().map_err(|_| {
-                Refusal::at("count", format!("`{count}` is not a number of friends"))
-            })?;
+        "found-for-friends" => found(form),
+        "admit" => admit(form),
+        "decline" => {
+            let (id, page) = (form.required("id")?, form.page()?);
+            form.command
+                .arguments(&["request", "refuse", &abbreviated(&id)])
+                .option("reason", DECLINED);
+            form.back = invitation_view(&page);
             action(move |client, form| {
-                let founded =
-                    client.found(&name, friends, &FoundOptions { name: None, key: form.key() })?;
-                let id = founded.invitation.page.to_string();
-                form.back = link("page", &[("id", &id), ("show", "invite")]);
-                Ok(format!(
-                    "{name} is being founded for you and {}.\n\
-                     Send them the invitation below. Their requests to join appear in the “Decide” tab.",
-                    counted(founded.friends, "friend")
-                ))
+                let petition = client.refuse_petition(&id, DECLINED, form.key().as_deref())?;
+                Ok(format!("You refused the request of {}.", petition.joins_as.unwrap_or_default()))
             })
+        }
+        "start-daemon" => {
+            form.back = String::new();
+            action(|client, _| start_daemon(client).map(|()| "djdns is running.".to_owned()))
+        }
+        "cancel-join" => {
+            let page = Id::from_hex(form.get("page"))
+                .ok_or("the field `page` is not a full page id")
+                .at("page")?;
+            form.back = String::new();
+            action(move |client, _| cancel_join(client, page))
         }
         "end-founding" => {
             let page = form.page()?;
             form.command.arguments(&["admit", &short_page]).flag("done", true);
+            form.back = invitation_view(&page);
             action(move |client, form| {
                 let admitted =
                     client.admit(&page, &[], &AdmitOptions { key: form.key(), done: true })?;
                 Ok(next_step(&admitted.page, admitted.founding))
             })
         }
-        "join" => {
-            let line: String = form.get("line").split_whitespace().collect();
-            if line.is_empty() {
-                return Err(Refusal::at(
-                    "line",
-                    "the invitation is missing. It begins with DJDNS:",
-                ));
-            }
-            form.command
-                .arguments(&["join", &line])
-                .flag("replace", replace)
-                .option("name", fields.get("name"));
-            let name =
-                form.optional("name").map(|name| person_name(&name)).transpose().at("name")?;
-            "pages".clone_into(&mut form.back);
-            action(move |client, form| {
-                let options =
-                    JoinOptions { name, key: form.key(), replace, ..JoinOptions::default() };
-                Ok(joined(&client.join(&line, &options)?))
-            })
-        }
+        "join" => join(form),
         "new-key" => {
             let name = form.required("name")?;
             form.command.arguments(&["key", "new", &name]);
@@ -149,44 +148,186 @@ fn create(client: &mut Client, name: Name, participants: &[(String, u32)]) -> Re
 }
 
 fn trusted(page: &TrustedPage) -> String {
-    let mut result =
-        format!("This machine now trusts page {} for {}", short_id(page.page), page.name);
+    let mut result = format!("This machine now uses the names of {}.", of_name(&page.name));
     if let Some(replaced) = page.replaced {
-        result += &format!("\nIt replaces page {}.", short_id(replaced));
+        result += &format!("\nPage {} replaces page {}.", short_id(page.page), short_id(replaced));
     }
     if !page.is_here() {
-        result += "\nThe page has not arrived yet. The “Overview” tab lists it until it arrives.";
+        result += "\nThe page has not arrived yet. djdns continues to look for it.";
     }
     result
 }
 
-fn joined(page: &JoinedPage) -> String {
-    let next = match (page.request.is_some(), page.trusted.is_here()) {
-        (true, _) => {
-            "You requested to join. The “Decide” tab shows the participants' decision.\n\
-             Once you are admitted, the next step is to host the page: open it and press “Host the page”."
+fn invitation_view(page: &str) -> String {
+    link("page", &[("id", page), ("show", "invite")])
+}
+
+/// Starts the daemon now and at each login, unless it runs.
+fn start_daemon(client: &mut Client) -> Result<(), Refusal> {
+    if client.daemon_runs()? {
+        return Ok(());
+    }
+    let program = env::current_exe()
+        .map_err(|error| Refusal::new(format!("cannot find the djdns program: {error}")))?;
+    let started = client.start_daemon(&program)?;
+    client.note(match started.disable_command {
+        Some(command) => {
+            format!("djdns now starts each time you log in. To undo this: `{command}`")
         }
-        (false, true) => "",
-        (false, false) if page.is_inviter_reachable => {
-            "When the page has arrived, press “Join” again to request to join."
+        None => format!(
+            "djdns now starts each time you log in. To undo this, delete `{}`",
+            started.file.display()
+        ),
+    });
+    Ok(())
+}
+
+/// The optional field with the user's own name.
+fn own_name(form: &mut Submission<'_>, field: &'static str) -> Result<Option<String>, Refusal> {
+    let fields = form.fields;
+    form.command
+        .option("name", fields.get(field))
+        .flag("start-daemon", fields.get("start") == "on");
+    form.optional(field).map(|name| person_name(&name)).transpose().at(field)
+}
+
+/// The name of a new club. Browsers must be able to open its names, and it must not hide a public domain.
+fn club_name(form: &Submission<'_>) -> Result<Name, Refusal> {
+    let name = parse::name(&form.required("name")?.to_lowercase()).ok();
+    let name = name.filter(|name| host::name(&of_name(name)).is_some());
+    let name = name.ok_or("use only letters, digits and hyphens, without spaces").at("name")?;
+    let text = of_name(&name);
+    if text == "djdns" || name.labels().last().is_some_and(|label| label == b"localhost") {
+        return Err(Refusal::at("name", format!("“{text}” is reserved. Choose another name")));
+    }
+    if name.labels().count() == 1 && name.labels().any(icann::is_delegated) {
+        let why = format!(
+            "public web sites also end in .{text}, and would no longer open. Choose another name, such as “our{text}”"
+        );
+        return Err(Refusal::at("name", why));
+    }
+    Ok(name)
+}
+
+/// Founds a page for friends, and creates the user's key if there is none.
+fn found(form: &mut Submission<'_>) -> Parsed {
+    let (name, count) = (club_name(form)?, form.required("count")?);
+    form.command.arguments(&["found", &of_name(&name)]).option("friends", &count);
+    let friends = count.parse::<u32>().ok().filter(|friends| (1..=FRIENDS_MAX).contains(friends));
+    let friends = friends
+        .ok_or_else(|| format!("`{count}` is not a number of friends from 1 to {FRIENDS_MAX}"))
+        .at("count")?;
+    let person = own_name(form, "person")?;
+    action(move |client, form| {
+        if form.is_checked("start") {
+            start_daemon(client)?;
         }
-        (false, false) => {
-            "The inviting node cannot be reached. If the page does not arrive, ask for a new invitation.\n\
-             When the page has arrived, press “Join” again to request to join."
+        let founded =
+            match client.found(&name, friends, &FoundOptions { name: person, key: form.key() }) {
+                Err(ClientError::NameInUse { .. }) => {
+                    return Err(Refusal::at(
+                        "name",
+                        "this machine already uses a page of this name. Choose another name",
+                    ));
+                }
+                founded => founded?,
+            };
+        form.back = invitation_view(&founded.invitation.page.to_string());
+        let verb = if founded.is_new { "You founded" } else { "You have already founded" };
+        Ok(format!(
+            "{verb} {}. Now invite your {}.",
+            of_name(&name),
+            counted(founded.friends, "friend")
+        ))
+    })
+}
+
+/// Admits a person, or after the founding proposes that.
+fn admit(form: &mut Submission<'_>) -> Parsed {
+    let (page, person) = (form.page()?, form.required("person")?);
+    form.command.arguments(&["admit", &abbreviated(&page), &person]);
+    form.back = invitation_view(&page);
+    action(move |client, form| {
+        let applicant =
+            client.applicants(&page)?.into_iter().find(|one| one.key.to_string() == person);
+        let applicant = applicant.ok_or_else(|| Refusal::new("this request is already decided"))?;
+        let name = applicant.name.clone();
+        let admitted =
+            client.admit(&page, &[applicant], &AdmitOptions { key: form.key(), done: false })?;
+        let verb =
+            if admitted.founding == FoundingState::Ended { "voted to admit" } else { "admitted" };
+        Ok(format!("You {verb} {name}.\n{}", next_step(&admitted.page, admitted.founding)))
+    })
+}
+
+/// Signs the request to join, and leaves the other steps to [`Joins`](crate::console_server::joins::Joins).
+fn join(form: &mut Submission<'_>) -> Parsed {
+    let line = form.get("line").split_whitespace().collect::<Vec<_>>().join(" ");
+    if line.is_empty() {
+        return Err(Refusal::at("line", "the invitation is missing. It begins with DJDNS:"));
+    }
+    let invitation: Invitation = line
+        .parse()
+        .map_err(|refusal| match refusal {
+            InvitationRefusal::Foreign => {
+                "this is not an invitation. An invitation begins with DJDNS:".to_owned()
+            }
+            other => other.to_string(),
+        })
+        .at("line")?;
+    let replace = form.is_checked("replace");
+    form.command.arguments(&["join", &line]).flag("replace", replace);
+    let name = own_name(form, "name")?;
+    let Invitation { name: page_name, page, .. } = invitation;
+    form.back = link("joining", &[("id", &page.to_string())]);
+    action(move |client, form| {
+        if form.is_checked("start") {
+            start_daemon(client)?;
         }
-    };
-    format!("{}\n{next}", trusted(&page.trusted))
+        let options = JoinOptions { name, key: form.key(), replace, ..JoinOptions::default() };
+        let request = match client.request_before_arrival(&line, &options)? {
+            Some(request) => Some(request),
+            None => match client.begin_to_fetch(&line, replace) {
+                Err(error @ ClientError::WouldReplacePage { .. }) => {
+                    return Err(Refusal::at("replace", error));
+                }
+                joined => client.request_to_join(&joined?.trusted, &options)?,
+            },
+        };
+        let Some(request) = request else {
+            return Ok(format!("You are already in {}.", of_name(&page_name)));
+        };
+        client.remind_to_host(&page_name, page, request.key, Some(request.petition));
+        form.accepted_invitation = Some((page, line));
+        Ok(format!("You asked to join {}.", of_name(&page_name)))
+    })
+}
+
+/// Stops working on a request to join. A page that has not arrived is no longer trusted.
+fn cancel_join(client: &mut Client, page: Id) -> Result<String, Refusal> {
+    client.forget_reminders(page);
+    let is_missing = client
+        .page_report(&page.to_string())
+        .is_err_and(|error| error.kind() == ErrorKind::NotFound);
+    if !is_missing {
+        return Ok("You dismissed the request.\nThis machine still uses the page's names. You can end that in the page's settings.".to_owned());
+    }
+    match client.ask(Request::Forget { page: page.to_string(), untrust: true }) {
+        Err(error) if error.kind() != ErrorKind::NotFound => Err(error.into()),
+        _ => Ok("You cancelled the request.".to_owned()),
+    }
 }
 
 /// Says what follows an admission.
 pub fn next_step(page: &Name, founding: FoundingState) -> String {
+    let page = of_name(page);
     match founding {
         FoundingState::Open { places } => {
             format!("{page} expects {}.", counted(places, "more friend"))
         }
         FoundingState::Closing => format!(
-            "The founding of {page} is ending.\n\
-             All votes become equal once every friend hosts the page and a friend has approved this."
+            "The founding of {page} is ending. \
+             All votes become equal once every friend has finished joining and a friend has approved this."
         ),
         FoundingState::Ended => "A new participant needs 70 % of the votes.".to_owned(),
     }

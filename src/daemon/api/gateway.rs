@@ -1,11 +1,14 @@
-//! The answer to `djdns open NAME`: the gateway's address, if the name leads somewhere (W2).
+//! The answer to `djdns open NAME`: the gateway's address, if the name leads somewhere (W2). Also lists these names.
 
 use super::Api;
 use crate::{
-    control::{gateway::GatewayReport, request::Failure},
+    control::{
+        gateway::{GatewayReport, WebLink},
+        request::Failure,
+    },
     dns::web_names,
     page::name::Name,
-    web::{Lookup, host},
+    web::{Destination, Lookup, WebName, host},
 };
 
 /// Fails if the gateway has nothing to show for `name`. A missing page is fetched when the browser asks.
@@ -28,4 +31,24 @@ pub(super) fn report(api: Api<'_>, name: Option<&Name>) -> Result<GatewayReport,
         }
     }
     Ok(GatewayReport { address: api.daemon.and_then(crate::daemon::handle::DaemonHandle::web) })
+}
+
+/// The sites and services of the stored pages. A long list is cut.
+pub(super) fn links(api: Api<'_>) -> Vec<WebLink> {
+    let address = api.daemon.and_then(crate::daemon::handle::DaemonHandle::web);
+    let link = |found: WebName| {
+        let is_service = match found.destination {
+            Destination::Site(_) => false,
+            Destination::Service(_) => true,
+            Destination::Origin(_) => return None,
+        };
+        let url = address.and_then(|address| host::name_url(&found.name, address.port()));
+        Some(WebLink {
+            host: host::of_name(&found.name),
+            page: found.page.to_string(),
+            is_service,
+            url,
+        })
+    };
+    web_names::list(&api.node.view().load_full()).into_iter().filter_map(link).collect()
 }

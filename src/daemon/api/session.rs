@@ -86,6 +86,7 @@ impl Session for NodeSession {
             Request::Gateway { name } => {
                 Answer::Gateway(super::gateway::report(api, name.as_ref())?)
             }
+            Request::WebNames => Answer::WebNames(super::gateway::links(api)),
             Request::Connections => Answer::Connections(peers(api)?.connections()),
             Request::Connect { to } => {
                 let peers = peers(api)?;

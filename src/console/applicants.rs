@@ -1,0 +1,116 @@
+//! The people who ask to join a page, each with a button, among the people who have joined.
+
+use maud::{Markup, html};
+
+use super::{
+    Console, OwnKey, answer, founding,
+    markup::{Tone, badge, bare, command, counted, link, plain},
+    proposals::{hidden, signature},
+    ui::{self, Icon},
+};
+use crate::{
+    control::{
+        admissions,
+        report::{PageSummary, PetitionReport, SENT},
+        request::{Answer, Failure, Request},
+    },
+    key::PublicKey,
+};
+
+/// The most requests that are shown (choice: a few screens; anyone who has the invitation can send a request).
+const REQUESTS_SHOWN: usize = 30;
+
+/// The card next to the invitation.
+pub fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup, Failure> {
+    let id = &page.page_id;
+    let request = Request::Petitions { page: id.clone(), all: false };
+    let mut asking = answer!(console, request, Answer::Petitions { petitions, .. } => petitions);
+    let open = answer!(console, Request::Admissions { page: id.clone() }, Answer::Admissions(open) => open);
+    let report = founding::small_page(console, page);
+    let seats = console.seats(id);
+    let founder = report.as_ref().and_then(admissions::founder);
+    let roster = report.as_ref().map_or(&[][..], |report| &report.roster);
+    let is_new = |key: &str| roster.iter().all(|seat| seat.key != key);
+    let coming = open.additions.iter().filter_map(|addition| PublicKey::admit(addition.key).ok());
+    let coming: Vec<String> = coming.map(|key| key.to_string()).filter(|key| is_new(key)).collect();
+    asking.retain(|one| {
+        one.joins_as.is_some()
+            && one.source != SENT
+            && is_new(&one.author)
+            && !coming.contains(&one.author)
+    });
+    // During a founding, only the founder admits people, and only until its end is proposed.
+    let is_closing = founder.is_some() && open.handover.is_some();
+    let deciders = match &report {
+        _ if is_closing => Vec::new(),
+        Some(report) if founder.is_some() => founding::founder_keys(report, &seats),
+        _ => seats,
+    };
+    let friends: Vec<_> =
+        roster.iter().filter(|seat| founder.is_some_and(|(key, _)| key != seat.key)).collect();
+    let admitted = friends.len() + coming.len();
+    let places = founder
+        .filter(|_| !is_closing)
+        .map_or(0, |(_, expected)| (expected as usize).saturating_sub(admitted));
+    let people = console.people;
+    let person = |key: &str, details: &str, end: Markup| {
+        let name = people.name(key);
+        ui::row(ui::avatar(&name), plain(&name), html! { (details) }, end)
+    };
+    let is_empty = admitted == 0 && asking.is_empty();
+    let body = html! {
+        @if is_empty {
+            (ui::empty(Icon::Invite, "No requests yet", "Friends appear here when they paste the invitation. Both machines have to be on.", html! {}))
+        } @else {
+            ul .rows {
+                @for seat in &friends {
+                    @if seat.node.is_some() { (person(&seat.key, "", badge(Tone::Good, "Joined"))) }
+                    @else { (person(&seat.key, "Finishes joining when their console is open", badge(Tone::Notice, "Admitted"))) }
+                }
+                @for key in &coming {
+                    @if founder.is_some() { (person(key, "", badge(Tone::Notice, "Admitted"))) }
+                    @else { (person(key, "Needs 70 % of the votes", html! { a href=(link("page", &[("id", id)])) { "Show the votes" } })) }
+                }
+                @for one in asking.iter().take(REQUESTS_SHOWN) { (asks(one, &deciders)) }
+            }
+        }
+        @if asking.len() > REQUESTS_SHOWN { p .dim { "And " (counted(asking.len() - REQUESTS_SHOWN, "more request")) "." } }
+        @if !asking.is_empty() {
+            p .dim .small {
+                @if is_closing { "More people can be admitted when the founding has ended." }
+                @else { "Anyone who has the invitation can ask, under any name. If in doubt, ask your friend for the code." }
+            }
+        }
+        @if is_closing {
+            div .buttons { a .button href="./" { "Go to Home" (ui::icon(Icon::Forward)) } }
+        } @else if let Some(report) = &report {
+            (founding::end_form(report, &deciders))
+        }
+        @if !is_empty { (command(&["admit", bare(&page.name)])) }
+    };
+    let aside = html! { @if places > 0 { (badge(Tone::Dim, &format!("{places} more expected"))) } };
+    Ok(ui::card(if founder.is_some() { "Your friends" } else { "Requests to join" }, aside, body))
+}
+
+/// A request with its buttons. The name is the person's own choice, so the code is always shown.
+fn asks(request: &PetitionReport, deciders: &[OwnKey]) -> Markup {
+    let name = request.joins_as.as_deref().unwrap_or_default();
+    let who = html! { span .visually-hidden { " " (plain(name)) } };
+    html! {
+        li .row id={ "request-" (request.id) } {
+            (ui::avatar(name))
+            div .row-text {
+                div .row-title { (plain(name)) " asks to join" }
+                div .row-details { "Code " (founding::code(&request.author)) }
+            }
+            @if !deciders.is_empty() {
+                form .row-end .decide-request method="post" action="do" {
+                    (hidden("page", &request.page_id)) (hidden("id", &request.id)) (hidden("person", &request.author))
+                    (signature(deciders))
+                    button .small name="act" value="admit" { "Admit" (who) }
+                    button .small .quiet name="act" value="decline" { "Refuse" (who) }
+                }
+            }
+        }
+    }
+}

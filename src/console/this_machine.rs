@@ -1,0 +1,97 @@
+//! This machine on the home view: its health, and the line for root that lets all programs use the pages' names.
+
+use maud::{Markup, html};
+
+use super::{
+    Console,
+    markup::{Tone, command, counted, sentence},
+    ui,
+};
+use crate::control::{attention::in_words, report::Status};
+
+/// How this machine's programs reach djdns.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Machine {
+    /// Whether they send their DNS queries to djdns.
+    pub asks_djdns: bool,
+    /// The top-level labels whose sites and services they open by https.
+    pub https_labels: Vec<String>,
+    /// The commands that set up what is missing. They need root.
+    pub root_line: String,
+    /// Whether the user has to restart the daemon after `root_line`. Another line follows then.
+    pub needs_restart: bool,
+}
+
+/// The warning for the top of the home view, if names do not resolve or changes are refused.
+pub fn trouble(console: &Console<'_>, status: &Status) -> Markup {
+    // The page of a request to join is missing until it arrives, and the request shows that.
+    let is_awaited =
+        !console.joins.is_empty() && status.health.starts_with("a trusted page is missing");
+    let is_fine =
+        ["all is well", "names resolve"].iter().any(|fine| status.health.starts_with(fine));
+    html! {
+        @if status.daemon.is_some() && !is_fine && !is_awaited {
+            (ui::notice(Tone::Bad, "Something is wrong on this machine", html! {
+                p { (sentence(&capitalized(status.health.split(". See").next().unwrap_or_default()))) ". " a href="#machine" { "Show the details" } }
+            }))
+        }
+    }
+}
+
+/// The card at the end of the home view. `example` is a name of the user's page.
+pub fn card(console: &Console<'_>, status: &Status, example: Option<&str>) -> Markup {
+    let words = in_words(status);
+    let notices = words.get(1..).unwrap_or_default();
+    let state = match status.daemon {
+        Some(_) => ui::status(Tone::Good, "Running"),
+        None => ui::status(Tone::Dim, "Not running"),
+    };
+    let list = html! { ul .machine-notices { @for notice in notices { li { (lines(&console.people.named(notice))) } } } };
+    let body = html! {
+        @match &console.machine {
+            Some(machine) => (programs(machine, example)),
+            None if status.daemon.is_none() => p .dim { "djdns starts when you found or join a club." },
+            None => p .dim { "djdns answers DNS queries at " (status.dns.join(" and ")) "." },
+        }
+        @if !notices.is_empty() { (ui::fold(&counted(notices.len(), "notice"), list)) }
+        (command(&["status"]))
+    };
+    html! { div #machine { (ui::card("This machine", state, body)) } }
+}
+
+fn programs(machine: &Machine, example: Option<&str>) -> Markup {
+    let line = html! {
+        p { "This needs the administrator's password, so paste this line into a terminal:" }
+        (ui::copy_box("the line for the terminal", &machine.root_line))
+        @if machine.needs_restart { p { "Then restart this machine. A second line appears here afterwards." } }
+    };
+    html! {
+        p .dim {
+            @if machine.asks_djdns { "All programs on this machine can use the names in your pages." }
+            @else { "Sites and services open from this console. Other programs do not know the names in your pages yet." }
+        }
+        @if !machine.root_line.is_empty() {
+            @let summary = match example {
+                Some(host) => format!("Make https://{host} work in every program"),
+                None => "Let every program use djdns".to_owned(),
+            };
+            (ui::fold(&summary, html! { div .stack { (line) } }))
+        }
+    }
+}
+
+/// A sentence whose further lines are a list of remedies.
+fn lines(text: &str) -> Markup {
+    let mut lines = text.lines();
+    let first = lines.next().unwrap_or_default();
+    let ways: Vec<&str> = lines.map(|line| line.trim_start().trim_start_matches("- ")).collect();
+    html! {
+        (sentence(first))
+        @if !ways.is_empty() { ul { @for way in ways { li { (sentence(way)) } } } }
+    }
+}
+
+fn capitalized(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
+}

@@ -1,0 +1,130 @@
+//! The first visit: the three ways to begin, the demonstration, and starting the daemon.
+
+use maud::{Markup, html};
+
+use super::{
+    Console, View, answer,
+    markup::{Tone, link},
+    proposals::hidden,
+    ui::{self, Icon, icon},
+};
+use crate::control::request::{Answer, Failure, Request};
+
+/// The demonstration's page with the most kinds of records, and one of its names.
+const DEMONSTRATION_PAGE: &str = "ff.ct.";
+const DEMONSTRATION_NAME: &str = "brickwindows.ff.ct";
+
+/// The top of the home view for a user without a page.
+pub fn choices(has_demonstration: bool) -> Markup {
+    let lead = html! {
+        "Give your group its own names, such as www.ourclub, for its sites, services and music. "
+        "You decide on them together, and they live on your own machines."
+    };
+    let choice = |href: &str, symbol, title: &str, text: &str| {
+        html! {
+            a .card .choice href=(href) {
+                (ui::tile(symbol, Tone::Good))
+                div { h2 { (title) } p .dim { (text) } }
+                (icon(Icon::Forward))
+            }
+        }
+    };
+    html! {
+        (ui::page_header("Welcome to djdns", lead, html! {}))
+        div .choices {
+            (choice("found", Icon::People, "Found a club", "Choose a name, and get an invitation for your friends."))
+            (choice("join", Icon::Invite, "Join a club", "Paste the invitation that a friend sent you."))
+            @if has_demonstration {
+                (choice("demonstration", Icon::Search, "Look at the demonstration", "Try names and votes in a made-up club."))
+            }
+        }
+    }
+}
+
+/// The card that leads to the demonstration, at the end of the home view.
+pub fn demonstration_card() -> Markup {
+    let body = html! {
+        p .dim { "A made-up club in which you can try names and votes. It never leaves this machine." }
+        div .buttons { a .button .secondary .small href="demonstration" { "Look at the demonstration" } }
+    };
+    ui::card("Demonstration", html! {}, body)
+}
+
+/// What to try in the demonstration.
+pub fn demonstration_view(console: &mut Console<'_>) -> Result<View, Failure> {
+    let pages = answer!(console, Request::Pages, Answer::Pages(pages) => pages);
+    let page = pages.iter().find(|page| page.demonstration && page.name == DEMONSTRATION_PAGE);
+    let lead = html! {
+        "alice, bob, carol, dave and erin are a made-up club. Their keys are public, so you can act as each of them. "
+        "Nothing that you do here leaves this machine."
+    };
+    let row = |symbol, title: &str, text: &str, href: &str, button: &str| {
+        let button = html! { a .button .secondary .small href=(href) { (button) } };
+        ui::row(ui::tile(symbol, Tone::Good), html! { (title) }, html! { (text) }, button)
+    };
+    let begin = html! { a .button href="found" { "Found a club" } a .button .secondary href="join" { "Join a club" } };
+    let main = html! {
+        (ui::back_link("./", "Home"))
+        (ui::page_header("Demonstration", lead, html! {}))
+        @if let Some(page) = page {
+            @let tab = |show: &str| link("page", &[("id", &page.page_id), ("show", show)]);
+            div .card {
+                ul .rows {
+                    (row(Icon::Page, "Look at a page", "A page holds a club's names. The names of this page end in ff.ct.",
+                        &tab(""), "Show the names"))
+                    @if console.keys.is_some() {
+                        (row(Icon::Vote, "Propose and vote", "Add a name as alice, and approve it as bob. Two of the five votes are enough.",
+                            &tab("add"), "Propose a name"))
+                    }
+                    (row(Icon::People, "Meet the participants", "Each participant has a vote. A new participant needs four of the five.",
+                        &tab("people"), "Show the people"))
+                    (row(Icon::Search, "Ask why", "Every answer can be traced to a page, and to the people who decided on it.",
+                        &link("why", &[("name", DEMONSTRATION_NAME)]), "Explain a name"))
+                }
+            }
+            (ui::card("Ready for your own club?", html! {}, html! { div .buttons { (begin) } }))
+        } @else {
+            (ui::empty(Icon::Search, "The demonstration was removed from this machine", "", begin))
+        }
+    };
+    Ok(View::new("Demonstration", main))
+}
+
+/// Whether a daemon runs. Only a daemon counts queries.
+pub fn daemon_runs(console: &mut Console<'_>) -> bool {
+    console.source.ask(Request::Stats).is_ok()
+}
+
+/// For a form that needs the daemon: says that the form starts it, if none runs.
+pub fn daemon_consent(console: &mut Console<'_>) -> Markup {
+    html! {
+        @if !daemon_runs(console) {
+            (hidden("start", "on"))
+            (ui::notice(Tone::Dim, "", html! {
+                p { "This also starts djdns in the background, now and each time you log in, so that your friends can reach this machine." }
+            }))
+        }
+    }
+}
+
+/// The warning that no daemon runs, with the button that starts it.
+pub fn stopped(console: &Console<'_>) -> Markup {
+    let body = html! {
+        p { "Names do not resolve, and your friends cannot reach this machine." }
+        @if console.keys.is_some() {
+            form method="post" action="do" {
+                button .small name="act" value="start-daemon" { "Start djdns now and at each login" }
+            }
+        }
+    };
+    ui::notice(Tone::Notice, "djdns is not running", body)
+}
+
+/// Stands in place of a form on the daemon's own address.
+pub fn read_only() -> Markup {
+    let body = html! {
+        p { "To act with your own key, open the console with this command on this machine:" }
+        (ui::copy_box("the command", "djdns open"))
+    };
+    ui::notice(Tone::Dim, "This address is read-only", body)
+}
