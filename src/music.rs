@@ -5,6 +5,8 @@
 //! | the library of all pages | [`library`] |
 //! | media types and file suffixes | `formats` |
 //! | an album as a page lists it, and the tags of its tracks | `album`, `details` |
+//! | the library by artist, genre and id, for players | `index` |
+//! | stars, play counts, playlists and the play queue | `listening` |
 //! | finding text as people type it | `search` |
 //! | TRACK, ALBUM and TAGS records | `page::rdata::track`, `page::rdata::album`, `page::rdata::tags` |
 //! | the server for players, playlists, the Subsonic API | `http::music` |
@@ -13,5 +15,7 @@
 pub(crate) mod album;
 pub(crate) mod details;
 pub(crate) mod formats;
+pub(crate) mod index;
 pub mod library;
+pub(crate) mod listening;
 pub(crate) mod search;

@@ -17,16 +17,21 @@ use crate::{
     http::{
         Http, Serving,
         gateway::{Library, PeerRow, Peering, Reading, Source},
+        subsonic::Host,
     },
     id::Id,
     key::PublicKey,
     limits::CONTENT_PIECE_BYTES,
-    music::library::{Listed, Shelf, is_audio},
+    music::{
+        library::{Listed, Shelf, is_audio},
+        listening::PlayerFile,
+    },
     mutex::lock,
     node::Node,
     page::rdata::Track,
     peers::content::Transfer,
     store::content::Pin,
+    system,
 };
 
 /// The content of a node, for players.
@@ -141,6 +146,24 @@ impl Library for NodeLibrary {
     }
 }
 
+impl Host for NodeLibrary {
+    fn milliseconds(&self) -> u64 {
+        self.node.milliseconds()
+    }
+
+    fn random(&self) -> [u8; 32] {
+        system::random()
+    }
+
+    fn read(&self, file: PlayerFile) -> Result<Option<Vec<u8>>, String> {
+        self.node.library().player_file(file).map_err(|error| error.to_string())
+    }
+
+    fn write(&self, file: PlayerFile, content: &[u8]) -> Result<(), String> {
+        self.node.library().set_player_file(file, content).map_err(|error| error.to_string())
+    }
+}
+
 /// Binds the socket for players, if one is configured. Returns a notice if that fails. The usual address may be taken by
 /// another node on this machine, which is none.
 pub fn bind(door: Option<HttpDoor>, access: &Access) -> (Option<Http>, Option<String>) {
@@ -179,8 +202,8 @@ pub fn serve(
     access: Arc<ArcSwap<Access>>,
 ) -> io::Result<Serving> {
     let admits = move |client: IpAddr| access.load().allows(client);
-    let library = NodeLibrary { node: node.clone(), daemon: daemon.clone() };
-    let serving = http.serve_content(Arc::new(library), Arc::new(admits))?;
+    let library = Arc::new(NodeLibrary { node: node.clone(), daemon: daemon.clone() });
+    let serving = http.serve_music(library.clone(), Some(library), Arc::new(admits))?;
     daemon.set_content(serving.address());
     Ok(serving)
 }

@@ -38,6 +38,11 @@ impl Query {
             return true;
         }
         let texts: Vec<String> = texts.iter().map(|text| fold(text)).collect();
+        self.matches_folded(&texts.iter().map(String::as_str).collect::<Vec<_>>())
+    }
+
+    /// [`Query::matches`] for texts that went through [`fold`].
+    pub(crate) fn matches_folded(&self, texts: &[&str]) -> bool {
         let occurs = |spelling: &String| texts.iter().any(|text| text.contains(spelling));
         self.words.iter().all(|spellings| spellings.iter().any(occurs))
     }

@@ -18,7 +18,10 @@ use crate::{
     governance::{Governance, operation::Register},
     id::Id,
     limits::{CONTENT_STORE_BYTES, WISHES_MAX},
-    music::library::{Listed, Shelf},
+    music::{
+        library::{Listed, Shelf},
+        listening::PlayerFile,
+    },
     mutex::lock,
     os::permissions,
     page::{
@@ -212,6 +215,22 @@ impl<'a> ContentLibrary<'a> {
             permissions::private_options().write(true).create(true).truncate(true).open(&path);
         file.and_then(|mut file| writeln!(file, "{password}")).map_err(failed)?;
         Ok(password)
+    }
+
+    /// What players have saved in a file: empty if it does not exist, `None` if it is damaged.
+    pub(crate) fn player_file(&self, file: PlayerFile) -> Result<Option<Vec<u8>>, StoreError> {
+        match self.node.store.player_file(file) {
+            Err(StoreError::NoteDamaged { .. }) => Ok(None),
+            read => read.map(Some),
+        }
+    }
+
+    pub(crate) fn set_player_file(
+        &self,
+        file: PlayerFile,
+        content: &[u8],
+    ) -> Result<(), StoreError> {
+        self.node.store.set_player_file(file, content)
     }
 
     /// The pages of whose content this node keeps copies.

@@ -27,6 +27,7 @@ use super::{
 };
 use crate::{
     id::Id,
+    music::listening::PlayerFile,
     os::{file_system, permissions},
 };
 
@@ -40,6 +41,8 @@ const NODE_KEY: &str = "node.key";
 /// Settings that a person made here, and what the node has learned.
 const SETTINGS: [&str; 8] =
     ["anchors", "wishes", "keeps", "announced", "services", "asked", "peers", "dht"];
+/// What music players have saved.
+const PLAYERS: [&str; 4] = PlayerFile::NAMES;
 /// What the first start of a node makes, and what it learns by itself.
 const NEW: [&str; 5] = ["anchors", "asked", "peers", "dht", NODE_KEY];
 /// Name keys with their secrets for updates, the password of players, the certificate of encrypted DNS with its key, and agents with their messages.
@@ -83,7 +86,7 @@ impl SavedFile {
         let mut path = PathBuf::from(name);
         let part = match name.split('/').collect::<Vec<_>>()[..] {
             [NODE_KEY] => Part::Node,
-            [name] if SETTINGS.contains(&name) => Part::Settings,
+            [name] if SETTINGS.contains(&name) || PLAYERS.contains(&name) => Part::Settings,
             [name] if SECRETS.contains(&name) => Part::Secret,
             [SITES, VERSIONS] => Part::Settings,
             [SITES, folder, part] if is_page(part) && part.get(..2) == Some(folder) => {
@@ -120,6 +123,7 @@ pub fn files(dir: &Path) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
             found.extend(letters.iter().map(|letter| format!("{PAGES}/{page}/{tray}/{letter}")));
         }
     }
+    found.extend(PLAYERS.map(str::to_owned));
     found.extend(sites::published_files(dir));
     found.extend(SECRETS.map(str::to_owned));
     found.push(NODE_KEY.to_owned());
@@ -302,7 +306,7 @@ impl Restored {
 
 /// What a data directory with data may have at its top. A restore moves `pages` last: they make it count as used.
 fn top_names() -> impl Iterator<Item = &'static str> {
-    let files = SETTINGS.into_iter().chain(SECRETS).chain([NODE_KEY]);
+    let files = SETTINGS.into_iter().chain(PLAYERS).chain(SECRETS).chain([NODE_KEY]);
     files.chain([VOTES, RECALL, CONTENT, SITES, INDEX, PAGES])
 }
 

@@ -11,7 +11,7 @@ use super::{
     disk::{Access, Disk},
     report::{StoreError, failed},
 };
-use crate::{limits::NOTE_BYTES_MAX, mutex::lock};
+use crate::{limits::NOTE_BYTES_MAX, music::listening::PlayerFile, mutex::lock};
 
 /// The file of the seal clock. [`StateFile`] is released, and gets no new variant.
 const CLOCK: &str = "clock";
@@ -43,6 +43,8 @@ const JOINS_MAGIC: Magic = *b"djdnsjo1";
 /// The file of the pages that served the hosts visited through the gateway (W2).
 const VISITED: &str = "visited";
 const VISITED_MAGIC: Magic = *b"djdnsvi1";
+/// The files in which music players save stars, playlists and the like.
+const PLAYER_MAGIC: Magic = *b"djdnspl1";
 
 /// One of these files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -206,6 +208,20 @@ impl Store {
         self.write_state_file(VISITED, &VISITED_MAGIC, content)
     }
 
+    /// [`Store::note`] for what music players have saved.
+    pub(crate) fn player_file(&self, file: PlayerFile) -> Result<Vec<u8>, StoreError> {
+        self.read_state_file(file.name(), &PLAYER_MAGIC, "the data of music players")
+    }
+
+    /// [`Store::set_note`] for these files.
+    pub(crate) fn set_player_file(
+        &self,
+        file: PlayerFile,
+        content: &[u8],
+    ) -> Result<(), StoreError> {
+        self.write_state_file(file.name(), &PLAYER_MAGIC, content)
+    }
+
     fn read_state_file(
         &self,
         name: &str,
@@ -254,7 +270,7 @@ impl Store {
 /// # Errors
 /// A disk error.
 pub fn tidy(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
-    for name in StateFile::ALL.map(StateFile::name).into_iter().chain([
+    for name in StateFile::ALL.map(StateFile::name).into_iter().chain(PlayerFile::NAMES).chain([
         CLOCK,
         NAME_KEYS,
         ADDRESSES,

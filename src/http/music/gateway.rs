@@ -237,6 +237,17 @@ impl Http {
         library: Arc<dyn Library>,
         admits: Admits,
     ) -> std::io::Result<Serving> {
+        self.serve_music(library, None, admits)
+    }
+
+    /// [`Http::serve_content`], where players can also save stars and playlists on a host.
+    pub(crate) fn serve_music(
+        self,
+        library: Arc<dyn Library>,
+        host: Option<Arc<dyn subsonic::Host>>,
+        admits: Admits,
+    ) -> std::io::Result<Serving> {
+        let server = Arc::new(subsonic::Server::new(library, host));
         let address = self.listener.local_addr()?;
         let (stop, mut stopped) = watch::channel(());
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
@@ -244,7 +255,7 @@ impl Http {
             runtime.block_on(async {
                 let Ok(listener) = tokio::net::TcpListener::from_std(self.listener) else { return };
                 tokio::select! {
-                    () = accept(listener, &library, &admits, &self.routes.names) => {}
+                    () = accept(listener, &server, &admits, &self.routes.names) => {}
                     _ = stopped.changed() => {}
                 }
             });
@@ -255,7 +266,7 @@ impl Http {
 
 async fn accept(
     listener: tokio::net::TcpListener,
-    library: &Arc<dyn Library>,
+    server: &Arc<subsonic::Server>,
     admits: &Admits,
     names: &ProxyNames,
 ) {
@@ -270,9 +281,9 @@ async fn accept(
                 let used = move || {
                     touched.store(counter.fetch_add(1, Ordering::Relaxed), Ordering::Relaxed);
                 };
-                let (library, names, ended) = (library.clone(), names.clone(), connections.clone());
+                let (server, names, ended) = (server.clone(), names.clone(), connections.clone());
                 let connection = tokio::spawn(async move {
-                    converse(stream, from, library, &names, Arc::new(used)).await;
+                    converse(stream, from, server, &names, Arc::new(used)).await;
                     ended.lock().remove(&number);
                 });
                 connections.lock().insert(number, (connection.abort_handle(), last));
@@ -289,7 +300,7 @@ async fn accept(
 async fn converse(
     stream: tokio::net::TcpStream,
     from: SocketAddr,
-    library: Arc<dyn Library>,
+    server: Arc<subsonic::Server>,
     names: &ProxyNames,
     used: Arc<dyn Fn() + Send + Sync>,
 ) {
@@ -297,9 +308,12 @@ async fn converse(
     let service = service_fn(|mut request: Request<Incoming>| {
         used();
         names.mark(&mut request);
-        let (library, used) = (library.clone(), used.clone());
+        let (server, used) = (server.clone(), used.clone());
         async move {
-            let mut answer = answer(request, here, &*library).await;
+            let mut answer = match request.uri().path().starts_with("/rest/") {
+                true => server.serve(request).await,
+                false => answer(request, here, &*server.library).await,
+            };
             if let Content::Stream(stream) = answer.body_mut() {
                 stream.used = Some(used);
             }
@@ -319,16 +333,6 @@ async fn converse(
 
 async fn answer(request: Request<Incoming>, here: SocketAddr, library: &dyn Library) -> Answer {
     let path = request.uri().path().to_owned();
-    if let Some(method) = path.strip_prefix("/rest/") {
-        let method = method.strip_suffix(".view").unwrap_or(method).to_owned();
-        let (parts, body) = request.into_parts();
-        let form = match parts.method {
-            Method::POST => read_body(body).await.unwrap_or_default(),
-            _ => Bytes::new(),
-        };
-        let query = [parts.uri.query().unwrap_or_default().as_bytes(), b"&", &form].concat();
-        return subsonic::answer(&method, &subsonic::Query::read(&query), &parts.headers, library);
-    }
     if let Some(refused) = refusal(&request, here.ip().to_canonical()) {
         return refused;
     }

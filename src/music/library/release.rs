@@ -27,6 +27,8 @@ pub(crate) struct Release {
     pub title: String,
     /// The album's artists as one text. May be empty.
     pub artist: String,
+    /// `artist` as the ALBUM record spells it, such as `VA`.
+    pub listed_artist: String,
     /// Each artist of the album. Empty only if `artist` is empty.
     pub artists: Vec<String>,
     /// The genres of all its songs.
@@ -73,7 +75,8 @@ impl Release {
         items.retain(|item| is_audio(&item.track.media_type));
         let added = items.iter().map(|item| item.track.created).max()?;
         let all = || items.iter().filter_map(|item| item.details.as_ref());
-        let artist = details::album_artist(&artist).to_owned();
+        let listed_artist = artist;
+        let artist = details::album_artist(&listed_artist).to_owned();
         let several = items.iter().filter_map(|item| {
             let tags = item.details.as_ref()?;
             match (tags.album_artist == artist, item.track.artist == artist) {
@@ -99,6 +102,7 @@ impl Release {
             owners,
             title,
             artist,
+            listed_artist,
             artists,
             date,
             added,
@@ -124,7 +128,7 @@ impl Release {
 
 impl Song {
     /// The id that the song has if it is listed without TAGS records.
-    pub(super) fn id_without_place(&self) -> Id {
+    pub(crate) fn id_without_place(&self) -> Id {
         song_id(self.album, &self.track.content.to_string(), 1)
     }
 }

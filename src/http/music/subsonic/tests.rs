@@ -4,9 +4,13 @@ use std::sync::Arc;
 
 use hyper::body::Bytes;
 
+use md5::{Digest, Md5};
+
 use super::*;
 use crate::{
     http::music::gateway::{Content, PeerRow, Peering, Reading, Source},
+    id::Id,
+    music::library::Shelf,
     page::{
         entry::{Rdata, RecordSet, RecordSets},
         name::{Name, Owner},
