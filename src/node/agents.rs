@@ -28,7 +28,7 @@ use crate::{
     limits::{CARDS_LOOKED_EVERY, MAIL_HOSTS_OF_PAGE},
     mutex::lock,
     page::{name::Owner, rdata::AgentEntry},
-    store::{Record, StoreError, mail::MailLog},
+    store::{Record, StoreError, content::Pin, mail::MailLog},
 };
 
 mod seal;
@@ -183,7 +183,8 @@ impl AgentHost<'_> {
         for change in changes {
             if let Change::Forget(content) = change
                 && let Ok(store) = self.node.library().store()
-                && store.get(content).is_some()
+                // Another agent chooses the hash, and may name a song.
+                && store.get(content).is_some_and(|held| held.pin == Pin::Task)
                 && let Err(error) = store.forget(content)
             {
                 tracing::warn!(%error, "the file of a task could not be removed");

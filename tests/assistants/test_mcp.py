@@ -87,7 +87,8 @@ class Tools(lab.Test):
                 task = await it.result(await it.call("start_task", capability="shout", input=f"hello {mode}"))
                 self.assertEqual(task["untrusted"]["result"], f"HELLO {mode.upper()}")
                 self.assertEqual(task["agents"], ["helper.ourclub"])
-        self.assertEqual([task["state"] for task in ben.json("agent", "tasks")], ["completed"] * 2)
+        at_bens = [task["state"] for task in ben.json("agent", "tasks") if task["capability"] == "shout"]
+        self.assertEqual(at_bens, ["completed"] * 2)
 
     @story
     async def test_names_and_pages(self):
