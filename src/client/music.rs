@@ -4,9 +4,11 @@
 
 mod add;
 pub(crate) mod catalog;
+mod file_name;
 mod files;
 mod import;
 mod listing;
+mod lookup;
 mod requests;
 mod tags;
 mod unlist;

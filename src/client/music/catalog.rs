@@ -2,18 +2,17 @@
 
 use std::time::Duration;
 
-use super::requests::content;
+use super::{
+    file_name::file_name,
+    lookup::{self, Match},
+    requests::content,
+};
 use crate::{
-    client::{
-        Client, ClientError, Result,
-        parse::{self, PREFIX_DIGITS_MIN},
-        proposal::reported_id,
-    },
+    client::{Client, ClientError, Result, proposal::reported_id},
     control::{
         content::{AlbumRow, Albums, ContentAnswer, ContentRequest, TrackRow},
         plain_text::clean,
     },
-    http::subsonic::suffix,
     id::Id,
 };
 
@@ -163,10 +162,13 @@ impl Client {
 
     /// Finds an album or track by its title, or by the first six or more digits of its id or hash.
     ///
+    /// Case, accents and punctuation are ignored unless they tell titles apart. Words of the artist or album may be added
+    /// to the title, in any order.
+    ///
     /// # Errors
     /// If nothing matches, or more than one album or track.
     pub fn find_music(&mut self, name: &str) -> Result<Selection> {
-        let Match { album, is_album } = find(self, name)?;
+        let Match { album, is_album } = lookup::find(&albums(self, None)?, name)?;
         Ok(Selection { tracks: Track::all_of(&album)?, is_album, album })
     }
 }
@@ -188,100 +190,5 @@ fn albums(client: &mut Client, page: Option<&str>) -> Result<Albums> {
     match content(client, ContentRequest::Albums { page: page.map(str::to_owned) })? {
         ContentAnswer::Albums(albums) => Ok(albums),
         _ => Err(ClientError::UnexpectedResponse),
-    }
-}
-
-/// An album that matches a name, or an album reduced to the matching track.
-struct Match {
-    album: AlbumRow,
-    /// Whether the album itself was named.
-    is_album: bool,
-}
-
-impl Match {
-    fn track(album: &AlbumRow, track: TrackRow) -> Match {
-        Match { album: AlbumRow { tracks: vec![track], ..album.clone() }, is_album: false }
-    }
-}
-
-/// Finds an album by its title or id, a track by its title or hash, or a file that no page lists by its hash.
-fn find(client: &mut Client, name: &str) -> Result<Match> {
-    let Albums { albums, unlisted, .. } = albums(client, None)?;
-    let is_named = |title: &str| title.to_lowercase() == name.to_lowercase();
-    let digits = parse::prefix(name).unwrap_or_else(|_| name.to_ascii_lowercase());
-    let is_hash =
-        digits.len() >= PREFIX_DIGITS_MIN && digits.bytes().all(|byte| byte.is_ascii_hexdigit());
-    let mut found: Vec<Match> = Vec::new();
-    for album in albums {
-        if is_named(&album.title) || is_hash && album.id.starts_with(&digits) {
-            found.push(Match { album, is_album: true });
-            continue;
-        }
-        let is_meant = |track: &&TrackRow| {
-            is_named(&track.title) || is_hash && track.content.starts_with(&digits)
-        };
-        found.extend(
-            album.tracks.iter().filter(is_meant).map(|track| Match::track(&album, track.clone())),
-        );
-    }
-    let unlisted = unlisted.into_iter().filter(|file| is_hash && file.content.starts_with(&digits));
-    found.extend(unlisted.map(|file| Match::track(&AlbumRow::default(), file.into())));
-    match found.len() {
-        1 => Ok(found.remove(0)),
-        0 => Err(ClientError::not_found(format!(
-            "no track or album on this machine is called `{name}`. `djdns track list` shows all"
-        ))),
-        _ => {
-            let way = |meant: &Match| match meant.album.tracks.first() {
-                Some(track) if !meant.is_album => {
-                    format!("\n- {} {}, {}", &track.content[..12], track.title, track.artist)
-                }
-                _ => format!("\n- {} {}", &meant.album.id[..12], heading(&meant.album)),
-            };
-            Err(ClientError::refused(format!(
-                "`{name}` matches several albums or tracks. Give the first digits of an id:{}",
-                found.iter().take(10).map(way).collect::<String>()
-            )))
-        }
-    }
-}
-
-/// `03 Title.flac`. Titles come from strangers: no part of them is a path.
-fn file_name(album: &AlbumRow, n: usize, track: &TrackRow) -> String {
-    let is_safe = |c: char| !c.is_control() && !"/\\:*?\"<>|".contains(c);
-    let title: String =
-        clean(&track.title).chars().map(|c| if is_safe(c) { c } else { '_' }).collect();
-    let title: String = title.trim_start_matches('.').chars().take(80).collect();
-    let number = if album.tracks.len() > 1 { format!("{:02} ", n + 1) } else { String::new() };
-    let title = if title.trim().is_empty() { track.content[..12].to_owned() } else { title };
-    format!("{number}{}.{}", title.trim(), suffix(&track.media_type))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn titles_are_no_paths() {
-        let track = |title: &str| TrackRow {
-            title: title.to_owned(),
-            artist: String::new(),
-            duration: 0,
-            size: 1,
-            media_type: "audio/flac".to_owned(),
-            content: "ab".repeat(32),
-            state: "here".to_owned(),
-        };
-        let album = |tracks| AlbumRow { tracks, ..AlbumRow::default() };
-        let check = |title: &str, expect: &str| {
-            assert_eq!(file_name(&album(Vec::new()), 0, &track(title)), expect);
-        };
-        check("So What", "So What.flac");
-        check("../../etc/passwd", "_.._etc_passwd.flac");
-        check("..", "abababababab.flac");
-        check("a\u{202e}b\nc", "a\u{fffd}b_c.flac");
-        check(&"x".repeat(300), &format!("{}.flac", "x".repeat(80)));
-        let two = album(vec![track("a"), track("b")]);
-        assert_eq!(file_name(&two, 1, &two.tracks[1]), "02 b.flac");
     }
 }
