@@ -11,6 +11,7 @@ pub(crate) mod attested;
 pub mod client;
 pub(crate) mod connections;
 pub mod content;
+pub(crate) mod day;
 pub mod effect;
 pub(crate) mod excerpt;
 pub(crate) mod gateway;

@@ -288,6 +288,12 @@ impl Network {
         }
     }
 
+    /// The bytes that all sockets have received and sent.
+    pub(crate) fn traffic(&self) -> (u64, u64) {
+        let each = self.0.sockets.iter().map(|socket| socket.shared.traffic());
+        each.fold((0, 0), |sum, one| (sum.0 + one.0, sum.1 + one.1))
+    }
+
     /// All peers, ordered by key.
     pub fn peers(&self) -> Vec<PeerLook> {
         let ticks = (self.0.ticks)();

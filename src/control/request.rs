@@ -177,6 +177,8 @@ pub enum Request {
     Machines(super::machines::MachinesOf),
     /// The sites and services of the stored pages.
     WebNames,
+    /// The counts of each hour of the last day.
+    Day,
 }
 
 /// The answer to a request.
@@ -297,6 +299,7 @@ pub enum Answer {
     Review(super::review::ReviewAnswer),
     Machines(super::machines::Machines),
     WebNames(Vec<super::gateway::WebLink>),
+    Day(Vec<super::day::HourReport>),
 }
 
 /// The settings to change (see [`Request::Follow`]). `None` keeps a setting.

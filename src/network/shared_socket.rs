@@ -5,7 +5,10 @@ use std::{
     io::{self, IoSliceMut},
     net::{SocketAddr, SocketAddrV4, UdpSocket},
     pin::Pin,
-    sync::{Arc, Mutex},
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicU64, Ordering},
+    },
     task::{Context, Poll, ready},
     time::Duration,
 };
@@ -27,13 +30,27 @@ pub(super) struct SharedSocket {
     plain: UdpSocket,
     /// The addresses from which a response is awaited.
     awaited: Mutex<HashMap<SocketAddr, oneshot::Sender<Vec<u8>>>>,
+    /// Bytes of the datagrams for and from quinn.
+    received: AtomicU64,
+    sent: AtomicU64,
 }
 
 impl SharedSocket {
     pub fn new(socket: UdpSocket) -> io::Result<SharedSocket> {
         let plain = socket.try_clone()?;
         let quic = TokioRuntime.wrap_udp_socket(socket)?;
-        Ok(SharedSocket { quic, plain, awaited: Mutex::default() })
+        Ok(SharedSocket {
+            quic,
+            plain,
+            awaited: Mutex::default(),
+            received: 0.into(),
+            sent: 0.into(),
+        })
+    }
+
+    /// The bytes that quinn has received and sent.
+    pub fn traffic(&self) -> (u64, u64) {
+        (self.received.load(Ordering::Relaxed), self.sent.load(Ordering::Relaxed))
     }
 
     /// Sends a KRPC query, and returns the next bencoded datagram from that address.
@@ -65,7 +82,9 @@ impl AsyncUdpSocket for SharedSocket {
     }
 
     fn try_send(&self, transmit: &Transmit) -> io::Result<()> {
-        self.quic.try_send(transmit)
+        self.quic.try_send(transmit)?;
+        self.sent.fetch_add(transmit.contents.len() as u64, Ordering::Relaxed);
+        Ok(())
     }
 
     fn poll_recv(
@@ -83,6 +102,7 @@ impl AsyncUdpSocket for SharedSocket {
                 let _ = sender.send(datagram.to_vec());
                 meta.len = 0;
             }
+            self.received.fetch_add(meta.len as u64, Ordering::Relaxed);
         }
         Poll::Ready(Ok(count))
     }

@@ -132,6 +132,11 @@ impl Peers {
         }
     }
 
+    /// The bytes that were received from and sent to peers since the start, including connections that have ended.
+    pub(crate) fn traffic(&self) -> (u64, u64) {
+        self.shared.network().map(Network::traffic).unwrap_or_default()
+    }
+
     /// The part of `djdns status` about peers.
     pub fn summary(&self) -> Neighbourhood {
         let facts = self.shared.facts();

@@ -82,6 +82,7 @@ impl Session for NodeSession {
                 Answer::Status(api.status())
             }
             Request::Stats => Answer::Stats(Box::new(stats::stats(&node, running(api)?))),
+            Request::Day => Answer::Day(crate::daemon::hours::day(running(api)?, node.now())),
             Request::Peers => Answer::Peers(Box::new(peers(api)?.peers()?)),
             Request::Gateway { name } => {
                 Answer::Gateway(super::gateway::report(api, name.as_ref())?)

@@ -4,8 +4,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::status::in_order;
 use crate::{
-    control::running::{Bucket, ContentStats, Forwarded, PageStats, Queries, Stats, Times},
-    daemon::handle::DaemonHandle,
+    control::running::{
+        Bucket, ContentStats, Forwarded, HourStats, PageStats, Queries, Stats, Times,
+    },
+    daemon::{handle::DaemonHandle, hours},
     dns::counters::{self, BOUNDS, Counted},
     governance::Governance,
     music::library::is_audio,
@@ -17,7 +19,12 @@ use crate::{
 /// Collects all counters.
 pub fn stats(node: &Node, running: &DaemonHandle) -> Stats {
     let counted = running.witness.counted();
-    let (hours, day_sources) = running.hours.day(node.now(), &counted);
+    let day = hours::day(running, node.now());
+    let hours =
+        day.iter().map(|hour| HourStats { start: hour.start, queries: hour.queries() }).collect();
+    let of_day = |word: &str| day.iter().map(|hour| hour.responses(&[word])).sum::<u64>();
+    let day_sources =
+        counted.sources.iter().map(|(word, _)| ((*word).to_owned(), of_day(word))).collect();
     let (now, started) = (node.now(), node.started());
     Stats {
         version: env!("CARGO_PKG_VERSION").to_owned(),
