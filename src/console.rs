@@ -8,6 +8,7 @@
 
 mod applicants;
 pub(crate) mod assets;
+mod charts;
 mod form;
 mod founding;
 mod frame;
@@ -27,6 +28,7 @@ mod peers;
 mod people;
 mod player;
 mod proposals;
+pub(crate) mod records;
 pub(crate) mod response;
 mod this_machine;
 mod ui;
@@ -35,7 +37,7 @@ mod why;
 
 pub use form::RefusedForm;
 pub use joining::PendingJoin;
-pub use markup::{link, short, typed_line};
+pub use markup::{bare, link, short, typed_line};
 pub use people::People;
 pub use this_machine::Machine;
 
@@ -155,6 +157,7 @@ pub(crate) enum Route {
     Page,
     Why,
     Peers,
+    Charts,
     Music,
     Inbox,
 }
@@ -171,6 +174,7 @@ impl Route {
             "page" => Route::Page,
             "why" => Route::Why,
             "peers" => Route::Peers,
+            "charts" => Route::Charts,
             "music" => Route::Music,
             "inbox" => Route::Inbox,
             _ => return None,
@@ -204,6 +208,7 @@ impl Console<'_> {
             Route::Page => page::view(self, query),
             Route::Why => why::view(self, query),
             Route::Peers => peers::view(self),
+            Route::Charts => Ok(charts::view(self)),
             Route::Music => music::view(self, query),
             Route::Inbox => inbox::view(self, query),
         };

@@ -11,5 +11,6 @@ mod machine;
 mod outcome;
 mod site;
 mod submission;
+mod uploads;
 
 pub(crate) use site::ConsoleSite;

@@ -89,6 +89,11 @@ pub struct Asked<'r> {
 /// A web site, which may take its time for an answer.
 pub(crate) trait Site: Send + Sync + 'static {
     fn answer(&self, request: &Request<Bytes>, here: IpAddr) -> Response<Full<Bytes>>;
+
+    /// The largest body that a request with this head may have.
+    fn body_bytes_max(&self, _head: &Request<()>) -> usize {
+        HTTP_BODY_BYTES_MAX
+    }
 }
 
 /// The site of a [`StatusProvider`].
@@ -304,11 +309,13 @@ async fn ask(
     client: IpAddr,
 ) -> Response<Full<Bytes>> {
     let (parts, body) = request.into_parts();
-    let Ok(body) = Limited::new(body, HTTP_BODY_BYTES_MAX).collect().await else {
-        let words = format!("The body has more than {HTTP_BODY_BYTES_MAX} bytes.\n");
+    let head = Request::from_parts(parts, ());
+    let bytes_max = site.body_bytes_max(&head);
+    let Ok(body) = Limited::new(body, bytes_max).collect().await else {
+        let words = format!("The body has more than {bytes_max} bytes.\n");
         return plain(StatusCode::PAYLOAD_TOO_LARGE, words);
     };
-    let request = Request::from_parts(parts, body.to_bytes());
+    let request = head.map(|()| body.to_bytes());
     if let Some(dyndns) = dyndns.filter(|_| Dyndns::is_for(&request)) {
         return dyndns.answer(&request, client).await;
     }

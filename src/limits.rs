@@ -25,6 +25,7 @@ mod sealing;
 mod services;
 mod sites;
 mod updates;
+mod uploads;
 
 pub use agents::*;
 pub use backup::*;
@@ -47,6 +48,7 @@ pub(crate) use sealing::*;
 pub(crate) use services::*;
 pub(crate) use sites::*;
 pub(crate) use updates::*;
+pub(crate) use uploads::*;
 
 const KIB: usize = 1024;
 const MIB: usize = 1024 * KIB;
@@ -599,8 +601,8 @@ pub const HTTP_CONNECTION_TIME: Duration = Duration::from_secs(15);
 pub const HTTP_HEADERS_MAX: usize = 256;
 /// Bytes of the head of a request (choice: 32 KiB of cookies, which browsers send to every port of a host, and the rest).
 pub const HTTP_REQUEST_BYTES_MAX: usize = 48 * KIB;
-/// How long a form of the console may take (choice: `join` looks for a node for 20 s, and fetches a page).
-pub const CONSOLE_REQUEST_TIME: Duration = Duration::from_secs(180);
+/// How long a form of the console may take (choice: a slow disk stores the largest upload).
+pub const CONSOLE_REQUEST_TIME: Duration = Duration::from_secs(900);
 /// How long after the last look `djdns open` ends (choice: a long break).
 pub const CONSOLE_IDLE: Duration = Duration::from_secs(1800);
 /// Bytes of the body of a request to the console (choice: a form with a long text).

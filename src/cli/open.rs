@@ -72,6 +72,7 @@ impl Open {
         while site.idle_for() < CONSOLE_IDLE {
             system::pause(CONSOLE_IDLE.saturating_sub(site.idle_for()));
         }
+        site.discard_uploads();
         context.note("the console was closed because no browser used it");
         Ok(())
     }

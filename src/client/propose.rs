@@ -3,6 +3,7 @@
 pub(crate) mod apply;
 pub(super) mod change;
 pub(super) mod diff;
+pub(crate) mod edit;
 pub(crate) mod entry;
 mod from_petition;
 mod open_already;

@@ -18,6 +18,7 @@ const SCRIPTS: &str = concat!(
     include_str!("assets/console.js"),
     include_str!("assets/music.js"),
     include_str!("assets/names.js"),
+    include_str!("assets/upload.js"),
 );
 
 /// The file with this name.

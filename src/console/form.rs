@@ -10,7 +10,7 @@ use std::sync::{
 
 use maud::{Markup, html};
 
-use super::{Console, Fields};
+use super::{Console, Fields, OwnKey, ui};
 
 /// A form that was submitted and refused.
 #[derive(Debug)]
@@ -88,5 +88,63 @@ impl Form {
         let form = self.refused.as_ref().filter(|form| form.field == Some(field))?;
         form.is_shown.store(true, Ordering::Relaxed);
         Some(&form.message)
+    }
+
+    /// A text field with its label, its value and its error.
+    pub fn input(&self, input: Input<'_>) -> Markup {
+        let error = self.error(input.name);
+        let control = html! {
+            input name=(input.name) value=(self.value(input.name, input.value)) autocomplete="off"
+                autocapitalize="none" spellcheck="false" aria-invalid=[error.map(|_| "true")];
+        };
+        ui::field(input.label, control, input.hint, error.unwrap_or_default())
+    }
+
+    /// The fields that choose the signing key, and that take its passphrase.
+    pub fn signature(&self, keys: &[OwnKey]) -> Markup {
+        let locked: Vec<&str> =
+            keys.iter().filter(|key| key.locked).map(|key| &*key.name).collect();
+        html! {
+            @match keys {
+                [] => {}
+                [key] => { input type="hidden" name="as" value=(key.name); }
+                keys => (ui::field("Sign as", html! {
+                    select name="as" {
+                        @for key in keys { option value=(key.name) selected[self.value("as", "") == key.name] { (key.name) } }
+                    }
+                }, "", "")),
+            }
+            @if !locked.is_empty() {
+                @let error = self.error("passphrase");
+                (ui::field(&format!("Passphrase of {}", locked.join(" or ")), html! {
+                    input type="password" name="passphrase" autocomplete="off" required[keys.len() == 1]
+                        aria-invalid=[error.map(|_| "true")];
+                }, "", error.unwrap_or_default()))
+            }
+        }
+    }
+}
+
+/// A text field, for [`Form::input`].
+#[derive(Clone, Copy, Debug)]
+pub struct Input<'a> {
+    name: &'a str,
+    label: &'a str,
+    value: &'a str,
+    hint: &'a str,
+}
+
+impl<'a> Input<'a> {
+    pub fn new(name: &'a str, label: &'a str) -> Input<'a> {
+        Input { name, label, value: "", hint: "" }
+    }
+
+    /// Sets the value that the field has at first.
+    pub fn value(self, value: &'a str) -> Input<'a> {
+        Input { value, ..self }
+    }
+
+    pub fn hint(self, hint: &'a str) -> Input<'a> {
+        Input { hint, ..self }
     }
 }

@@ -27,6 +27,7 @@ fn section(route: Route) -> Route {
     match route {
         Route::Page => Route::Pages,
         Route::Found | Route::Join | Route::Joining | Route::Demonstration => Route::Home,
+        Route::Charts => Route::Peers,
         other => other,
     }
 }

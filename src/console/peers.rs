@@ -24,7 +24,8 @@ use crate::{
 const ROWS_SHOWN: usize = 100;
 
 pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
-    let header = html! { (page_header("Network", html! {}, html! {})) };
+    let header =
+        html! { (page_header("Network", html! {}, html! {})) (super::charts::tabs(false)) };
     let peers = match console.source.ask(Request::Peers) {
         Ok(Answer::Peers(peers)) => peers,
         Ok(_) => return Err(super::other_answer()),

@@ -2,7 +2,10 @@
 
 mod names;
 mod people;
+mod record_fields;
+mod records;
 mod start;
+mod uploads;
 mod votes;
 
 use super::{
@@ -12,7 +15,7 @@ use super::{
 use crate::console::OwnKey;
 
 const PARTS: &[fn(&mut Submission<'_>) -> Parsed] =
-    &[names::parse, people::parse, start::parse, votes::parse];
+    &[names::parse, records::parse, uploads::parse, people::parse, start::parse, votes::parse];
 
 /// Checks a form, writes its equivalent command, and returns its action. It changes nothing yet.
 ///

@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, Mutex};
 
+use super::uploads::Upload;
 use crate::{
     client::{ClientError, Passphrase, Result, Ui},
     mutex::lock,
@@ -13,6 +14,8 @@ use crate::{
 pub struct FormUi {
     pub passphrase: Option<Passphrase>,
     pub notes: Arc<Mutex<Vec<String>>>,
+    /// The upload whose browser shows the progress.
+    pub upload: Option<Arc<Upload>>,
 }
 
 impl Ui for FormUi {
@@ -22,6 +25,12 @@ impl Ui for FormUi {
 
     fn note(&self, message: &str) {
         lock(&self.notes).push(message.to_owned());
+    }
+
+    fn progress(&self, task: &str, done: u64, total: u64) {
+        if let Some(upload) = &self.upload {
+            upload.report_progress(task, done, total);
+        }
     }
 }
 
@@ -37,12 +46,16 @@ mod tests {
     #[test]
     fn a_form_has_a_passphrase_and_confirms_nothing() {
         let notes: Arc<Mutex<Vec<String>>> = Arc::default();
-        let ui = FormUi { passphrase: Some("secret".to_owned().into()), notes: notes.clone() };
+        let ui = FormUi {
+            passphrase: Some("secret".to_owned().into()),
+            notes: notes.clone(),
+            upload: None,
+        };
         assert_eq!(ui.passphrase("ann").unwrap().as_str(), "secret");
         assert!(!ui.can_confirm() && !ui.confirm("Replace the page?").unwrap());
         ui.note("a warning");
         assert_eq!(*lock(&notes), ["a warning"]);
-        let error = FormUi { passphrase: None, notes }.passphrase("ann").unwrap_err();
+        let error = FormUi { passphrase: None, notes, upload: None }.passphrase("ann").unwrap_err();
         assert!(error.to_string().contains("`ann` has a passphrase"), "{error}");
     }
 }

@@ -20,12 +20,14 @@ use super::{
     joins::Joins,
     machine,
     submission::{Refusal, Submission},
+    uploads::Uploads,
 };
 use crate::{
     client::{Client, ClientError, ErrorKind, Options, signing::Acquaintances},
     console::{ActionReport, Console, Fields, OwnKey, Page, People, RefusedForm, Source, response},
     control::request::{Answer, Failure, Request},
     http::{Site, host_of, plain, refusal},
+    limits::{HTTP_BODY_BYTES_MAX, UPLOAD_REQUEST_BYTES_MAX},
     mutex::lock,
     system,
 };
@@ -41,6 +43,7 @@ pub struct ConsoleSite {
     report: Mutex<Option<ActionReport>>,
     /// The time of the browser's last request, in ticks.
     used: Mutex<u64>,
+    uploads: Uploads,
 }
 
 impl Source for Client {
@@ -72,12 +75,18 @@ impl ConsoleSite {
             reader: Mutex::new(Client::new(options.clone())),
             report: Mutex::default(),
             used: Mutex::new(system::ticks()),
+            uploads: Uploads::new(&std::env::temp_dir()),
         }
     }
 
     /// The path that lets a browser in, without the first slash.
     pub fn entrance(&self) -> String {
         lock(&self.gate).entrance()
+    }
+
+    /// Deletes the uploads that no action has taken.
+    pub fn discard_uploads(&self) {
+        self.uploads.discard_idle(u64::MAX);
     }
 
     /// The time since the browser's last request.
@@ -136,9 +145,13 @@ impl ConsoleSite {
         let client = Client::new(self.options.clone());
         let keys = keys(&client);
         let mut form = Submission::new(fields, system::now());
-        let notes: Arc<Mutex<Vec<String>>> = Arc::default();
-        let mut client =
-            client.with_ui(FormUi { passphrase: form.passphrase(), notes: notes.clone() });
+        form.upload = self.uploads.get(fields.get("upload"));
+        let notes = form.notes.clone();
+        let mut client = client.with_ui(FormUi {
+            passphrase: form.passphrase(),
+            notes: notes.clone(),
+            upload: form.upload.clone(),
+        });
         let mut command = String::new();
         let outcome = actions::parse(&mut form, &keys).and_then(|action| {
             let outcome = action(&mut client, &mut form);
@@ -148,6 +161,7 @@ impl ConsoleSite {
         if let Some(invitation) = form.accepted_invitation.take() {
             self.joins.resume(Some(invitation));
         }
+        self.uploads.discard(fields.get("upload"));
         let (result, refused) = match outcome {
             Ok(result) => (result, None),
             Err(Refusal { field, message }) => {
@@ -168,6 +182,15 @@ fn referring_view(request: &HttpRequest<Bytes>, folder: &str) -> Option<String> 
 }
 
 impl Site for ConsoleSite {
+    fn body_bytes_max(&self, head: &HttpRequest<()>) -> usize {
+        // Only a POST, which never uses up the gate's token.
+        let passage = (head.method() == Method::POST).then(|| lock(&self.gate).pass(head));
+        match passage {
+            Some(Passage::Inside(path)) if Uploads::is_for(&path) => UPLOAD_REQUEST_BYTES_MAX,
+            _ => HTTP_BODY_BYTES_MAX,
+        }
+    }
+
     fn answer(&self, request: &HttpRequest<Bytes>, here: IpAddr) -> Response<Full<Bytes>> {
         if let Some(refused) = refusal(request, here) {
             return refused;
@@ -175,6 +198,7 @@ impl Site for ConsoleSite {
         let passage = lock(&self.gate).pass(request);
         if passage != Passage::Refused {
             *lock(&self.used) = system::ticks();
+            self.uploads.discard_idle(system::ticks());
         }
         match passage {
             Passage::Refused => {
@@ -188,6 +212,9 @@ impl Site for ConsoleSite {
                     response.headers_mut().insert(header::SET_COOKIE, cookie);
                 }
                 response
+            }
+            Passage::Inside(path) if Uploads::is_for(&path) => {
+                self.uploads.answer(&path, request, system::ticks())
             }
             Passage::Inside(path) => match *request.method() {
                 Method::POST if path == "do" => self.act(request),

@@ -1,10 +1,19 @@
 //! A submitted form: its fields, its equivalent command, and why it may be refused.
 
-use std::fmt::Display;
+use std::{
+    fmt::Display,
+    sync::{Arc, Mutex},
+};
 
-use super::command_line::{CommandLine, abbreviated};
+use super::{
+    command_line::{CommandLine, abbreviated},
+    uploads::Upload,
+};
 use crate::{
-    client::{Client, ClientError, Id, Name, Passphrase, ProposeOptions, SignOptions, parse},
+    client::{
+        Client, ClientError, Id, Name, Passphrase, ProposeOptions, SignOptions,
+        keys::file::KeyFileRefusal, parse,
+    },
     console::{Fields, link},
 };
 
@@ -40,11 +49,22 @@ impl Refusal {
     pub fn at(field: &'static str, message: impl Display) -> Refusal {
         Refusal { field: Some(field), message: message.to_string() }
     }
+
+    /// Shows the error at this field, unless it has a field.
+    pub fn or_at(self, field: &'static str) -> Refusal {
+        Refusal { field: self.field.or(Some(field)), ..self }
+    }
 }
 
 impl From<ClientError> for Refusal {
     fn from(error: ClientError) -> Refusal {
-        Refusal::new(error)
+        let wrong = KeyFileRefusal::WrongPassphrase.to_string();
+        match error.to_string() {
+            message if message.ends_with(&wrong) => {
+                Refusal::at("passphrase", "the passphrase is wrong")
+            }
+            message => Refusal::new(message),
+        }
     }
 }
 
@@ -72,6 +92,10 @@ pub struct Submission<'f> {
     pub back: String,
     /// A page and its invitation, if the console is to complete a request to join in the background.
     pub accepted_invitation: Option<(Id, String)>,
+    /// The folder that the field `upload` names.
+    pub upload: Option<Arc<Upload>>,
+    /// The client's remarks, which are shown with the result.
+    pub notes: Arc<Mutex<Vec<String>>>,
 }
 
 impl<'f> Submission<'f> {
@@ -84,6 +108,8 @@ impl<'f> Submission<'f> {
             reason_option: "reason",
             back,
             accepted_invitation: None,
+            upload: None,
+            notes: Arc::default(),
         }
     }
 

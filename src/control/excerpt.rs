@@ -9,7 +9,7 @@ use crate::page::name::Owner;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ExcerptOf {
     pub page: PageSelector,
-    /// Only names that contain this text.
+    /// Only names that contain this text, or whose records do.
     pub find: String,
     /// Only names after this one.
     pub after: Option<Owner>,

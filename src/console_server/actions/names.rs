@@ -1,7 +1,8 @@
-//! Actions on the names of a page.
+//! Actions on a page as a whole, and the forms of earlier versions that set or delete records.
 
 use crate::{
-    client::{Change, NewRecord, RecordType, RequestOptions},
+    client::{Change, Client, ClientError, ForgetOptions, NewRecord, RecordType, RequestOptions},
+    console::bare,
     console_server::{
         outcome,
         submission::{AtField, Parsed, Refusal, Submission, action},
@@ -51,6 +52,30 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
                 Ok(outcome::proposed(client, &page, proposal.id))
             })
         }
+        "forget" => {
+            let (page, force) = (form.page()?, form.is_checked("force"));
+            form.command
+                .arguments(&["page", "forget", &short_page])
+                .flag("untrust", true)
+                .flag("yes", force);
+            "pages".clone_into(&mut form.back);
+            action(move |client, _| forget(client, &page, force))
+        }
         _ => Ok(None),
     }
+}
+
+/// Stops trusting a page, and deletes this machine's copy.
+fn forget(client: &mut Client, page: &str, force: bool) -> Result<String, Refusal> {
+    let options = ForgetOptions { untrust: true, force };
+    let forgotten = client.forget_page(page, &options).map_err(|error| match error {
+        ClientError::OnlyCopy { .. } => Refusal::at(
+            "force",
+            "no connected machine is known to have all changes that were made here. If none has them, they are lost.",
+        ),
+        error => error.into(),
+    })?;
+    let name =
+        forgotten.name.map_or("the page".to_owned(), |name| bare(&name.to_string()).to_owned());
+    Ok(format!("You removed {name} from this machine."))
 }

@@ -9,13 +9,19 @@ use crate::{
     governance::{Governance, Ratified},
     key::PublicKey,
     node::Node,
-    page::{entry::RecordSet, name::Owner, zonefile::canonical},
+    page::{
+        entry::RecordSet,
+        name::{Name, Owner},
+        rdata::Album,
+        record::RecordType,
+        zonefile::canonical,
+    },
 };
 
 /// Participants that are listed as signers of the newest seal (choice: a line).
 const SIGNERS_SHOWN: usize = 8;
-/// Records of one name that are listed (choice: a screen).
-const RECORDS_SHOWN: usize = 50;
+/// Records of one name and type that are listed (choice: more than the console's table shows).
+const RECORDS_SHOWN: usize = 8;
 
 /// The requested part of a page.
 ///
@@ -26,7 +32,9 @@ pub fn excerpt(api: Api<'_>, page: &Governance, of: &ExcerptOf) -> Result<Excerp
     let mut excerpt = Excerpt::default();
     match &of.subject {
         Subject::Overview => {
-            (excerpt.names, excerpt.more) = names(page, of);
+            if of.names > 0 {
+                (excerpt.names, excerpt.more) = names(page, of);
+            }
             (excerpt.sealed_by, excerpt.sealed_by_count) = signers(node, page);
             excerpt.page = Some(api.page_report_with(page, of.participants));
         }
@@ -38,24 +46,69 @@ pub fn excerpt(api: Api<'_>, page: &Governance, of: &ExcerptOf) -> Result<Excerp
 
 /// The first names after a given name, and the number of remaining names.
 fn names(page: &Governance, of: &ExcerptOf) -> (Vec<NameRow>, usize) {
-    let find = of.find.to_lowercase();
-    let is_meant = |owner: &Owner| {
-        of.after.as_ref().is_none_or(|after| canonical(owner, after).is_gt())
-            && (find.is_empty() || owner.to_string().to_lowercase().contains(&find))
-    };
+    let search = Search::new(&of.find, page.page().name());
     let mut found: Vec<(Owner, Ratified)> = page
         .outline()
-        .filter(|(owner, ..)| is_meant(owner))
+        .filter(|(owner, ..)| of.after.as_ref().is_none_or(|after| canonical(owner, after).is_gt()))
+        .filter(|(owner, _, entry)| search.matches(owner, entry))
         .map(|(owner, _, entry)| (owner, entry))
         .collect();
     let more = found.len().saturating_sub(of.names);
     let by_name = |one: &(Owner, Ratified), other: &(Owner, Ratified)| canonical(&one.0, &other.0);
-    if more > 0 && of.names > 0 {
+    if more > 0 {
         found.select_nth_unstable_by(of.names - 1, by_name);
     }
     found.truncate(of.names);
     found.sort_unstable_by(by_name);
     (found.into_iter().map(|(owner, entry)| row(owner, &entry)).collect(), more)
+}
+
+/// A text that is looked for in names and in the readable data of their records.
+struct Search<'p> {
+    /// In lower case.
+    text: String,
+    page: &'p Name,
+}
+
+impl<'p> Search<'p> {
+    fn new(text: &str, page: &'p Name) -> Search<'p> {
+        Search { text: text.to_lowercase(), page }
+    }
+
+    fn matches(&self, owner: &Owner, entry: &Ratified) -> bool {
+        self.text.is_empty()
+            || self.is_in_name(owner)
+            || entry
+                .sets()
+                .iter()
+                .any(|set| set.rdata.iter().any(|data| self.is_in_data(set.rtype, &data.0)))
+    }
+
+    fn is_in_name(&self, owner: &Owner) -> bool {
+        // The page's own name would match every name, so it counts only after a dot.
+        let name = match owner.at(self.page) {
+            Ok(name) if owner.is_apex() || self.text.contains('.') => name.to_string(),
+            _ => owner.to_string(),
+        };
+        name.contains(&self.text)
+            || name.contains("xn--") && idna::domain_to_unicode(&name).0.contains(&self.text)
+    }
+
+    fn is_in_data(&self, rtype: RecordType, data: &[u8]) -> bool {
+        let text = match rtype {
+            RecordType::TXT => {
+                String::from_utf8_lossy(data.get(1..).unwrap_or_default()).into_owned()
+            }
+            RecordType::ALBUM => match Album::from_rdata(data) {
+                Some(album) => format!("{}, {}", album.title, album.artist),
+                None => return false,
+            },
+            // Hashes and keys would match by chance.
+            _ if rtype.is_private() => return false,
+            _ => data_text(rtype, data),
+        };
+        text.to_lowercase().contains(&self.text)
+    }
 }
 
 fn row(owner: Owner, entry: &Ratified) -> NameRow {
@@ -67,10 +120,10 @@ fn row(owner: Owner, entry: &Ratified) -> NameRow {
             ttl,
             data: data_text(rtype, data),
         };
-        set.rdata.iter().map(|data| row(&data.0)).collect::<Vec<_>>()
+        set.rdata.iter().take(RECORDS_SHOWN).map(|data| row(&data.0)).collect::<Vec<_>>()
     };
     let count: usize = sets.iter().map(|set| set.rdata.len()).sum();
-    let records: Vec<RecordRow> = sets.iter().flat_map(line).take(RECORDS_SHOWN).collect();
+    let records: Vec<RecordRow> = sets.iter().flat_map(line).collect();
     let more = count - records.len();
     NameRow { owner, soft: matches!(entry, Ratified::Soft(_)), records, more }
 }

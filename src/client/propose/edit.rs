@@ -1,0 +1,49 @@
+//! Submits any edit of one name: as a proposal of a participant, or else as a petition.
+
+use super::{entry::Sets, proposer::Proposer};
+use crate::{
+    client::{Client, ClientError, Proposal, ProposeOptions, Result, ask, participant, signing},
+    control::{
+        excerpt::{ExcerptOf, Subject},
+        request::{Answer, Request},
+    },
+    id::Id,
+    page::name::{Name, Owner},
+};
+
+/// What an edit became.
+pub(crate) enum Submitted {
+    Proposal(Id),
+    Petition(Id),
+}
+
+impl Client {
+    /// The name of a page, in a time that does not grow with the page.
+    pub(crate) fn page_name(&mut self, page: &str) -> Result<Name> {
+        let request = Request::Excerpt(ExcerptOf::only(page, Subject::Overview));
+        let report = ask!(self, request, Answer::Excerpt(excerpt) => excerpt.page);
+        report
+            .and_then(|report| Name::parse(&report.summary.name).ok())
+            .ok_or(ClientError::UnexpectedResponse)
+    }
+
+    /// Proposes an edit of the records at `owner`, or requests it if the key is no participant. `edit` may run several times.
+    pub(crate) fn propose_or_request(
+        &mut self,
+        page: &str,
+        owner: &Owner,
+        options: &ProposeOptions,
+        edit: &dyn Fn(&mut Sets) -> Result<()>,
+    ) -> Result<Submitted> {
+        let key = participant::signer(self, page, options.key.as_deref())?;
+        if !signing::drafted(self, page, &key.public(), Vec::new(), 0)?.takes_part {
+            let message = options.reason.as_deref().unwrap_or_default();
+            return Ok(Submitted::Petition(
+                self.request_edit(page, owner.clone(), key, message, edit)?.id,
+            ));
+        }
+        let proposer = Proposer::of(self, page, key, options.approval())?;
+        let proposal = Proposal::of(proposer.change_entry(self, owner.clone(), edit)?)?;
+        Ok(Submitted::Proposal(proposal.id))
+    }
+}

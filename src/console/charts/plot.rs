@@ -1,0 +1,305 @@
+//! Draws values by hour, with axes, a legend, the values of each hour on hover or focus, and a table.
+//!
+//! Coordinates are percentages, so a chart fills any width while its text keeps its size. It needs no script.
+
+use maud::{Markup, html};
+
+use crate::{
+    console::{markup::number, ui},
+    time::date,
+};
+
+/// Hours between two labels of the time axis.
+const LABEL_EVERY: usize = 6;
+/// The share of an hour's width that its bar fills.
+const BAR_WIDTH: f64 = 0.7;
+
+/// What values measure. Times are drawn as lines on a logarithmic axis, and other values as stacked bars.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Unit {
+    Queries,
+    Percent,
+    Bytes,
+    Microseconds,
+}
+
+impl Unit {
+    /// A value with its unit, in at most three significant digits. Counts are exact.
+    pub fn format(self, value: f64) -> String {
+        match self {
+            Unit::Queries => number(value as u64),
+            Unit::Percent => format!("{value:.0}\u{a0}%"),
+            Unit::Bytes => scaled(
+                value,
+                1024.0,
+                &["\u{a0}B", "\u{a0}KiB", "\u{a0}MiB", "\u{a0}GiB", "\u{a0}TiB"],
+            ),
+            Unit::Microseconds => scaled(value, 1000.0, &["\u{a0}µs", "\u{a0}ms", "\u{a0}s"]),
+        }
+    }
+
+    fn tick(self, value: f64) -> String {
+        if self == Unit::Queries {
+            scaled(value, 1000.0, &["", "k", "M", "G"])
+        } else {
+            self.format(value)
+        }
+    }
+}
+
+fn scaled(mut value: f64, base: f64, units: &[&str]) -> String {
+    let mut unit = 0;
+    while value >= base && unit + 1 < units.len() {
+        (value, unit) = (value / base, unit + 1);
+    }
+    let digits = if value < 100.0 { format!("{value:.1}") } else { format!("{value:.0}") };
+    format!("{}{}", digits.strip_suffix(".0").unwrap_or(&digits), units[unit])
+}
+
+/// A value for each hour. `None` where nothing was measured.
+pub struct Series {
+    pub label: &'static str,
+    /// The number of its colour, `--series-N`.
+    pub colour: u8,
+    pub values: Vec<Option<f64>>,
+}
+
+pub struct Chart<'c> {
+    /// What the vertical axis shows.
+    pub caption: &'static str,
+    pub unit: Unit,
+    /// The start of each hour, oldest first.
+    pub hours: &'c [u64],
+    pub series: Vec<Series>,
+}
+
+/// The values of the grid lines, from the bottom.
+struct Axis {
+    ticks: Vec<f64>,
+    is_logarithmic: bool,
+}
+
+impl Axis {
+    /// At most four round steps from 0 to at least `most`.
+    fn linear(most: f64, unit: Unit) -> Axis {
+        let most = if unit == Unit::Percent { 100.0 } else { most.max(4.0) };
+        let base =
+            if unit == Unit::Bytes { 1024f64.powf((most / 4.0).log(1024.0).floor()) } else { 1.0 };
+        let step = match unit {
+            Unit::Percent => 25.0,
+            Unit::Bytes => base * (most / 4.0 / base).log2().ceil().exp2(),
+            _ => {
+                let power = 10f64.powf((most / 4.0).log10().floor());
+                [1.0, 2.0, 5.0]
+                    .map(|digit| digit * power)
+                    .into_iter()
+                    .find(|step| 4.0 * step >= most)
+                    .unwrap_or(10.0 * power)
+            }
+        };
+        let ticks = (0..=(most / step).ceil() as u32).map(|n| f64::from(n) * step);
+        Axis { ticks: ticks.collect(), is_logarithmic: false }
+    }
+
+    /// The powers of ten around these values.
+    fn logarithmic(least: f64, most: f64) -> Axis {
+        let low = least.min(most).max(1.0).log10().floor() as i32;
+        let high = (most.max(1.0).log10().ceil() as i32).max(low + 2);
+        Axis { ticks: (low..=high).map(|power| 10f64.powi(power)).collect(), is_logarithmic: true }
+    }
+
+    /// The distance of a value from the top, in percent.
+    fn y(&self, value: f64) -> f64 {
+        let scale = |value: f64| if self.is_logarithmic { value.max(1.0).log10() } else { value };
+        let (low, high) = (scale(self.ticks[0]), scale(self.ticks[self.ticks.len() - 1]));
+        100.0 * (high - scale(value)) / (high - low)
+    }
+}
+
+fn percent(value: f64) -> String {
+    format!("{value:.2}%")
+}
+
+/// A time of day in UTC. `names.js` writes the local time in its place.
+fn clock(seconds: u64) -> String {
+    date(seconds)[11..16].to_owned()
+}
+
+fn period(start: u64) -> Markup {
+    html! { span data-hour=(start) { (clock(start)) } "–" span data-hour=(start + 3600) { (clock(start + 3600)) } }
+}
+
+impl Chart<'_> {
+    fn values(&self, hour: usize) -> impl Iterator<Item = (&Series, f64)> {
+        self.series.iter().filter_map(move |series| Some((series, series.values[hour]?)))
+    }
+
+    fn axis(&self) -> Axis {
+        let hours = 0..self.hours.len();
+        if self.unit == Unit::Microseconds {
+            let all = hours.flat_map(|hour| self.values(hour)).map(|(_, value)| value);
+            let (least, most) = all.fold((f64::MAX, 0.0_f64), |(least, most), value| {
+                (least.min(value), most.max(value))
+            });
+            return Axis::logarithmic(least, most);
+        }
+        let sums = hours.map(|hour| self.values(hour).map(|(_, value)| value).sum::<f64>());
+        Axis::linear(sums.fold(0.0, f64::max), self.unit)
+    }
+
+    /// The position of a point in time, in percent. `hour` counts from the first hour's start.
+    fn x(&self, hour: f64) -> f64 {
+        100.0 * hour / self.hours.len() as f64
+    }
+
+    /// The chart with its legend.
+    pub fn figure(&self) -> Markup {
+        let axis = self.axis();
+        let count = self.hours.len();
+        html! {
+            figure .chart {
+                figcaption {
+                    span .axis-title { (self.caption) span data-utc { ", times in UTC" } }
+                    @if self.series.len() > 1 {
+                        @for series in &self.series { " " span .legend { (swatch(series)) (series.label) } }
+                    }
+                }
+                div .plot {
+                    svg aria-hidden="true" {
+                        @for tick in &axis.ticks {
+                            @let y = percent(axis.y(*tick));
+                            line .grid x1="0" x2="100%" y1=(y) y2=(y) {}
+                            text .y x="-8" y=(y) dy="4" { (self.unit.tick(*tick)) }
+                        }
+                        @for (n, start) in self.hours.iter().enumerate().skip(2).step_by(LABEL_EVERY) {
+                            @let x = percent(self.x(n as f64));
+                            line .grid x1=(x) x2=(x) y1="100%" y2="103%" {}
+                            text .x x=(x) y="100%" dy="20" data-hour=(start) { (clock(*start)) }
+                        }
+                        text .now x="100%" y="100%" dy="20" { "now" }
+                        @if axis.is_logarithmic { (self.lines(&axis)) } @else { (self.bars(&axis)) }
+                    }
+                    div .slots role="group" aria-label={ (self.caption) ". The arrow keys move between hours" } {
+                        @for hour in 0..count { (self.slot(hour, hour + 1 == count)) }
+                    }
+                }
+            }
+        }
+    }
+
+    fn bars(&self, axis: &Axis) -> Markup {
+        let mut bars = Vec::new();
+        for hour in 0..self.hours.len() {
+            let mut below = 0.0;
+            for (series, value) in self.values(hour).filter(|(_, value)| *value > 0.0) {
+                let (top, bottom) = (axis.y(below + value), axis.y(below));
+                below += value;
+                bars.push(html! {
+                    rect class={ "series-" (series.colour) } x=(percent(self.x(hour as f64 + (1.0 - BAR_WIDTH) / 2.0)))
+                        y=(percent(top)) width=(percent(self.x(BAR_WIDTH))) height=(percent(bottom - top)) {}
+                });
+            }
+        }
+        html! { g { @for bar in bars { (bar) } } }
+    }
+
+    fn lines(&self, axis: &Axis) -> Markup {
+        let x = |hour: usize| percent(self.x(hour as f64 + 0.5));
+        html! {
+            @for series in &self.series {
+                g class={ "series-" (series.colour) } {
+                    @for (hour, value) in series.values.iter().enumerate() {
+                        @if let Some(value) = value {
+                            @let y = percent(axis.y(*value));
+                            @if let Some(Some(next)) = series.values.get(hour + 1) {
+                                line x1=(x(hour)) y1=(y) x2=(x(hour + 1)) y2=(percent(axis.y(*next))) {}
+                            }
+                            circle cx=(x(hour)) cy=(y) r="3" {}
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    /// The area of an hour, which shows its values. Only the newest hour is a stop for the Tab key.
+    fn slot(&self, hour: usize, is_newest: bool) -> Markup {
+        html! {
+            div .slot tabindex=(if is_newest { "0" } else { "-1" }) {
+                div .tip {
+                    strong { (period(self.hours[hour])) @if is_newest { ", so far" } }
+                    @for (series, value) in self.values(hour) {
+                        " " span .tip-row { (swatch(series)) (series.label) " " b { (self.unit.format(value)) } }
+                    }
+                    @if self.values(hour).next().is_none() { " " span .tip-row { "No data" } }
+                }
+            }
+        }
+    }
+
+    /// The values as a table in a fold, newest first.
+    pub fn table(&self) -> Markup {
+        let hours = (0..self.hours.len()).rev().filter(|hour| self.values(*hour).next().is_some());
+        let table = html! {
+            div .wide tabindex="0" role="group" aria-label=(self.caption) {
+                table .values {
+                    thead { tr { th { "Hour" span data-utc { " (UTC)" } } @for series in &self.series { th .number { (series.label) } } } }
+                    tbody {
+                        @for hour in hours {
+                            tr {
+                                th scope="row" { (period(self.hours[hour])) }
+                                @for series in &self.series {
+                                    td .number { (series.values[hour].map_or("–".to_owned(), |value| self.unit.format(value))) }
+                                }
+                            }
+                        }
+                    }
+                }
+            }
+        };
+        ui::fold("Show as a table", table)
+    }
+}
+
+fn swatch(series: &Series) -> Markup {
+    html! { span class={ "swatch series-" (series.colour) } {} }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn labels(axis: &Axis, unit: Unit) -> String {
+        axis.ticks
+            .iter()
+            .map(|tick| unit.tick(*tick))
+            .collect::<Vec<_>>()
+            .join(", ")
+            .replace('\u{a0}', " ")
+    }
+
+    #[test]
+    fn an_axis_has_round_steps_with_units() {
+        let check =
+            |most, unit, expect: &str| assert_eq!(labels(&Axis::linear(most, unit), unit), expect);
+        check(0.0, Unit::Queries, "0, 1, 2, 3, 4");
+        check(21.0, Unit::Queries, "0, 10, 20, 30");
+        check(1900.0, Unit::Queries, "0, 500, 1k, 1.5k, 2k");
+        check(3.0, Unit::Percent, "0 %, 25 %, 50 %, 75 %, 100 %");
+        check(1.4e6, Unit::Bytes, "0 B, 512 KiB, 1 MiB, 1.5 MiB");
+        let times = |least, most| labels(&Axis::logarithmic(least, most), Unit::Microseconds);
+        assert_eq!(times(40.0, 23_000.0), "10 µs, 100 µs, 1 ms, 10 ms, 100 ms");
+        assert_eq!(times(f64::MAX, 0.0), "1 µs, 10 µs, 100 µs");
+    }
+
+    #[test]
+    fn bars_are_stacked_to_the_scale_of_the_axis() {
+        let series = |colour, value| Series { label: "x", colour, values: vec![None, Some(value)] };
+        let series = vec![series(1, 10.0), series(2, 30.0)];
+        let chart = Chart { caption: "x", unit: Unit::Queries, hours: &[0, 3600], series };
+        let bars = chart.bars(&chart.axis()).into_string();
+        assert!(bars.contains(r#"x="57.50%" y="75.00%" width="35.00%" height="25.00%""#), "{bars}");
+        assert!(bars.contains(r#"y="0.00%" width="35.00%" height="75.00%""#), "{bars}");
+        assert_eq!(bars.matches("<rect").count(), 2);
+    }
+}

@@ -1,0 +1,295 @@
+//! The forms that add a name, and that change or remove the records of a name.
+
+use maud::{Markup, html};
+
+use super::{OpenPage, next_steps, table};
+use crate::{
+    console::{
+        Console, Fields, View, answer,
+        form::{Form, Input},
+        markup::{Tone, bare, clean, command, link, plain},
+        other_answer,
+        proposals::hidden,
+        records::{self, Kind},
+        ui::{self, Icon, icon},
+    },
+    control::request::{Answer, Failure, Request},
+    demo,
+    page::{entry::RecordSet, name::Owner, record::RecordType, zonefile::TTL_DEFAULT},
+    time::lasted,
+};
+
+/// The times to live that a form offers, in seconds.
+const TTLS: [u32; 4] = [60, 300, TTL_DEFAULT, 86_400];
+/// Records of a name that have a form (choice: more are edited in a zone file).
+const RECORDS_SHOWN: usize = 100;
+
+/// The icon, title and explanation of a kind.
+fn choice(kind: Kind) -> (Icon, &'static str, &'static str) {
+    match kind {
+        Kind::Address => (Icon::Machine, "Address", "A machine, by its IP address"),
+        Kind::Alias => (Icon::Forward, "Alias", "The same as another name"),
+        Kind::App => (Icon::Service, "App", "A web app on this machine"),
+        Kind::Text => (Icon::Page, "Text", "A note or a verification code"),
+        Kind::Mail => (Icon::Invite, "Mail", "The server that receives mail"),
+        Kind::Server => (Icon::Network, "Server", "A game or chat server with its port"),
+        Kind::Other => (Icon::Name, "Other", "Any type of DNS record"),
+    }
+}
+
+/// The view that adds a name, or with `to` a record to an existing name.
+pub(super) fn add_view(console: &Console<'_>, page: &OpenPage, query: &Fields) -> View {
+    let kinds = Kind::ALL.into_iter().filter(|kind| *kind != Kind::App || !page.seats.is_empty());
+    let kind = kinds.clone().find(|kind| kind.word() == query.get("kind")).unwrap_or(Kind::Address);
+    let to = Owner::parse(query.get("to"), &page.name).ok().filter(|_| !query.get("to").is_empty());
+    let title = match &to {
+        Some(owner) => format!("Add to {}", records::full_name(owner, &page.name)),
+        None => "Add a name".to_owned(),
+    };
+    let lead = match page.seats.is_empty() {
+        true => "You cannot vote on this page. Its participants decide on your request.",
+        false => "The name works as soon as enough participants agree. Your own vote counts.",
+    };
+    let form = console.form("add");
+    let address = |kind: Kind| {
+        link(
+            "page",
+            &[("id", page.id()), ("show", "add"), ("kind", kind.word()), ("to", query.get("to"))],
+        )
+    };
+    let main = html! {
+        (page.subheading(&title, lead))
+        @if page.signers.is_empty() { (cannot_sign(console)) } @else {
+            nav .kinds aria-label="What the name leads to" {
+                @for one in kinds {
+                    @let (symbol, title, text) = choice(one);
+                    a href=(address(one)) aria-current=[(one == kind).then_some("page")] {
+                        (icon(symbol)) strong { (title) } " " span { (text) }
+                    }
+                }
+                @if !page.seats.is_empty() {
+                    a href=(link("page", &[("id", page.id()), ("show", "site"), ("to", query.get("to"))])) {
+                        (icon(Icon::Globe)) strong { "Site" } " " span { "A folder of web pages" }
+                    }
+                }
+            }
+            form .card .editor method="post" action="do" data-still {
+                (hidden("kind", kind.word()))
+                @match &to {
+                    Some(owner) => { (hidden("owner", &owner.to_string())) (hidden("exists", "on")) },
+                    None => (name_field(page, &form, "")),
+                }
+                @if kind == Kind::Server && !query.get("to").starts_with('_') { (service_fields(&form)) }
+                (kind_fields(page, &form, kind, &[]))
+                (options(&form, kind, None))
+                (page.form_fields(&form))
+                div .buttons {
+                    button name="act" value="add-record" { (page.verb()) " the " @if to.is_some() { "record" } @else { "name" } }
+                    a .button .quiet href=(page.link("")) { "Cancel" }
+                }
+                @if kind == Kind::App { (command(&["share", "PORT", "--at", &format!("NAME{}", page.suffix())])) }
+                @else { (command(&[&page.verb().to_lowercase(), page.title(), "add", "NAME", "TYPE", "DATA"])) }
+            }
+        }
+    };
+    View::new(title, main)
+}
+
+/// What stands in place of a form if the user has no key here.
+pub(super) fn cannot_sign(console: &Console<'_>) -> Markup {
+    html! {
+        @if console.keys.is_some() { div .card { (next_steps::new_key()) } } @else {
+            (ui::notice(Tone::Dim, "This console only shows the page", html! {
+                p { "To change the page, open the console with " code { "djdns open" } "." }
+            }))
+        }
+    }
+}
+
+/// The field for a name in the page, followed by the page's name.
+pub(super) fn name_field(page: &OpenPage, form: &Form, default: &str) -> Markup {
+    let error = form.error("owner");
+    let control = html! {
+        span .name-field {
+            input name="owner" value=(form.value("owner", default)) maxlength="253" autocomplete="off"
+                autocapitalize="none" spellcheck="false" aria-invalid=[error.map(|_| "true")];
+            span .suffix { (plain(&page.suffix())) }
+        }
+    };
+    let hint = format!("Leave it empty for {} itself.", page.title());
+    ui::field("Name", control, &hint, error.unwrap_or_default())
+}
+
+/// The fields from which the name of an SRV record is made (RFC 2782).
+fn service_fields(form: &Form) -> Markup {
+    let service = Input::new("service", "Service")
+        .hint("The word that its programs look up, such as minecraft or xmpp-client.");
+    let protocol = html! {
+        select name="protocol" {
+            @for protocol in ["tcp", "udp"] {
+                option value=(protocol) selected[form.value("protocol", "tcp") == protocol] { (protocol.to_uppercase()) }
+            }
+        }
+    };
+    html! { (form.input(service)) (ui::field("Protocol", protocol, "", "")) }
+}
+
+/// The fields of a kind, with the values of an existing record.
+fn kind_fields(page: &OpenPage, form: &Form, kind: Kind, values: &[(&str, String)]) -> Markup {
+    let input = |name: &str, label: &str, default: &str, hint: &str| {
+        let value = values.iter().find(|(field, _)| *field == name);
+        let value = value.map_or(default, |(_, value)| value.as_str());
+        form.input(Input::new(name, label).value(value).hint(hint))
+    };
+    let host =
+        format!("A name in {}, such as nas, or a full name, such as example.org.", page.title());
+    let priority = "With several servers, the lowest number is tried first.";
+    html! {
+        @match kind {
+            Kind::Address => (input("address", "IP address", "", "Such as 192.168.1.20 or 2001:db8::20.")),
+            Kind::Alias => (input("target", "Points to", "", &host)),
+            Kind::App => (input("port", "Port", "", "If the app is at localhost:8096, its port is 8096. Only the participants' machines can open the app.")),
+            Kind::Text => (input("text", "Text", "", "Anyone who can look up the name can read the text.")),
+            Kind::Mail => {
+                (input("target", "Mail server", "", &host))
+                (input("priority", "Priority", "10", priority))
+            },
+            Kind::Server => {
+                (input("target", "Runs on", "", &host))
+                div .fields {
+                    (input("port", "Port", "", ""))
+                    (input("priority", "Priority", "0", ""))
+                    (input("weight", "Weight", "0", ""))
+                }
+            },
+            Kind::Other => {
+                (input("type", "Type", "", "Such as CAA, HTTPS, NS or SSHFP."))
+                (input("data", "Data", "", "As in a zone file, such as: 0 issue \"example.org\""))
+            },
+        }
+    }
+}
+
+/// The fields that most people do not need.
+fn options(form: &Form, kind: Kind, ttl: Option<u32>) -> Markup {
+    let current = ttl.map(|ttl| ttl.to_string()).unwrap_or_default();
+    let chosen = form.value("ttl", &current);
+    let mut ttls: Vec<u32> = TTLS.into_iter().chain(ttl).collect();
+    ttls.sort_unstable();
+    ttls.dedup();
+    let select = html! {
+        select name="ttl" {
+            @if ttl.is_none() { option value="" { "Default" } }
+            @for seconds in ttls {
+                option value=(seconds) selected[chosen == seconds.to_string()] {
+                    @if TTLS.contains(&seconds) { (lasted(seconds.into())) } @else { (seconds) " seconds" }
+                }
+            }
+        }
+    };
+    let errors = [form.error("ttl"), form.error("reason")];
+    html! {
+        details .fold open[errors.iter().any(Option::is_some) || !form.value("reason", "").is_empty()] {
+            summary { "More options" }
+            div .stack {
+                (form.input(Input::new("reason", "Reason").hint("The participants see it when they vote.")))
+                @if kind != Kind::App {
+                    (ui::field("Cache time (TTL)", select, "Devices may use the old value this long after a change.", errors[0].unwrap_or_default()))
+                }
+            }
+        }
+    }
+}
+
+/// The view of one name: its records, each with its form.
+pub(super) fn name_view(
+    console: &mut Console<'_>,
+    page: &OpenPage,
+    query: &Fields,
+) -> Result<View, Failure> {
+    let owner = Owner::parse(query.get("name"), &page.name).map_err(Failure::refused)?;
+    // A draft has the whole entry, whoever its author is.
+    let author = demo::key(demo::NAMES[0]).ok_or_else(other_answer)?;
+    let draft = Request::Draft {
+        page: page.id().to_owned(),
+        author: author.public().raw(),
+        owners: vec![owner.clone()],
+        slots: 0,
+    };
+    let entries = answer!(console, draft, Answer::Draft(draft) => draft.entries);
+    let sets: Vec<RecordSet> = entries.into_iter().flat_map(|(_, sets)| sets).collect();
+    let port = table::gateway_port(console);
+    let (title, word) = (records::full_name(&owner, &page.name), owner.to_string());
+    let has = |rtype| sets.iter().any(|set| set.rtype == rtype);
+    let all = sets.iter().flat_map(|set| set.rdata.iter().map(move |data| (set, &*data.0)));
+    let described: Vec<_> = all
+        .filter_map(|(set, data)| Some((set, data, records::describe(set.rtype, data)?)))
+        .collect();
+    let can_edit = !page.signers.is_empty() && !has(RecordType::PAGE);
+    let add = link("page", &[("id", page.id()), ("show", "add"), ("to", &word)]);
+    let actions = html! {
+        @if let Some(name) = owner.at(&page.name).ok().filter(|_| has(RecordType::SITE) || has(RecordType::SERVICE)) {
+            (table::open_link(&name, port))
+        }
+        a .button .quiet .small href=(link("why", &[("name", &title)])) { (icon(Icon::Search)) "Look it up" }
+        @if can_edit && !has(RecordType::CNAME) { a .button .secondary href=(add) { (icon(Icon::Plus)) "Add a record" } }
+    };
+    let main = html! {
+        (ui::back_link(&page.link(""), page.title()))
+        (ui::page_header(&title, html! {}, actions))
+        @if sets.is_empty() { (ui::empty(Icon::Name, "This name does not exist", "It was removed, or it still waits for votes.", html! {})) }
+        @for (set, data, description) in described.iter().take(RECORDS_SHOWN) {
+            @let (kind, values) = records::fields(set.rtype, data);
+            @let old = records::data_text(set.rtype, data);
+            @let form = console.form(&format!("{} {old}", set.rtype));
+            @let is_editable = can_edit && !set.rtype.is_private();
+            form .card .editor method="post" action="do" data-still {
+                header { h2 { (description.label) } span .dim .small { (set.rtype) } }
+                (hidden("owner", &word)) (hidden("exists", "on")) (hidden("kind", kind.word()))
+                (hidden("old-type", &set.rtype.to_string())) (hidden("old", &old))
+                @if is_editable {
+                    (kind_fields(page, &form, kind, &values))
+                    (options(&form, kind, Some(set.ttl)))
+                } @else { p { (plain(&description.value)) } }
+                @if set.rtype == RecordType::PAGE {
+                    p { a href=(link("page", &[("id", &title)])) { "Open the page " (plain(bare(&title))) } }
+                }
+                // An album's songs go with the name.
+                @let is_removable = described.len() > 1 && set.rtype != RecordType::ALBUM;
+                @let is_site = set.rtype == RecordType::SITE && !page.seats.is_empty();
+                @if can_edit && (is_editable || is_removable || is_site) {
+                    @if is_editable || is_removable { (page.form_fields(&form)) }
+                    div .buttons {
+                        @if is_editable { button name="act" value="change-record" { (page.verb()) " the change" } }
+                        @if is_site {
+                            a .button href=(link("page", &[("id", page.id()), ("show", "site"), ("to", &word)])) { "Replace the files" }
+                        }
+                        @if is_removable {
+                            button .quiet name="act" value="remove-record" { (icon(Icon::Trash)) "Remove this record" }
+                        }
+                    }
+                }
+            }
+        }
+        @if described.len() > RECORDS_SHOWN {
+            p .dim { "The first " (RECORDS_SHOWN) " of " (described.len()) " records. This command shows all:" }
+            (command(&["page", "export", page.title()]))
+        }
+        @if can_edit && !sets.is_empty() { (removal(console, page, &word, &title)) }
+    };
+    Ok(View::new(clean(&title), main))
+}
+
+/// The form that removes a whole name.
+fn removal(console: &Console<'_>, page: &OpenPage, owner: &str, title: &str) -> Markup {
+    let form = console.form("remove");
+    html! {
+        form .card .editor method="post" action="do" {
+            header { h2 { "Remove the name" } }
+            p { (plain(title)) " stops working when enough participants agree. The removal can be undone in the page's history." }
+            (hidden("owner", owner)) (hidden("exists", "on")) (page.form_fields(&form))
+            div .buttons { button .danger name="act" value="remove-name" { (icon(Icon::Trash)) (page.verb()) " the removal" } }
+            (command(&[&page.verb().to_lowercase(), page.title(), "delete", owner]))
+        }
+    }
+}

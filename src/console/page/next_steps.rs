@@ -1,0 +1,100 @@
+//! What a page still needs of this user: trust, a request to join, a host, a key.
+
+use maud::{Markup, html};
+
+use crate::{
+    console::{
+        Console, OwnKey, invite,
+        markup::{bare, command, plain, short},
+        pages,
+        proposals::{hidden, signature},
+    },
+    control::report::{PageReport, PageSummary},
+    page::{icann, name::Name},
+};
+
+/// What the page still needs of this user: trust on this machine, and a node that signs for the user's seat.
+pub fn missing(page: &PageReport, console: &Console<'_>, seats: &[OwnKey]) -> Markup {
+    let summary = &page.summary;
+    let name = bare(&summary.name);
+    html! {
+        @if !summary.linked && console.keys.is_some() {
+            form .card method="post" action="do" {
+                p { "This page's names do not resolve on this machine yet, because no trusted page links to it." }
+                @if is_public(&summary.name) {
+                    p .notice {
+                        (plain(name)) " also exists in the public DNS. On this machine the page would replace all public names below it."
+                    }
+                }
+                (hidden("page", &summary.page_id)) (hidden("name", &summary.name))
+                (pages::replace_box())
+                button name="act" value="trust" { "Trust the page" }
+                (command(&["page", "join", name, &short(&summary.page_id)]))
+            }
+        }
+        @if seats.is_empty() && !summary.demonstration { (join_form(console, summary)) }
+        (host_form(page, seats))
+    }
+}
+
+/// The form that hosts the page, if one of the user's keys has no node yet.
+pub fn host_form(page: &PageReport, seats: &[OwnKey]) -> Markup {
+    let summary = &page.summary;
+    let is_unnamed =
+        |own: &&OwnKey| page.roster.iter().any(|one| one.key == own.key && one.node.is_none());
+    let unnamed: Vec<OwnKey> = seats.iter().filter(is_unnamed).cloned().collect();
+    let name = bare(&summary.name);
+    html! {
+        @if !unnamed.is_empty() && !summary.demonstration {
+            form .card method="post" action="do" {
+                p {
+                    "No machine hosts this page for you yet. Changes become final once enough participants' machines sign them."
+                }
+                (hidden("page", &summary.page_id)) (signature(&unnamed))
+                button name="act" value="host" { "Host the page" }
+                (command(&["host", name]))
+            }
+        }
+    }
+}
+
+/// Whether a page has the name of a public top-level domain.
+fn is_public(page: &str) -> bool {
+    let name = Name::parse(page).ok();
+    let top = name.filter(|name| name.parent().is_some_and(|above| above.is_root()));
+    top.is_some_and(|top| top.labels().any(icann::is_delegated))
+}
+
+/// The form that requests to join the page, as an invitation does.
+fn join_form(console: &Console<'_>, page: &PageSummary) -> Markup {
+    let keys = console.keys.unwrap_or_default();
+    let line = invite::to(page, None).unwrap_or_default();
+    html! {
+        @if !keys.is_empty() && !line.is_empty() {
+            form .card method="post" action="do" {
+                p { "You are not a participant of this page. Its participants decide who can join." }
+                (hidden("line", &line)) (signature(keys))
+                label { "Your name" input name="name" maxlength="40" placeholder="shown to the participants"; }
+                @if !page.linked { (pages::replace_box()) }
+                button name="act" value="join" { "Request to join" }
+                (command(&["join", &line]))
+            }
+        }
+    }
+}
+
+/// The form that makes a key.
+pub fn new_key() -> Markup {
+    html! {
+        form method="post" action="do" {
+            p { "A key signs your votes and proposals. Its secret stays on this machine." }
+            label {
+                "Key name (letters, digits, . _ -)"
+                input name="name" required maxlength="63" autocomplete="off" pattern="[A-Za-z0-9._\\-]+";
+            }
+            label { "Passphrase" input type="password" name="passphrase" autocomplete="new-password" placeholder="none"; }
+            button name="act" value="new-key" { "Create a key" }
+        }
+        (command(&["key", "new", "NAME"]))
+    }
+}

@@ -1,0 +1,211 @@
+//! The table of a page's names, with its search.
+
+use std::collections::BTreeSet;
+
+use maud::{Markup, html};
+
+use super::OpenPage;
+use crate::{
+    console::{
+        Console, Fields,
+        markup::{Tone, badge, clean, command, counted, link, number, plain},
+        proposals::hidden,
+        records::{self, Description},
+        ui::{self, Icon, icon},
+    },
+    control::{
+        excerpt::NameRow,
+        request::{Answer, Request},
+        states::OperationState,
+    },
+    page::{name::Name, rdata, record::RecordType},
+    web::host,
+};
+
+/// Records of one name that the table lists (choice: a name's own view has all of them).
+const RECORDS_SHOWN: usize = 6;
+/// Proposed names that are listed above the others (choice: the proposals follow in full).
+const PROPOSED_SHOWN: usize = 5;
+
+/// The names that match the query. `more` names follow them.
+pub(super) fn section(
+    console: &mut Console<'_>,
+    page: &OpenPage,
+    names: &[NameRow],
+    more: usize,
+    query: &Fields,
+) -> Markup {
+    let (find, is_first) = (query.get("find"), query.get("after").is_empty());
+    let proposed = proposed_names(console, page);
+    let is_whole = find.is_empty() && is_first && more == 0;
+    let is_new =
+        |owner: &&String| is_whole && names.iter().all(|row| row.owner.to_string() != **owner);
+    let new: Vec<&String> = proposed.iter().filter(is_new).take(PROPOSED_SHOWN).collect();
+    let port = gateway_port(console);
+    let can_edit = console.keys.is_some();
+    let proposals = format!("{}#proposals", page.link(""));
+    let takes_folders = !page.seats.is_empty();
+    html! {
+        section #names .card .names aria-label="Names"
+            data-drop-site=[takes_folders.then(|| page.link("site"))]
+            data-drop-music=[takes_folders.then(|| page.link("music"))] {
+            @if is_whole && names.is_empty() && new.is_empty() { (no_names(console, page)) } @else {
+                div .names-bar {
+                    form .find role="search" action="page" {
+                        (hidden("id", page.id()))
+                        input type="search" name="find" value=(find) aria-label="Search the names"
+                            placeholder="Name, address or text" autocomplete="off";
+                        button .secondary { (icon(Icon::Search)) "Search" }
+                    }
+                    p .dim .small role="status" {
+                        @if !is_first { (counted(names.len() + more, "more name")) }
+                        @else if find.is_empty() { (counted(names.len() + more, "name")) }
+                        @else { (counted(names.len() + more, "name")) " found" }
+                    }
+                }
+                @if names.is_empty() && new.is_empty() {
+                    (ui::empty(Icon::Search, "No names found", "The search looks at names, addresses, texts and album titles.", html! {
+                        a .button .secondary href=(page.link("")) { "Show all names" }
+                    }))
+                } @else {
+                    table {
+                        thead { tr { th { "Name" } th { "Leads to" } th { span .visually-hidden { "Actions" } } } }
+                        tbody {
+                            @for owner in new {
+                                tr .proposed {
+                                    th scope="row" { (name_cell(page, owner)) }
+                                    td { (badge(Tone::Notice, "Proposed, waits for votes")) }
+                                    td .actions { a .button .quiet .small href=(proposals) { "See the votes" } }
+                                }
+                            }
+                            @for row in names {
+                                (table_row(page, row, proposed.contains(&row.owner.to_string()), port, can_edit))
+                            }
+                        }
+                    }
+                }
+                @if more > 0 || !is_first {
+                    div .buttons {
+                        @if !is_first {
+                            a .button .quiet href=(link("page", &[("id", page.id()), ("find", find)])) { "First names" }
+                        }
+                        @if let Some(last) = names.last().filter(|_| more > 0) {
+                            @let after = last.owner.to_string();
+                            a .button .secondary href=(link("page", &[("id", page.id()), ("find", find), ("after", &after)])) {
+                                "Next names (" (number(more)) " more)"
+                            }
+                        }
+                    }
+                }
+                (command(&["page", "export", page.title()]))
+            }
+        }
+    }
+}
+
+fn no_names(console: &Console<'_>, page: &OpenPage) -> Markup {
+    let text =
+        format!("A name such as www{} can lead to a site, a machine or an app.", page.suffix());
+    let next = html! {
+        @if !page.seats.is_empty() { a .button href=(page.link("site")) { "Add a site" } }
+        @if console.keys.is_some() { a .button .secondary href=(page.link("add")) { "Add a name" } }
+    };
+    ui::empty(Icon::Name, "No names yet", &text, next)
+}
+
+/// The owners that open proposals change.
+fn proposed_names(console: &mut Console<'_>, page: &OpenPage) -> BTreeSet<String> {
+    if page.report.summary.open_operations == 0 {
+        return BTreeSet::new();
+    }
+    let request = Request::Proposals { page: page.id().to_owned(), all: false, after: 0 };
+    let Ok(Answer::Proposals { operations, .. }) = console.source.ask(request) else {
+        return BTreeSet::new();
+    };
+    let open = operations.into_iter().filter(|one| {
+        one.track == 1 && OperationState::parse(&one.state) == Some(OperationState::Open)
+    });
+    open.map(|one| one.owner).collect()
+}
+
+/// The port at which this browser opens sites as `NAME.localhost`.
+pub(super) fn gateway_port(console: &mut Console<'_>) -> Option<u16> {
+    if !["127.0.0.1", "localhost", "[::1]"].contains(&console.host) {
+        return None;
+    }
+    match console.source.ask(Request::Gateway { name: None }) {
+        Ok(Answer::Gateway(report)) => report.address.map(|address| address.port()),
+        _ => None,
+    }
+}
+
+/// The link that opens a site or an app in a new tab.
+pub(super) fn open_link(name: &Name, port: Option<u16>) -> Markup {
+    html! {
+        @if let Some(url) = port.and_then(|port| host::name_url(name, port)) {
+            a .button .quiet .small href=(url) target="_blank" rel="noopener noreferrer" {
+                (icon(Icon::Open)) "Open" span .visually-hidden { " " (clean(&host::of_name(name))) }
+            }
+        }
+    }
+}
+
+/// A full name, with the page's part dimmed. A name in another script also has its readable form.
+fn name_cell(page: &OpenPage, owner: &str) -> Markup {
+    let readable = owner.contains("xn--").then(|| idna::domain_to_unicode(owner).0);
+    html! {
+        @if owner == "@" { (plain(page.title())) } @else {
+            bdi { (clean(owner)) span .suffix { (clean(&page.suffix())) } }
+        }
+        @if let Some(readable) = readable { " " span .suffix { "(" (plain(&readable)) ")" } }
+    }
+}
+
+fn table_row(
+    page: &OpenPage,
+    row: &NameRow,
+    is_proposed: bool,
+    port: Option<u16>,
+    can_edit: bool,
+) -> Markup {
+    let owner = row.owner.to_string();
+    let parsed: Vec<(RecordType, Vec<u8>)> = row
+        .records
+        .iter()
+        .filter_map(|record| {
+            let rtype = record.rtype.parse().ok()?;
+            Some((rtype, rdata::parse_text(rtype, &record.data, &Name::root()).ok()?))
+        })
+        .collect();
+    let described: Vec<Description> =
+        parsed.iter().filter_map(|(rtype, data)| records::describe(*rtype, data)).collect();
+    let has = |wanted| parsed.iter().any(|(rtype, _)| *rtype == wanted);
+    let unlisted = described.len().saturating_sub(RECORDS_SHOWN);
+    let unlisted = unlisted + if has(RecordType::TRACK) { 0 } else { row.more };
+    let opens =
+        row.owner.at(&page.name).ok().filter(|_| has(RecordType::SITE) || has(RecordType::SERVICE));
+    let details = link("page", &[("id", page.id()), ("show", "name"), ("name", &owner)]);
+    html! {
+        tr id={ "name-" (owner) } {
+            th scope="row" { (name_cell(page, &owner)) }
+            td {
+                @for one in described.iter().take(RECORDS_SHOWN) {
+                    div .record { span .kind { (icon(one.icon)) (one.label) } " " (plain(&one.value)) }
+                }
+                @if described.is_empty() {
+                    div .record { span .kind { (icon(Icon::Music)) "Music" } " " span { "Songs without an album" } }
+                }
+                @if unlisted > 0 { div .dim .small { "and " (number(unlisted)) " more" } }
+                @if is_proposed { (badge(Tone::Notice, "Change proposed")) " " }
+                @if row.soft { (badge(Tone::Dim, "In use, not final yet")) }
+            }
+            td .actions {
+                @if let Some(name) = &opens { (open_link(name, port)) }
+                a .button .quiet .small href=(details) {
+                    @if can_edit { (icon(Icon::Edit)) "Edit" } @else { "Details" }
+                    span .visually-hidden { " " (clean(&records::full_name(&row.owner, &page.name))) }
+                }
+            }
+        }
+    }
+}

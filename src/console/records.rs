@@ -1,0 +1,199 @@
+//! Records in everyday words: their kinds, the fields of their forms, and their descriptions.
+
+use super::ui::Icon;
+use crate::{
+    page::{
+        name::{Name, Owner},
+        rdata::{self, Album, SiteRecord, Style},
+        record::RecordType,
+    },
+    plural::{counted, size},
+};
+
+/// The longest string in a TXT record (RFC 1035 section 3.3).
+const STRING_BYTES_MAX: usize = 255;
+
+/// The forms with which records are added and changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    /// A or AAAA.
+    Address,
+    /// CNAME.
+    Alias,
+    /// SERVICE.
+    App,
+    /// TXT.
+    Text,
+    /// MX.
+    Mail,
+    /// SRV.
+    Server,
+    /// Any type, written as in a zone file.
+    Other,
+}
+
+impl Kind {
+    pub const ALL: [Kind; 7] =
+        [Kind::Address, Kind::Alias, Kind::App, Kind::Text, Kind::Mail, Kind::Server, Kind::Other];
+
+    /// Its value in forms and addresses.
+    pub fn word(self) -> &'static str {
+        match self {
+            Kind::Address => "address",
+            Kind::Alias => "alias",
+            Kind::App => "app",
+            Kind::Text => "text",
+            Kind::Mail => "mail",
+            Kind::Server => "server",
+            Kind::Other => "other",
+        }
+    }
+
+    pub fn parse(word: &str) -> Option<Kind> {
+        Kind::ALL.into_iter().find(|kind| kind.word() == word)
+    }
+}
+
+/// The kind of a record, and the values of its form's fields.
+///
+/// Data that the form of its type cannot give back unchanged has the kind [`Kind::Other`].
+pub fn fields(rtype: RecordType, data: &[u8]) -> (Kind, Vec<(&'static str, String)>) {
+    let text = data_text(rtype, data);
+    let words: Vec<&str> = text.split(' ').collect();
+    let host = |name: &str| match name.strip_suffix('.') {
+        // Without any dot, a form takes it for a name in the page.
+        Some(bare) if bare.contains('.') => bare.to_owned(),
+        _ => name.to_owned(),
+    };
+    match (rtype, &words[..]) {
+        (RecordType::A | RecordType::AAAA, [address]) => {
+            (Kind::Address, vec![("address", (*address).to_owned())])
+        }
+        (RecordType::CNAME, [target]) => (Kind::Alias, vec![("target", host(target))]),
+        (RecordType::MX, [priority, target]) => {
+            (Kind::Mail, vec![("target", host(target)), ("priority", (*priority).to_owned())])
+        }
+        (RecordType::SRV, [priority, weight, port, target]) => {
+            let numbers = [("port", port), ("priority", priority), ("weight", weight)];
+            let numbers = numbers.map(|(field, value)| (field, (*value).to_owned()));
+            (Kind::Server, [("target", host(target))].into_iter().chain(numbers).collect())
+        }
+        _ => match readable_text(data).filter(|_| rtype == RecordType::TXT) {
+            Some(text) => (Kind::Text, vec![("text", text)]),
+            None => (Kind::Other, vec![("type", rtype.to_string()), ("data", text.clone())]),
+        },
+    }
+}
+
+/// The data of a TXT record with this text. A long text is divided into strings, which readers join (RFC 7208 section 3.3).
+pub fn text_data(text: &str) -> Vec<u8> {
+    let strings = text.as_bytes().chunks(STRING_BYTES_MAX);
+    strings.flat_map(|string| [&[string.len() as u8][..], string].concat()).collect()
+}
+
+/// The text of a TXT record, if a form's field can hold it and [`text_data`] gives the same data.
+fn readable_text(data: &[u8]) -> Option<String> {
+    let strings = data.chunks(1 + STRING_BYTES_MAX).flat_map(|string| &string[1..]);
+    let text = String::from_utf8(strings.copied().collect()).ok()?;
+    let is_plain =
+        text.trim() == text && !text.contains('\n') && super::markup::clean(&text) == text;
+    (is_plain && text_data(&text) == data).then_some(text)
+}
+
+/// A record's data as in a zone file.
+pub fn data_text(rtype: RecordType, data: &[u8]) -> String {
+    let mut text = String::new();
+    rdata::write_text(rtype, data, Style::Mnemonic, &mut text);
+    text
+}
+
+/// The full name of an owner, without the final dot.
+pub fn full_name(owner: &Owner, page: &Name) -> String {
+    let name = owner.at(page).map_or_else(|_| owner.to_string(), |name| name.to_string());
+    super::markup::bare(&name).to_owned()
+}
+
+/// A record as people describe it.
+#[derive(Clone, Debug)]
+pub struct Description {
+    pub icon: Icon,
+    pub label: String,
+    pub value: String,
+}
+
+/// Describes a record. `None` for the records that only add details to an album.
+pub fn describe(rtype: RecordType, data: &[u8]) -> Option<Description> {
+    let (kind, fields) = fields(rtype, data);
+    let field = |name: &str| {
+        let found = fields.iter().find(|(field, _)| *field == name);
+        found.map_or("", |(_, value)| value.as_str())
+    };
+    let target = super::markup::bare(field("target"));
+    let (icon, label, value) = match (kind, rtype) {
+        (Kind::Address, _) => (Icon::Machine, "Address", field("address").to_owned()),
+        (Kind::Alias, _) => (Icon::Forward, "Alias", target.to_owned()),
+        (Kind::Text, _) => (Icon::Page, "Text", field("text").to_owned()),
+        (Kind::Mail, _) if target == "." => (Icon::Invite, "Mail", "Accepts no mail".to_owned()),
+        (Kind::Mail, _) => {
+            (Icon::Invite, "Mail", format!("{target}, priority {}", field("priority")))
+        }
+        (Kind::Server, _) => (Icon::Network, "Server", format!("{target}, port {}", field("port"))),
+        (_, RecordType::SITE) => {
+            let files =
+                |site: SiteRecord| format!("{}, {}", counted(site.files, "file"), size(site.bytes));
+            (Icon::Globe, "Site", SiteRecord::read(data).map_or("Unreadable".to_owned(), files))
+        }
+        (_, RecordType::ALBUM) => {
+            (Icon::Music, "Album", Album::from_rdata(data).map_or("Unreadable".to_owned(), album))
+        }
+        (_, RecordType::TRACK | RecordType::TAGS) => return None,
+        (_, RecordType::SERVICE) => (Icon::Service, "App", "Shared from a machine".to_owned()),
+        (_, RecordType::PAGE) => (Icon::Page, "Subpage", "Has its own participants".to_owned()),
+        (_, RecordType::AGENT) => (Icon::Service, "Agent", "A program that takes tasks".to_owned()),
+        (_, RecordType::BEACON) => {
+            (Icon::Network, "Beacon", "Leads to a host of the page".to_owned())
+        }
+        _ => {
+            let (label, value) = (format!("{rtype} record"), field("data").to_owned());
+            return Some(Description { icon: Icon::Name, label, value });
+        }
+    };
+    Some(Description { icon, label: label.to_owned(), value })
+}
+
+fn album(album: Album) -> String {
+    let parts = [album.title, album.artist, counted(album.tracks.len(), "song")];
+    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn data(rtype: RecordType, text: &str) -> Vec<u8> {
+        rdata::parse_text(rtype, text, &Name::root()).unwrap()
+    }
+
+    #[test]
+    fn records_are_described_in_words() {
+        let check = |rtype, text: &str, expect: &str| {
+            let found = describe(rtype, &data(rtype, text)).unwrap();
+            assert_eq!(format!("{}: {}", found.label, found.value), expect);
+        };
+        check(RecordType::AAAA, "2001:db8::1", "Address: 2001:db8::1");
+        check(RecordType::CNAME, "club.", "Alias: club");
+        check(RecordType::MX, "0 .", "Mail: Accepts no mail");
+        check(RecordType::SRV, "0 5 25565 nas.club.", "Server: nas.club, port 25565");
+        check(RecordType::TXT, r#""F\195\188nf \"x\"""#, "Text: Fünf \"x\"");
+        // A text field would join these strings, or lose a character.
+        check(RecordType::TXT, "a b", r#"TXT record: "a" "b""#);
+        check(RecordType::TXT, r#""a\010b""#, r#"TXT record: "a\010b""#);
+        check(RecordType::TXT, r#""""#, r#"TXT record: """#);
+    }
+
+    #[test]
+    fn a_long_text_comes_back_whole() {
+        let text = "ü".repeat(300);
+        assert_eq!(fields(RecordType::TXT, &text_data(&text)), (Kind::Text, vec![("text", text)]));
+    }
+}
