@@ -7,6 +7,7 @@
 //! | an album as a page lists it, and the tags of its tracks | `album`, `details` |
 //! | the library by artist, genre and id, for players | `index` |
 //! | stars, play counts, playlists and the play queue | `listening` |
+//! | adding files: albums in folders, merging with listed albums, records and names | `discs`, `grouping`, `merge`, `layout`, `entries` |
 //! | finding text as people type it | `search` |
 //! | TRACK, ALBUM and TAGS records | `page::rdata::track`, `page::rdata::album`, `page::rdata::tags` |
 //! | the server for players, playlists, the Subsonic API | `http::music` |
@@ -14,8 +15,13 @@
 
 pub(crate) mod album;
 pub(crate) mod details;
+pub(crate) mod discs;
+pub(crate) mod entries;
 pub(crate) mod formats;
+pub(crate) mod grouping;
 pub(crate) mod index;
+pub(crate) mod layout;
 pub mod library;
 pub(crate) mod listening;
+pub(crate) mod merge;
 pub(crate) mod search;

@@ -10,21 +10,18 @@ use super::{
     context::Context,
     output,
     propose::{Casting, batch},
-    table::{Table, number, text},
 };
 use crate::{
     client::{
         ClientError, Result,
-        music::{
-            self, AddOptions, Verification,
-            catalog::{heading, minutes},
-        },
+        music::{self, AddOptions, Verification},
     },
     control::request::PageSelector,
     plural::agree,
 };
 
 mod get;
+mod list;
 
 /// What to do about albums that did not fit.
 const AGAIN: &str =
@@ -47,6 +44,9 @@ enum Action {
     ///
     /// Titles, artists, order and pictures come from the tags of the files: MP3, FLAC, Ogg, Opus, WAV and M4A. Every
     /// file is stored once, and served to other nodes from then on.
+    ///
+    /// A disc or a single file can be added later, and joins its album. A file replaces the track with its disc and
+    /// number. These tracks are shown first.
     #[command(after_help = "EXAMPLE\n  djdns track add Album --page music.ct --as alice")]
     Add {
         /// Folders, which are searched for music, or single files
@@ -61,6 +61,9 @@ enum Action {
         /// Show what would be proposed, and store nothing
         #[arg(long, conflicts_with = "no_propose")]
         dry_run: bool,
+        /// Do not ask before replacing listed tracks
+        #[arg(long, conflicts_with = "no_propose")]
+        yes: bool,
         #[command(flatten)]
         casting: Casting,
     },
@@ -145,7 +148,7 @@ struct Which {
 impl Track {
     pub fn run(self, context: &mut Context) -> Result<()> {
         match self.what {
-            Action::Add { paths, page, no_propose, dry_run, casting } => {
+            Action::Add { paths, page, no_propose, dry_run, yes, casting } => {
                 if no_propose && (page.is_some() || casting.is_given()) {
                     context.note("note: --page, --as, --no-vote and --reason have no effect with --no-propose");
                 }
@@ -154,12 +157,12 @@ impl Track {
                         context,
                         &page,
                         &paths,
-                        &AddOptions { propose: casting.options(), dry_run },
+                        &AddOptions { propose: casting.options(), dry_run, yes },
                     ),
                     None => store(context, &paths),
                 }
             }
-            Action::List { page } => list(context, page),
+            Action::List { page } => list::run(context, page.as_deref()),
             Action::Get { which, output } => get::run(context, &which.name, output),
             Action::Verify { name } => verify(context, name.as_deref()),
             Action::Forget { which } => {
@@ -191,7 +194,7 @@ impl Track {
 fn add(context: &mut Context, page: &str, paths: &[PathBuf], options: &AddOptions) -> Result<()> {
     let Some(proposed) = context.add_music(page, paths, options)? else { return Ok(()) };
     batch::show(context, &proposed, options.dry_run)?;
-    match proposed.left_out {
+    match proposed.groups_left_out {
         left if left == 0 || options.dry_run => Ok(()),
         left => Err(ClientError::refused(format!(
             "{left} {} not proposed, because you have no free slots\nThe files are stored; {AGAIN}",
@@ -217,43 +220,6 @@ fn show_changed(context: &Context, tracks: &[music::Track], how: &str) -> Result
 
 fn hashes(tracks: &[music::Track]) -> Vec<String> {
     tracks.iter().map(|track| track.hash.to_string()).collect()
-}
-
-fn list(context: &mut Context, page: Option<PageSelector>) -> Result<()> {
-    let is_one_page = page.is_some();
-    let albums = context.music(page.as_deref())?.report;
-    if context.json {
-        return output::print_json(&albums);
-    }
-    if albums.albums.is_empty() {
-        context.note("no page on this machine lists music. To add some: `djdns track add FOLDER --page PAGE`");
-    }
-    let mut shown = String::new();
-    for album in &albums.albums {
-        shown += &format!("{} ({})\n", heading(album), &album.id[..8]);
-        let mut table = Table::new(["", "", "", "", "", ""]);
-        for (n, track) in album.tracks.iter().enumerate() {
-            let artist = if track.artist == album.artist { "" } else { &track.artist };
-            table.row([
-                number(n + 1),
-                text(&track.title),
-                text(artist),
-                number(minutes(track.duration)),
-                text(&track.content[..12]),
-                text(&track.state),
-            ]);
-        }
-        let (_, rows) = table.lines(context.style);
-        shown.extend(rows.iter().map(|row| format!("{row}\n")));
-    }
-    if !albums.unlisted.is_empty() && !is_one_page {
-        shown += "files that no page lists\n";
-        for file in &albums.unlisted {
-            let state = if file.pinned { "pinned" } else { "here" };
-            shown += &format!("   {}  {} bytes  {state}\n", &file.content[..12], file.size);
-        }
-    }
-    context.print_paged(&shown)
 }
 
 /// The result of `track verify` for programs.

@@ -3,7 +3,15 @@
 use serde::{Deserialize, Serialize};
 
 use super::request::PageSelector;
-use crate::{id::Id, page::entry::Rdata};
+use crate::{
+    id::Id,
+    key::RawKey,
+    music::details::Place,
+    page::{
+        entry::{Rdata, RecordSet},
+        name::Owner,
+    },
+};
 
 /// A request about content.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -33,6 +41,10 @@ pub enum ContentRequest {
     Player,
     /// Adds many files on this connection.
     Import(ImportRequest),
+    /// As `Albums`, with numbers, artists and genres.
+    AlbumDetails { page: Option<PageSelector> },
+    /// The entries after a name whose music open proposals would change. Proposals that `user` has rejected are left out.
+    Proposed { page: PageSelector, user: RawKey, after: Option<Owner> },
 }
 
 /// A step of adding many files. The counts reveal that files were lost with an earlier connection.
@@ -56,6 +68,9 @@ pub enum ContentAnswer {
     Verified(bool),
     Player(Player),
     Done,
+    /// The details of each album, in the same order.
+    AlbumDetails(Albums, Vec<AlbumDetails>),
+    Proposed(ProposedMusic),
 }
 
 /// Albums in order, and how much space content takes.
@@ -103,6 +118,82 @@ pub struct TrackRow {
     pub content: String,
     /// `here`, `pinned`, `copy` (kept for others), `fetching` or `away`.
     pub state: String,
+}
+
+/// What is known about an album in addition to its [`AlbumRow`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct AlbumDetails {
+    pub artists: Vec<String>,
+    pub genres: Vec<String>,
+    pub is_compilation: bool,
+    /// When its newest track was added, in seconds since 1970.
+    pub added: u64,
+    /// The discs that have a title.
+    pub disc_titles: Vec<(u32, String)>,
+    /// The details of each track, in the same order.
+    pub songs: Vec<SongDetails>,
+}
+
+/// What is known about a track in addition to its [`TrackRow`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SongDetails {
+    /// Counted from 1.
+    pub disc: u32,
+    /// The number on the disc.
+    pub number: u32,
+    /// The side and number on a record, such as `B1`.
+    pub side: Option<String>,
+    pub artists: Vec<String>,
+    pub genres: Vec<String>,
+}
+
+impl AlbumDetails {
+    /// The details of an album about which a daemon of an earlier version reported nothing more.
+    pub(crate) fn assumed(album: &AlbumRow) -> AlbumDetails {
+        let each = |name: &String| Vec::from_iter((!name.is_empty()).then(|| name.clone()));
+        let song = |(track, number): (&TrackRow, u32)| SongDetails {
+            disc: 1,
+            number,
+            artists: each(&track.artist),
+            ..SongDetails::default()
+        };
+        let songs = album.tracks.iter().zip(1..).map(song).collect();
+        AlbumDetails { artists: each(&album.artist), songs, ..AlbumDetails::default() }
+    }
+
+    /// The place of each track as people write it: `3`, `2-03` or `B1`.
+    pub(crate) fn places(&self) -> impl Iterator<Item = String> {
+        let has_discs = self.songs.iter().any(|song| song.disc != 1);
+        self.songs.iter().map(move |song| {
+            let place = Place { disc: song.disc, side: 0, number: song.number };
+            song.side.clone().unwrap_or_else(|| place.label(has_discs, 0))
+        })
+    }
+}
+
+/// A part of the entries whose music open proposals would change.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ProposedMusic {
+    /// Sorted by name.
+    pub entries: Vec<ProposedEntry>,
+    pub has_more: bool,
+    /// Bytes that can still be added to this node's content.
+    pub free_bytes: u64,
+}
+
+/// An entry after a chain of open proposals, each of which builds on the one before.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ProposedEntry {
+    pub owner: Owner,
+    pub sets: Vec<RecordSet>,
+    /// The last proposal of the chain.
+    pub last: Id,
+    pub by_user: Vec<Id>,
+    pub by_others: Vec<Id>,
 }
 
 impl From<Unlisted> for TrackRow {

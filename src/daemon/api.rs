@@ -7,6 +7,7 @@ use crate::{node::Node, peers::Peers};
 
 mod admissions;
 pub(crate) mod agents;
+mod albums;
 pub(crate) mod attestations;
 pub(crate) mod audit_log;
 pub(crate) mod batch;

@@ -57,6 +57,9 @@ pub const CONTENT_CONNECTIONS_MAX: usize = 64;
 pub const CONTENT_IDLE: Duration = Duration::from_secs(120);
 /// Peers that are asked for the tree of a content at a time (choice: a few may be silent).
 pub(crate) const CONTENT_TREE_SOURCES: usize = 4;
+/// Other files in the folder of an added file that are read to recognise its album (choice: twice a large box; a folder
+/// with more is no album).
+pub(crate) const MUSIC_FOLDER_FILES_MAX: usize = 5_000;
 /// Values of one tag of a track, such as its artists (choice: more than the soloists of an opera).
 pub(crate) const MUSIC_TAG_VALUES_MAX: usize = 32;
 /// Words of a search that are compared (choice: more than an artist and a title have, and each costs a pass over the library).

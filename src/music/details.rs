@@ -27,6 +27,17 @@ impl Place {
         Place { disc: self.disc.max(1), ..self }
     }
 
+    /// The place as people write it: `3`, `2-03` or `B1`. A track without a number shows its `position`.
+    pub(crate) fn label(self, has_discs: bool, position: u32) -> String {
+        let number = if self.number == 0 { position } else { self.number };
+        match self.side_letter() {
+            Some(side) if self.number == 0 => side.to_string(),
+            Some(side) => format!("{side}{number}"),
+            None if has_discs => format!("{}-{number:02}", self.normal().disc),
+            None => number.to_string(),
+        }
+    }
+
     /// The letter of the side.
     pub(crate) fn side_letter(self) -> Option<char> {
         ('A'..='Z').nth(self.side.checked_sub(1)? as usize)

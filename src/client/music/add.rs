@@ -1,50 +1,41 @@
 //! Stores music, and proposes its records.
 
-use std::{
-    collections::BTreeSet,
-    fs::File,
-    io::Read,
-    path::{Path, PathBuf},
-};
+use std::{collections::BTreeSet, path::PathBuf};
 
 use super::{
     catalog::minutes,
-    files::{self, TaggedFile, album_folder},
-    listing,
-    requests::{content, done},
-    tags::{self, Tags},
+    files,
+    folders::{self, Found},
+    listing::{Changes, Listing},
+    storing::{self, heading},
 };
 use crate::{
     client::{
-        Client, ClientError, ProposeOptions, ProposedBatch, Result, participant, propose::apply,
+        Client, ClientError, ProposeOptions, ProposedBatch, Result, participant,
+        propose::apply::{self, first_names},
+        signing,
     },
-    content::tree::Digester,
-    control::content::{ContentAnswer, ContentRequest, Stored},
+    control::shell_word::typed,
     demo,
     id::Id,
-    limits::{CONTENT_BYTES_MAX, CONTENT_PIECE_BYTES, ENTRY_BYTES_MAX},
+    key::PublicKey,
+    music::{
+        album::{Item, ListedAlbum},
+        entries::{self, Entries},
+        grouping::{File, title_key},
+        layout,
+        merge::{Merged, merge},
+    },
     page::{
-        entry::Rdata,
-        rdata::{self, Album, Style, Track},
-        record::RecordType,
+        rdata::{self, Style},
         zonefile::TTL_DEFAULT,
     },
+    plural::{agree, counted, size},
     system,
 };
 
-/// Bytes of the tracks in one entry (choice: other records fit in the same entry).
-const TRACKS_BYTES_MAX: usize = ENTRY_BYTES_MAX * 3 / 4;
-/// Bytes that are sent to the node in one request.
-const PART_BYTES: usize = 4 * CONTENT_PIECE_BYTES;
-
-/// An album as it is proposed, or a part of a long one.
-pub struct Prepared {
-    /// The name at which it stands, if that is free.
-    pub label: String,
-    pub album: Album,
-    pub tracks: Vec<Track>,
-    pub cover: Option<Track>,
-}
+/// Replaced tracks that are named, except in a dry run (choice: a screenful).
+const NAMED_REPLACEMENTS_MAX: usize = 40;
 
 /// Options of [`Client::add_music`].
 #[derive(Clone, Debug, Default)]
@@ -54,12 +45,17 @@ pub struct AddOptions {
     pub propose: ProposeOptions,
     /// Only compares. Nothing is stored or proposed, and no key is unlocked.
     pub dry_run: bool,
+    /// Skips the confirmation before listed tracks are replaced.
+    pub yes: bool,
 }
 
 impl Client {
     /// Stores music files, and proposes to list them in a page. Folders are searched, and notes name the tracks.
     ///
-    /// Returns `None` if the page already lists all of them. Albums without a free slot are stored but not proposed:
+    /// Files join the album that the page lists, or that an open proposal would list. A file replaces the track at its disc
+    /// and number. A note names these tracks first, and if the [`Ui`](crate::client::Ui) can confirm, it has to.
+    ///
+    /// Returns `None` if there is nothing to propose or vote on. Albums without a free slot are stored but not proposed:
     /// see [`ProposedBatch::left_out`].
     ///
     /// # Errors
@@ -71,21 +67,41 @@ impl Client {
         options: &AddOptions,
     ) -> Result<Option<ProposedBatch>> {
         // First, because it may ask for a passphrase, and no connection should be open meanwhile.
-        let key = match options.dry_run {
-            true => None,
-            false => Some(participant::signer(self, page, options.propose.key.as_deref())?),
+        let (dry_run, named) = (options.dry_run, options.propose.key.as_deref());
+        let key = if dry_run { None } else { Some(participant::signer(self, page, named)?) };
+        let user = match &key {
+            Some(key) => Some(key.public()),
+            None => signing::identity(self, named).ok(),
         };
-        let prepared = prepare(self, paths, options.dry_run)?;
-        let author = match &key {
-            Some(key) => key.public(),
-            None => demo::key(demo::NAMES[0]).ok_or(ClientError::UnexpectedResponse)?.public(),
-        };
-        let (name, difference) = listing::compare(self, page, &author, prepared)?;
-        if difference.entries.is_empty() {
-            self.note(format!("{name} already lists all of this music"));
+        let user = user.or_else(|| Some(demo::key(demo::NAMES[0])?.public()));
+        let user = user.ok_or(ClientError::UnexpectedResponse)?;
+        let (files, now) = (files::find(self, paths)?, system::now());
+
+        let listing = Listing::read(self, page, &user)?;
+        let listed = entries::albums(&listing.entries);
+        let titles = listed.iter().map(|album| title_key(&album.title)).collect();
+        let mut found = folders::group(self, paths, files, &titles, now);
+        storing::recognize(self, &mut found, &listed);
+        forecast(self, page, &user, &listing, listed, &found)?;
+        storing::store_files(self, &mut found, dry_run)?;
+
+        // Storing can take hours, and the page may have changed.
+        let listing = Listing::read(self, page, &user)?;
+        let mut albums = merge(entries::albums(&listing.entries), &found.groups);
+        let mut own = storing::store_covers(self, &found, &mut albums, dry_run, now)?;
+        own.extend(added(&found.groups).map(|file| file.track.content));
+        let changes = listing.changes(&albums, &found.groups, &own);
+        note_relations(self, page, &albums, &changes);
+        if changes.albums.is_empty() && changes.equal.is_empty() {
+            if changes.including.is_empty() {
+                self.note(format!("{} already lists all of this music", listing.name));
+            }
             return Ok(None);
         }
-        apply::offer(self, page, &name, difference, key.as_ref(), &options.propose).map(Some)
+        confirm_replacements(self, &albums, options)?;
+        let difference = listing.difference(self, page, &user, changes)?;
+        apply::offer(self, page, &listing.name, difference, key.as_ref(), &options.propose)
+            .map(Some)
     }
 
     /// Stores and serves music files without proposing them. Returns their records as lines of a zone file.
@@ -93,229 +109,159 @@ impl Client {
     /// # Errors
     /// If a file cannot be read or is not music.
     pub fn store_music(&mut self, paths: &[PathBuf]) -> Result<Vec<String>> {
-        Ok(prepare(self, paths, false)?.iter().flat_map(lines).collect())
+        let (files, now) = (files::find(self, paths)?, system::now());
+        let mut found = folders::group(self, paths, files, &BTreeSet::new(), now);
+        storing::store_files(self, &mut found, false)?;
+        let mut albums = merge(Vec::new(), &found.groups);
+        storing::store_covers(self, &found, &mut albums, false, now)?;
+        let names = entries::names(&Entries::new(), &albums, &found.groups);
+        let mut lines = Vec::new();
+        for (merged, owners) in albums.iter().zip(names) {
+            let Some(first) = owners.first() else { continue };
+            for (owner, records) in owners.iter().zip(layout::records(&merged.album, first)) {
+                for (rtype, data) in records {
+                    let mut line = format!("{owner} {TTL_DEFAULT} {rtype}");
+                    rdata::write_text(rtype, &data, Style::Mnemonic, &mut line);
+                    lines.push(line);
+                }
+            }
+        }
+        Ok(lines)
     }
 }
 
-/// Finds, stores and describes the albums at these paths.
-fn prepare(client: &mut Client, paths: &[PathBuf], dry_run: bool) -> Result<Vec<Prepared>> {
-    let albums = files::collect(client, paths)?;
-    let mut prepared = Vec::new();
-    for (n, files) in albums.iter().enumerate() {
-        prepared.extend(describe(client, files, dry_run, (n + 1, albums.len()))?);
-    }
-    Ok(prepared)
+fn added(groups: &[Vec<File>]) -> impl Iterator<Item = &File> {
+    groups.iter().flatten().filter(|file| file.is_added)
 }
 
-/// Stores the files of an album, and describes it.
-fn describe(
+/// Says how many albums fit in the free slots and on the disk, before any file is stored.
+fn forecast(
     client: &mut Client,
-    files: &[TaggedFile],
-    dry_run: bool,
-    (number, count): (usize, usize),
-) -> Result<Vec<Prepared>> {
-    let Some(first) = files.first() else { return Ok(Vec::new()) };
-    let any = |text: &dyn Fn(&Tags) -> &str| {
-        let texts = files.iter().map(|file| text(&file.tags));
-        texts.into_iter().find(|text| !text.is_empty()).unwrap_or_default().to_owned()
-    };
-    let artists: BTreeSet<&str> = files.iter().map(|file| file.tags.artist.as_str()).collect();
-    let artist = match any(&|tags| &tags.album_artist) {
-        artist if !artist.is_empty() => artist,
-        _ if artists.len() == 1 => first.tags.artist.clone(),
-        _ => "Various artists".to_owned(),
-    };
-    let (title, date) = (first.tags.album.clone(), any(&|tags| &tags.date));
-    let shown: Vec<&str> =
-        [title.as_str(), &artist, &date].into_iter().filter(|text| !text.is_empty()).collect();
-    let shown = if shown.is_empty() { "Single tracks".to_owned() } else { shown.join(", ") };
-    client.note(if count > 1 { format!("{shown} ({number} of {count})") } else { shown });
-    let created = system::now();
-    let mut tracks = Vec::new();
-    for (n, file) in files.iter().enumerate() {
-        let Tags { title, artist, album, duration, media_type, .. } = &file.tags;
-        client.note(format!("  {:2} {title} ({})", n + 1, minutes(*duration)));
-        let Stored { content, size, root } = store_file(client, &file.path, dry_run)?;
-        tracks.push(Track {
-            title: title.clone(),
-            artist: artist.clone(),
-            album: album.clone(),
-            duration: *duration,
-            content,
-            size,
-            media_type: (*media_type).to_owned(),
-            created,
-            root,
-        });
+    page: &str,
+    user: &PublicKey,
+    listing: &Listing,
+    listed: Vec<ListedAlbum>,
+    found: &Found,
+) -> Result<()> {
+    let known: BTreeSet<Id> =
+        listed.iter().flat_map(|album| &album.items).map(|item| item.track.content).collect();
+    let albums = merge(listed, &found.groups);
+    let changed = listing.changes(&albums, &found.groups, &BTreeSet::new()).albums;
+    let slots = apply::free_slots(client, page, Some(*user), changed.iter().map(Vec::len).sum())?;
+    let fitting = fitting_count(changed.iter().map(|album| album.len() as u64), slots.fits as u64);
+    if albums.len() > 1 {
+        let bytes: u64 = added(&found.groups).map(|file| file.track.size).sum();
+        let tracks = counted(added(&found.groups).count(), "track");
+        let state = match changed.len() {
+            0 => String::new(),
+            count if count == albums.len() => String::new(),
+            count => format!(". {count} {} new or changed", agree(count, "album is", "albums are")),
+        };
+        let all_fit = match fitting == changed.len() && fitting > 1 {
+            true => format!(". All {fitting} fit in your free slots"),
+            false => String::new(),
+        };
+        let albums = albums.len();
+        client
+            .note(format!("found {albums} albums with {tracks} ({}){state}{all_fit}", size(bytes)));
     }
-    let cover = match picture(client, files) {
-        Some(bytes) => Some(cover(client, &bytes, &title, created, dry_run)?),
-        None => None,
+    if let Some(raise) = slots.raise {
+        client.note(format!(
+            "{fitting} of {} {} in your free slots, and can be proposed now\nTo get more slots: {raise}",
+            counted(changed.len(), "album"),
+            agree(fitting, "fits", "fit"),
+        ));
+    }
+    let new_bytes = |merged: &Merged| -> u64 {
+        let tracks = merged.album.items.iter().map(|item| &item.track);
+        tracks.filter(|track| !known.contains(&track.content)).map(|track| track.size).sum()
     };
-    let label = label(&artist, &title, &first.tags.title);
-    let parts = split(tracks);
-    let count = parts.len();
-    let part = |(n, tracks): (usize, Vec<Track>)| Prepared {
-        label: if n == 0 { label.clone() } else { format!("{label}-part-{}", n + 1) },
-        album: Album {
-            title: if count == 1 {
-                title.clone()
-            } else {
-                format!("{title} ({} of {count})", n + 1)
-            },
-            artist: artist.clone(),
-            date: date.clone(),
-            cover: cover.as_ref().map(|cover| cover.content),
-            tracks: tracks.iter().map(|track| track.content).collect(),
-        },
-        tracks,
-        cover: cover.clone(),
-    };
-    Ok(parts.into_iter().enumerate().map(part).collect())
+    let needed: u64 = albums.iter().map(new_bytes).sum();
+    if let Some(free) = listing.free_bytes.filter(|free| *free < needed) {
+        client.note(format!(
+            "warning: the new files need {}, and the storage limit leaves {}: enough for {}\n\
+             Unless the files are already stored, raise `max-size` in [content] of the configuration first",
+            size(needed),
+            size(free),
+            counted(fitting_count(albums.iter().map(new_bytes), free), "album"),
+        ));
+    }
+    Ok(())
 }
 
-/// Divides the tracks of a long album, so that each part fits into an entry.
-fn split(tracks: Vec<Track>) -> Vec<Vec<Track>> {
-    let (mut parts, mut bytes) = (vec![Vec::new()], 0);
-    for track in tracks {
-        // Its record, and its hash in that of the album.
-        let length = track.to_rdata().len() + 65;
-        if bytes + length > TRACKS_BYTES_MAX {
-            parts.push(Vec::new());
-            bytes = 0;
+/// How many of the first sizes fit in a capacity together.
+fn fitting_count(sizes: impl Iterator<Item = u64>, capacity: u64) -> usize {
+    let left =
+        sizes.scan(capacity, |left, size| left.checked_sub(size).inspect(|now| *left = *now));
+    left.count()
+}
+
+fn album_heading(album: &ListedAlbum) -> String {
+    heading(&album.title, &album.artist, &album.date)
+}
+
+/// Names the albums that stay apart from a namesake, and the open proposals that matter.
+fn note_relations(client: &Client, page: &str, albums: &[Merged], changes: &Changes) {
+    let apart = albums.iter().filter(|merged| merged.has_namesake);
+    let apart: Vec<String> = apart.map(|merged| format!("`{}`", merged.album.title)).collect();
+    if !apart.is_empty() {
+        client.note(format!(
+            "note: listed apart from an album of the same title, because the date or the tracks differ: {}\n\
+             To keep only one of them, remove the other with `djdns track unlist`",
+            first_names(apart.iter().map(String::as_str))
+        ));
+    }
+    for (ids, text) in [
+        (&changes.including, "some of this music is already proposed, with other tracks"),
+        (
+            &changes.awaited,
+            "this adds to another participant's proposal, which has to be accepted too",
+        ),
+    ] {
+        if !ids.is_empty() {
+            let ids: Vec<String> = ids.iter().map(Id::short).collect();
+            let ids = first_names(ids.iter().map(String::as_str));
+            client.note(format!("{text}: {ids}\n`djdns proposals {}` shows it", typed(page)));
         }
-        bytes += length;
-        parts.last_mut().into_iter().for_each(|part| part.push(track.clone()));
     }
-    parts
 }
 
-/// The picture of an album: from its tags, or from its folder.
-fn picture(client: &Client, files: &[TaggedFile]) -> Option<Vec<u8>> {
-    if let Some(picture) =
-        files.iter().filter(|file| file.tags.has_picture).find_map(|file| tags::picture(&file.path))
-    {
-        return Some(picture);
-    }
-    let path = &files.first()?.path;
-    let folders: BTreeSet<PathBuf> =
-        path.parent().map(Path::to_owned).into_iter().chain([album_folder(path)]).collect();
-    folders.iter().rev().find_map(|folder| tags::picture_in(folder, &|why| client.note(why)))
-}
-
-fn cover(
+/// Names the tracks that are replaced, and asks for consent if the user can reply.
+fn confirm_replacements(
     client: &mut Client,
-    bytes: &[u8],
-    title: &str,
-    created: u64,
-    dry_run: bool,
-) -> Result<Track> {
-    let stored = store(client, bytes, &mut |_| {}, bytes.len() as u64, dry_run)?;
-    Ok(Track {
-        title: tags::plain(&format!("Cover of {title}")),
-        artist: String::new(),
-        album: String::new(),
-        duration: 0,
-        content: stored.content,
-        size: stored.size,
-        media_type: tags::picture_type(bytes).unwrap_or("image/jpeg").to_owned(),
-        created,
-        root: stored.root,
-    })
-}
-
-fn store_file(client: &mut Client, path: &Path, dry_run: bool) -> Result<Stored> {
-    let failed = |error: std::io::Error| ClientError::file("read", path, &error);
-    let file = File::open(path).map_err(failed)?;
-    let size = file.metadata().map_err(failed)?.len();
-    if size > CONTENT_BYTES_MAX {
-        let (path, most) = (path.display(), CONTENT_BYTES_MAX >> 30);
-        return Err(ClientError::refused(format!(
-            "{path} is too large\nThe limit for a track is {most} GiB"
-        )));
+    albums: &[Merged],
+    options: &AddOptions,
+) -> Result<()> {
+    let count: usize = albums.iter().map(|merged| merged.replaced.len()).sum();
+    if count == 0 {
+        return Ok(());
     }
-    let mut progress = client.progress();
-    let label = if dry_run { "hashing" } else { "storing" };
-    store(client, file, &mut |done| progress.tell(label, done, size), size, dry_run)
-}
-
-/// Sends bytes to the node, or only hashes them.
-fn store(
-    client: &mut Client,
-    mut from: impl Read,
-    tell: &mut dyn FnMut(u64),
-    size: u64,
-    dry_run: bool,
-) -> Result<Stored> {
-    let mut digester = Digester::default();
-    if !dry_run {
-        done(client, ContentRequest::Add)?;
-    }
-    let mut at = 0;
-    loop {
-        let mut part = Vec::with_capacity(PART_BYTES.min(size as usize + 1));
-        let read = from.by_ref().take(PART_BYTES as u64).read_to_end(&mut part);
-        read.map_err(|error| {
-            ClientError::refused(format!("reading the music file failed after {at} bytes: {error}"))
-        })?;
-        if part.is_empty() {
-            break;
-        }
-        at += part.len() as u64;
-        match dry_run {
-            true => digester.update(&part),
-            false => done(client, ContentRequest::Part(Rdata(part.into())))?,
-        }
-        tell(at);
-    }
-    if at != size {
-        return Err(ClientError::refused(format!(
-            "a file changed from {size} to {at} bytes while it was read. Nothing was proposed"
-        )));
-    }
-    if dry_run {
-        let digested =
-            digester.finish().ok_or_else(|| ClientError::refused("the file is empty"))?;
-        let (size, root) = (digested.tree.size(), digested.tree.root());
-        return Ok(Stored { content: digested.content, size, root });
-    }
-    match content(client, ContentRequest::Finish)? {
-        ContentAnswer::Stored(stored) => Ok(stored),
-        _ => Err(ClientError::UnexpectedResponse),
-    }
-}
-
-/// The name at which an album stands in its page: `john-coltrane-blue-train`.
-fn label(artist: &str, album: &str, track: &str) -> String {
-    let text = format!("{artist} {}", if album.is_empty() { track } else { album });
-    let mut label = String::new();
-    for c in text.to_lowercase().chars() {
-        match c {
-            c if c.is_ascii_alphanumeric() => label.push(c),
-            _ if label.ends_with('-') || label.is_empty() => {}
-            _ => label.push('-'),
-        }
-    }
-    label.truncate(40);
-    let label = label.trim_matches('-');
-    // Other scripts leave nothing readable.
-    match label.len() {
-        0..3 => format!("album-{}", &Id::hash(&[text.as_bytes()]).to_string()[..8]),
-        _ => label.to_owned(),
-    }
-}
-
-/// The records as lines of a zone file.
-fn lines(prepared: &Prepared) -> Vec<String> {
-    let tracks = prepared.tracks.iter().chain(&prepared.cover).map(Track::to_rdata);
-    let records = tracks.map(|data| (RecordType::TRACK, data));
-    let records = records.chain([(RecordType::ALBUM, prepared.album.to_rdata())]);
-    let line = |(rtype, data): (RecordType, Vec<u8>)| {
-        let mut text = format!("{} {TTL_DEFAULT} {rtype}", prepared.label);
-        rdata::write_text(rtype, &data, Style::Mnemonic, &mut text);
-        text
+    let track = |item: &Item| {
+        let (track, hash) = (&item.track, item.track.content.to_string());
+        format!("{} ({}, {})", track.title, minutes(track.duration), &hash[..12])
     };
-    records.map(line).collect()
+    let mut lines = Vec::new();
+    for Merged { album, replaced, .. } in albums {
+        let has_discs = album.items.iter().flat_map(|item| &item.details).any(|d| d.place.disc > 1);
+        for (old, new) in replaced {
+            let place = new.details.as_ref().filter(|details| details.place.number > 0);
+            let place =
+                place.map(|details| format!(", track {}", details.place.label(has_discs, 0)));
+            let (album, place) = (album_heading(album), place.unwrap_or_default());
+            lines.push(format!("  {album}{place}: {} -> {}", track(old), track(new)));
+        }
+    }
+    if !options.dry_run && count > NAMED_REPLACEMENTS_MAX {
+        lines.truncate(NAMED_REPLACEMENTS_MAX);
+        lines.push(format!("  and {} more; --dry-run shows all", count - NAMED_REPLACEMENTS_MAX));
+    }
+    let text = format!("{} would be replaced:\n{}", counted(count, "track"), lines.join("\n"));
+    if options.dry_run || options.yes || !client.ui().can_confirm() {
+        client.note(text);
+    } else if !client.confirm(&format!("{text}\nPropose this?"))? {
+        return Err(ClientError::refused("nothing was proposed"));
+    }
+    Ok(())
 }
 
 #[cfg(test)]
@@ -323,10 +269,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn albums_get_readable_labels() {
-        assert_eq!(label("John Coltrane", "Blue Train!", "x"), "john-coltrane-blue-train");
-        assert_eq!(label("", "", "Song"), "song");
-        assert!(label("", "東京", "x").starts_with("album-"));
-        assert!(label(&"a b".repeat(100), "", "x").len() <= 40);
+    fn only_whole_albums_fit() {
+        assert_eq!(fitting_count([1, 1, 3, 1].into_iter(), 4), 2);
+        assert_eq!(fitting_count([1, 1].into_iter(), 2), 2);
+        assert_eq!(fitting_count([5].into_iter(), 4), 0);
     }
 }

@@ -8,9 +8,11 @@ use super::{
     requests::content,
 };
 use crate::{
-    client::{Client, ClientError, Result, proposal::reported_id},
+    client::{Client, ClientError, ErrorKind, Result, proposal::reported_id},
     control::{
-        content::{AlbumRow, Albums, ContentAnswer, ContentRequest, TrackRow},
+        content::{
+            AlbumDetails, AlbumRow, Albums, ContentAnswer, ContentRequest, SongDetails, TrackRow,
+        },
         plain_text::clean,
     },
     id::Id,
@@ -29,6 +31,8 @@ pub struct Catalog {
     /// The most disk space that content may use.
     pub capacity_bytes: u64,
     pub(crate) report: Albums,
+    /// The details of each album of the report.
+    pub(crate) details: Vec<AlbumDetails>,
 }
 
 /// An album that a page lists.
@@ -41,6 +45,10 @@ pub struct Album {
     pub title: String,
     /// The artist.
     pub artist: String,
+    /// Each artist of the album.
+    pub artists: Vec<String>,
+    /// The genres of its tracks.
+    pub genres: Vec<String>,
     /// The release date, as the tags give it.
     pub date: String,
     /// The hash of the cover picture.
@@ -59,6 +67,14 @@ pub struct Track {
     pub title: String,
     /// The artist.
     pub artist: String,
+    /// Each artist of the track.
+    pub artists: Vec<String>,
+    /// The genres.
+    pub genres: Vec<String>,
+    /// The disc, counted from 1. 0 for a file that no page lists.
+    pub disc: u32,
+    /// The number on the disc. 0 for a file that no page lists.
+    pub number: u32,
     /// The playing time.
     pub duration: Duration,
     /// The size in bytes.
@@ -102,15 +118,25 @@ pub struct Selection {
 
 impl Track {
     /// The tracks of an album.
-    fn all_of(album: &AlbumRow) -> Result<Vec<Track>> {
-        album.tracks.iter().enumerate().map(|(n, row)| Track::of(album, n, row)).collect()
+    fn all_of(album: &AlbumRow, songs: &[SongDetails]) -> Result<Vec<Track>> {
+        album
+            .tracks
+            .iter()
+            .enumerate()
+            .map(|(n, row)| Track::of(album, n, row, songs.get(n)))
+            .collect()
     }
 
-    fn of(album: &AlbumRow, n: usize, row: &TrackRow) -> Result<Track> {
+    fn of(album: &AlbumRow, n: usize, row: &TrackRow, song: Option<&SongDetails>) -> Result<Track> {
+        let SongDetails { artists, genres, disc, number, .. } = song.cloned().unwrap_or_default();
         Ok(Track {
             hash: reported_id(&row.content)?,
             title: row.title.clone(),
             artist: row.artist.clone(),
+            artists,
+            genres,
+            disc,
+            number,
             duration: Duration::from_secs(row.duration.into()),
             size: row.size,
             media_type: row.media_type.clone(),
@@ -128,14 +154,16 @@ impl Track {
 }
 
 impl Album {
-    fn of(row: &AlbumRow) -> Result<Album> {
+    fn of((row, details): (&AlbumRow, &AlbumDetails)) -> Result<Album> {
         Ok(Album {
             page: row.page.clone(),
             title: row.title.clone(),
             artist: row.artist.clone(),
+            artists: details.artists.clone(),
+            genres: details.genres.clone(),
             date: row.date.clone(),
             cover: row.cover.as_deref().and_then(Id::from_hex),
-            tracks: Track::all_of(row)?,
+            tracks: Track::all_of(row, &details.songs)?,
         })
     }
 }
@@ -146,17 +174,18 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine.
     pub fn music(&mut self, page: Option<&str>) -> Result<Catalog> {
-        let report = albums(self, page)?;
+        let (report, details) = albums(self, page)?;
         let unlisted = report
             .unlisted
             .iter()
-            .map(|file| Track::of(&AlbumRow::default(), 0, &file.clone().into()));
+            .map(|file| Track::of(&AlbumRow::default(), 0, &file.clone().into(), None));
         Ok(Catalog {
-            albums: report.albums.iter().map(Album::of).collect::<Result<_>>()?,
+            albums: report.albums.iter().zip(&details).map(Album::of).collect::<Result<_>>()?,
             unlisted: unlisted.collect::<Result<_>>()?,
             stored_bytes: report.held_bytes,
             capacity_bytes: report.max_bytes,
             report,
+            details,
         })
     }
 
@@ -168,8 +197,19 @@ impl Client {
     /// # Errors
     /// If nothing matches, or more than one album or track.
     pub fn find_music(&mut self, name: &str) -> Result<Selection> {
-        let Match { album, is_album } = lookup::find(&albums(self, None)?, name)?;
-        Ok(Selection { tracks: Track::all_of(&album)?, is_album, album })
+        let (all, details) = albums(self, None)?;
+        let Match { album, is_album } = lookup::find(&all, name)?;
+        let whole = all.albums.iter().zip(&details).find(|(row, _)| row.id == album.id);
+        let songs = whole.map_or(&[][..], |(row, details)| {
+            let is_first = |track: &TrackRow| {
+                album.tracks.first().is_some_and(|first| {
+                    (&first.content, &first.title) == (&track.content, &track.title)
+                })
+            };
+            let start = row.tracks.iter().position(is_first).unwrap_or(0);
+            details.songs.get(start..).unwrap_or_default()
+        });
+        Ok(Selection { tracks: Track::all_of(&album, songs)?, is_album, album })
     }
 }
 
@@ -186,9 +226,20 @@ pub(crate) fn minutes(seconds: u32) -> String {
     format!("{}:{:02}", seconds / 60, seconds % 60)
 }
 
-fn albums(client: &mut Client, page: Option<&str>) -> Result<Albums> {
-    match content(client, ContentRequest::Albums { page: page.map(str::to_owned) })? {
-        ContentAnswer::Albums(albums) => Ok(albums),
+fn albums(client: &mut Client, page: Option<&str>) -> Result<(Albums, Vec<AlbumDetails>)> {
+    let page = page.map(str::to_owned);
+    let mut response = content(client, ContentRequest::AlbumDetails { page: page.clone() });
+    // A daemon of an earlier version closes the connection.
+    if response.as_ref().is_err_and(|error| error.kind() == ErrorKind::Unreachable) {
+        client.disconnect();
+        response = content(client, ContentRequest::Albums { page });
+    }
+    match response? {
+        ContentAnswer::AlbumDetails(albums, details) => Ok((albums, details)),
+        ContentAnswer::Albums(albums) => {
+            let details = albums.albums.iter().map(AlbumDetails::assumed).collect();
+            Ok((albums, details))
+        }
         _ => Err(ClientError::UnexpectedResponse),
     }
 }

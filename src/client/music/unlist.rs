@@ -9,14 +9,12 @@ use crate::{
         },
         signing,
     },
-    page::{
-        name::{Name, Owner},
-        record::RecordType,
-    },
+    music::layout,
+    page::name::{Name, Owner},
 };
 
 impl Client {
-    /// Proposes to delete the TRACK and ALBUM records of an album. Other records at its names stay, and so do the
+    /// Proposes to delete the TRACK, ALBUM and TAGS records of an album. Other records at its names stay, and so do the
     /// files.
     ///
     /// # Errors
@@ -35,8 +33,7 @@ impl Client {
         let draft = signing::drafted(self, &page, &key.public(), owners.clone(), 0)?;
         let mut difference = Difference::default();
         for (owner, (_, before)) in owners.into_iter().zip(draft.entries) {
-            let is_music = |rtype| [RecordType::TRACK, RecordType::ALBUM].contains(&rtype);
-            let after = before.iter().filter(|set| !is_music(set.rtype)).cloned().collect();
+            let after = layout::entry(&before, Vec::new());
             difference.entries.push(Differing { owner, before, after });
         }
         apply::offer(self, &page, &draft.name, difference, Some(&key), options)

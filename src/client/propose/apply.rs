@@ -55,6 +55,9 @@ pub struct ProposedBatch {
     /// The command that gives a slot to each change, if some have none.
     pub(crate) raise: Option<String>,
     pub(crate) has_voted: bool,
+    /// The changes that belong together, such as the entries of a long album, counted once: all, and the left out.
+    pub(crate) groups: usize,
+    pub(crate) groups_left_out: usize,
 }
 
 /// The changed records of one name.
@@ -173,6 +176,7 @@ pub fn offer(
             named => Some(signing::identity(client, named)?),
         },
     };
+    let groups = difference.groups_from(0);
     let open = match key.filter(|_| !difference.entries.is_empty()) {
         Some(key) => {
             open_already::approve_some(client, page, key, options, &mut difference.entries)?
@@ -180,6 +184,7 @@ pub fn offer(
         None => Approved::default(),
     };
     let free = free_slots(client, page, author, difference.entries.len())?;
+    let fits = difference.fitting(free.fits);
     let change =
         |entry: &Differing| NameChange { name: entry.owner.to_string(), diff: entry.lines() };
     let mut applied = ProposedBatch {
@@ -187,7 +192,9 @@ pub fn offer(
         batches: open.batch.into_iter().collect(),
         proposals: open.operations.clone(),
         changes: open.entries.iter().chain(&difference.entries).map(change).collect(),
-        left_out: difference.entries.len() - free.fits,
+        left_out: difference.entries.len() - fits,
+        groups,
+        groups_left_out: difference.groups_from(fits),
         raise: free.raise,
         kept_links: difference.kept.iter().map(ToString::to_string).collect(),
         vote_on: open.targets,
@@ -211,15 +218,15 @@ pub fn offer(
 }
 
 /// The free slots for a set of changes.
-struct FreeSlots {
+pub struct FreeSlots {
     /// The number of changes that fit.
-    fits: usize,
+    pub fits: usize,
     /// The command that adds enough slots, if some do not fit.
-    raise: Option<String>,
+    pub raise: Option<String>,
 }
 
 /// Finds the free slots of an author; without an author, of a demonstration key.
-fn free_slots(
+pub fn free_slots(
     client: &mut Client,
     page: &str,
     author: Option<PublicKey>,
@@ -269,7 +276,7 @@ fn propose(
     applied: &mut ProposedBatch,
 ) -> Result<()> {
     let made = signing::submit_made(client, &mut |client| {
-        statements(client, page, key, options, &difference.entries)
+        statements(client, page, key, options, &difference)
     })?;
     let ids = |kind: Kind| -> Vec<Id> {
         let of_kind = made.iter().filter(|statement| statement.kind() == kind);
@@ -278,6 +285,7 @@ fn propose(
     let (operations, batches) = (ids(Kind::Operation), ids(Kind::Batch));
     // Another command may have taken slots in the meantime.
     applied.left_out = difference.entries.len() - operations.len();
+    applied.groups_left_out = difference.groups_from(operations.len());
     applied.proposals.extend(operations);
     applied.vote_on.extend(&batches);
     applied.batches.extend(batches);
@@ -290,23 +298,33 @@ fn statements(
     page: &str,
     key: &SecretKey,
     options: &ProposeOptions,
-    differing: &[Differing],
+    difference: &Difference,
 ) -> Result<Vec<Statement>> {
+    let differing = &difference.entries;
     let wanted = differing.len().min(OPEN_OPERATIONS_MAX as usize);
     let draft = signing::draft_names(client, page, &key.public(), Vec::new(), wanted)?;
-    let taken = &differing[..draft.slots.len().min(differing.len())];
-    let mut statements = Vec::new();
+    let taken = &differing[..difference.fitting(draft.slots.len())];
+    if taken.is_empty() {
+        return Err(ClientError::refused(
+            "nothing was proposed, because the changes belong together and need more free slots\n\
+             Run this again when your other proposals are final, or after a vote for more slots",
+        ));
+    }
+    let (mut statements, mut ids) = (Vec::new(), Vec::new());
     let mut slots = draft.slots.iter();
     for part in taken.chunks(DRAFT_OWNERS) {
         let owners = part.iter().map(|entry| entry.owner.clone()).collect();
         let parents = signing::draft(client, page, &key.public(), owners, 0)?;
         for ((entry, slot), (parent, _)) in part.iter().zip(&mut slots).zip(parents.entries) {
             let (owner, sets) = (entry.owner.clone(), entry.after.clone());
+            let constraint = difference.constraints.get(&owner);
+            let parent = constraint.map_or(parent, |constraint| constraint.parent);
+            ids.extend(constraint.iter().flat_map(|constraint| constraint.earlier.clone()));
             let change = Change::SetEntry(SetEntry { owner, parent, sets });
             statements.push(signing::operation(&draft, key, *slot, change)?);
         }
     }
-    let ids: Vec<_> = statements.iter().map(Statement::id).collect();
+    ids.extend(statements.iter().map(Statement::id));
     let batches = signing::batches(&draft, key, ids)?;
     let batch_ids = batches.iter().map(Statement::id).collect();
     statements.extend(batches);

@@ -3,11 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::entry;
-use crate::page::{
-    entry::{RecordSet, RecordSets},
-    name::{Name, Owner},
-    rdata::{self, Style},
-    record::RecordType,
+use crate::{
+    id::Id,
+    page::{
+        entry::{RecordSet, RecordSets},
+        name::{Name, Owner},
+        rdata::{self, Style},
+        record::RecordType,
+    },
 };
 
 /// One entry, before and after.
@@ -26,6 +29,37 @@ pub struct Difference {
     pub entries: Vec<Differing>,
     /// Links to subpages that are missing from the zone file. They stay.
     pub kept: Vec<Owner>,
+    /// For the entries that are not simply proposed on their newest version.
+    pub constraints: BTreeMap<Owner, Constraint>,
+}
+
+/// How the change of an entry has to be proposed.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Constraint {
+    /// Adjacent entries of one group are proposed together or not at all.
+    pub group: usize,
+    /// The version that the change was made from. It may be an open operation (G10).
+    pub parent: Id,
+    /// The author's open operations that lead to `parent`. They join the batch, so that one vote covers all of them.
+    pub earlier: Vec<Id>,
+}
+
+impl Difference {
+    /// Whether the entry at this position belongs to the group of the entry before it.
+    fn continues_group(&self, at: usize) -> bool {
+        let group = |at: usize| Some(self.constraints.get(&self.entries.get(at)?.owner)?.group);
+        at > 0 && group(at).is_some() && group(at) == group(at - 1)
+    }
+
+    /// How many entries are proposed with so many free slots.
+    pub fn fitting(&self, slots: usize) -> usize {
+        (0..=slots.min(self.entries.len())).rfind(|at| !self.continues_group(*at)).unwrap_or(0)
+    }
+
+    /// The number of groups that begin at this position or later.
+    pub fn groups_from(&self, start: usize) -> usize {
+        (start..self.entries.len()).filter(|at| !self.continues_group(*at)).count()
+    }
 }
 
 /// Why a zone file needs more than changes of names.
@@ -120,7 +154,7 @@ fn record_lines(owner: &Owner, sets: &[RecordSet]) -> BTreeSet<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{id::Id, page::zonefile};
+    use crate::page::zonefile;
 
     fn ct() -> Name {
         Name::parse("ct").unwrap()
@@ -146,6 +180,19 @@ mod tests {
         let lines: Vec<String> = difference.entries.iter().flat_map(Differing::lines).collect();
         assert_eq!(lines, expect);
         assert_eq!(difference.kept, [Owner::parse("ff", &ct()).unwrap()]);
+    }
+
+    #[test]
+    fn a_group_is_proposed_whole_or_not_at_all() {
+        let mut difference = Difference::default();
+        for (name, group) in [("a", 0), ("b", 1), ("c", 1), ("d", 1)] {
+            let owner = Owner::parse(name, &ct()).unwrap();
+            let constraint = Constraint { group, parent: Id::ZERO, earlier: Vec::new() };
+            difference.constraints.insert(owner.clone(), constraint);
+            difference.entries.push(Differing { owner, before: Vec::new(), after: Vec::new() });
+        }
+        assert_eq!([0, 1, 3, 4, 9].map(|slots| difference.fitting(slots)), [0, 1, 1, 4, 4]);
+        assert_eq!([0, 1, 4].map(|start| difference.groups_from(start)), [2, 1, 0]);
     }
 
     #[test]

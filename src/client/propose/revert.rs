@@ -83,7 +83,7 @@ fn revert(
         reason: options.reason.clone().or((!options.no_vote).then_some(reason)),
         ..options.clone()
     };
-    let difference = Difference { entries: plan.entries, kept: Vec::new() };
+    let difference = Difference { entries: plan.entries, ..Difference::default() };
     if effect.is_batch {
         let key = Some(&proposer.key);
         return apply::offer(client, &proposer.page, &proposer.name, difference, key, options)

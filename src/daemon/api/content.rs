@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use super::{Api, import::Importing};
+use super::{Api, albums, import::Importing};
 use crate::{
     content::replicas::Keep,
     control::{
         content::{
-            AlbumRow, Albums, ContentAnswer, ContentRequest, Fetched, Player, Stored, TrackRow,
-            Unlisted,
+            AlbumDetails, AlbumRow, Albums, ContentAnswer, ContentRequest, Fetched, Player, Stored,
+            TrackRow, Unlisted,
         },
         peers::ARE_OFF,
         request::Failure,
@@ -17,7 +17,7 @@ use crate::{
     http::subsonic::USER,
     id::Id,
     limits::{CONTENT_PIECE_BYTES, CONTENT_SILENCE, CONTENT_SOURCE_PATIENCE},
-    music::library::{Collection, Listed, Shelf, is_audio},
+    music::library::{Listed, Release},
     node::{Node, Progress},
     page::{entry::Rdata, rdata::Track},
     peers::{Peers, content::Progress as Fetching},
@@ -42,30 +42,14 @@ pub fn handle(
     let store = node.library().store()?;
     let now = node.now();
     Ok(match request {
-        ContentRequest::Albums { page } => {
-            let name =
-                page.map(|page| Ok(node.select(&page)?.page().name().clone())).transpose()?;
-            let shelf = node.library().shelf();
-            let albums = shelf.albums().iter();
-            let albums =
-                albums.filter(|album| name.as_ref().is_none_or(|name| album.page == *name));
-            let albums = albums.map(|album| row(api, &shelf, album)).collect();
-            let (held_bytes, max_bytes) = store.room();
-            let unlisted = store
-                .all()
-                .into_iter()
-                .filter(|(content, held)| held.pin != Pin::Task && shelf.track(content).is_none());
-            let unlisted = unlisted.map(|(content, held)| Unlisted {
-                content: content.to_string(),
-                size: held.tree.size(),
-                pinned: held.pin == Pin::Person,
-            });
-            ContentAnswer::Albums(Albums {
-                albums,
-                unlisted: unlisted.collect(),
-                held_bytes,
-                max_bytes,
-            })
+        ContentRequest::Albums { page } => ContentAnswer::Albums(list(api, page.as_deref())?.0),
+        ContentRequest::AlbumDetails { page } => {
+            let (albums, details) = list(api, page.as_deref())?;
+            ContentAnswer::AlbumDetails(albums, details)
+        }
+        ContentRequest::Proposed { page, user, after } => {
+            let page = node.select(&page)?;
+            ContentAnswer::Proposed(albums::proposed(&page, store, &user, after.as_ref()))
         }
         ContentRequest::Add => {
             importing.incoming = Some(store.add(node.nonce()).map_err(Failure::refused)?);
@@ -142,6 +126,28 @@ pub fn handle(
     })
 }
 
+/// The albums of a page, or of all pages.
+fn list(api: Api<'_>, page: Option<&str>) -> Result<(Albums, Vec<AlbumDetails>), Failure> {
+    let (node, store) = (api.node, api.node.library().store()?);
+    let name = page.map(|page| node.select(page)).transpose()?;
+    let shelf = node.library().shelf();
+    let is_meant =
+        |album: &&Release| name.as_ref().is_none_or(|of| album.page == *of.page().name());
+    let albums = shelf.releases().iter().filter(is_meant);
+    let (albums, details) = albums.map(|album| (row(api, album), albums::details(album))).unzip();
+    let (held_bytes, max_bytes) = store.room();
+    let unlisted = store
+        .all()
+        .into_iter()
+        .filter(|(content, held)| held.pin != Pin::Task && shelf.track(content).is_none());
+    let unlisted = unlisted.map(|(content, held)| Unlisted {
+        content: content.to_string(),
+        size: held.tree.size(),
+        pinned: held.pin == Pin::Person,
+    });
+    Ok((Albums { albums, unlisted: unlisted.collect(), held_bytes, max_bytes }, details))
+}
+
 fn no_file() -> Failure {
     Failure::refused(
         "the daemon received part of a file, but the command had not started to add one",
@@ -207,8 +213,7 @@ fn fetch(peers: &Peers, track: &Track, pin: Pin, progress: Progress) -> Result<F
     Ok(Fetched { size: track.size, liars: liars.collect() })
 }
 
-fn row(api: Api<'_>, shelf: &Shelf, album: &Collection) -> AlbumRow {
-    let tracks = shelf.tracks(album).filter(|listed| is_audio(&listed.track.media_type));
+fn row(api: Api<'_>, album: &Release) -> AlbumRow {
     AlbumRow {
         id: album.id.to_string(),
         page: album.page.to_string(),
@@ -217,7 +222,7 @@ fn row(api: Api<'_>, shelf: &Shelf, album: &Collection) -> AlbumRow {
         date: album.date.clone(),
         cover: album.cover.map(|cover| cover.to_string()),
         names: album.owners.iter().map(ToString::to_string).collect(),
-        tracks: tracks.map(|listed| track_row(api, &listed.track)).collect(),
+        tracks: album.songs.iter().map(|song| track_row(api, &song.track)).collect(),
     }
 }
 

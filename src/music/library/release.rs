@@ -160,7 +160,6 @@ fn songs(album: Id, items: Vec<Item>) -> Vec<Song> {
         };
         let repeats = seen.entry(key.clone()).or_default();
         *repeats += 1;
-        let on_side = if place.number == 0 { String::new() } else { place.number.to_string() };
         let details = details.unwrap_or_default();
         songs.push(Song {
             id: song_id(album, &key, *repeats),
@@ -169,7 +168,7 @@ fn songs(album: Id, items: Vec<Item>) -> Vec<Song> {
             genres: details.genres,
             disc: place.disc,
             number: if place.number == 0 || place.side != 0 { next } else { place.number },
-            side: place.side_letter().map(|letter| format!("{letter}{on_side}")),
+            side: place.side_letter().map(|_| place.label(false, 0)),
             track,
         });
     }

@@ -1,0 +1,124 @@
+//! The entries of a page as `track add` changes them: which albums it can rewrite, and which names new albums get.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use super::{
+    album::{self, Item, ListedAlbum, data},
+    grouping::{File, Summary},
+    layout,
+    library::is_audio,
+    merge::Merged,
+};
+use crate::{
+    id::Id,
+    page::{
+        entry::RecordSet,
+        name::{Name, Owner},
+        rdata::{Album, Track},
+        record::RecordType,
+    },
+};
+
+/// The records at each name of a page.
+pub(crate) type Entries = BTreeMap<Owner, Vec<RecordSet>>;
+
+/// A name with one of these types gets no new album: it has music, or it allows no other records.
+const OCCUPYING: [RecordType; 6] = [
+    RecordType::TRACK,
+    RecordType::ALBUM,
+    RecordType::CNAME,
+    RecordType::DNAME,
+    RecordType::NS,
+    RecordType::PAGE,
+];
+
+/// The albums that can be written again without a loss. An entry with several ALBUM records, or with tracks that are recorded
+/// elsewhere, was written by hand and is left as it is.
+pub(crate) fn albums(entries: &Entries) -> Vec<ListedAlbum> {
+    let mut unlisted: BTreeMap<&Owner, Vec<Track>> = BTreeMap::new();
+    for (owner, sets) in entries {
+        let records: Vec<&[u8]> = data(sets, RecordType::ALBUM).collect();
+        let [record] = records[..] else { continue };
+        let Some(album) = Album::from_rdata(record) else { continue };
+        let mut tracks: Vec<Track> =
+            data(sets, RecordType::TRACK).filter_map(Track::from_rdata).collect();
+        let recorded: BTreeSet<Id> = tracks.iter().map(|track| track.content).collect();
+        let listed: BTreeSet<Id> = album.tracks.into_iter().collect();
+        if listed.is_subset(&recorded) {
+            tracks.retain(|track| is_audio(&track.media_type) && !listed.contains(&track.content));
+            unlisted.insert(owner, tracks);
+        }
+    }
+    let regular = entries.iter().filter(|(owner, _)| unlisted.contains_key(owner));
+    let mut albums = album::read(regular.map(|(owner, sets)| (owner, &sets[..])), &|_| None);
+    // Version 0.1 could leave a track out of the ALBUM record of its entry.
+    for album in &mut albums {
+        let tracks = album.owners.iter().filter_map(|owner| unlisted.get(owner)).flatten();
+        album.items.extend(tracks.map(|track| Item { track: track.clone(), details: None }));
+    }
+    albums
+}
+
+/// For each merged album, the new records at each of its names. Names that it no longer needs lose their music.
+pub(crate) fn write(
+    entries: &Entries,
+    albums: &[Merged],
+    groups: &[Vec<File>],
+) -> Vec<Vec<(Owner, Vec<RecordSet>)>> {
+    let before = |owner: &Owner| entries.get(owner).map_or(&[][..], Vec::as_slice);
+    let write = |(merged, owners): (&Merged, Vec<Owner>)| {
+        let Some(first) = owners.first() else { return Vec::new() };
+        let mut records = layout::records(&merged.album, first).into_iter();
+        let entry = |owner: Owner| {
+            let after = layout::entry(before(&owner), records.next().unwrap_or_default());
+            (owner, after)
+        };
+        owners.into_iter().map(entry).collect()
+    };
+    albums.iter().zip(names(entries, albums, groups)).map(write).collect()
+}
+
+/// The names of each album: the names that it has, and free names for further parts.
+pub(crate) fn names(entries: &Entries, albums: &[Merged], groups: &[Vec<File>]) -> Vec<Vec<Owner>> {
+    let mut names = Names { entries, taken: BTreeSet::new(), next: HashMap::new() };
+    let of_album = |merged: &Merged| {
+        let mut owners = merged.album.owners.clone();
+        // From the whole folder, so that the name does not depend on which file comes first.
+        let files = merged.groups.first().map_or(&[][..], |group| &groups[*group][..]);
+        let Summary { title, artist, date, .. } = Summary::of_files(files);
+        let first = files.first().filter(|_| title.is_empty());
+        let label = layout::label(&artist, first.map_or(&title, |file| &file.track.title));
+        for part in owners.len()..layout::parts(&merged.album).len() {
+            let year = date.get(..4).filter(|year| year.bytes().all(|byte| byte.is_ascii_digit()));
+            owners.extend(match part {
+                0 => names.free(&label, year),
+                _ => names.free(&format!("{label}-part-{}", part + 1), None),
+            });
+        }
+        owners
+    };
+    albums.iter().map(of_album).collect()
+}
+
+struct Names<'e> {
+    entries: &'e Entries,
+    taken: BTreeSet<Owner>,
+    /// The number from which a free name is searched, for each label.
+    next: HashMap<String, usize>,
+}
+
+impl Names<'_> {
+    /// Takes the first free name of `label`, `label-YEAR`, `label-2`, `label-3` and so on.
+    fn free(&mut self, label: &str, year: Option<&str>) -> Option<Owner> {
+        let next = self.next.entry(label.to_owned()).or_insert(2);
+        let numbered = (*next..).inspect(|number| *next = *number).map(|n| format!("{label}-{n}"));
+        let plain =
+            [label.to_owned()].into_iter().chain(year.map(|year| format!("{label}-{year}")));
+        let mut owners =
+            plain.chain(numbered).map_while(|name| Owner::parse(&name, &Name::root()).ok());
+        owners.find(|owner| {
+            let mut sets = self.entries.get(owner).into_iter().flatten();
+            !sets.any(|set| OCCUPYING.contains(&set.rtype)) && self.taken.insert(owner.clone())
+        })
+    }
+}

@@ -1,0 +1,193 @@
+//! Merges added files into the albums of a page (C4).
+//!
+//! A track is known by its place and its bytes. So the order in which files are added, and how often, does not change the
+//! album that results.
+
+mod pairing;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+
+use self::pairing::Pairing;
+use super::{
+    album::{Item, ListedAlbum},
+    discs,
+    grouping::{self, File, Summary, title_key},
+};
+use crate::id::Id;
+
+/// An album that files were added to.
+#[derive(Debug, Default)]
+pub(crate) struct Merged {
+    /// The album as it is to be listed. A new album has no entries yet.
+    pub album: ListedAlbum,
+    /// The groups of files that were added to it. The group with its first track comes first.
+    pub groups: Vec<usize>,
+    /// Whether its first track is among the added files, which then also decide its cover.
+    pub has_first_track: bool,
+    /// Each track that leaves the album, and the track that takes its place.
+    pub replaced: Vec<(Item, Item)>,
+    /// Whether it is new although the page has an album of the same title and artist.
+    pub has_namesake: bool,
+}
+
+/// Adds groups of files (see [`grouping::albums`]) to the listed albums. Returns the albums that the files are in.
+pub(crate) fn merge(listed: Vec<ListedAlbum>, groups: &[Vec<File>]) -> Vec<Merged> {
+    let mut page = Page {
+        on_disk: groups.iter().flatten().map(|file| file.track.content).collect(),
+        ..Page::default()
+    };
+    listed.into_iter().for_each(|album| drop(page.insert(album)));
+    for (group, files) in groups.iter().enumerate() {
+        if files.iter().any(|file| file.is_added) {
+            page.add(group, files);
+        }
+    }
+    let mut albums: Vec<Merged> = page.albums;
+    albums.retain(|merged| !merged.groups.is_empty());
+    albums.sort_by_key(|merged| merged.groups[0]);
+    for merged in &mut albums {
+        let first = merged.album.items.first().map(|item| item.track.content);
+        let has_first = |group: &usize| {
+            groups[*group].iter().any(|file| file.is_added && Some(file.track.content) == first)
+        };
+        merged.has_first_track = merged.groups.iter().any(has_first);
+        merged.groups.sort_by_key(|group| !has_first(group));
+    }
+    albums
+}
+
+#[derive(Default)]
+struct Page {
+    albums: Vec<Merged>,
+    by_title: HashMap<String, Vec<usize>>,
+    /// Listed tracks without an album, and albums that version 0.1 named after the folder of a disc.
+    strays: Vec<usize>,
+    /// The contents of all files in the folders.
+    on_disk: HashSet<Id>,
+}
+
+impl Page {
+    fn insert(&mut self, album: ListedAlbum) -> usize {
+        let at = self.albums.len();
+        let is_disc = discs::of_folder(&album.title).is_some_and(|name| name.album.is_empty());
+        if !album.owners.is_empty() && (album.title.is_empty() || is_disc) {
+            self.strays.push(at);
+        }
+        self.by_title.entry(title_key(&album.title)).or_default().push(at);
+        self.albums.push(Merged { album, ..Merged::default() });
+        at
+    }
+
+    fn add(&mut self, group: usize, files: &[File]) {
+        let title = Summary::of_files(files).title;
+        let mut namesakes = self.by_title.get(&title_key(&title)).cloned().unwrap_or_default();
+        namesakes.retain(|at| !self.albums[*at].album.items.is_empty());
+        let (mut best, mut has_namesake) = (None, false);
+        for at in &namesakes {
+            let album = &self.albums[*at].album;
+            let pairing = Pairing::new(album, files, &self.on_disk);
+            let rank =
+                (pairing.shared, pairing.track_of.iter().flatten().count(), album.items.len());
+            if pairing.is_same_album() && best.as_ref().is_none_or(|(other, _, _)| rank > *other) {
+                best = Some((rank, *at, pairing.track_of));
+            } else {
+                has_namesake |= !title.is_empty() && pairing.has_same_artist();
+            }
+        }
+        let (at, track_of) = match best {
+            Some((_, at, track_of)) => (at, track_of),
+            None => {
+                let at = self.insert(ListedAlbum { title, ..ListedAlbum::default() });
+                self.albums[at].has_namesake = has_namesake;
+                (at, vec![None; files.len()])
+            }
+        };
+        namesakes.extend(&self.strays);
+        let absorbed = self.absorb(at, &namesakes, files);
+        let merged = &mut self.albums[at];
+        merged.groups.push(group);
+        merged.take(files, &track_of, &absorbed);
+    }
+
+    /// Dissolves the other albums that consist of these files, and gives their entries to the album `into`. Returns the
+    /// contents of their tracks.
+    fn absorb(&mut self, into: usize, others: &[usize], files: &[File]) -> BTreeSet<Id> {
+        let contents: BTreeSet<Id> = files.iter().map(|file| file.track.content).collect();
+        let mut absorbed = BTreeSet::new();
+        for other in others.iter().filter(|other| **other != into) {
+            let Merged { album, groups, .. } = &mut self.albums[*other];
+            let is_part = album.items.iter().all(|item| contents.contains(&item.track.content));
+            if is_part && groups.is_empty() {
+                let ListedAlbum { owners, items, cover, .. } = std::mem::take(album);
+                absorbed.extend(items.iter().map(|item| item.track.content));
+                let album = &mut self.albums[into].album;
+                album.owners.extend(owners);
+                album.cover = album.cover.take().or(cover);
+            }
+        }
+        absorbed
+    }
+}
+
+impl Merged {
+    /// Puts each file in the place of its track, or adds it.
+    fn take(&mut self, files: &[File], track_of: &[Option<usize>], absorbed: &BTreeSet<Id>) {
+        let items = &mut self.album.items;
+        for (file, track) in files.iter().zip(track_of) {
+            let mut new = file.item();
+            let Some(old) = track.map(|at| &mut items[at]) else {
+                if file.is_added || absorbed.contains(&file.track.content) {
+                    items.push(new);
+                }
+                continue;
+            };
+            if old.track.content == new.track.content {
+                new.track.created = old.track.created;
+                if file.is_added || old.details.is_none() {
+                    *old = new;
+                }
+            } else if file.is_added {
+                self.replaced.push((std::mem::replace(old, new.clone()), new));
+            }
+        }
+        // Version 0.1 listed some files twice.
+        let placed = items.iter().filter(|item| item.details.is_some());
+        let placed: BTreeSet<Id> = placed.map(|item| item.track.content).collect();
+        items.retain(|item| item.details.is_some() || !placed.contains(&item.track.content));
+        *items = in_order(std::mem::take(items));
+        self.summarize();
+    }
+
+    /// Derives title, artist and date from the tracks. Tracks without details vouch for the album's present values.
+    fn summarize(&mut self) {
+        let album = &mut self.album;
+        let described = album.items.iter();
+        let described: Vec<_> =
+            described.filter_map(|item| Some((&item.track, item.details.as_ref()?))).collect();
+        let is_complete = described.len() == album.items.len();
+        let Summary { title, artist, is_artist_tagged, date } = Summary::of(&described);
+        album.title = title;
+        if is_complete || is_artist_tagged || album.artist.is_empty() {
+            album.artist = artist;
+        }
+        if is_complete || album.date.is_empty() {
+            album.date = date;
+        }
+    }
+}
+
+/// Sorts tracks by place. A track without details stays after the track that it followed.
+fn in_order(items: Vec<Item>) -> Vec<Item> {
+    let mut last = None;
+    let with_key = |item: Item| {
+        if let Some(details) = &item.details {
+            last = Some(grouping::order(&item.track, details));
+        }
+        (last.clone(), item)
+    };
+    let mut sorted: Vec<_> = items.into_iter().map(with_key).collect();
+    sorted.sort_by(|(a, _), (b, _)| a.cmp(b));
+    sorted.into_iter().map(|(_, item)| item).collect()
+}
