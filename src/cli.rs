@@ -49,6 +49,7 @@ mod request;
 mod requests;
 mod resolve;
 mod restore;
+mod sentences;
 mod serve;
 mod share;
 mod shell;

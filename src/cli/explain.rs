@@ -9,7 +9,9 @@ use super::{
     proposals, resolve,
 };
 use crate::{
-    client::{AnswerStatus, ClientError, ResponseCode, Result, signing::Acquaintances},
+    client::{
+        AnswerStatus, ClientError, ResponseCode, Result, review::Reviews, signing::Acquaintances,
+    },
     control::plain_text::list_item,
     control::{report::Explanation, shell_word::typed},
     page::name::Name,
@@ -77,7 +79,7 @@ impl Explain {
             out += &resolve::proof_text(page, style);
         }
         if !explanation.operations.is_empty() {
-            out += &proposals::render(&explanation.operations, &known, style, true);
+            out += &proposals::render(&explanation.operations, &known, style, &Reviews::default());
         }
         context.print_paged(&out)
     }

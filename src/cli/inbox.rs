@@ -12,8 +12,8 @@ use super::{
 };
 use crate::{
     client::{
-        ClientError, Result, inbox::is_empty_here, inbox::unhosted, signing::Acquaintances,
-        text::short,
+        ClientError, Result, inbox::is_empty_here, inbox::unhosted, review::Reviews,
+        signing::Acquaintances, text::short,
     },
     control::plain_text::list_item,
     control::{
@@ -28,7 +28,7 @@ mod review;
 
 /// Show what waits for your vote, on all pages.
 ///
-/// Lists the open proposals that you have not voted on, with their changes and expiry. A batch is one item.
+/// Lists the open proposals that you have not voted on, each as a sentence with its changes and expiry. A batch is one item.
 /// Also lists petitions, which are requests by people who are not participants. For some days it lists your
 /// proposals that another proposal replaced.
 ///
@@ -72,6 +72,13 @@ impl Inbox {
             };
         }
         let known = Acquaintances::of(context);
+        let mut reviews = Reviews::default();
+        for page in inboxes.iter().flat_map(|inbox| &inbox.report.pages) {
+            let batches = page.batches.iter().map(|batch| &batch.id);
+            let ids = batches.chain(page.operations.iter().map(|operation| &operation.id));
+            let ids = ids.chain(page.petitions.iter().map(|petition| &petition.id));
+            reviews.extend(context.reviews(&page.page_id, ids));
+        }
         let mut text = String::new();
         for inbox in &inboxes {
             let name = known.short(&inbox.report.key);
@@ -82,21 +89,26 @@ impl Inbox {
             if inboxes.len() > 1 {
                 text += &format!("for {name}:\n");
             }
-            text += &render(context, &inbox.report, &known);
+            text += &render(context, &inbox.report, &known, &reviews);
         }
         if text.is_empty() {
             return Ok(());
         }
         context.print_paged(&text)?;
         if terminal::is_interactive() && io::stdout().is_terminal() {
-            review::run(context, &inboxes, self.author.key.as_deref(), &known)?;
+            review::run(context, &inboxes, self.author.key.as_deref(), &known, &reviews)?;
         }
         Ok(())
     }
 }
 
-fn render(context: &Context, inbox: &InboxReport, known: &Acquaintances) -> String {
-    let pages = inbox.pages.iter().map(|page| of_page(context, page, known));
+fn render(
+    context: &Context,
+    inbox: &InboxReport,
+    known: &Acquaintances,
+    reviews: &Reviews,
+) -> String {
+    let pages = inbox.pages.iter().map(|page| of_page(context, page, known, reviews));
     let unsealed = inbox.unsealed.iter().map(|sentence| {
         let line = list_item(&known.named(sentence));
         context.style.paint(Paint::Notice, &line)
@@ -121,7 +133,12 @@ fn render(context: &Context, inbox: &InboxReport, known: &Acquaintances) -> Stri
     pages.chain(unsealed).collect::<Vec<_>>().join("\n")
 }
 
-fn of_page(context: &Context, page: &InboxPage, known: &Acquaintances) -> String {
+fn of_page(
+    context: &Context,
+    page: &InboxPage,
+    known: &Acquaintances,
+    reviews: &Reviews,
+) -> String {
     let style = context.style;
     let called = page.selector.as_ref().unwrap_or(&page.page);
     let title = match *called == page.page {
@@ -129,15 +146,15 @@ fn of_page(context: &Context, page: &InboxPage, known: &Acquaintances) -> String
         false => format!("{} ({called})", page.page),
     };
     let mut out = style.paint(Paint::Bold, &output::clean(&title)) + "\n";
-    out += &proposals::render_batches(called, &page.batches, known, style);
+    out += &proposals::render_batches(called, &page.batches, known, style, reviews);
     if !page.operations.is_empty() {
-        out += &proposals::render(&page.operations, known, style, true);
+        out += &proposals::render(&page.operations, known, style, reviews);
     }
     if page.more_operations > 0 {
         out += &format!("and {} more operations\n", page.more_operations);
     }
     if !page.petitions.is_empty() {
-        out += &requests::render(&page.petitions, known, style, true);
+        out += &requests::render_reviewed(&page.petitions, known, style, true, reviews);
     }
     out += &next_steps(page, called, style);
     out.extend(page.superseded.iter().map(|one| superseded(one, known) + "\n"));

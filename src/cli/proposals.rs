@@ -7,17 +7,20 @@ use super::{
     args,
     context::Context,
     output::{self, Paint, Style, clean},
+    sentences,
     table::{Table, number, text},
 };
 use crate::{
     client::{
         ProposalList, Result,
+        review::Reviews,
         signing::Acquaintances,
         text::{percent, short},
     },
     control::{
         report::{Away, BatchReport, OperationReport, Power, ROSTER, Rival},
         request::PageSelector,
+        review::{Review, Votes},
         shell_word::typed,
         states::{OperationState, state_text},
     },
@@ -28,7 +31,7 @@ use crate::{
 
 /// Show the proposed changes of a page, and their votes.
 ///
-/// Vote with the id in the first column. The operations of a batch are one item: its id votes on all of
+/// A sentence below each row says what the change does. Vote with the id in the first column. The operations of a batch are one item: its id votes on all of
 /// them. YES and NO count power, the weight of each participant's vote. Operations expire after 30
 /// days. This time does not pass while the page's changes cannot become final.
 #[derive(Args)]
@@ -105,9 +108,13 @@ impl Proposals {
             return Ok(());
         }
         let known = Acquaintances::of(context);
-        let mut text = render_batches(&listing.page, &listing.batches, &known, context.style);
+        let batches = listing.batches.iter().map(|batch| &batch.id);
+        let reviews = context
+            .reviews(&self.page, batches.chain(listing.operations.iter().map(|one| &one.id)));
+        let mut text =
+            render_batches(&listing.page, &listing.batches, &known, context.style, &reviews);
         if !listing.operations.is_empty() {
-            text += &render(&listing.operations, &known, context.style, true);
+            text += &render(&listing.operations, &known, context.style, &reviews);
         }
         if listing.more > 0 {
             text += &format!("and {} more: --json lists all\n", listing.more);
@@ -122,6 +129,7 @@ pub fn render_batches(
     batches: &[BatchReport],
     known: &Acquaintances,
     style: Style,
+    reviews: &Reviews,
 ) -> String {
     let mut table = Table::new(["BATCH", "YES", "NO", "MISSING", "EXPIRES", "BY", "OPERATIONS"]);
     for batch in batches {
@@ -144,18 +152,28 @@ pub fn render_batches(
     }
     for (row, batch) in rows.into_iter().zip(batches) {
         out += &(row + "\n");
-        out += &first_changes(page, batch, style);
+        let review = reviews.get(&batch.id);
+        out += &sentences::block(review, known, style);
+        if let Some(votes) = review.and_then(|review| review.votes.as_ref()) {
+            let told = votes.cast().into_iter().chain(votes.outlook());
+            let told: Vec<String> = told.map(|text| sentences::line(&text, known)).collect();
+            out += &format!("    {}\n", style.paint(Paint::Dim, &told.join(" ")));
+        }
+        out += &first_changes(page, batch, style, review);
     }
     out
 }
 
 /// The first changes of a batch, and the command that shows the others.
-fn first_changes(page: &str, batch: &BatchReport, style: Style) -> String {
+fn first_changes(page: &str, batch: &BatchReport, style: Style, review: Option<&Review>) -> String {
     let mut out = String::new();
     let (page, id) = (typed(page), short(&batch.id));
     for change in &batch.first {
-        out += &format!("    {}\n", clean(&change.change));
-        for line in &change.diff {
+        let records = sentences::records(&change.diff, review);
+        if review.is_none() || !records.is_empty() {
+            out += &format!("    {}\n", clean(&change.change));
+        }
+        for line in records {
             out += &format!("      {}\n", diff_line(line, style));
         }
     }
@@ -175,12 +193,12 @@ fn between(least: Power, most: Power) -> String {
     if least == most { least.to_string() } else { format!("{least}–{most}") }
 }
 
-/// A table of operations; with `diff`, each has its changed records and votes below.
+/// A table of operations. Each has its sentence, its changed records and its votes below.
 pub fn render(
     operations: &[OperationReport],
     known: &Acquaintances,
     style: Style,
-    diff: bool,
+    reviews: &Reviews,
 ) -> String {
     let mut table =
         Table::new(["ID", "TRACK", "STATE", "YES", "NO", "MISSING", "EXPIRES", "BY", "CHANGE"]);
@@ -201,13 +219,11 @@ pub fn render(
     let mut out: String = head.into_iter().map(|head| head + "\n").collect();
     for (row, operation) in rows.into_iter().zip(operations) {
         out += &(row + "\n");
-        if diff {
-            out += &details(operation, known, style);
-        }
+        out += &details(operation, reviews.get(&operation.id), known, style);
     }
     // What keeps a page from being sealed is the same for all of its operations.
     let mut missing: Vec<&String> = Vec::new();
-    for operation in operations.iter().filter(|one| diff && one.seal_due.is_none()) {
+    for operation in operations.iter().filter(|one| one.seal_due.is_none()) {
         missing.extend(operation.unsealed.as_ref().filter(|why| !missing.contains(why)));
     }
     for why in missing {
@@ -217,9 +233,14 @@ pub fn render(
 }
 
 /// The changed records, the votes, and what an operation still needs.
-fn details(operation: &OperationReport, known: &Acquaintances, style: Style) -> String {
-    let mut out = String::new();
-    for line in &operation.diff {
+fn details(
+    operation: &OperationReport,
+    review: Option<&Review>,
+    known: &Acquaintances,
+    style: Style,
+) -> String {
+    let mut out = sentences::block(review, known, style);
+    for line in sentences::records(&operation.diff, review) {
         out += &format!("    {}\n", diff_line(line, style));
     }
     for ballot in &operation.ballots {
@@ -243,7 +264,16 @@ fn details(operation: &OperationReport, known: &Acquaintances, style: Style) -> 
         );
         out += &(style.paint(Paint::Notice, &clean(&line)) + "\n");
     }
-    for line in [&standing(operation), &awaited(operation, known)] {
+    // The report has no number of missing votes if votes are lent or the page is large.
+    let outlook = review.and_then(|review| review.votes.as_ref()).map(Votes::outlook);
+    let is_open = OperationState::parse(&operation.state) == Some(OperationState::Open);
+    let standing = match outlook.filter(|_| is_open && operation.votes_needed.is_none()) {
+        Some(told) => {
+            told.iter().map(|text| sentences::line(text, known)).collect::<Vec<_>>().join(" ")
+        }
+        None => standing(operation),
+    };
+    for line in [&standing, &awaited(operation, known)] {
         if !line.is_empty() {
             out += &format!("    {}\n", style.paint(Paint::Dim, &clean(&known.named(line))));
         }
@@ -456,7 +486,7 @@ ID        TRACK  STATE  YES  NO  MISSING  EXPIRES  BY          CHANGE
     1 more vote is needed
     not voted yet: did:key:x (away, lends 60 % to demo:alice), 2 more
 ";
-        assert_eq!(render(&[operation()], &known, Style::plain(), true), expect);
+        assert_eq!(render(&[operation()], &known, Style::plain(), &Reviews::default()), expect);
     }
 
     fn batch() -> BatchReport {
@@ -495,10 +525,13 @@ BATCH     YES  NO  MISSING  EXPIRES  BY          OPERATIONS
     and 1999 more: `djdns proposals ct. --batch 24269cee`
     to vote on all of them: `djdns vote ct. 24269cee`
 ";
-        assert_eq!(render_batches("ct.", &[batch()], &known, Style::plain()), expect);
-        assert_eq!(render_batches("ct.", &[], &known, Style::plain()), "");
+        assert_eq!(
+            render_batches("ct.", &[batch()], &known, Style::plain(), &Reviews::default()),
+            expect
+        );
+        assert_eq!(render_batches("ct.", &[], &known, Style::plain(), &Reviews::default()), "");
         let rejected = BatchReport { reject_most: Power(POWER_UNITS), ..batch() };
-        let shown = render_batches("ct.", &[rejected], &known, Style::plain());
+        let shown = render_batches("ct.", &[rejected], &known, Style::plain(), &Reviews::default());
         assert!(shown.contains("1–2  0–1"), "{shown}");
     }
 

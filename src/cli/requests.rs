@@ -10,13 +10,15 @@ use super::{
     context::Context,
     output::{self, Paint, Style, clean},
     proposals::diff_line,
+    sentences,
     table::{Table, text},
 };
 use crate::{
-    client::{Result, signing::Acquaintances, text::short},
+    client::{Result, review::Reviews, signing::Acquaintances, text::short},
     control::{
         report::{HostWord, PetitionReport},
         request::PageSelector,
+        review::Review,
         shell_word::typed,
         states::{PetitionState, state_text},
     },
@@ -118,6 +120,17 @@ pub fn render(
     style: Style,
     heads: bool,
 ) -> String {
+    render_reviewed(petitions, known, style, heads, &Reviews::default())
+}
+
+/// [`render`] with the sentence of each petition.
+pub fn render_reviewed(
+    petitions: &[PetitionReport],
+    known: &Acquaintances,
+    style: Style,
+    heads: bool,
+    reviews: &Reviews,
+) -> String {
     let mut table = Table::new(["REQUEST", "STATE", "EXPIRES", "BY", "ASKS TO"]);
     for petition in petitions {
         let state = PetitionState::parse(&petition.state);
@@ -138,14 +151,19 @@ pub fn render(
     let mut out: String = head.into_iter().map(|head| head + "\n").collect();
     for (row, petition) in rows.into_iter().zip(petitions) {
         out += &(row + "\n");
-        out += &details(petition, known, style);
+        out += &details(petition, reviews.get(&petition.id), known, style);
     }
     out
 }
 
-fn details(petition: &PetitionReport, known: &Acquaintances, style: Style) -> String {
-    let mut out = String::new();
-    for line in &petition.diff {
+fn details(
+    petition: &PetitionReport,
+    review: Option<&Review>,
+    known: &Acquaintances,
+    style: Style,
+) -> String {
+    let mut out = sentences::block(review, known, style);
+    for line in sentences::records(&petition.diff, review) {
         out += &format!("    {}\n", diff_line(line, style));
     }
     if !petition.words.is_empty() {

@@ -10,7 +10,10 @@ use super::{
     proposals::{self, Proposals},
 };
 use crate::{
-    client::{ClientError, Result, SignOptions, Tally, input::Limit, signing::Acquaintances},
+    client::{
+        ClientError, Result, SignOptions, Tally, input::Limit, review::Reviews,
+        signing::Acquaintances,
+    },
     control::{
         report::{BatchReport, OperationReport},
         request::PageSelector,
@@ -99,9 +102,10 @@ fn show(context: &mut Context, page: &str, tally: Tally) -> Result<()> {
     }
     let known = Acquaintances::for_operations(context, page, &operations);
     operations.iter().for_each(|operation| proposals::warn(context, operation, &known));
-    let mut text = proposals::render_batches(page, &batches, &known, context.style);
+    let mut text =
+        proposals::render_batches(page, &batches, &known, context.style, &Reviews::default());
     if !operations.is_empty() {
-        text += &proposals::render(&operations, &known, context.style, true);
+        text += &proposals::render(&operations, &known, context.style, &Reviews::default());
     }
     context.print_paged(&text)
 }

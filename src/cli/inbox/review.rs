@@ -6,11 +6,12 @@ use crate::{
     cli::{
         context::Context,
         output::{self, clean},
-        propose, terminal,
+        propose, sentences, terminal,
     },
     client::{
         Choice, ClientError, ErrorKind, Inbox, ProposeOptions, Result,
         keys::ring::Keyring,
+        review::Reviews,
         signing::{self, Acquaintances},
     },
     id::Id,
@@ -55,14 +56,17 @@ pub fn run(
     inboxes: &[Inbox],
     signer: Option<&str>,
     known: &Acquaintances,
+    reviews: &Reviews,
 ) -> Result<()> {
     let ring = Keyring::open(context)?;
     // `--as` also shows the inbox of another person, for whom this user cannot sign.
     let can_sign = |inbox: &&Inbox| {
         signing::is_demonstration(&inbox.key) || matches!(ring.of(&inbox.key), Ok(Some(_)))
     };
-    let items =
-        inboxes.iter().filter(can_sign).flat_map(|inbox| items(inbox, inboxes.len() > 1, known));
+    let items = inboxes
+        .iter()
+        .filter(can_sign)
+        .flat_map(|inbox| items(inbox, inboxes.len() > 1, known, reviews));
     let items: Vec<Item> = items.collect();
     // A key is unlocked at its first decision, and only once.
     let mut unlocked: Option<SecretKey> = None;
@@ -85,11 +89,15 @@ pub fn run(
 }
 
 /// The items of an inbox, in the order of its listing. `names_key`: several inboxes are reviewed.
-fn items(inbox: &Inbox, names_key: bool, known: &Acquaintances) -> Vec<Item> {
+fn items(inbox: &Inbox, names_key: bool, known: &Acquaintances, reviews: &Reviews) -> Vec<Item> {
     let name = |key: &PublicKey| known.short(&key.to_string());
     let line = |text: &str| clean(text).replace('\n', " ");
     let role =
         if names_key { format!(" (you decide as {})", name(&inbox.key)) } else { String::new() };
+    let told = |id: Id| {
+        let lines = reviews.get(&id.to_string()).map(|it| sentences::lines(it, it.tense, known));
+        lines.into_iter().flatten().flat_map(|line| ["\n".to_owned(), line]).collect::<String>()
+    };
     let mut items = Vec::new();
     for page in &inbox.pages {
         let item = |noun: &str, id: Id, author: &PublicKey, summary: &str| Item {
@@ -102,7 +110,7 @@ fn items(inbox: &Inbox, names_key: bool, known: &Acquaintances) -> Vec<Item> {
                 page.page,
                 id.short(),
                 name(author)
-            )),
+            )) + &told(id),
         };
         for batch in &page.batches {
             items.push(item(

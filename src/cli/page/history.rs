@@ -8,12 +8,17 @@ use crate::{
         context::Context,
         output::{self, Paint, Style, clean},
         proposals::diff_line,
+        sentences,
         table::{Table, text},
     },
-    client::{HistoryOptions, Result, pages::history::Parts, signing::Acquaintances, text::short},
+    client::{
+        HistoryOptions, Result, pages::history::Parts, review::Reviews, signing::Acquaintances,
+        text::short,
+    },
     control::{
         history::{Event, SealEvent},
         request::PageSelector,
+        sentence::Tense,
     },
     plural::agree,
     time::date,
@@ -52,7 +57,11 @@ impl History {
         }
         let known = Acquaintances::of(context);
         let mut listing = Listing { known: &known, style: context.style, widest: None };
-        let first = listing.render(&events);
+        let reviews = |context: &mut Context, events: &[Event]| {
+            context
+                .reviews(&self.page, events.iter().flat_map(|event| event.described(APPLIED_SHOWN)))
+        };
+        let first = listing.render(&events, &reviews(context, &events));
         if !parts.has_more() {
             return context.print_paged(&first);
         }
@@ -60,8 +69,9 @@ impl History {
         context.disconnect();
         let rest = std::iter::from_fn(|| {
             let events = parts.has_more().then(|| parts.next(context))?;
+            let part = events.map(|events| listing.render(&events, &reviews(context, &events)));
             context.disconnect();
-            Some(events.map(|events| listing.render(&events)))
+            Some(part)
         });
         output::print_paged_parts(std::iter::once(Ok(first)).chain(rest))
     }
@@ -76,7 +86,7 @@ struct Listing<'a> {
 }
 
 impl Listing<'_> {
-    fn render(&mut self, events: &[Event]) -> String {
+    fn render(&mut self, events: &[Event], reviews: &Reviews) -> String {
         let (known, style, is_first) = (self.known, self.style, self.widest.is_none());
         let widest = self.widest.get_or_insert_default();
         let mut table = Table::new(["WHEN", "WHAT", "ID", "BY", "CONTENT"]);
@@ -90,13 +100,18 @@ impl Listing<'_> {
             ]);
         };
         add(widest.clone());
-        for event in events {
+        let told = |event: &Event| match reviews.get(&event.id) {
+            Some(review) => sentences::lines(review, Tense::Wanted, known),
+            None => vec![known.named(&event.what)],
+        };
+        let mut told: Vec<Vec<String>> = events.iter().map(told).collect();
+        for (event, lines) in events.iter().zip(&mut told) {
             let cells = [
                 event.time.map_or(String::new(), date),
                 event.kind.clone(),
                 short(&event.id),
                 event.author.as_deref().map_or(String::new(), |key| known.short(key)),
-                known.named(&event.what),
+                lines.remove(0),
             ];
             // The last column moves no other column.
             for (widest, cell) in widest.iter_mut().zip(&cells).take(4) {
@@ -108,13 +123,14 @@ impl Listing<'_> {
         }
         let (head, rows) = table.lines(style);
         let mut out: String = head.filter(|_| is_first).map_or(String::new(), |head| head + "\n");
-        for (row, event) in rows.into_iter().skip(1).zip(events) {
+        for ((row, event), lines) in rows.into_iter().skip(1).zip(events).zip(told) {
             out += &(row + "\n");
+            out.extend(lines.iter().flat_map(|line| ["    ", line, "\n"]));
             for line in &event.diff {
                 out += &format!("    {}\n", diff_line(line, style));
             }
             if let Some(seal) = &event.seal {
-                out += &sealed(seal, known);
+                out += &sealed(seal, known, reviews);
             }
             out += &evidence(event, known);
         }
@@ -126,7 +142,7 @@ impl Listing<'_> {
 const APPLIED_SHOWN: usize = 10;
 
 /// The signers and operations of a seal, below its row.
-fn sealed(seal: &SealEvent, known: &Acquaintances) -> String {
+fn sealed(seal: &SealEvent, known: &Acquaintances, reviews: &Reviews) -> String {
     let mut signers: Vec<String> = seal.signers.iter().map(|key| known.short(key)).collect();
     if signers.len() > APPLIED_SHOWN {
         let more = signers.split_off(APPLIED_SHOWN).len();
@@ -140,7 +156,11 @@ fn sealed(seal: &SealEvent, known: &Acquaintances) -> String {
         );
     }
     for (id, what) in seal.applied.iter().take(APPLIED_SHOWN) {
-        out += &format!("    {} {}\n", short(id), clean(&known.named(what)));
+        let told = match reviews.get(id) {
+            Some(review) => sentences::lines(review, Tense::Done, known).join("\n      "),
+            None => clean(&known.named(what)),
+        };
+        out += &format!("    {} {told}\n", short(id));
     }
     if seal.applied.len() > APPLIED_SHOWN {
         out += &format!("    and {} more\n", seal.applied.len() - APPLIED_SHOWN);
