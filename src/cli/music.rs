@@ -42,7 +42,8 @@ pub struct Track {
 enum Action {
     /// Store an album or a file, and propose to list it in a page.
     ///
-    /// Titles, artists, order and pictures come from the tags of the files: MP3, FLAC, Ogg, Opus, WAV and M4A. Every
+    /// Titles, artists, order and pictures come from the tags of the files: MP3, FLAC, Ogg, Opus, M4A, AAC, WAV, AIFF, APE,
+    /// WavPack and Musepack. Music in other formats is left out with a warning. Every
     /// file is stored once, and served to other nodes from then on.
     ///
     /// A disc or a single file can be added later, and joins its album. A file replaces the track with its disc and
@@ -140,7 +141,7 @@ enum Action {
 /// A track or an album.
 #[derive(Args)]
 struct Which {
-    /// Title of a track or album, or the first digits of a track's hash
+    /// Title of a track or album, optionally with its artist, or the first digits of a hash
     #[arg(value_name = "NAME|HASH")]
     name: String,
 }
