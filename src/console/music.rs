@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     control::{
-        content::{AlbumRow, ContentAnswer, ContentRequest, TrackRow},
+        content::{AlbumDetails, AlbumRow, ContentAnswer, ContentRequest, TrackRow},
         request::{Answer, Failure, Request},
     },
     music::search::Query,
@@ -20,17 +20,15 @@ use crate::{
 const ALBUMS_SHOWN: usize = 60;
 
 pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> {
-    let request = Request::Content(ContentRequest::Albums { page: None });
-    let albums =
-        answer!(console, request, Answer::Content(ContentAnswer::Albums(albums)) => albums.albums);
+    let albums = library(console)?;
     let base = console.media();
     let base = base.as_deref();
     let chosen = query.get("album");
-    if let Some(album) = albums.iter().find(|album| album.id == chosen) {
-        return Ok(View::new(&*album.title, songs(album, base)));
+    if let Some((album, details)) = albums.iter().find(|(album, _)| album.id == chosen) {
+        return Ok(View::new(&*album.title, songs(album, details, base)));
     }
     let add = add_button(console);
-    let songs: usize = albums.iter().map(|album| album.tracks.len()).sum();
+    let songs: usize = albums.iter().map(|(album, _)| album.tracks.len()).sum();
     let main = html! {
         @if albums.is_empty() {
             (page_header("Music", html! {}, html! {}))
@@ -44,6 +42,21 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
         (command(&["track", "list"]))
     };
     Ok(View::new("Music", main))
+}
+
+fn library(console: &mut Console<'_>) -> Result<Vec<(AlbumRow, AlbumDetails)>, Failure> {
+    let request = Request::Content(ContentRequest::AlbumDetails { page: None });
+    if let Ok(Answer::Content(ContentAnswer::AlbumDetails(albums, details))) =
+        console.source.ask(request)
+    {
+        return Ok(albums.albums.into_iter().zip(details).collect());
+    }
+    // A daemon of an earlier version does not know that request.
+    let request = Request::Content(ContentRequest::Albums { page: None });
+    let albums =
+        answer!(console, request, Answer::Content(ContentAnswer::Albums(albums)) => albums.albums);
+    let details: Vec<AlbumDetails> = albums.iter().map(AlbumDetails::assumed).collect();
+    Ok(albums.into_iter().zip(details).collect())
 }
 
 /// Leads to the form of each page in which the user votes.
@@ -78,25 +91,29 @@ fn unplayable(base: Option<&str>) -> Markup {
 }
 
 /// Whether the words of a search occur in the album, or in the album and one of its songs.
-fn matches(album: &AlbumRow, search: &Query) -> bool {
+fn matches(album: &AlbumRow, details: &AlbumDetails, search: &Query) -> bool {
     search.is_empty()
-        || search.matches(&[&album.title, &album.artist, &album.page])
+        || search.matches(&[&album.title, &album.artist, &album.page, &details.genres.join(" ")])
         || album.tracks.iter().any(|track| {
             search.matches(&[&album.title, &album.artist, &track.title, &track.artist])
         })
 }
 
-fn shelf(albums: &[AlbumRow], query: &Fields, base: Option<&str>) -> Markup {
+fn shelf(albums: &[(AlbumRow, AlbumDetails)], query: &Fields, base: Option<&str>) -> Markup {
     let find = query.get("find");
     let search = Query::new(find);
-    let found: Vec<&AlbumRow> = albums.iter().filter(|album| matches(album, &search)).collect();
+    let found: Vec<&AlbumRow> = albums
+        .iter()
+        .filter(|(album, details)| matches(album, details, &search))
+        .map(|(album, _)| album)
+        .collect();
     let from = query.get("from").parse().ok().filter(|from| *from < found.len()).unwrap_or(0);
     let next = from + ALBUMS_SHOWN;
     let starting = |from: usize| link("music", &[("find", find), ("from", &from.to_string())]);
     html! {
         // Each update reads the whole library.
         form .find role="search" data-live=[(albums.len() > ALBUMS_SHOWN).then_some(30_000)] {
-            input type="search" name="find" value=(find) aria-label="Find music" placeholder="Album, artist or song";
+            input type="search" name="find" value=(find) aria-label="Find music" placeholder="Album, artist, song or genre";
             button .secondary { (icon(Icon::Search)) "Find" }
         }
         @if found.is_empty() {
@@ -134,12 +151,14 @@ fn song<'a>(album: &'a AlbumRow, track: &'a TrackRow) -> Song<'a> {
     }
 }
 
-fn songs(album: &AlbumRow, base: Option<&str>) -> Markup {
+fn songs(album: &AlbumRow, details: &AlbumDetails, base: Option<&str>) -> Markup {
     let all: Vec<Song<'_>> = album.tracks.iter().map(|track| song(album, track)).collect();
     let seconds = all.iter().fold(0u32, |sum, song| sum.saturating_add(song.seconds));
     let is_away = |track: &&TrackRow| !["here", "pinned", "copy"].contains(&&*track.state);
     let away = album.tracks.iter().filter(is_away).count();
     let page = bare(&album.page);
+    let places: Vec<_> = details.songs.iter().zip(&all).collect();
+    let discs: Vec<_> = places.chunk_by(|(one, _), (next, _)| one.disc == next.disc).collect();
     html! {
         (back_link("music", "All albums"))
         header .album-header {
@@ -149,6 +168,7 @@ fn songs(album: &AlbumRow, base: Option<&str>) -> Markup {
                 @if !album.artist.is_empty() { p { a href=(link("music", &[("find", &album.artist)])) { (plain(&album.artist)) } } }
                 p .dim .small {
                     @if !album.date.is_empty() { (plain(&album.date)) " · " }
+                    @if !details.genres.is_empty() { (plain(&details.genres.join(", "))) " · " }
                     (counted(all.len(), "song")) " · " (clock(seconds)) " · on " (plain(page))
                 }
                 @if let Some(base) = base {
@@ -160,7 +180,18 @@ fn songs(album: &AlbumRow, base: Option<&str>) -> Markup {
         }
         (unplayable(base))
         div .card .songs data-queue {
-            ol { @for (place, song) in (1u32..).zip(&all) { (row(&place.to_string(), song, &album.artist, base)) } }
+            @for disc in &discs {
+                @let number = disc[0].0.disc;
+                @let title = details.disc_titles.iter().find(|(titled, _)| *titled == number);
+                @if discs.len() > 1 || number > 1 || title.is_some() {
+                    h2 { "Disc " (number) @if let Some((_, title)) = title { ": " (plain(title)) } }
+                }
+                ol {
+                    @for (place, song) in *disc {
+                        (row(&place.side.clone().unwrap_or_else(|| place.number.to_string()), song, &album.artist, base))
+                    }
+                }
+            }
         }
         @if away > 0 {
             p .dim .small { "This machine fetches " (counted(away, "song")) " of this album from other machines when you play." }
