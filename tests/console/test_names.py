@@ -1,0 +1,156 @@
+"""Names in the console: adding, searching, changing and removing them, and leaving a page."""
+
+from people import Person, lab
+
+
+class Names(lab.Test):
+    @classmethod
+    def setUpClass(cls):
+        cls.home, cls.ben = lab.Home("ann"), lab.Home("ben")
+        cls.club = lab.Club("ourclub", cls.home)
+        cls.club.follow(cls.ben)
+        cls.ann = Person(cls.home)
+
+    def records(self, name):
+        """The records of a name in ann's copy, as `TYPE DATA`."""
+        lines = [line.split(None, 4) for line in self.home.run("page", "export", "ourclub").splitlines()]
+        return [" ".join(words[3:]) for words in lines if words and words[0] in (name, f"{name}.ourclub.")]
+
+    def add(self, kind, fields):
+        self.ann.go("page?id=ourclub&show=add")
+        self.ann.click(kind, selector=".kinds a")
+        for label, text in fields.items():
+            self.ann.type(label, text)
+        self.ann.click("Propose the name")
+
+    def error(self):
+        """The label of the field that has the focus, with its error."""
+        return self.ann.until("an error", "return document.activeElement.matches('[aria-invalid]') && document.activeElement.labels[0].innerText")
+
+    def test_an_error_stands_at_its_field_and_the_input_stays(self):
+        ann = self.ann
+        ann.go("page?id=ourclub")
+        ann.sees("No names yet")
+        ann.click("Add a name")
+        ann.type("Name", "nas")
+        ann.type("IP address", "192.0.2.300")
+        ann.click("Propose the name")
+        self.assertRegex(self.error(), "^IP address\nThis is not an IP address")
+        self.assertEqual([ann.value("Name"), ann.value("IP address")], ["nas", "192.0.2.300"])
+        self.assertEqual(ann.faults(), [])
+        ann.screenshot("names-refused")
+        ann.type("IP address", "192.0.2.10")
+        ann.press("Enter")
+        ann.sees("You proposed", "nas.ourclub Address 192.0.2.10")
+        self.assertEqual(self.records("nas"), ["A 192.0.2.10"])
+
+    def test_each_kind_has_a_form(self):
+        self.add("Alias", {"Name": "Küche", "Points to": "nas"})
+        self.ann.sees("(küche) Alias nas.ourclub")
+        self.add("Text", {"Name": "note", "Text": 'Fünf <b>"Freunde"</b>; --help'})
+        self.ann.sees('Text Fünf <b>"Freunde"</b>; --help')
+        self.add("Mail", {"Name": "mail", "Mail server": "mx.example.org"})
+        self.add("Server", {"Name": "game", "Service": "minecraft", "Runs on": "nas", "Port": "25565"})
+        self.add("Other", {"Name": "nas", "Type": "caa", "Data": '0 issue "example.org"'})
+        self.add("App", {"Name": "films", "Port": "8096"})
+        self.ann.sees("No app listens on port 8096")
+        self.assertEqual(self.records("xn--kche-0ra"), ["CNAME nas.ourclub."])
+        self.assertEqual(self.records("mail"), ["MX 10 mx.example.org."])
+        self.assertEqual(self.records("_minecraft._tcp.game"), ["SRV 0 0 25565 nas.ourclub."])
+        self.assertEqual(self.records("nas"), ["A 192.0.2.10", 'CAA 0 issue "example.org"'])
+        self.assertIn("8096", self.home.run("share", "list"))
+        for width in (390, 1280):
+            self.ann.look(width)
+            self.assertEqual(self.ann.faults(), [])
+            self.ann.screenshot("names-table")
+
+    def test_a_name_that_is_taken_is_refused(self):
+        self.add("Address", {"Name": "nas", "IP address": "192.0.2.99"})
+        self.assertRegex(self.error(), "(?s)^Name.*exists already")
+        self.add("Alias", {"Name": "nas", "Points to": "note"})
+        self.assertIn("cannot be an alias", self.error())
+
+    def test_the_search_finds_names_and_values(self):
+        self.ann.go("page?id=ourclub")
+        for text, expected in [("NOTE.ourclub", ["note"]), ("0.2.10", ["nas"]), ("fünf", ["note"]), ("küche", ["xn--kche-0ra"]), ("nothing", [])]:
+            self.ann.type("Search the names", text)
+            self.ann.click("Search")
+            self.assertEqual(self.ann.js("return [...document.querySelectorAll('.names tbody tr')].map(row => row.id.slice(5))"), expected)
+        self.ann.sees("No names found")
+
+    def test_one_record_of_several_is_changed_by_keyboard(self):
+        ann = self.ann
+        ann.keyboard = True
+        self.addCleanup(setattr, ann, "keyboard", False)
+        ann.go("page?id=ourclub")
+        ann.click("Edit nas.ourclub")
+        ann.click("Add a record")
+        ann.type("IP address", "192.0.2.11")
+        ann.click("Propose the record")
+        ann.click("Edit nas.ourclub")
+        self.assertEqual(ann.faults(), [])
+        ann.screenshot("names-edit")
+        ann.type("IP address", "2001:db8::10")
+        ann.click("Propose the change")
+        self.assertEqual(self.records("nas")[:2], ["A 192.0.2.11", "AAAA 2001:db8::10"])
+        ann.click("Edit nas.ourclub")
+        ann.click("Remove this record", near="CAA record")
+        self.assertEqual(self.records("nas"), ["A 192.0.2.11", "AAAA 2001:db8::10"])
+
+    def test_a_stale_form_overwrites_nothing(self):
+        self.ann.go("page?id=ourclub&show=name&name=mail")
+        self.ann.type("Priority", "20")
+        self.club.change("set", "mail", "MX", "5 nas")
+        self.ann.click("Propose the change")
+        self.ann.sees("changed in the meantime")
+        self.assertEqual(self.records("mail"), ["MX 5 nas.ourclub."])
+
+    def test_a_removed_app_is_no_longer_shared(self):
+        self.ann.go("page?id=ourclub")
+        self.ann.click("Edit films.ourclub")
+        self.ann.click("Propose the removal")
+        self.ann.sees("no longer shares the app")
+        self.assertEqual(self.records("films"), [])
+        self.assertNotIn("8096", self.home.run("share", "list"))
+
+    def test_the_only_copy_is_not_deleted_unasked(self):
+        page = self.home.run("page", "create", "diary", "--participant", "ann", "-q")
+        self.home.run("page", "join", "diary", page)
+        self.ann.go("page?id=diary&show=settings")
+        self.ann.sees("You are the only participant")
+        self.ann.click("Stop trusting the page")
+        self.ann.click("Stop trusting diary")
+        self.ann.sees("This may be the only copy")
+        self.assertEqual(self.ann.faults(), [])
+        self.ann.screenshot("names-settings")
+        self.assertIn("diary", self.home.run("page", "list"))
+        self.ann.click("Delete it even if")
+        self.ann.click("Stop trusting diary")
+        self.ann.sees("You removed diary")
+        self.assertNotIn("diary", self.home.run("page", "list") + self.home.run("status"))
+
+    def test_a_participant_leaves(self):
+        band = lab.Club("band", self.home, self.ben)
+        self.ann.go("page?id=band&show=settings")
+        self.ann.click("Leave the page")
+        self.ann.click("Leave band")
+        self.ann.sees("You proposed")
+        proposal = self.home.json("proposals", "band")["operations"][0]["id"]
+        lab.wait_for(lambda: self.ben.execute("djdns", "vote", band.id, proposal, check=False).returncode == 0, "ben's vote")
+        lab.wait_for(lambda: self.home.json("page", "show", "band")["participants"] == 1, "ann to leave")
+
+    def test_without_a_vote_and_without_scripts_a_name_is_requested(self):
+        self.ann.browser.command("Emulation.setScriptExecutionDisabled", value=True)
+        self.ann.go("page?id=band&show=add")
+        self.ann.type("Name", "two words")
+        self.ann.type("IP address", "192.0.2.44")
+        self.ann.click("Request the name")
+        self.ann.sees("A name cannot have spaces")
+        self.assertEqual(self.ann.value("IP address"), "192.0.2.44")
+        self.ann.type("Name", "ann")
+        self.ann.click("Request the name")
+        self.ann.sees("You asked")
+        lab.wait_for(lambda: "192.0.2.44" in self.ben.run("inbox"), "the request at ben's")
+
+
+lab.main()

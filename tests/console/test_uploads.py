@@ -1,0 +1,116 @@
+"""Sites and music from a folder that is dropped on the console or chosen in it."""
+
+import os
+import pathlib
+import random
+import tempfile
+
+from club import album, site
+from people import Person, lab
+
+
+class Uploads(lab.Test):
+    @classmethod
+    def setUpClass(cls):
+        cls.home = lab.Home("ann")
+        lab.Club("ourclub", cls.home)
+        cls.ann = Person(cls.home)
+        cls.ann.close_console()
+        cls.temporary = pathlib.Path(tempfile.mkdtemp(dir=cls.home.folder))
+        cls.home.environment["TMPDIR"] = str(cls.temporary)
+        cls.ann.open_console()
+
+    def left(self):
+        return list(self.temporary.iterdir())
+
+    def get(self, path, name="www"):
+        return self.home.curl(f"http://{name}.ourclub.localhost:8055/{path}")
+
+    def begin(self, query):
+        return self.ann.js("const response = await fetch(`upload?${args[0]}`, {method: 'POST'}); return [response.status, await response.text()]", query)
+
+    def test_a_dropped_site_is_served(self):
+        ann, folder = self.ann, site(self.home, "Our club")
+        film = random.Random(1).randbytes(9 << 20)
+        (folder / "media/Fünf & co").mkdir(parents=True)
+        (folder / "media/Fünf & co/film.bin").write_bytes(film)
+        (folder / "empty").touch()
+        (folder / ".env").write_text("secret")
+        # More files than a browser lists at a time.
+        for number in range(120):
+            (folder / f"media/{number}.txt").write_text(str(number))
+        ann.go("page?id=ourclub")
+        ann.click("Add a site")
+        ann.click("Propose the site")
+        ann.sees("Drop or choose a folder first")
+        ann.drop(folder, ".drop")
+        ann.sees("Our club", "124 files")
+        self.assertEqual(ann.faults(), [])
+        ann.screenshot("upload-site")
+
+        ann.type("Name", "a b")
+        ann.click("Propose the site")
+        ann.sees("A name cannot have spaces", "124 files")
+        self.assertEqual(self.left(), [])
+
+        ann.js("""window.steps = []; const box = document.querySelector('.upload-progress');
+                  new MutationObserver(() => box.hidden || steps.push(box.textContent)).observe(box, {childList: true, subtree: true})""")
+        ann.type("Name", "www")
+        ann.click("Propose the site")
+        ann.sees("You proposed", "www.ourclub Site 124 files")
+        self.assertIn("Copying the files: 4096 KiB of", " ".join(ann.js("return steps")))
+        self.assertIn("We meet on Thursdays", self.get("").text)
+        self.assertEqual(self.get("media/F%C3%BCnf%20&%20co/film.bin").body, film)
+        self.assertEqual([self.get(path).status for path in ("empty", "media/119.txt", ".env")], [200, 200, 404])
+        self.assertEqual(self.left(), [])
+
+    def test_a_chosen_folder_replaces_the_site(self):
+        ann = self.ann
+        ann.click("Edit www.ourclub")
+        ann.click("Replace the files")
+        ann.pick("Choose a folder", site(self.home, "Second try"))
+        ann.sees("Second try", "2 files")
+        ann.click("Propose the site")
+        ann.sees("www.ourclub Site 2 files")
+        self.assertIn("Second try", self.get("").text)
+
+    def test_music_that_is_dropped_on_the_names_becomes_an_album(self):
+        ann = self.ann
+        ann.look(390)
+        ann.go("page?id=ourclub")
+        ann.drop(album(self.home, "First Rehearsal", "Fünf Freunde", ["Count In", "Good Night"]), ".names")
+        ann.sees("Add music", "First Rehearsal", "3 files")
+        self.assertEqual(ann.faults(), [])
+        ann.screenshot("upload-music")
+        ann.click("Propose the music")
+        ann.sees("You proposed", "Album First Rehearsal, Fünf Freunde, 2 songs")
+        ann.screenshot("upload-done")
+        self.assertNotIn(str(self.temporary), ann.text)
+        self.assertEqual(self.left(), [])
+
+    def test_a_folder_without_music_is_refused_at_the_folder(self):
+        ann = self.ann
+        ann.click("Add music")
+        ann.drop(self.home.folder / "Second try", ".drop")
+        ann.sees("2 files")
+        ann.click("Propose the music")
+        error = ann.until("the error", "return document.querySelector('.drop.invalid .error').innerText")
+        self.assertIn("music", error)
+        self.assertNotIn("djdns-upload", ann.text)
+        self.assertEqual(self.left(), [])
+
+    def test_uploads_are_bounded_and_only_for_this_browser(self):
+        self.assertRegex(str(self.begin("files=50001&bytes=1")), "400.*more than 50000 files")
+        self.assertRegex(str(self.begin(f"files=1&bytes={9 << 30}")), "400.*more than 8 GiB")
+        self.assertEqual(self.home.curl(f"{self.ann.console}upload?files=1&bytes=1", "-X", "POST").status, 403)
+        self.assertEqual(self.left(), [])
+
+    def test_the_next_console_deletes_what_a_killed_console_left(self):
+        self.assertEqual(self.begin("files=1&bytes=1")[0], 200)
+        self.assertEqual([os.stat(folder).st_mode & 0o777 for folder in self.left()], [0o700])
+        self.ann.close_console()
+        self.ann.open_console()
+        self.assertEqual(self.left(), [])
+
+
+lab.main()
