@@ -7,6 +7,8 @@ use std::{
 };
 
 const UNIT: &str = "djdns.service";
+/// The daemon keeps running if the kernel kills a task of an agent. Older versions wrote the unit without this line.
+const OOM_POLICY: &str = "OOMPolicy=continue\n";
 
 /// A program that starts at each login.
 pub(crate) struct Autostart {
@@ -71,6 +73,7 @@ fn systemctl(arguments: &[&str]) -> io::Result<()> {
 fn write_new(file: &Path, text: &str) -> io::Result<()> {
     match fs::read_to_string(file) {
         Ok(present) if present == text => Ok(()),
+        Ok(present) if present == text.replace(OOM_POLICY, "") => fs::write(file, text),
         Ok(_) => Err(io::Error::other(format!(
             "the autostart file {} already exists with different contents",
             file.display()
@@ -101,7 +104,7 @@ fn unit(command: &[String]) -> String {
     let command = unit_command(command);
     format!(
         "[Unit]\nDescription=djdns\n\n[Service]\nType=notify\nExecStart={command}\nRestart=on-failure\nRestartSec=2s\n\
-         TimeoutStartSec=300s\n\n[Install]\nWantedBy=default.target\n"
+         {OOM_POLICY}TimeoutStartSec=300s\n\n[Install]\nWantedBy=default.target\n"
     )
 }
 
