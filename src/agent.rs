@@ -8,12 +8,12 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use imbl::OrdMap;
-use serde::Serialize;
+use serde::{Serialize, de::IgnoredAny};
 
 use crate::{
     forwarding::{quota::Tally, retries::Retries},
     id::Id,
-    key::PublicKey,
+    key::{PublicKey, RawKey},
     limits::{AGENT_NAME_CHARS_MAX, AGENTS_MAX, CLOCK_SET_BACK_MIN, MAIL_KEY_LIFE},
 };
 
@@ -23,12 +23,15 @@ pub mod card;
 pub mod exchange;
 mod handover;
 pub mod holding;
+mod home_proof;
 pub mod jobs;
 pub mod message;
 pub mod outgoing;
 pub mod own;
+pub mod policy;
 pub mod receiving;
 mod rows;
+mod senders;
 pub mod task;
 
 pub use attachment::Attachment;
@@ -46,6 +49,8 @@ use rows::{HeldMessage, KnownCard, Relay, decode, encode, id_of};
 #[derive(Clone, Default)]
 pub struct Agents {
     own: OrdMap<PublicKey, Arc<OwnAgent>>,
+    /// The policies of its agents with programs.
+    policies: BTreeMap<RawKey, Arc<policy::Policy>>,
     /// Cards of agents of other nodes.
     cards: OrdMap<PublicKey, Arc<KnownCard>>,
     /// Messages of its agents that wait for their delivery.
@@ -65,6 +70,8 @@ pub struct Agents {
     jobs: OrdMap<Id, Arc<Job>>,
     /// Tasks that its agents gave to other agents.
     asked: OrdMap<Id, Arc<Asked>>,
+    /// The nodes of the senders of `inbox` and `jobs`, by sender.
+    homes: OrdMap<Id, RawKey>,
 
     // Not stored.
     /// Nodes that have not answered.
@@ -188,6 +195,7 @@ impl Agents {
         let over: Vec<PublicKey> = self.own.iter().filter(is_over).map(|(key, _)| *key).collect();
         for key in over {
             self.own.remove(&key);
+            self.policies.remove(&key.raw());
             self.changes.push(Change::Own);
             let left = self.outgoing.iter().filter(|(_, row)| row.from == key.raw());
             let left: Vec<Id> = left.map(|(id, _)| *id).collect();
@@ -217,9 +225,13 @@ impl Agents {
         Ok(())
     }
 
-    /// The own agents in stored form. It has their keys.
+    /// The own agents in stored form. It has their keys. Their policies follow as a second value, which older versions ignore.
     pub fn encode_own(&self) -> Vec<u8> {
-        encode(&self.own.values().collect::<Vec<_>>())
+        let mut bytes = encode(&self.own.values().collect::<Vec<_>>());
+        if !self.policies.is_empty() {
+            bytes.extend(encode(&self.policies));
+        }
+        bytes
     }
 
     /// Restores the own agents.
@@ -228,6 +240,9 @@ impl Agents {
     /// Why the bytes are not agents.
     pub fn restore_own(&mut self, bytes: &[u8]) -> Result<(), String> {
         let agents: Vec<OwnAgent> = decode(bytes)?;
+        let mut rest = bytes;
+        rmp_serde::from_read::<_, IgnoredAny>(&mut rest).map_err(|error| error.to_string())?;
+        self.policies = if rest.is_empty() { BTreeMap::new() } else { decode(rest)? };
         self.own = agents.into_iter().map(|agent| (agent.public(), Arc::new(agent))).collect();
         Ok(())
     }
@@ -247,6 +262,7 @@ impl Agents {
             Row::Received => self.put_received(id, decode(bytes)?),
             Row::Seen => drop(self.seen.insert(id, decode(bytes)?)),
             Row::Job => drop(self.jobs.insert(id, Arc::new(decode(bytes)?))),
+            Row::Home => drop(self.homes.insert(id, decode(bytes)?)),
             Row::Asked => drop(self.asked.insert(id, Arc::new(decode(bytes)?))),
         }
         self.changes.clear();
@@ -269,6 +285,7 @@ impl Agents {
             .chain(of(Row::Seen, &self.seen))
             .chain(of(Row::Job, &self.jobs))
             .chain(of(Row::Asked, &self.asked))
+            .chain(of(Row::Home, &self.homes))
     }
 
     fn store<T: Serialize>(&mut self, row: Row, id: Id, value: &T) {
@@ -305,5 +322,6 @@ impl Agents {
         self.expire_outgoing(now);
         self.expire_jobs(now);
         self.expire_asked(now);
+        self.expire_homes();
     }
 }

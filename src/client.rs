@@ -163,6 +163,7 @@ pub use crate::control::names::{ClaimState, FollowedName, Scope};
 pub use agents::{
     Agent, AgentOffer, AgentOptions, AgentProgram,
     messages::{AgentMessage, Delivery, DeliveryState, Mailbox},
+    permissions::AgentPermissions,
     tasks::{Task, TaskInput, TaskOptions, TaskStatus},
 };
 pub use attendance::{Attendance, Attendee, NodeContact, PageAttendance};

@@ -288,7 +288,8 @@ pub(crate) fn serve_with(
             Box::new(NodeSession::new(served.clone(), Some(serving_daemon.clone())))
         };
         std::thread::spawn(move || server::serve(&control, &mut new_session));
-        agents::start(node, &started_peers)
+        let launcher = agents::Launcher { config: config.clone(), dns: addresses.clone() };
+        agents::start(node, &started_peers, launcher)
             .context("cannot start the background work that runs agents' tasks")?;
         tokio::spawn(follower::run(node.clone(), started_peers.clone()));
         let host = node.clone();

@@ -83,6 +83,9 @@ impl Agents {
         };
         self.report(&job, words, now);
         self.put_job(known, job);
+        if refusal.is_some() {
+            self.drop_oldest_rejected();
+        }
         Verdict::Taken
     }
 
@@ -176,6 +179,24 @@ impl Agents {
                 Outcome { state: TaskState::Rejected, words, note, result: None },
                 now,
             );
+        }
+    }
+
+    /// Rejects a task whose sender may not give it, and keeps nothing of its input.
+    pub(super) fn reject_sender(&mut self, id: &Id, why: &str, now: u64) {
+        if let Some(job) = self.jobs.get_mut(id).filter(|job| job.state == TaskState::Submitted) {
+            Arc::make_mut(job).order.input = Attachment::Inline(Rdata(Box::default()));
+        }
+        self.reject_job(id, why, now);
+        self.drop_oldest_rejected();
+    }
+
+    fn drop_oldest_rejected(&mut self) {
+        let rejected = self.jobs.iter().filter(|(_, job)| job.state == TaskState::Rejected);
+        let rejected: Vec<(u64, Id)> = rejected.map(|(id, job)| (job.received, *id)).collect();
+        if let Some((_, id)) = rejected.iter().min().filter(|_| rejected.len() > JOBS_REJECTED_MAX)
+        {
+            self.drop_job(id);
         }
     }
 

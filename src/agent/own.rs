@@ -7,12 +7,13 @@ use zeroize::{Zeroize, ZeroizeOnDrop};
 
 use super::{
     card::{Capability, Card, CardBody, CardRefusal, NodeContact},
+    home_proof,
     message::mail_key,
 };
 use crate::{
     id::Id,
-    key::{PublicKey, SecretKey},
-    limits::{CARD_LIFE, CARD_NODES_MAX, MAIL_KEY_LIFE, MESSAGE_LIFE},
+    key::{PublicKey, SecretKey, Signature},
+    limits::{CAPABILITIES_MAX, CARD_LIFE, CARD_NODES_MAX, MAIL_KEY_LIFE, MESSAGE_LIFE},
 };
 
 /// 32 random octets that keys are made of.
@@ -153,6 +154,20 @@ impl OwnAgent {
 
     /// Signs a new card, if it would differ from the last one.
     fn issue(&mut self, now: u64) -> Result<bool, CardRefusal> {
+        self.issue_with(self.card.as_ref().and_then(home_proof::signature_in), now)
+    }
+
+    /// [`OwnAgent::issue`] with this signature of its node (A8), if the card has space for it.
+    pub(super) fn issue_with(
+        &mut self,
+        proof: Option<Signature>,
+        now: u64,
+    ) -> Result<bool, CardRefusal> {
+        let mut capabilities = self.capabilities.clone();
+        let proof = proof.as_ref().map(home_proof::to_capabilities).unwrap_or_default();
+        if capabilities.len() + proof.len() <= CAPABILITIES_MAX {
+            capabilities.extend(proof);
+        }
         let Some(newest) = self.mail_keys.first() else { return Ok(false) };
         let mut nodes: Vec<NodeContact> = Vec::new();
         for place in self.nodes.iter().chain(&self.correspondents) {
@@ -168,7 +183,7 @@ impl OwnAgent {
             issued: last.map_or(now, |last| now.max(last.issued + 1)),
             until: newest.since + CARD_LIFE.as_secs(),
             nodes,
-            capabilities: self.capabilities.clone(),
+            capabilities,
         };
         if last.is_some_and(|last| CardBody { issued: last.issued, ..body.clone() } == *last) {
             return Ok(false);

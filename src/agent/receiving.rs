@@ -74,6 +74,9 @@ impl Agents {
         };
         if verdict == Verdict::Taken {
             self.note_seen(known, until);
+            if matches!(message.body, Body::Text(_) | Body::Task(_)) {
+                self.note_home(&message.card);
+            }
         }
         verdict
     }

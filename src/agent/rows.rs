@@ -29,6 +29,7 @@ pub enum Row {
     Seen = 5,
     Job = 6,
     Asked = 7,
+    Home = 8,
 }
 
 /// Something that has to be stored.
@@ -79,8 +80,16 @@ pub enum AgentRefusal {
 }
 
 impl Row {
-    const ALL: [Row; 7] =
-        [Row::Card, Row::Outgoing, Row::Held, Row::Received, Row::Seen, Row::Job, Row::Asked];
+    const ALL: [Row; 8] = [
+        Row::Card,
+        Row::Outgoing,
+        Row::Held,
+        Row::Received,
+        Row::Seen,
+        Row::Job,
+        Row::Asked,
+        Row::Home,
+    ];
 
     /// The kind with this tag.
     pub fn from_tag(tag: u8) -> Option<Row> {

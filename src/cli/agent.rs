@@ -22,13 +22,13 @@ use super::{
 use crate::{
     agent::Attachment,
     client::{
-        self, AgentMessage, AgentOffer, AgentOptions, AgentProgram, Client, ClientError, Delivery,
-        DeliveryState, Result, Task, TaskInput, TaskOptions, TaskStatus,
+        self, AgentMessage, AgentOffer, AgentOptions, AgentPermissions, AgentProgram, Client,
+        ClientError, Delivery, DeliveryState, Result, Task, TaskInput, TaskOptions, TaskStatus,
         input::{Input, Limit},
         participant,
     },
     control::{
-        agents::{AgentReport, TaskReport},
+        agents::{self, AgentReport, TaskReport},
         report::OperationReport,
         request::PageSelector,
         shell_word::typed,
@@ -42,6 +42,9 @@ use crate::{
 };
 
 pub mod confine;
+mod permissions;
+
+use permissions::Permissions;
 
 /// Characters of a reason in the table of tasks (choice: a line).
 const WORDS_SHOWN: usize = 80;
@@ -64,7 +67,10 @@ enum Action {
     ///
     /// With --run, a program handles the agent's tasks. It reads the input from standard input, writes the result to
     /// standard output, and exits with status 0. Status 65 means that it needs a different input, and its output says
-    /// why. It runs as the daemon's user, in a temporary directory, within the limits below.
+    /// why.
+    ///
+    /// Each task is confined: it reads the system and the program's folder, and writes only its own temporary folder. It
+    /// never gets the keys or data of djdns. Anyone may give tasks, unless you add --only-from.
     #[command(
         after_help = "EXAMPLE\n  djdns agent new modeller --page lab.ct --capability cad.model --run ./model.sh"
     )]
@@ -93,7 +99,27 @@ enum Action {
         #[arg(long, value_name = "S", value_parser = args::size, requires = "run")]
         max_size: Option<u64>,
         #[command(flatten)]
+        permissions: Permissions,
+        #[command(flatten)]
         casting: Casting,
+    },
+    /// Show what the tasks of an agent may do, and who may give them.
+    #[command(after_help = "EXAMPLE\n  djdns agent show modeller")]
+    Show {
+        /// Its name on this node
+        name: String,
+    },
+    /// Change what the tasks of an agent may do, and who may give them.
+    ///
+    /// The options replace all previous ones, so repeat the options that should stay. The agent keeps its key and its name.
+    #[command(
+        after_help = "EXAMPLE\n  djdns agent restrict modeller --no-network --only-from participants"
+    )]
+    Restrict {
+        /// Its name on this node
+        name: String,
+        #[command(flatten)]
+        permissions: Permissions,
     },
     /// List the agents of this node.
     #[command(after_help = "EXAMPLE\n  djdns agent list")]
@@ -214,16 +240,32 @@ impl Agent {
                 time,
                 memory,
                 max_size,
+                permissions,
                 casting,
             } => {
+                let permissions: AgentPermissions = permissions.into();
+                if run.is_none() && permissions != AgentPermissions::default() {
+                    return Err(ClientError::invalid(
+                        "--allow-read, --allow-write, --no-network and --only-from apply to tasks, so they need --run",
+                    ));
+                }
                 let program = run.map(AgentProgram::new).map(|default| AgentProgram {
                     time: time.unwrap_or(default.time),
                     memory: memory.unwrap_or(default.memory),
                     max_size: max_size.unwrap_or(default.max_size),
+                    permissions,
                     ..default
                 });
                 let options = AgentOptions { page, capabilities, description: words, program };
                 create(context, &name, &options, &casting)
+            }
+            Action::Show { name } => {
+                let permissions = context.agent_permissions(&name)?;
+                permissions::print(context, &permissions)
+            }
+            Action::Restrict { name, permissions } => {
+                let permissions = context.restrict_agent(&name, &permissions.into())?;
+                permissions::print(context, &permissions)
             }
             Action::List => list(context),
             Action::Remove { name, yes } => remove(context, &name, yes),
@@ -441,10 +483,32 @@ fn said_of(sent: &Delivery, what: &str) -> String {
     }
 }
 
+/// A message or a task, with its sender's name for people.
+#[derive(Serialize)]
+struct WithSender<'a, T> {
+    #[serde(flatten)]
+    report: &'a T,
+    sender_name: &'a Option<String>,
+}
+
+impl<'a, T> WithSender<'a, T> {
+    fn of((report, sender_name): (&'a T, &'a Option<String>)) -> Self {
+        WithSender { report, sender_name }
+    }
+}
+
+#[derive(Serialize)]
+struct Inbox<'a> {
+    messages: Vec<WithSender<'a, agents::Letter>>,
+    undelivered: &'a [agents::Delivery],
+}
+
 fn inbox(context: &mut Context, agent: Option<&str>, all: bool) -> Result<()> {
     let client::Mailbox { messages, undelivered, report } = context.messages(agent, all)?;
     if context.json {
-        return output::print_json(&report);
+        let names = messages.iter().map(|message| &message.sender_name);
+        let messages = report.messages.iter().zip(names).map(WithSender::of).collect();
+        return output::print_json(&Inbox { messages, undelivered: &report.undelivered });
     }
     // One line for all messages to one agent that are in the same state.
     let mut waiting: BTreeMap<(&str, DeliveryState), (usize, &Delivery)> = BTreeMap::new();
@@ -463,8 +527,12 @@ fn inbox(context: &mut Context, agent: Option<&str>, all: bool) -> Result<()> {
     }
     let has_several = messages.iter().any(|letter| letter.agent != messages[0].agent);
     let shown = |letter: &AgentMessage| {
-        let name =
-            letter.from_name.as_ref().map_or_else(|| letter.from.to_string(), |name| clean(name));
+        // A reply goes to the first word.
+        let name = match (&letter.from_name, &letter.sender_name) {
+            (Some(name), _) => clean(name),
+            (None, Some(name)) => format!("{} from {}", letter.from, clean(name)),
+            (None, None) => letter.from.to_string(),
+        };
         let head = match letter.is_returned {
             true => format!("not delivered to {name}, written {}", date(letter.created)),
             false if has_several => {
@@ -568,16 +636,17 @@ fn plain(line: &str) -> String {
 }
 
 fn tasks(context: &mut Context) -> Result<()> {
-    let tasks = context.tasks()?.into_iter().map(|task| task.report).collect::<Vec<_>>();
+    let tasks = context.tasks()?;
     if context.json {
-        return output::print_json(&tasks);
+        let named = tasks.iter().map(|task| WithSender::of((&task.report, &task.sender_name)));
+        return output::print_json(&named.collect::<Vec<_>>());
     }
     if tasks.is_empty() {
         context.note("there are no tasks. Give a task to an agent with `djdns agent ask`");
         return Ok(());
     }
     let mut table = Table::new(["TASK", "SINCE", "CAPABILITY", "FROM", "TO", "STATE", "REASON"]);
-    for task in &tasks {
+    for Task { report: task, sender_name, .. } in &tasks {
         let others = task.others.iter().map(|other| match PublicKey::parse(other) {
             Ok(key) => key.stub(),
             Err(_) => clean(other),
@@ -585,7 +654,7 @@ fn tasks(context: &mut Context) -> Result<()> {
         let others = others.collect::<Vec<String>>().join(", ");
         let (from, to) = match task.is_given {
             true => (task.agent.clone(), others),
-            false => (others, task.agent.clone()),
+            false => (sender_name.as_deref().map_or(others, clean), task.agent.clone()),
         };
         table.row([
             text(&task.id[..8]),
@@ -606,7 +675,6 @@ mod tests {
     use super::*;
     use crate::{
         cli::args::{size_words, span_words},
-        control::agents,
         limits::{JOB_MEMORY, JOB_OUTPUT, JOB_TIME, TASK_TIME},
     };
 

@@ -26,7 +26,10 @@ macro_rules! ask_agents {
 mod attachment;
 mod listing;
 pub(super) mod messages;
+pub(super) mod permissions;
 pub(super) mod tasks;
+
+use permissions::AgentPermissions;
 
 /// The capability of an agent that only receives messages.
 const MESSAGE: &str = "message";
@@ -97,12 +100,20 @@ pub struct AgentProgram {
     pub memory: u64,
     /// The size limit in bytes, for the input and for everything that the program writes.
     pub max_size: u64,
+    /// What its tasks may do, and who may give them.
+    pub permissions: AgentPermissions,
 }
 
 impl AgentProgram {
     /// A program with the default limits: 10 minutes, 1 GiB of memory and 64 MiB of data.
     pub fn new(path: impl Into<PathBuf>) -> AgentProgram {
-        AgentProgram { path: path.into(), time: JOB_TIME, memory: JOB_MEMORY, max_size: JOB_OUTPUT }
+        AgentProgram {
+            path: path.into(),
+            time: JOB_TIME,
+            memory: JOB_MEMORY,
+            max_size: JOB_OUTPUT,
+            permissions: AgentPermissions::default(),
+        }
     }
 
     fn request(&self) -> Result<NewProgram> {
@@ -125,7 +136,7 @@ impl Client {
     /// # Errors
     /// If the name, a capability or the program is unusable, or the page is not stored here.
     pub fn new_agent(&mut self, name: &str, options: &AgentOptions) -> Result<Agent> {
-        let request = AgentRequest::New(NewAgent {
+        let new = NewAgent {
             name: name.to_owned(),
             page: options.page.clone(),
             capabilities: match options.capabilities.is_empty() {
@@ -134,8 +145,27 @@ impl Client {
             },
             words: options.description.clone(),
             program: options.program.as_ref().map(AgentProgram::request).transpose()?,
-        });
-        ask_agents!(self, request, AgentAnswer::Agent(report) => agent(*report))
+        };
+        let Some(program) = &options.program else {
+            return ask_agents!(self, AgentRequest::New(new), AgentAnswer::Agent(report) => agent(*report));
+        };
+        let request = AgentRequest::NewWithPolicy(new, self.policy(&program.permissions)?);
+        let created = match self.ask(Request::Agent(request)) {
+            Ok(Answer::Agent(AgentAnswer::Agent(report))) => agent(*report)?,
+            Ok(_) => return Err(ClientError::UnexpectedResponse),
+            Err(error) => return Err(self.explain_old_daemon(error, "cannot confine tasks")),
+        };
+        let report = self.policy_request(name, None)?;
+        self.warn_about(&created.name, &report);
+        let home = std::env::home_dir().and_then(|home| home.canonicalize().ok());
+        let folder = created.program.as_ref().and_then(|program| program.parent());
+        if folder.is_some() && folder == home.as_deref() {
+            self.note(
+                "warning: the program is in your home folder, so its tasks can read your files, except djdns's own\n\
+                 To prevent that, give the program a folder of its own",
+            );
+        }
+        Ok(created)
     }
 
     /// Returns the agents of this node.

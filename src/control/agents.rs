@@ -2,7 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{agent::Attachment, id::Id};
+use crate::{
+    agent::{Attachment, policy::Policy},
+    id::Id,
+    key::RawKey,
+};
 
 /// A request about agents.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -54,6 +58,15 @@ pub enum AgentRequest {
         to: Option<String>,
         capability: String,
     },
+    /// A new agent whose program has another policy than the default.
+    NewWithPolicy(NewAgent, Policy),
+    /// The policy of an agent with a program, after `new` has replaced it.
+    Policy {
+        name: String,
+        new: Option<Policy>,
+    },
+    /// What is known about these senders of messages and tasks.
+    Senders(Vec<RawKey>),
 }
 
 /// A new agent.
@@ -107,6 +120,26 @@ pub enum AgentAnswer {
     Done,
     /// In bytes.
     InputLimit(u64),
+    Policy(PolicyReport),
+    /// In the order of the request.
+    Senders(Vec<SenderReport>),
+}
+
+/// What the tasks of an agent may do.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct PolicyReport {
+    pub policy: Policy,
+    /// What this machine cannot confine.
+    pub warnings: Vec<String>,
+}
+
+/// The sender of a message or a task.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SenderReport {
+    /// Its name, if it is an agent of this node.
+    pub local_name: Option<String>,
+    /// The participants who have named its node.
+    pub people: Vec<RawKey>,
 }
 
 /// An agent of this node.

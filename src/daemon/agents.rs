@@ -8,10 +8,8 @@ use std::{
     fs::{self, File},
     io::{self, Read, Write},
     path::{Path, PathBuf},
-    process::{Child, Stdio},
     sync::{Arc, Mutex},
     thread,
-    time::Duration,
 };
 
 use tokio::{runtime, time::timeout};
@@ -30,21 +28,22 @@ use crate::{
     limits::*,
     mutex::lock,
     node::Node,
-    os::{permissions, process},
+    os::permissions,
     page::entry::Rdata,
     peers::handle::PeersHandle,
     store::content::Pin,
-    system,
 };
 
 pub mod confine;
 mod fetch;
+mod launch;
+pub(super) mod secrets;
 
 use confine::{ERRORS, INPUT, OUTPUT};
 use fetch::{FetchError, fetch};
+pub(super) use launch::Launcher;
+use launch::remove_folder;
 
-/// The hidden command that runs a program within limits.
-pub const CONFINE: &str = "confine";
 /// The exit status by which a program says that it needs another input (`EX_DATAERR` of sysexits.h).
 const NEEDS_INPUT: i32 = 65;
 /// The folder of all tasks.
@@ -57,8 +56,12 @@ type Busy = Mutex<BTreeSet<Id>>;
 ///
 /// # Errors
 /// When no thread can be started.
-pub fn start(node: &Arc<Node>, peers: &Arc<PeersHandle>) -> io::Result<()> {
-    let (node, peers) = (node.clone(), peers.clone());
+pub(super) fn start(
+    node: &Arc<Node>,
+    peers: &Arc<PeersHandle>,
+    launcher: Launcher,
+) -> io::Result<()> {
+    let (node, peers, launcher) = (node.clone(), peers.clone(), Arc::new(launcher));
     // What an interrupted run has left.
     let _ = remove_folder(&node.data_dir().join(TASKS));
     let runtime = runtime::Builder::new_current_thread().enable_time().build()?;
@@ -71,7 +74,7 @@ pub fn start(node: &Arc<Node>, peers: &Arc<PeersHandle>) -> io::Result<()> {
                     if let Err(failure) = node.agent_host().look_after_agents() {
                         tracing::warn!(%failure, "cannot process agent tasks; trying again later");
                     }
-                    begin_jobs(&node, &peers, &jobs);
+                    begin_jobs(&node, &peers, &launcher, &jobs);
                     fetch_results(&node, &peers, &results);
                     MAIL_LOOKED_EVERY
                 }
@@ -85,20 +88,27 @@ pub fn start(node: &Arc<Node>, peers: &Arc<PeersHandle>) -> io::Result<()> {
 }
 
 /// Starts a thread for each task that is next.
-fn begin_jobs(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<Busy>) {
+fn begin_jobs(
+    node: &Arc<Node>,
+    peers: &Arc<PeersHandle>,
+    launcher: &Arc<Launcher>,
+    busy: &Arc<Busy>,
+) {
     loop {
         let running: Vec<Id> = lock(busy).iter().copied().collect();
-        if running.len() >= JOBS_AT_ONCE {
-            return;
-        }
         let now = node.now();
-        let next = node.agent_host().with_agents(|agents| agents.next_job(&running, now));
+        let next = node.agent_host().with_agents(|agents| {
+            agents.reject_other_senders(&|| node.pages(), now);
+            if running.len() < JOBS_AT_ONCE { agents.next_job(&running, now) } else { None }
+        });
         let Ok(Some(assignment)) = next else { return };
-        lock(busy).insert(assignment.id);
+        let (id, all_busy) = (assignment.id, busy);
+        lock(busy).insert(id);
         let (node, peers, busy) = (node.clone(), peers.clone(), busy.clone());
-        thread::spawn(move || {
-            let outcome = work(&node, &peers, &assignment);
-            let (id, now) = (assignment.id, node.now());
+        let launcher = launcher.clone();
+        let started = thread::Builder::new().spawn(move || {
+            let outcome = work(&node, &peers, &launcher, &assignment);
+            let now = node.now();
             if let Err(failure) =
                 node.agent_host().with_agents(|agents| agents.end_job(&id, outcome, now))
             {
@@ -107,6 +117,11 @@ fn begin_jobs(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<Busy>) {
             lock(&busy).remove(&id);
             node.agents.work.notify_one();
         });
+        // Another task may have used up the processes. The next look tries again.
+        if started.is_err() {
+            lock(all_busy).remove(&id);
+            return;
+        }
     }
 }
 
@@ -146,13 +161,10 @@ fn fetch_results(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<Busy>) {
     }
 }
 
-/// Interval at which a fetch or a program is looked at (choice).
-const LOOK: Duration = Duration::from_millis(100);
-
 /// Works on a task, in a folder of its own that is removed afterwards.
-fn work(node: &Node, peers: &PeersHandle, assignment: &Assignment) -> Outcome {
+fn work(node: &Node, peers: &PeersHandle, launcher: &Launcher, assignment: &Assignment) -> Outcome {
     let folder = node.data_dir().join(TASKS).join(&assignment.id.to_string()[..16]);
-    let worked = work_in(node, peers, assignment, &folder);
+    let worked = work_in(node, peers, launcher, assignment, &folder);
     if let Err(error) = remove_folder(&folder) {
         tracing::warn!(%error, "cannot remove the task folder {}", folder.display());
     }
@@ -163,24 +175,10 @@ fn work(node: &Node, peers: &PeersHandle, assignment: &Assignment) -> Outcome {
     })
 }
 
-/// Removes a folder, also if a program has forbidden changes of some folder in it.
-fn remove_folder(folder: &Path) -> io::Result<()> {
-    let mut folders = vec![folder.to_owned()];
-    while let Some(folder) = folders.pop() {
-        // FAT has no modes to change.
-        let _ = permissions::make_dir_private(&folder);
-        for entry in fs::read_dir(&folder)?.flatten() {
-            if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-                folders.push(entry.path());
-            }
-        }
-    }
-    fs::remove_dir_all(folder)
-}
-
 fn work_in(
     node: &Node,
     peers: &PeersHandle,
+    launcher: &Launcher,
     assignment: &Assignment,
     folder: &Path,
 ) -> io::Result<Outcome> {
@@ -190,7 +188,7 @@ fn work_in(
         Ok(Outcome { state: TaskState::Failed, words, note, result: None })
     };
     let is_wanted = || node.agent_host().with_agents(|agents| agents.is_wanted(id)).unwrap_or(true);
-    let _ = fs::remove_dir_all(folder);
+    let _ = remove_folder(folder);
     permissions::create_private_dirs(folder)?;
     let input = folder.join(INPUT);
     match &job.order.input {
@@ -215,23 +213,7 @@ fn work_in(
             }
         }
     }
-    let mut child = process::this_program()
-        .arg(CONFINE)
-        .arg(format!("--time={}", program.time.as_secs()))
-        .arg(format!("--memory={}", program.memory))
-        .arg(format!("--files={}", program.output))
-        .arg(format!("--capability={}", job.order.capability))
-        .arg("--")
-        .arg(&program.path)
-        .current_dir(folder)
-        // Closing it ends the program.
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::null())
-        .spawn()?;
-    wait_for(&mut child, &is_wanted)?;
-    let mut said = String::new();
-    child.stdout.take().map(|out| out.take(4096).read_to_string(&mut said)).transpose()?;
+    let said = launcher.run(node, assignment, folder, &is_wanted)?;
     let output = folder.join(OUTPUT);
     let errors = excerpt(&folder.join(ERRORS), true);
     let note = |words: &str| match errors.trim() {
@@ -267,23 +249,13 @@ fn work_in(
     }
 }
 
-/// Waits for a program, and ends it when its task is canceled.
-fn wait_for(child: &mut Child, is_wanted: &dyn Fn() -> bool) -> io::Result<()> {
-    while child.try_wait()?.is_none() {
-        if !is_wanted() {
-            drop(child.stdin.take());
-            child.wait()?;
-            return Ok(());
-        }
-        system::pause(LOOK);
-    }
-    Ok(())
-}
-
 /// The first bytes of a text file, or its last ones, as many as fit in a report.
 fn excerpt(path: &Path, from_end: bool) -> String {
     let mut bytes = Vec::new();
-    if let Ok(mut file) = File::open(path) {
+    // The program may have left a link to a key, or a pipe that blocks.
+    if fs::symlink_metadata(path).is_ok_and(|file| file.is_file())
+        && let Ok(mut file) = File::open(path)
+    {
         let length = file.metadata().map_or(0, |metadata| metadata.len());
         let skipped = length.saturating_sub(REPORT_WORDS_BYTES_MAX as u64);
         if from_end && skipped > 0 {

@@ -6,6 +6,7 @@ use super::handle::DaemonHandle;
 use crate::{node::Node, peers::Peers};
 
 mod admissions;
+mod agent_policy;
 pub(crate) mod agents;
 mod albums;
 pub(crate) mod attestations;

@@ -176,6 +176,13 @@ impl LiveConfig {
         self.state().public_address = setting;
     }
 
+    /// The configuration file, and the files with secrets that it names.
+    pub(crate) fn secret_files(&self) -> Vec<std::path::PathBuf> {
+        let config = &lock(&self.state).config;
+        let files = [&config.file, &config.tls_key, &config.transfer.secret_file];
+        files.into_iter().flatten().cloned().collect()
+    }
+
     /// Loads the configuration file again and applies it.
     ///
     /// # Errors

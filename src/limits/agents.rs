@@ -106,6 +106,19 @@ pub const JOB_OUTPUT: u64 = 64 * MIB as u64;
 pub const JOB_MEASURED_EVERY: Duration = Duration::from_millis(100);
 /// Processes of one task (choice: a build uses fewer).
 pub const JOB_PROCESSES_MAX: usize = 256;
+/// Threads of one task (choice: the Java runtime starts about two for each processor).
+pub(crate) const JOB_THREADS_MAX: usize = 1024;
+/// Files and folders in the folder of a task (choice: each measurement reads them all).
+pub(crate) const JOB_FILES_MAX: usize = 100_000;
+/// Entries of a permitted folder that are searched for keys and data directories before each task (choice: some 50 ms).
+pub(crate) const JOB_SEARCHED_ENTRIES_MAX: usize = 20_000;
+/// Keys and data directories that one search reports (choice: they are arguments of a command).
+pub(crate) const JOB_STRAY_SECRETS_MAX: usize = 256;
+/// Rejected tasks that stay listed (choice: anyone can send tasks that are rejected).
+pub(crate) const JOBS_REJECTED_MAX: usize = 256;
+/// Paths and senders in the policy of an agent (choice: more than a person types).
+pub(crate) const POLICY_PATHS_MAX: usize = 32;
+pub(crate) const POLICY_SENDERS_MAX: usize = 256;
 /// How long the input or the result of a task is waited for while no node sends anything of it (choice).
 pub const TASK_FILE_PATIENCE: Duration = Duration::from_secs(120);
 /// Bytes of a reason in a report (choice: a sentence or two).

@@ -237,7 +237,10 @@ impl AgentHost<'_> {
             [home.clone()].into_iter().chain(others).take(1 + MAIL_HOSTS_OF_PAGE).collect()
         };
         let (mut random, now) = (|| (self.node.env.random)(), self.node.now());
-        let refreshed = self.with_agents(|agents| agents.refresh(&nodes, &mut random, now))?;
+        let refreshed = self.with_agents(|agents| {
+            agents.refresh(&nodes, &mut random, now)?;
+            agents.confirm_own(&self.node.key, now)
+        })?;
         self.room.refreshed.store(now, Ordering::Relaxed);
         self.note_page_hosts()?;
         refreshed.map_err(Failure::refused)

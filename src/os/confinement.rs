@@ -1,91 +1,161 @@
-//! Limits, measures and kills the processes that descend from this one.
+//! Runs a program that takes input from strangers, so that it cannot harm djdns or its user (A7).
+//!
+//! Three mechanisms work together. None needs privileges or namespaces.
+//!
+//! - Landlock limits the files that the program opens, creates and removes ([`paths`]).
+//! - A seccomp filter refuses the system calls that lead around Landlock ([`filter`]).
+//! - The filter hands this process the calls that depend on a path, an address or a process id ([`supervisor`]).
+//!
+//! So the first version of Landlock gives the same guarantees as the newest. [`Support`] reports what a kernel cannot do.
 
-use std::{ffi::OsStr, fs, io, process::Child};
+use std::{
+    fs,
+    io::{self, IoSlice, IoSliceMut},
+    mem::MaybeUninit,
+    os::{
+        fd::{AsFd, OwnedFd},
+        unix::{net::UnixStream, process::CommandExt},
+    },
+    process::Command,
+    thread,
+};
 
 use rustix::{
+    net::{
+        RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer,
+        SendAncillaryMessage, SendFlags, recvmsg, sendmsg,
+    },
     process::{
-        Pid, Resource, Rlimit, Signal, WaitOptions, getpid, kill_process, prlimit,
-        set_child_subreaper, setrlimit, wait,
+        Resource, Rlimit, Signal, getpid, getrlimit, set_child_subreaper,
+        set_parent_process_death_signal, setpriority_process, setrlimit, setsid,
     },
     thread::set_no_new_privs,
 };
 
-use super::process::memory;
+mod caller;
+mod file_calls;
+mod filter;
+mod paths;
+mod processes;
+mod socket_calls;
+mod supervisor;
+mod support;
 
-/// Confines this process and its future descendants: they cannot gain privileges, leave the process tree, dump core, or
-/// write a file of more than `file_bytes`.
+pub(crate) use paths::{FileAccess, Paths, make_listable};
+pub(crate) use processes::{Ending, Processes};
+pub(crate) use support::Support;
+
+/// The niceness of a confined program (choice: the daemon and the measurements stay prompt under full load).
+const NICENESS: i32 = 10;
+
+/// What a program may do.
+pub(crate) struct Rules {
+    pub files: FileAccess,
+    pub has_network: bool,
+    /// The TCP ports of djdns to which it may connect.
+    pub open_ports: Vec<u16>,
+    /// The kernel refuses to make a file longer than this.
+    pub file_bytes: u64,
+    /// The kernel refuses to start many more threads and processes than this, unless the user is root.
+    pub threads: u64,
+}
+
+/// Starts a confined program. This process must have no other threads and no other children.
 ///
-/// A service may be forbidden to set resource limits, so the caller has to measure as well.
-pub(crate) fn begin(file_bytes: u64) -> io::Result<()> {
+/// # Errors
+/// If the program cannot be started, or a mechanism that the kernel supports fails.
+#[expect(unsafe_code, reason = "the child confines itself between fork and exec")]
+pub(crate) fn start(command: &mut Command, rules: Rules) -> io::Result<Processes> {
     // Processes whose parent ends become children of this one, so that none escapes.
     set_child_subreaper(Some(getpid()))?;
-    set_no_new_privs(true)?;
-    let _ = setrlimit(Resource::Core, limit(0));
-    let _ = setrlimit(Resource::Fsize, limit(file_bytes));
+    let support = Support::get();
+    let mut ruleset = support.landlock.map(|version| rules.files.ruleset(version)).transpose()?;
+    let filter = support.has_filter.then(|| {
+        filter::Filter::new(&filter::Needs {
+            landlock: support.landlock.unwrap_or(0),
+            can_supervise: support.can_supervise,
+            can_connect: support.can_connect,
+            has_network: rules.has_network,
+            has_split_folders: rules.files.has_split_folders(),
+        })
+    });
+    let limits = [
+        (Resource::Core, 0),
+        (Resource::Fsize, rules.file_bytes),
+        (Resource::Nproc, threads_of_user().saturating_add(rules.threads)),
+    ];
+    let (receiver, sender) = UnixStream::pair()?;
+    let confine = move || {
+        // The program then shares no process group and no terminal with djdns.
+        setsid()?;
+        set_no_new_privs(true)?;
+        // A service may be forbidden the following calls. The caller measures as well.
+        let _ = set_parent_process_death_signal(Some(Signal::KILL));
+        let _ = setpriority_process(None, NICENESS);
+        // If the machine runs out of memory, the kernel kills the program first.
+        let _ = fs::write("/proc/self/oom_score_adj", "1000");
+        for (resource, most) in limits {
+            let most = Some(getrlimit(resource).maximum.map_or(most, |hard| hard.min(most)));
+            let _ = setrlimit(resource, Rlimit { current: most, maximum: most });
+        }
+        if let Some(ruleset) = ruleset.take() {
+            ruleset.restrict_self().map_err(io::Error::other)?;
+        }
+        match filter.as_ref().map(filter::Filter::install).transpose()?.flatten() {
+            Some(listener) => send_descriptor(&sender, &listener),
+            None => Ok(()),
+        }
+    };
+    // SAFETY: this process has one thread, so the child inherits no lock that is held, and may allocate.
+    let child = unsafe { command.pre_exec(confine) }.spawn()?;
+    let processes = Processes::of(&child);
+    if support.can_supervise {
+        let Rules { files, open_ports, file_bytes, .. } = rules;
+        let listener = receive_descriptor(&receiver)?;
+        supervisor::start(listener, supervisor::Rules { files, open_ports, file_bytes })?;
+    }
+    Ok(processes)
+}
+
+/// A little more than the number of threads that `RLIMIT_NPROC` counts for this user now.
+///
+/// `/proc` does not show the user's threads in other containers, so this searches for the lowest limit that permits a thread.
+fn threads_of_user() -> u64 {
+    const PRECISION: u64 = 64;
+    const THREADS_MAX: u64 = 1 << 22;
+    let before = getrlimit(Resource::Nproc);
+    let (mut refused, mut permitted) = (0, before.current.unwrap_or(u64::MAX).min(THREADS_MAX));
+    while permitted - refused > PRECISION {
+        let tried = refused.midpoint(permitted);
+        if setrlimit(Resource::Nproc, Rlimit { current: Some(tried), ..before }).is_err() {
+            break;
+        }
+        match thread::Builder::new().spawn(|| ()).is_ok_and(|thread| thread.join().is_ok()) {
+            true => permitted = tried,
+            false => refused = tried,
+        }
+    }
+    let _ = setrlimit(Resource::Nproc, before);
+    permitted
+}
+
+fn send_descriptor(socket: &UnixStream, descriptor: &OwnedFd) -> io::Result<()> {
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
+    let descriptors = [descriptor.as_fd()];
+    let mut control = SendAncillaryBuffer::new(&mut space);
+    control.push(SendAncillaryMessage::ScmRights(&descriptors));
+    sendmsg(socket, &[IoSlice::new(&[0])], &mut control, SendFlags::empty())?;
     Ok(())
 }
 
-/// Limits the memory of a child, if the system permits it.
-pub(crate) fn limit_memory(child: &Child, bytes: u64) {
-    let pid = i32::try_from(child.id()).ok().and_then(Pid::from_raw);
-    // The child may have ended already.
-    let _ = prlimit(pid, Resource::Data, limit(bytes));
-}
-
-fn limit(bytes: u64) -> Rlimit {
-    Rlimit { current: Some(bytes), maximum: Some(bytes) }
-}
-
-/// The processes that descended from this one at some moment.
-pub(crate) struct Descendants(Vec<Pid>);
-
-impl Descendants {
-    pub fn list() -> Descendants {
-        Descendants(descendants())
-    }
-
-    pub fn count(&self) -> usize {
-        self.0.len()
-    }
-
-    /// The bytes of memory that these processes do not share with any other process.
-    pub fn private_memory(&self) -> u64 {
-        let memories = self.0.iter().filter_map(|pid| memory(pid.as_raw_nonzero()));
-        memories.map(|memory| memory.resident.saturating_sub(memory.shared)).sum()
-    }
-}
-
-/// Kills all descendants, and returns whether there were any. Call it until it returns false, because they may start new
-/// processes meanwhile.
-pub(crate) fn kill_descendants() -> bool {
-    let running = descendants();
-    for pid in &running {
-        // It may have ended by itself.
-        let _ = kill_process(*pid, Signal::KILL);
-    }
-    // A process that has ended stays listed until it is waited for.
-    while let Ok(Some(_)) = wait(WaitOptions::NOHANG) {}
-    !running.is_empty()
-}
-
-/// All processes that descend from this one.
-fn descendants() -> Vec<Pid> {
-    let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
-    let parents: Vec<(i32, i32)> = entries.filter_map(|entry| parent(&entry.file_name())).collect();
-    let mut found = vec![getpid().as_raw_nonzero().get()];
-    let mut at = 0;
-    while let Some(parent) = found.get(at).copied() {
-        found.extend(parents.iter().filter(|(_, of)| *of == parent).map(|(pid, _)| *pid));
-        at += 1;
-    }
-    found.into_iter().skip(1).filter_map(Pid::from_raw).collect()
-}
-
-/// A process and its parent. The name before them is in parentheses and may have any letters.
-fn parent(name: &OsStr) -> Option<(i32, i32)> {
-    let pid = name.to_str()?.parse().ok()?;
-    let stat = fs::read(format!("/proc/{pid}/stat")).ok()?;
-    let after = stat.iter().rposition(|octet| *octet == b')')?;
-    let rest = str::from_utf8(stat.get(after + 1..)?).ok()?;
-    Some((pid, rest.split_ascii_whitespace().nth(1)?.parse().ok()?))
+fn receive_descriptor(socket: &UnixStream) -> io::Result<OwnedFd> {
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
+    let mut control = RecvAncillaryBuffer::new(&mut space);
+    let flags = RecvFlags::CMSG_CLOEXEC | RecvFlags::DONTWAIT;
+    recvmsg(socket, &mut [IoSliceMut::new(&mut [0])], &mut control, flags)?;
+    let received = control.drain().find_map(|message| match message {
+        RecvAncillaryMessage::ScmRights(mut descriptors) => descriptors.next(),
+        _ => None,
+    });
+    received.ok_or_else(|| io::Error::other("the program's system calls cannot be supervised"))
 }

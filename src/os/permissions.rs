@@ -96,6 +96,11 @@ pub(crate) fn is_executable(path: &Path) -> bool {
     access(path, Access::EXEC_OK).is_ok()
 }
 
+/// Whether this process may write an existing file or directory, which also needs a writable file system.
+pub(crate) fn is_writable(path: &Path) -> bool {
+    rustix::fs::access(path, rustix::fs::Access::WRITE_OK).is_ok()
+}
+
 /// Whether a file is marked so that not even root can change it (chattr(1)).
 pub(crate) fn is_immutable(file: &File) -> bool {
     ioctl_getflags(file).is_ok_and(|flags| flags.contains(IFlags::IMMUTABLE))

@@ -41,9 +41,9 @@ pub fn of(transport: &str, address: SocketAddr) -> Option<Holder> {
     Some(Holder { name, pid })
 }
 
-/// Whether this process has the socket with this inode, or a visible process with the same program name.
-pub(super) fn is_held_by_this_program(inode: u64) -> bool {
-    let (own, socket) = (Path::new("/proc/self"), [format!("socket:[{inode}]")]);
+/// Whether a process has the socket with this inode, or a visible process with the same program name. `process` is an id or `self`.
+pub(super) fn is_held_by_program(process: &str, inode: u64) -> bool {
+    let (own, socket) = (&Path::new("/proc").join(process), [format!("socket:[{inode}]")]);
     let name = |process: &Path| fs::read(process.join("comm")).ok();
     let own_name = name(own);
     let mut processes = fs::read_dir("/proc").into_iter().flatten().flatten();

@@ -29,7 +29,12 @@ pub(crate) struct ListenerId(u64);
 impl ListenerId {
     /// Whether this process has the socket, or another visible process of the same program. Reads many files.
     pub(crate) fn is_of_this_program(self) -> bool {
-        port_owner::is_held_by_this_program(self.0)
+        port_owner::is_held_by_program("self", self.0)
+    }
+
+    /// As [`ListenerId::is_of_this_program`], for the process with this id.
+    pub(super) fn is_of_program(self, process: u32) -> bool {
+        port_owner::is_held_by_program(&process.to_string(), self.0)
     }
 }
 

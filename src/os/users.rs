@@ -21,14 +21,20 @@ pub(crate) struct User {
     pub home: PathBuf,
 }
 
-/// The first user that meets a condition. Users of a directory service are not found.
+/// The first user that meets a condition.
 pub(crate) fn find(is_wanted: impl Fn(&User) -> bool) -> Option<User> {
+    all().into_iter().find(is_wanted)
+}
+
+/// All users, except users of a directory service.
+pub(crate) fn all() -> Vec<User> {
     let user = |line: &str| {
         let fields: Vec<&str> = line.split(':').collect();
         let [name, _, id, _, _, home, _] = fields[..] else { return None };
         Some(User { name: name.to_owned(), id: id.parse().ok()?, home: home.into() })
     };
-    String::from_utf8_lossy(&fs::read("/etc/passwd").ok()?).lines().filter_map(user).find(is_wanted)
+    let accounts = fs::read("/etc/passwd").unwrap_or_default();
+    String::from_utf8_lossy(&accounts).lines().filter_map(user).collect()
 }
 
 /// The ids of a user's groups, from passwd(5) and group(5). Groups of a directory service are not found.

@@ -1,6 +1,7 @@
 //! `djdns confine`: runs the program of an agent within limits, for the daemon.
 
 use std::{
+    ffi::OsString,
     io::{self, Write},
     path::PathBuf,
     time::Duration,
@@ -10,7 +11,7 @@ use clap::Args;
 
 use crate::{
     client::{ClientError, Result},
-    daemon::agents::confine::{End, Limits, run},
+    daemon::agents::confine::{Limits, Reach, run},
     os::descriptors,
 };
 
@@ -34,6 +35,21 @@ pub struct Confine {
     /// The requested capability
     #[arg(long, value_name = "C", allow_hyphen_values = true)]
     capability: String,
+    /// A further path that the program may read
+    #[arg(long, value_name = "PATH")]
+    allow_read: Vec<OsString>,
+    /// A further path that the program may read and write
+    #[arg(long, value_name = "PATH")]
+    allow_write: Vec<OsString>,
+    /// A path that the program may never read or write
+    #[arg(long, value_name = "PATH")]
+    hide: Vec<OsString>,
+    /// Deny the program the network
+    #[arg(long)]
+    no_network: bool,
+    /// A TCP port of djdns to which the program may connect
+    #[arg(long, value_name = "PORT")]
+    open_port: Vec<u16>,
     /// The program
     #[arg(value_name = "PROGRAM")]
     program: PathBuf,
@@ -41,16 +57,25 @@ pub struct Confine {
 
 impl Confine {
     pub fn run(self) -> Result<()> {
-        let Confine { time, memory, files, capability, program } = self;
+        let Confine { time, memory, files, capability, program, .. } = self;
+        // Arguments of type PathBuf would have `~` and variables expanded.
+        let paths = |paths: Vec<OsString>| paths.into_iter().map(PathBuf::from).collect();
+        let reach = Reach {
+            read: paths(self.allow_read),
+            write: paths(self.allow_write),
+            hidden: paths(self.hide),
+            has_network: !self.no_network,
+            open_ports: self.open_port,
+        };
         let limits = Limits { time: Duration::from_secs(time), memory, files };
         let environment = [("DJDNS_CAPABILITY".to_owned(), capability)];
         descriptors::keep_all_from_children();
-        let said = match run(&program, limits, &environment) {
-            Ok(End::Exited(status)) => match status.code() {
-                Some(code) => code.to_string(),
-                None => format!("the agent's program was killed: {status}"),
-            },
-            Ok(End::Exceeded(limit)) => limit.to_string(),
+        let said = match run(&program, limits, reach, &environment) {
+            Ok(Ok(status)) => status.to_string(),
+            Ok(Err(stop)) => stop.to_string(),
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => format!(
+                "the agent's program cannot be started: {error}. Its interpreter may need --allow-read"
+            ),
             Err(error) => format!("the agent's program cannot be started: {error}"),
         };
         writeln!(io::stdout(), "{said}").map_err(ClientError::refused)

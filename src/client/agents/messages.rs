@@ -65,6 +65,8 @@ pub struct AgentMessage {
     pub from: PublicKey,
     /// The sender's name in a stored page.
     pub from_name: Option<String>,
+    /// The sender for people: `from_name`, its name on this node, or the participant whose node it is on.
+    pub sender_name: Option<String>,
     /// When it was written, in seconds since 1970 (UTC).
     pub created: u64,
     /// The text, which may contain control characters.
@@ -111,8 +113,14 @@ impl Client {
     pub fn messages(&mut self, agent: Option<&str>, include_read: bool) -> Result<Mailbox> {
         let request = AgentRequest::Inbox { agent: agent.map(str::to_owned), all: include_read };
         let report = ask_agents!(self, request, AgentAnswer::Inbox(report) => report);
+        let mut messages = report.messages.iter().map(message).collect::<Result<Vec<_>>>()?;
+        let unnamed: Vec<&mut AgentMessage> =
+            messages.iter_mut().filter(|message| message.from_name.is_none()).collect();
+        let names =
+            self.sender_names(&unnamed.iter().map(|message| message.from).collect::<Vec<_>>());
+        unnamed.into_iter().zip(names).for_each(|(message, name)| message.sender_name = name);
         Ok(Mailbox {
-            messages: report.messages.iter().map(message).collect::<Result<_>>()?,
+            messages,
             undelivered: report
                 .undelivered
                 .iter()
@@ -155,6 +163,7 @@ fn message(letter: &Letter) -> Result<AgentMessage> {
         agent: letter.agent.clone(),
         from: field::key(&letter.from)?,
         from_name: letter.name.clone(),
+        sender_name: letter.name.clone(),
         created: letter.created,
         text: letter.text.clone(),
         is_returned: letter.is_returned,

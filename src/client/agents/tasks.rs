@@ -11,6 +11,7 @@ use crate::{
         request::{Answer, Request},
     },
     id::Id,
+    key::PublicKey,
     limits::TASK_TIME,
     pasted, system,
 };
@@ -27,6 +28,8 @@ pub struct Task {
     pub is_outgoing: bool,
     /// The agents that received the task, or the agent that gave it: names or keys.
     pub other_agents: Vec<String>,
+    /// For a received task in [`Client::tasks`], its sender as in [`AgentMessage::sender_name`](crate::client::AgentMessage).
+    pub sender_name: Option<String>,
     /// The requested capability.
     pub capability: String,
     /// When the task was created, in seconds since 1970 (UTC).
@@ -172,7 +175,15 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn tasks(&mut self) -> Result<Vec<Task>> {
-        ask_agents!(self, AgentRequest::Tasks, AgentAnswer::Tasks(all) => all.into_iter().map(task).collect())
+        let reports = ask_agents!(self, AgentRequest::Tasks, AgentAnswer::Tasks(all) => all);
+        let mut tasks = reports.into_iter().map(task).collect::<Result<Vec<_>>>()?;
+        let received = tasks.iter_mut().filter(|task| !task.is_outgoing);
+        let (senders, unnamed): (Vec<PublicKey>, Vec<&mut Task>) = received
+            .filter_map(|task| Some((PublicKey::parse(task.other_agents.first()?).ok()?, task)))
+            .unzip();
+        let names = self.sender_names(&senders);
+        unnamed.into_iter().zip(names).for_each(|(task, name)| task.sender_name = name);
+        Ok(tasks)
     }
 
     /// Cancels a task that one of the user's agents gave or received, by id prefix.
@@ -210,6 +221,11 @@ fn task(report: TaskReport) -> Result<Task> {
         agent: report.agent.clone(),
         is_outgoing: report.is_given,
         other_agents: report.others.clone(),
+        sender_name: report
+            .others
+            .first()
+            .filter(|name| !report.is_given && PublicKey::parse(name).is_err())
+            .cloned(),
         capability: report.capability.clone(),
         created: report.created,
         ended: report.ended,

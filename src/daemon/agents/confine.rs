@@ -1,22 +1,22 @@
-//! Runs the program of an agent within limits.
+//! Runs the program of an agent confined and within limits (A7).
 //!
-//! The daemon starts itself once more for each task: that process sets the limits, starts the program in the task's folder, and
-//! measures it with all its children. It ends them when a limit is reached, when the program has ended, or when its standard
-//! input is closed: then the task was canceled, or the daemon has ended.
+//! The daemon starts itself once more for each task: that process starts the program in the task's folder, and measures it with
+//! all its children. It ends them when a limit is reached, when the program has ended, or when its standard input is closed:
+//! then the task was canceled, or the daemon has ended.
 
 use std::{
     fs::{self, File},
     io,
     path::{Path, PathBuf},
-    process::{Command, ExitStatus},
+    process::Command,
     time::Duration,
 };
 
 use crate::{
-    limits::{JOB_MEASURED_EVERY, JOB_PROCESSES_MAX},
+    limits::{JOB_FILES_MAX, JOB_MEASURED_EVERY, JOB_PROCESSES_MAX, JOB_THREADS_MAX},
     os::{
-        confinement::{self, Descendants},
-        stdio,
+        confinement::{self, Ending, FileAccess, Paths, Processes, Rules},
+        privileges, stdio,
     },
     system,
 };
@@ -32,110 +32,174 @@ pub struct Limits {
     pub time: Duration,
     /// Bytes of memory of all processes.
     pub memory: u64,
-    /// Bytes of all files that they write.
+    /// Bytes of all files that they write in the task's folder.
     pub files: u64,
 }
 
-/// The limit that a program has reached.
+/// What one task may reach, besides the system and its own folder.
+#[derive(Clone, Debug)]
+pub struct Reach {
+    pub read: Vec<PathBuf>,
+    pub write: Vec<PathBuf>,
+    /// Paths that it can never reach.
+    pub hidden: Vec<PathBuf>,
+    pub has_network: bool,
+    /// The TCP ports of djdns to which it may connect.
+    pub open_ports: Vec<u16>,
+}
+
+/// Why a program has no exit status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Exceeded {
+pub enum Stop {
     #[error("the agent's program took longer than {} s", .0.as_secs())]
     Time(Duration),
     #[error("the agent's program used more than {} MiB of memory", .0 >> 20)]
     Memory(u64),
     #[error("the agent's program wrote more than {} MiB", .0 >> 20)]
-    Files(u64),
+    Output(u64),
+    #[error("the agent's program created more than {JOB_FILES_MAX} files")]
+    Files,
+    #[error("the agent's program nested folders too deeply to be measured")]
+    Nesting,
     #[error("the agent's program started more than {JOB_PROCESSES_MAX} processes")]
     Processes,
+    #[error("the agent's program started more than {JOB_THREADS_MAX} threads")]
+    Threads,
+    #[error(
+        "the agent's program started a program that it may not read, so its memory cannot be measured"
+    )]
+    Hidden,
+    #[error("the agent's program was killed by signal 9. Its machine may have run out of memory")]
+    Killed,
+    #[error("the agent's program was killed by signal {0}")]
+    Signal(i32),
     #[error("the agent's program was stopped")]
-    Stopped,
+    Canceled,
 }
 
-/// The end of a program.
-#[derive(Clone, Copy, Debug)]
-pub enum End {
-    Exited(ExitStatus),
-    Exceeded(Exceeded),
-}
-
-/// Runs a program in the present folder. `environment`: variables besides those that every program needs.
+/// Runs a program in the present folder, and returns its exit status. `environment`: variables besides those that every
+/// program needs.
 ///
 /// # Errors
 /// When it cannot be started.
-pub fn run(program: &Path, limits: Limits, environment: &[(String, String)]) -> io::Result<End> {
-    confinement::begin(limits.files)?;
+pub fn run(
+    program: &Path,
+    limits: Limits,
+    reach: Reach,
+    environment: &[(String, String)],
+) -> io::Result<Result<i32, Stop>> {
+    // A system without capabilities refuses, and has none to drop.
+    let _ = privileges::give_up();
     let folder = std::env::current_dir()?;
     let path = std::env::var_os("PATH").unwrap_or_else(|| "/usr/local/bin:/usr/bin:/bin".into());
-    let mut child = Command::new(program)
+    let input = File::open(INPUT)?;
+    let meter = Meter { folder: &folder, limits, input_bytes: input.metadata()?.len() };
+    let mut command = Command::new(program);
+    command
         .env_clear()
         .env("PATH", path)
         .env("LANG", "C.UTF-8")
         .env("HOME", &folder)
         .env("TMPDIR", &folder)
         .envs(environment.iter().map(|(name, value)| (name, value)))
-        .stdin(File::open(INPUT)?)
+        .stdin(input)
         .stdout(File::create(OUTPUT)?)
-        .stderr(File::create(ERRORS)?)
-        .spawn()?;
-    // Not before the start: this process reserves more memory than some programs may use.
-    confinement::limit_memory(&child, limits.memory);
-    let begun = system::ticks();
-    let end = loop {
-        if let Some(status) = child.try_wait()? {
-            break End::Exited(status);
-        }
-        let passed = Duration::from_millis(system::ticks() - begun);
-        if let Some(limit) = exceeded(&folder, passed, limits) {
-            break End::Exceeded(limit);
-        }
-        // The daemon never writes to standard input, it only closes it.
-        if stdio::wait_for_input(JOB_MEASURED_EVERY) {
-            break End::Exceeded(Exceeded::Stopped);
-        }
+        .stderr(File::create(ERRORS)?);
+    let Reach { read, write, hidden, has_network, open_ports } = reach;
+    let paths = Paths { folder: &folder, program, read: &read, write: &write, hidden: &hidden };
+    // The kernel's limits are above the measured limits, so that a measurement can name the limit.
+    let rules = Rules {
+        files: FileAccess::new(&paths),
+        has_network,
+        open_ports,
+        file_bytes: limits.files.saturating_add(1),
+        threads: 2 * JOB_THREADS_MAX as u64,
     };
-    end_all();
+    let mut processes = confinement::start(&mut command, rules)?;
+    let end = meter.watch(&mut processes);
+    drop(processes);
     // A program that ended by itself may have written too much all the same.
-    let files = bytes_in(&folder).saturating_sub(input_bytes(&folder));
-    Ok(if files > limits.files { End::Exceeded(Exceeded::Files(limits.files)) } else { end })
+    Ok(match (end, meter.check_files(0)) {
+        (Ok(_) | Err(Stop::Signal(_)), Err(limit)) => Err(limit),
+        _ => end,
+    })
 }
 
-fn exceeded(folder: &Path, passed: Duration, limits: Limits) -> Option<Exceeded> {
-    if passed > limits.time {
-        return Some(Exceeded::Time(limits.time));
-    }
-    let processes = Descendants::list();
-    if processes.count() > JOB_PROCESSES_MAX {
-        return Some(Exceeded::Processes);
-    }
-    if processes.private_memory() > limits.memory {
-        return Some(Exceeded::Memory(limits.memory));
-    }
-    let files = bytes_in(folder).saturating_sub(input_bytes(folder));
-    (files > limits.files).then_some(Exceeded::Files(limits.files))
+struct Meter<'a> {
+    folder: &'a Path,
+    limits: Limits,
+    input_bytes: u64,
 }
 
-fn input_bytes(folder: &Path) -> u64 {
-    fs::symlink_metadata(folder.join(INPUT)).map_or(0, |input| input.len())
-}
+impl Meter<'_> {
+    fn watch(&self, processes: &mut Processes) -> Result<i32, Stop> {
+        const SIGKILL: i32 = 9;
+        let begun = system::ticks();
+        loop {
+            // The daemon never writes to standard input, it only closes it.
+            if stdio::wait_for_input(JOB_MEASURED_EVERY) {
+                return Err(Stop::Canceled);
+            }
+            // First, because a program may give up when the kernel refuses it a process.
+            check_counts(processes)?;
+            match processes.ending() {
+                Some(Ending::Status(status)) => return Ok(status),
+                Some(Ending::FileTooLong) => return Err(Stop::Output(self.limits.files)),
+                Some(Ending::Signal(SIGKILL)) => return Err(Stop::Killed),
+                Some(Ending::Signal(signal)) => return Err(Stop::Signal(signal)),
+                None => {}
+            }
+            if Duration::from_millis(system::ticks() - begun) > self.limits.time {
+                return Err(Stop::Time(self.limits.time));
+            }
+            // Processes that end during a measurement pass their share of memory on, so it can count twice.
+            self.check_usage(processes).or_else(|_| self.check_usage(processes))?;
+        }
+    }
 
-/// Bytes of all files in a folder. Links are not followed.
-fn bytes_in(folder: &Path) -> u64 {
-    let (mut bytes, mut folders): (u64, Vec<PathBuf>) = (0, vec![folder.to_owned()]);
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
-            match entry.metadata() {
-                Ok(metadata) if metadata.is_dir() => folders.push(entry.path()),
-                Ok(metadata) => bytes = bytes.saturating_add(metadata.len()),
-                Err(_) => {}
+    fn check_usage(&self, processes: &Processes) -> Result<(), Stop> {
+        let usage = processes.measure(self.limits.memory);
+        if usage.has_hidden_process {
+            return Err(Stop::Hidden);
+        }
+        if usage.memory > self.limits.memory {
+            return Err(Stop::Memory(self.limits.memory));
+        }
+        self.check_files(usage.deleted_files)
+    }
+
+    /// Measures the folder. Links are not followed.
+    fn check_files(&self, deleted_bytes: u64) -> Result<(), Stop> {
+        let (mut bytes, mut count, mut folders) = (deleted_bytes, 0, vec![self.folder.to_owned()]);
+        while let Some(folder) = folders.pop() {
+            if confinement::make_listable(&folder)
+                .is_err_and(|error| error.kind() == io::ErrorKind::InvalidFilename)
+            {
+                return Err(Stop::Nesting);
+            }
+            for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+                count += 1;
+                match entry.metadata() {
+                    _ if count > JOB_FILES_MAX => return Err(Stop::Files),
+                    Ok(metadata) if metadata.is_dir() => folders.push(entry.path()),
+                    Ok(metadata) => bytes = bytes.saturating_add(metadata.len()),
+                    Err(_) => {}
+                }
             }
         }
+        match bytes.saturating_sub(self.input_bytes) > self.limits.files {
+            true => Err(Stop::Output(self.limits.files)),
+            false => Ok(()),
+        }
     }
-    bytes
 }
 
-/// Ends all processes that descend from this one, also those that are started meanwhile.
-fn end_all() {
-    while confinement::kill_descendants() {
-        system::pause(Duration::from_millis(5));
+fn check_counts(processes: &mut Processes) -> Result<(), Stop> {
+    // Processes that have ended stay listed until they are reaped.
+    processes.ending();
+    match processes.count() {
+        usage if usage.processes > JOB_PROCESSES_MAX => Err(Stop::Processes),
+        usage if usage.threads > JOB_THREADS_MAX => Err(Stop::Threads),
+        _ => Ok(()),
     }
 }

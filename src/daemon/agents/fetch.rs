@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use super::LOOK;
 use crate::{
     agent::{NodeContact, attachment::SealedContent},
     limits::TASK_FILE_PATIENCE,
@@ -12,6 +11,9 @@ use crate::{
     store::content::Pin,
     system,
 };
+
+/// Interval at which a fetch is looked at (choice).
+const LOOK: Duration = Duration::from_millis(100);
 
 /// Milliseconds between two attempts to connect to the node that has a file (choice).
 const TASK_NODE_TRIED_EVERY: u64 = 10_000;

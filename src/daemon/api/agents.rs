@@ -2,15 +2,16 @@
 
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 
+use super::agent_policy;
 use crate::{
     agent::{
         Agents, Asked, Attempt, Body, Capability, Job, Outgoing, OwnAgent, Received, Recipient,
-        TaskState, asked::Task, attachment::PLAIN_BYTES_MAX, own::Program,
+        TaskState, asked::Task, attachment::PLAIN_BYTES_MAX, own::Program, policy::Policy,
     },
     control::{
         agents::{
             AgentAnswer, AgentInbox, AgentReport, AgentRequest, Delivery, Letter, NewAgent,
-            NewProgram, NewTask, Offer, TaskReport,
+            NewProgram, NewTask, Offer, PolicyReport, TaskReport,
         },
         request::Failure,
         shell_word::typed,
@@ -50,7 +51,16 @@ impl User {
 pub fn handle(node: &Node, user: u32, request: AgentRequest) -> Result<AgentAnswer, Failure> {
     let user = User(user);
     Ok(match request {
-        AgentRequest::New(new) => AgentAnswer::Agent(Box::new(create(node, user, new)?)),
+        AgentRequest::New(new) => {
+            AgentAnswer::Agent(Box::new(create(node, user, new, Policy::default())?))
+        }
+        AgentRequest::NewWithPolicy(new, policy) => {
+            AgentAnswer::Agent(Box::new(create(node, user, new, policy)?))
+        }
+        AgentRequest::Policy { name, new } => AgentAnswer::Policy(policy(node, user, &name, new)?),
+        AgentRequest::Senders(senders) => {
+            AgentAnswer::Senders(agent_policy::senders(node, &senders)?)
+        }
         AgentRequest::List => AgentAnswer::Agents(list(node, user)?),
         AgentRequest::Remove { name } => {
             let now = node.now();
@@ -115,7 +125,7 @@ fn owned<'a>(agents: &'a Agents, user: User, name: &str) -> Result<&'a OwnAgent,
     }
 }
 
-fn create(node: &Node, user: User, new: NewAgent) -> Result<AgentReport, Failure> {
+fn create(node: &Node, user: User, new: NewAgent, policy: Policy) -> Result<AgentReport, Failure> {
     let NewAgent { name, page, capabilities, words, program } = new;
     let name = name.to_lowercase();
     let page = page.map(|page| node.select(&page)).transpose()?;
@@ -124,17 +134,55 @@ fn create(node: &Node, user: User, new: NewAgent) -> Result<AgentReport, Failure
     }
     let page = page.map(|page| page.page().id());
     let program = program.map(|program| admit_program(user, program)).transpose()?;
+    let policy = program.as_ref().map(|_| policy);
+    policy.iter().try_for_each(|policy| agent_policy::check(node, policy, page.is_some()))?;
     let mut agent = OwnAgent::new(name.clone(), user.0, node.random(), node.now());
     agent.page = page;
     let capability = |name: String| Capability { name, words: words.clone() };
     agent.capabilities = capabilities.into_iter().map(capability).collect();
     agent.program = program;
-    change(node, |agents| agents.add(agent).map_err(Failure::refused))?;
+    change(node, |agents| {
+        agents.add(agent).map_err(Failure::refused)?;
+        // An agent that no page listed has kept its key.
+        let key = owned(agents, user, &name)?.public();
+        if let Some(policy) = policy {
+            agents.set_policy(&key, policy);
+        }
+        Ok(())
+    })?;
     node.agent_host().refresh_agents()?;
     let all = list(node, user)?;
     all.into_iter()
         .find(|agent| agent.name == name)
         .ok_or_else(|| Failure::refused("it was removed"))
+}
+
+/// Reports the policy of an agent, after replacing it with `new`.
+fn policy(
+    node: &Node,
+    user: User,
+    name: &str,
+    new: Option<Policy>,
+) -> Result<PolicyReport, Failure> {
+    let name = local_name(node, name)?;
+    let agent = change(node, |agents| owned(agents, user, &name).cloned())?;
+    if agent.program.is_none() {
+        return Err(Failure::refused(format!(
+            "the agent `{name}` has no program, so it takes no tasks"
+        )));
+    }
+    if let Some(new) = new {
+        if !user.is_operator() {
+            return Err(Failure::refused(
+                "only root and the daemon's user may change what an agent's program can do. Run this with `sudo`",
+            ));
+        }
+        agent_policy::check(node, &new, agent.page.is_some())?;
+        node.agent_host().with_agents(|agents| agents.set_policy(&agent.public(), new))?;
+    }
+    let policy = node.agent_host().with_agents(|agents| agents.policy(&agent.public()).cloned())?;
+    let policy = policy.unwrap_or_else(Policy::of_older_agent);
+    Ok(PolicyReport { policy, warnings: agent_policy::warnings(node) })
 }
 
 /// A page lists one agent at a name.

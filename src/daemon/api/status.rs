@@ -54,7 +54,12 @@ impl Api<'_> {
         let unused = unused_addresses(node).into_iter().chain(settings).collect();
         let repairs = node.repairs().messages();
         let is_repairing = !repairs.is_empty();
-        let reminders = [beacon::reminders(node), super::names::notices(node)].concat();
+        let reminders = [
+            beacon::reminders(node),
+            super::names::notices(node),
+            super::agent_policy::warnings(node),
+        ]
+        .concat();
         let notices =
             [node.notices(), repairs, node.publisher().hidden(), reminders, unused].concat();
         let demonstration = root

@@ -1,0 +1,156 @@
+//! Receives the system calls that the filter hands over, and replies to them (seccomp_unotify(2)).
+
+use std::{
+    io,
+    os::fd::{AsRawFd, OwnedFd},
+    sync::Arc,
+    thread,
+};
+
+use libc::c_int;
+use rustix::{
+    event::{PollFd, PollFlags, poll},
+    fs::Mode,
+    io::Errno,
+};
+
+use super::{
+    caller::{Call, Reply},
+    file_calls::FileCall,
+    paths::FileAccess,
+    processes, socket_calls,
+};
+
+/// Connections that are being made at a time, each by a thread (choice: more than a download manager makes).
+const CONNECTING_MAX: usize = 128;
+
+/// What the supervisor permits.
+pub(super) struct Rules {
+    pub files: FileAccess,
+    pub open_ports: Vec<u16>,
+    pub file_bytes: u64,
+}
+
+struct Supervisor {
+    listener: OwnedFd,
+    rules: Rules,
+}
+
+/// Replies in a thread until the program and all its children have ended. If this process ends first, their calls fail.
+pub(super) fn start(listener: OwnedFd, rules: Rules) -> io::Result<()> {
+    // New files get the umask of the caller.
+    rustix::process::umask(Mode::empty());
+    let supervisor = Arc::new(Supervisor { listener, rules });
+    thread::Builder::new().name("supervisor".to_owned()).spawn(move || supervisor.run()).map(drop)
+}
+
+impl Supervisor {
+    fn run(self: Arc<Self>) {
+        while self.wait_for_call() {
+            // The caller may have been interrupted meanwhile.
+            let Ok((id, call)) = self.receive() else { continue };
+            match call.number {
+                libc::SYS_connect => self.connect(id, call),
+                _ => self.reply(id, self.decide(&call)),
+            }
+        }
+    }
+
+    /// Returns false when no process uses the filter any longer.
+    fn wait_for_call(&self) -> bool {
+        let mut waited = [PollFd::new(&self.listener, PollFlags::IN)];
+        while poll(&mut waited, None) == Err(Errno::INTR) {}
+        !waited[0].revents().intersects(PollFlags::HUP | PollFlags::NVAL)
+    }
+
+    fn decide(&self, call: &Call) -> io::Result<Reply> {
+        let target = match call.number {
+            libc::SYS_kill
+            | libc::SYS_tkill
+            | libc::SYS_tgkill
+            | libc::SYS_rt_sigqueueinfo
+            | libc::SYS_rt_tgsigqueueinfo
+            | libc::SYS_prlimit64
+            | libc::SYS_sched_setaffinity
+            | libc::SYS_sched_setattr
+            | libc::SYS_sched_setparam
+            | libc::SYS_sched_setscheduler => call.int(0),
+            libc::SYS_setpriority | libc::SYS_ioprio_set => call.int(1),
+            libc::SYS_fcntl => call.int(2),
+            _ => {
+                let Rules { files, file_bytes, .. } = &self.rules;
+                return FileCall { call, access: files, file_bytes: *file_bytes }.perform();
+            }
+        };
+        processes::check_target(target)?;
+        Ok(Reply::Continue)
+    }
+
+    fn connect(self: &Arc<Self>, id: u64, call: Call) {
+        let supervisor = self.clone();
+        let connect = move || {
+            let Rules { files, open_ports, .. } = &supervisor.rules;
+            supervisor.reply(id, socket_calls::perform(&call, files, open_ports));
+        };
+        if Arc::strong_count(self) > CONNECTING_MAX
+            || thread::Builder::new().spawn(connect).is_err()
+        {
+            self.reply(id, Err(Errno::AGAIN.into()));
+        }
+    }
+
+    fn receive(&self) -> io::Result<(u64, Call)> {
+        let data = libc::seccomp_data { nr: 0, arch: 0, instruction_pointer: 0, args: [0; 6] };
+        let mut received = libc::seccomp_notif { id: 0, pid: 0, flags: 0, data };
+        self.request(&mut Request::Receive(&mut received))?;
+        let libc::seccomp_notif { id, pid, data, .. } = received;
+        Ok((id, Call { number: data.nr.into(), thread: pid, arguments: data.args }))
+    }
+
+    fn reply(&self, id: u64, reply: io::Result<Reply>) {
+        let outcome = reply.and_then(|reply| match reply {
+            Reply::Continue => Ok((0, libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE as u32)),
+            Reply::Done => Ok((0, 0)),
+            Reply::Opened { file, closes_on_exec } => {
+                let mut added = libc::seccomp_notif_addfd {
+                    id,
+                    flags: 0,
+                    srcfd: file.as_raw_fd().cast_unsigned(),
+                    newfd: 0,
+                    newfd_flags: if closes_on_exec { libc::O_CLOEXEC.cast_unsigned() } else { 0 },
+                };
+                Ok((self.request(&mut Request::AddDescriptor(&mut added))?, 0))
+            }
+        });
+        let mut response = libc::seccomp_notif_resp { id, val: 0, error: 0, flags: 0 };
+        match outcome {
+            Ok((value, flags)) => (response.val, response.flags) = (value.into(), flags),
+            Err(error) => response.error = -error.raw_os_error().unwrap_or(libc::EACCES),
+        }
+        // It fails if the caller has been killed.
+        let _ = self.request(&mut Request::Respond(&mut response));
+    }
+
+    #[expect(unsafe_code, reason = "no crate in use has seccomp's user notification")]
+    fn request(&self, request: &mut Request<'_>) -> io::Result<c_int> {
+        let (code, data): (_, *mut libc::c_void) = match request {
+            Request::Receive(data) => (libc::SECCOMP_IOCTL_NOTIF_RECV, (&raw mut **data).cast()),
+            Request::Respond(data) => (libc::SECCOMP_IOCTL_NOTIF_SEND, (&raw mut **data).cast()),
+            Request::AddDescriptor(data) => {
+                (libc::SECCOMP_IOCTL_NOTIF_ADDFD, (&raw mut **data).cast())
+            }
+        };
+        // SAFETY: each code is paired with the structure that it reads or writes, which is borrowed for the call.
+        match unsafe { libc::ioctl(self.listener.as_raw_fd(), code, data) } {
+            ..0 => Err(io::Error::last_os_error()),
+            result => Ok(result),
+        }
+    }
+}
+
+/// An ioctl on the listener.
+enum Request<'a> {
+    Receive(&'a mut libc::seccomp_notif),
+    Respond(&'a mut libc::seccomp_notif_resp),
+    AddDescriptor(&'a mut libc::seccomp_notif_addfd),
+}

@@ -1,0 +1,165 @@
+//! Finds out which means of confinement this process may use, by trying them.
+//!
+//! The kernel's version does not tell: Landlock can be turned off, and service managers and containers forbid system calls.
+
+use std::{fs::File, io, sync::OnceLock, thread};
+
+use rustix::{
+    process::{
+        Pid, PidfdFlags, PidfdGetfdFlags, Signal, WaitOptions, kill_process, pidfd_getfd,
+        pidfd_open, waitpid,
+    },
+    thread::set_no_new_privs,
+};
+
+use super::filter::{Filter, SIGNAL_SCOPE_VERSION};
+
+/// The means of confinement.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Support {
+    /// The version of Landlock's interface.
+    pub(super) landlock: Option<u32>,
+    /// Whether a filter of a service manager or container refuses Landlock.
+    is_landlock_forbidden: bool,
+    /// Whether a seccomp filter can be installed.
+    pub(super) has_filter: bool,
+    /// Whether a filter can hand system calls to this process, which can read their arguments.
+    pub(super) can_supervise: bool,
+    /// Whether this process can connect the sockets of a child.
+    pub(super) can_connect: bool,
+}
+
+impl Support {
+    /// Tries the means at the first call.
+    pub fn get() -> Support {
+        static SUPPORT: OnceLock<Support> = OnceLock::new();
+        *SUPPORT.get_or_init(|| {
+            let landlock = landlock_version();
+            let (reads_memory, gets_descriptors) = inspect_child();
+            // Both imply Linux 5.6, which can let a supervised call continue.
+            let is_recent = landlock.is_ok() || gets_descriptors;
+            let can_supervise = is_recent && reads_memory && installs_filter(true);
+            Support {
+                landlock: landlock.as_ref().ok().copied(),
+                is_landlock_forbidden: landlock
+                    .is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied),
+                has_filter: can_supervise || installs_filter(false),
+                can_supervise,
+                can_connect: can_supervise && gets_descriptors,
+            }
+        })
+    }
+
+    /// What tasks can do here that confinement should prevent, with cause and remedy. One text for each missing means.
+    pub fn warnings(&self) -> Vec<String> {
+        let files = match self.landlock {
+            Some(_) => None,
+            None if self.is_landlock_forbidden => Some(
+                "The service or container forbids Landlock. Install the djdns.service of this version, or allow the \
+                 landlock_* system calls",
+            ),
+            None => Some(
+                "This kernel has no Landlock. It needs Linux 5.13 or newer, with landlock in the boot option lsm=",
+            ),
+        };
+        let files = files.map(|cause| {
+            format!(
+                "agents' tasks can read and change all files of the daemon's user, including keys\n{cause}"
+            )
+        });
+        let signals = match self.landlock >= Some(SIGNAL_SCOPE_VERSION) {
+            true => "",
+            false => "signal the daemon, ",
+        };
+        let calls = match self {
+            Support { has_filter: false, .. } => Some(format!(
+                "agents' tasks can use the control socket and stop the daemon, and --no-network has no effect\n\
+                 They can also {signals}change the modes and times of files, and connect to the daemon's ports\n\
+                 seccomp filters are not available. They need x86-64 or 64-bit ARM, and a service or container \
+                 that allows the seccomp system call"
+            )),
+            Support { can_supervise: false, .. } => Some(format!(
+                "agents' tasks can {signals}change modes and times of files, and use the daemon's ports\n\
+                 djdns cannot supervise their system calls. That needs Linux 5.6, kernel.yama.ptrace_scope below 2, \
+                 and no other seccomp supervisor"
+            )),
+            Support { can_connect: false, .. } => Some(
+                "agents' tasks can connect to the daemon's TCP ports, unless they have --no-network\n\
+                 The service or container forbids the system call pidfd_getfd"
+                    .to_owned(),
+            ),
+            _ => None,
+        };
+        files.into_iter().chain(calls).collect()
+    }
+}
+
+#[expect(unsafe_code, reason = "the landlock crate reports neither the version nor the error")]
+fn landlock_version() -> io::Result<u32> {
+    const CREATE_RULESET_VERSION: libc::c_uint = 1;
+    let none = std::ptr::null::<libc::c_void>();
+    // SAFETY: with this flag the call reads no memory and creates nothing.
+    let version = unsafe {
+        libc::syscall(libc::SYS_landlock_create_ruleset, none, 0_usize, CREATE_RULESET_VERSION)
+    };
+    u32::try_from(version).map_err(|_| io::Error::last_os_error())
+}
+
+/// Installs a filter that allows everything, in a thread that then ends.
+fn installs_filter(is_supervised: bool) -> bool {
+    let install =
+        move || set_no_new_privs(true).is_ok() && Filter::empty(is_supervised).install().is_ok();
+    thread::Builder::new().spawn(install).is_ok_and(|thread| thread.join().unwrap_or(false))
+}
+
+/// Whether this process may read the memory of a child, and copy its descriptors.
+#[expect(unsafe_code, reason = "no program is sure to be there that could be the child")]
+fn inspect_child() -> (bool, bool) {
+    // SAFETY: the child calls only functions that are async-signal-safe, and never returns.
+    let child = unsafe {
+        let child = libc::fork();
+        if child == 0 {
+            libc::sleep(60);
+            libc::_exit(0);
+        }
+        child
+    };
+    let Some(pid) = Pid::from_raw(child.max(0)) else { return (false, false) };
+    let reads_memory = File::open(format!("/proc/{child}/mem")).is_ok();
+    let gets_descriptors = pidfd_open(pid, PidfdFlags::empty())
+        .and_then(|process| pidfd_getfd(process, 0, PidfdGetfdFlags::empty()))
+        .is_ok();
+    let _ = kill_process(pid, Signal::KILL);
+    let _ = rustix::io::retry_on_intr(|| waitpid(Some(pid), WaitOptions::empty()));
+    (reads_memory, gets_descriptors)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn warnings_name_only_what_is_missing() {
+        let full = Support {
+            landlock: Some(1),
+            is_landlock_forbidden: false,
+            has_filter: true,
+            can_supervise: true,
+            can_connect: true,
+        };
+        assert!(full.warnings().is_empty());
+        let only = |support: Support| {
+            let [warning] = &support.warnings()[..] else { panic!("{support:?}") };
+            assert!(warning.lines().next().unwrap().len() <= 100, "{warning}");
+            warning.clone()
+        };
+        assert!(only(Support { landlock: None, ..full }).contains("Linux 5.13"));
+        let forbidden = Support { landlock: None, is_landlock_forbidden: true, ..full };
+        assert!(only(forbidden).contains("djdns.service"));
+        assert!(only(Support { can_connect: false, ..full }).contains("pidfd_getfd"));
+        let unsupervised = Support { can_supervise: false, can_connect: false, ..full };
+        assert!(only(unsupervised).contains("signal the daemon"));
+        assert!(!only(Support { landlock: Some(6), ..unsupervised }).contains("signal"));
+        assert!(only(Support { has_filter: false, ..unsupervised }).contains("control socket"));
+    }
+}
