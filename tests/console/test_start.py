@@ -1,0 +1,150 @@
+"""The first steps where they leave the straight way: bad input, a refusal, a closed console, a passphrase, and the line for root."""
+
+from club import site
+from people import Person, lab
+
+
+class Start(lab.Test):
+    @classmethod
+    def setUpClass(cls):
+        cls.ann, cls.ben = Person(lab.Home("ann")), Person(lab.Home("ben", serve=None), width=390)
+
+    def check(self, person, view):
+        self.assertEqual(person.faults(), [], view)
+        person.screenshot(f"start-{view}")
+
+    def join(self, name):
+        self.ben.go("join")
+        self.ben.type("Invitation", f"Hi! Paste this: “{self.invitation}”. See you")
+        self.ben.type("Your name", name)
+
+    def test_the_demonstration_needs_no_daemon(self):
+        ben = self.ben
+        ben.click("Look at the demonstration")
+        self.check(ben, "demonstration")
+        ben.click("Show the names")
+        ben.sees("brickwindows")
+        ben.click("Pages", selector="#sections a")
+        ben.sees("You have no page yet", "Demonstration")
+        self.check(ben, "pages-empty")
+        self.assertFalse((ben.home.folder / ".config/autostart").exists())
+
+    def test_errors_stand_at_their_fields(self):
+        ann, ben = self.ann, self.ben
+        ann.click("Found a club")
+        self.assertNotIn("This also starts djdns", ann.text)
+        for club, person, error in (("our club", "ann", "without spaces"), ("band", "ann", "such as “ourband”"),
+                                    ("ourclub", "<b>ann</b>", "cannot be a person's name")):
+            ann.type("Name of the club", club)
+            ann.type("Your name", person)
+            ann.click("Found the club")
+            self.assertIn(error, ann.js("return document.activeElement.closest('.field').innerText"))
+            self.assertEqual((ann.value("Name of the club"), ann.value("Your name")), (club, person))
+        self.check(ann, "found-error")
+        self.assertNotIn("did:key", ann.home.run("key", "list", check=False))
+        ben.go("join")
+        for line, error in (("hello", "not an invitation"), ("DJDNS:OURCLUB/AAAA", "cut off or damaged")):
+            ben.type("Invitation", line)
+            ben.type("Your name", "ben")
+            ben.click("Join", selector="button")
+            ben.sees(error)
+        self.assertFalse((ben.home.folder / ".config/autostart").exists())
+
+    def test_the_invitation_has_a_code(self):
+        ann = self.ann
+        ann.type("Your name", "ann")
+        ann.click("Found the club")
+        ann.click("Copy the invitation")
+        type(self).invitation = ann.clipboard()
+        self.assertTrue(ann.js("return document.querySelector('svg.qr').getBoundingClientRect().width >= 200"))
+
+    def test_a_request_waits_while_the_founder_is_off(self):
+        ann, ben = self.ann, self.ben
+        ann.home.stop()
+        self.join("ben")
+        ben.click("Join", selector="button")
+        ben.sees("Looking for your friend's machine")
+        self.check(ben, "searching")
+        ben.click("Cancel")
+        ben.sees("You cancelled the request", "Welcome to djdns")
+        self.assertEqual([anchor["name"] for anchor in ben.home.json("status", check=False)["anchors"]], ["."])
+        self.join("ben")
+        ben.click("Join", selector="button")
+        ben.click("Home")
+        ben.sees("You asked to join", "Looking for your friend's machine")
+        self.assertNotIn("Something is wrong", ben.text)
+        self.check(ben, "home-joining")
+        ann.sees("djdns is not running")
+        self.check(ann, "stopped")
+        ann.click("Start djdns")
+        ann.sees("djdns is running")
+        ben.click("Show the steps")
+        ben.sees("Your request has arrived")
+
+    def test_a_refused_friend_reads_that(self):
+        self.ann.click("Invite")
+        self.ann.click("Refuse ben")
+        self.ann.sees("You refused the request of ben")
+        self.ben.sees("Your request was refused")
+        self.check(self.ben, "refused")
+
+    def test_the_next_console_completes_the_joining(self):
+        ann, ben = self.ann, self.ben
+        self.join("Ben B")
+        ben.click("Join", selector="button")
+        ann.sees("Ben B asks to join")
+        ben.close_console()
+        ann.click("Admit Ben B")
+        ann.sees("Finishes joining when their console is open")
+        ben.open_console()
+        ann.sees("Ben B Joined")
+        ben.sees("ourclub is being founded", "1 of 3 friends admitted")
+
+    def test_a_passphrase_is_not_kept(self):
+        cleo = Person(lab.Home("cleo"), scripts=False)
+        cleo.go("found")
+        cleo.click("I already have the other participants' keys")
+        cleo.type("Key name", "cleo")
+        cleo.type("Passphrase", "a long secret")
+        cleo.click("Create a key")
+        cleo.sees("You created the key cleo")
+        cleo.go("join")
+        cleo.type("Invitation", self.invitation)
+        cleo.type("Passphrase", "a long secret")
+        cleo.click("Join", selector="button")
+        cleo.sees("Joining ourclub")
+        self.ann.click("Admit cleo")
+        steps = cleo.browser.page().url
+        lab.wait_for(lambda: "One step is left" in cleo.browser.open(steps).text, "the last step")
+        cleo.type("Passphrase", "a long secret")
+        cleo.click("Host the page")
+        cleo.sees("Welcome to ourclub")
+        self.ann.sees("cleo Joined")
+        cleo.leave()
+
+    def test_the_line_for_root_makes_https_work(self):
+        ann, home = self.ann, self.ann.home
+        home.run("site", "publish", site(home, "Our club"), "www.ourclub")
+        ann.click("Home")
+        ann.click("Make https://www.ourclub work in every program")
+        ann.click("Copy the line for the terminal")
+        self.check(ann, "root-line")
+        # ann is root here.
+        home.execute("bash", "-c", 'sudo() { "$@"; }; ' + ann.clipboard())
+        self.assertIn("We meet on Thursdays", home.curl("https://www.ourclub/").text)
+        ann.sees("All programs on this machine can use the names")
+        ann.until("the https link", "return document.querySelector('a.opens').href === 'https://www.ourclub/'")
+
+    def test_the_founder_ends_the_founding_early(self):
+        ann, ben = self.ann, self.ben
+        ann.click("Invite")
+        ann.click("No more friends are coming")
+        ann.click("End the founding")
+        ann.sees("The founding of ourclub is ending")
+        ben.sees("Waiting for your vote")
+        ann.click("Pages", selector="#sections a")
+        ann.sees("Your pages", "Being founded")
+        self.check(ann, "pages")
+
+
+lab.main()

@@ -1,0 +1,8 @@
+"""The story of story.py, with the keyboard alone."""
+
+from people import lab
+from story import story
+
+Story = story(1280, keyboard=True, checked=())
+
+lab.main()

@@ -1,0 +1,8 @@
+"""The story of story.py, 390 px wide."""
+
+from people import lab
+from story import story
+
+Story = story(390)
+
+lab.main()

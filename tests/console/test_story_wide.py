@@ -1,0 +1,8 @@
+"""The story of story.py, 1280 px wide."""
+
+from people import lab
+from story import story
+
+Story = story(1280)
+
+lab.main()
