@@ -24,8 +24,9 @@ use crate::{
 /// Back up pages, music and settings to one file.
 ///
 /// The file has everything that this machine cannot fetch again: its pages, the music that you added or pinned, the
-/// settings, the names that you gave to people, and what you decided here: trusted pages, forks, and how each page is
-/// followed. The daemon may keep running. `djdns restore` restores the backup, also on another machine.
+/// stars and playlists of music players, the settings, the names that you gave to people, and what you decided here:
+/// trusted pages, forks, and how each page is followed. The daemon may keep running. `djdns restore` restores the backup,
+/// also on another machine.
 ///
 /// Keys are in the file only with --keys. Keep such a file where no other person can read it: anyone who reads the file
 /// can use a key that has no passphrase.

@@ -1,0 +1,61 @@
+"""The test that tests/players runs: main.py PROGRAM SCRATCH [OPENAPI]."""
+
+import json
+import pathlib
+import subprocess
+import sys
+
+import calls
+import formats
+import library
+import walk
+from machine import Machine, wait_for
+
+program, scratch = sys.argv[1], pathlib.Path(sys.argv[2])
+openapi = pathlib.Path(sys.argv[3]) if len(sys.argv) > 3 else None
+
+
+def say(text):
+    print(f"tests/players: {text}", flush=True)
+
+
+def compare(client, rows):
+    for found, expected in zip(sorted(rows, key=lambda row: row[-1]), songs, strict=True):
+        assert found == expected, (client, found, expected)
+    say(f"{client} finds and downloads all {len(songs)} songs")
+
+
+def saved(machine):
+    """Everything that players have saved."""
+    responses = [machine.call(call) for call in ("getStarred2", "getPlaylists", "getPlayQueueByIndex", "getBookmarks")]
+    responses += [machine.call("getPlaylist", id=playlist["id"]) for playlist in responses[1]["playlists"]["playlist"]]
+    return responses
+
+
+songs = library.write(scratch / "music")
+with Machine(program, scratch / "home") as machine, Machine(program, scratch / "new-home") as restored:
+    machine.start()
+    validator = calls.Validator(machine, openapi)
+    calls.without_music(validator)
+    machine.djdns("page", "join", "tunes", machine.djdns("page", "create", "tunes", "--participant", "demo:alice", "-q"))
+    machine.djdns("track", "add", scratch / "music", "--page", "tunes", "--as", "demo:alice")
+    wait_for("the songs", lambda: machine.call("getScanStatus")["scanStatus"]["count"] == len(songs))
+
+    compare("py-opensonic", walk.walk(machine))
+    script, package = pathlib.Path(__file__).with_name("walk.mjs"), f"{sys.prefix}/node_modules/subsonic-api"
+    compare("subsonic-api", json.loads(subprocess.check_output(["node", script, package, machine.url, machine.password])))
+    calls.with_music(validator)
+    schemas = "the XML and JSON schemas" if openapi else "the XML schema, and JSON agrees with XML"
+    say(f"{validator.count} responses to {len(validator.sent)} calls fit {schemas}")
+    formats.play(machine, scratch / "music/Album <1>", len(songs))
+    say("py-sonic, ffplay and mpv play every format")
+
+    before = saved(machine)
+    machine.djdns("backup", scratch / "backup")
+    machine.kill()
+    machine.start()
+    assert saved(machine) == before
+    restored.djdns("restore", scratch / "backup")
+    restored.start()
+    assert saved(restored) == before
+    say("stars, ratings, plays, playlists, bookmarks and the queue survive kill -9, and a restore")
