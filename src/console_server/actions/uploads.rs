@@ -16,6 +16,8 @@ use crate::{
 
 /// Remarks about a folder that are shown (choice: a few lines).
 const NOTES_SHOWN: usize = 6;
+/// Words of the client's unlabelled notes that the user has to see.
+const REMARKS: [&str; 3] = ["already has", "needs no vote", "would be replaced"];
 
 pub fn parse(form: &mut Submission<'_>) -> Parsed {
     match form.get("act") {
@@ -47,19 +49,21 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
                 let added = client.add_music(&page, std::slice::from_ref(&folder), &options);
                 tidy_notes(form, &folder);
                 let Some(batch) = added.map_err(|error| about_folder(error, &folder))? else {
-                    return Ok("The page already has all of this music.".to_owned());
+                    return Ok(
+                        "All of this music is in the page already, or is proposed.".to_owned()
+                    );
                 };
                 let mut result = match batch.vote_on[..] {
                     [id] => outcome::proposed(client, &page, id),
                     _ => format!(
                         "You proposed {}.",
-                        counted(batch.changes.len() - batch.left_out, "album")
+                        counted(batch.groups - batch.groups_left_out, "album")
                     ),
                 };
-                if batch.left_out > 0 {
+                if batch.groups_left_out > 0 {
                     result += &format!(
                         "\n{} did not fit, because you have too many open proposals. Add the folder again after the vote.",
-                        counted(batch.left_out, "album")
+                        counted(batch.groups_left_out, "album")
                     );
                 }
                 Ok(result)
@@ -91,10 +95,7 @@ fn tidy_notes(form: &Submission<'_>, folder: &Path) {
     let is_remark = |note: &&String| {
         let is_labelled =
             ["warning:", "note:", "left out"].iter().any(|start| note.starts_with(start));
-        is_labelled
-            || note.contains("already has")
-            || note.contains("needs no vote")
-            || note.contains(&*folder.to_string_lossy())
+        is_labelled || REMARKS.iter().any(|words| note.contains(words))
     };
     let mut kept: Vec<String> =
         notes.iter().filter(is_remark).map(|note| without_folder(note, folder)).collect();
