@@ -74,5 +74,3 @@ pub(crate) const CONTENT_SYNCS_MAX: usize = 32;
 pub(crate) const MUSIC_FOLDER_DEPTH_MAX: usize = 32;
 /// Bytes of a music file's tags or tables that are held in memory (choice: two of the largest pictures).
 pub(crate) const MUSIC_TAGS_BYTES_MAX: u64 = 2 * CONTENT_PICTURE_BYTES_MAX as u64;
-/// Artists or genres of one track that are read (choice: the soloists of an opera).
-pub(crate) const MUSIC_TAG_VALUES_MAX: usize = 16;
