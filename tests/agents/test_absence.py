@@ -19,7 +19,7 @@ class Absence(lab.Test):
         for home in new, ann, ben:
             club.follow(home)
         for home in new, ben:
-            home.run("key", "import", "old", input=old.run("key", "export", "old"))
+            home.run("key", "import", "old", "-", input=old.run("key", "export", "old"))
         program = ben.folder / "agent" / "program"
         program.parent.mkdir()
         program.write_text(CAT)
