@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use super::{
     Console, OwnKey, People, View,
-    form::Form,
+    form::{Form, Input},
     markup::{Tone, bare, command, counted, plain},
     proposals::{hidden, signature},
     ui, welcome,
@@ -55,7 +55,7 @@ fn start_form(console: &mut Console<'_>, keys: &[OwnKey]) -> Markup {
             (ui::field("Name of the club", name, "One word. All of the club's names end in it, as in www.ourclub.", error("name")))
             (own_name_field(&form, "person", keys))
             (ui::field("Number of friends", count, "Without you. If fewer friends join, you can continue without the rest.", error("count")))
-            (signature(keys))
+            (form.signature(keys))
             (welcome::daemon_consent(console))
             div .buttons { button { "Found the club" } }
             (command(&["found", "NAME", "--friends", "NUMBER", "--name", "YOU"]))
@@ -77,24 +77,17 @@ pub fn own_name_field(form: &Form, field: &str, keys: &[OwnKey]) -> Markup {
 /// The form for a user who has the other participants' keys.
 fn by_keys(console: &Console<'_>, keys: &[OwnKey]) -> Markup {
     let form = console.form("found-by-keys");
-    let field = |label: &str, name: &str, hint: &str| {
-        let error = form.error(name);
-        let control = html! {
-            input name=(name) required[name == "name"] autocomplete="off" value=(form.value(name, "")) aria-invalid=[error.map(|_| "true")];
-        };
-        ui::field(label, control, hint, error.unwrap_or_default())
-    };
     let own =
         html! { select name="me" { @for key in keys { option value=(key.name) { (key.name) } } } };
     html! {
         details .fold .start-form open[form.is_refused()] {
             summary { "I already have the other participants' keys" }
             div .card {
-                @if keys.is_empty() { (super::page::new_key()) } @else {
+                @if keys.is_empty() { (super::page::new_key("found")) } @else {
                     form .stack method="post" action="do" {
                         (form.marker()) (hidden("act", "found"))
-                        (field("Name of the page", "name", ""))
-                        (field("Other participants", "friends", "Their keys, or the names that you gave these keys, separated by commas."))
+                        (form.input(Input::new("name", "Name of the page")))
+                        (form.input(Input::new("friends", "Other participants").hint("Their keys, or the names that you gave these keys, separated by commas.")))
                         (ui::field("Your key", own, "", ""))
                         div .buttons { button { "Found the page" } }
                         (command(&["page", "create", "NAME", "--participant", "KEY"]))

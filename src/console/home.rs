@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, OwnKey, View, answer, founding, history, inbox, joining,
+    Console, OwnKey, View, answer, charts, founding, history, inbox, joining,
     machines::Network,
     markup::{Tone, counted, link, plain},
     pages, this_machine,
@@ -62,6 +62,7 @@ pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
         }
         div .home-last {
             (this_machine::card(console, &status, example.as_deref()))
+            @if !is_new { (charts::summary(console)) }
             @if has_demonstration && !is_new { (welcome::demonstration_card()) }
         }
     };

@@ -50,7 +50,7 @@ pub fn form_view(console: &mut Console<'_>) -> View {
             (ui::field("Invitation", line, hint, form.error("line").unwrap_or_default()))
             (founding::own_name_field(&form, "name", keys))
             @if needs_consent || form.value("replace", "") == "on" { (super::pages::replace_box()) }
-            (signature(keys))
+            (form.signature(keys))
             (welcome::daemon_consent(console))
             div .buttons { button { "Join" } }
             (command(&["join", "DJDNS:…", "--name", "NAME"]))

@@ -125,7 +125,6 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
         _ => html! {
             (founding::notice(report, console.people))
             (next_steps::missing(report, console, seats))
-            (founding::end_form(report, seats))
             (table::section(console, &page, &names, more, query))
             @if query.get("find").is_empty() && query.get("after").is_empty() {
                 (proposals::section(console, summary, seats)?)

@@ -4,10 +4,11 @@ use maud::{Markup, html};
 
 use crate::{
     console::{
-        Console, OwnKey, invite,
-        markup::{bare, command, plain, short},
+        Console, OwnKey, founding, invite,
+        markup::{Tone, bare, command, link, plain, short},
         pages,
         proposals::{hidden, signature},
+        ui,
     },
     control::report::{PageReport, PageSummary},
     page::{icann, name::Name},
@@ -22,9 +23,9 @@ pub fn missing(page: &PageReport, console: &Console<'_>, seats: &[OwnKey]) -> Ma
             form .card method="post" action="do" {
                 p { "This page's names do not resolve on this machine yet, because no trusted page links to it." }
                 @if is_public(&summary.name) {
-                    p .notice {
-                        (plain(name)) " also exists in the public DNS. On this machine the page would replace all public names below it."
-                    }
+                    (ui::notice(Tone::Notice, "", html! {
+                        p { (plain(name)) " also exists in the public DNS. On this machine the page would replace all public names below it." }
+                    }))
                 }
                 (hidden("page", &summary.page_id)) (hidden("name", &summary.name))
                 (pages::replace_box())
@@ -32,8 +33,14 @@ pub fn missing(page: &PageReport, console: &Console<'_>, seats: &[OwnKey]) -> Ma
                 (command(&["page", "join", name, &short(&summary.page_id)]))
             }
         }
-        @if seats.is_empty() && !summary.demonstration { (join_form(console, summary)) }
-        (host_form(page, seats))
+        @if console.joins.iter().any(|join| join.page == summary.page_id) {
+            (ui::notice(Tone::Dim, "You asked to join this page", html! {
+                p { a href=(link("joining", &[("id", &summary.page_id)])) { "Show the steps" } }
+            }))
+        } @else {
+            @if seats.is_empty() && !summary.demonstration { (join_form(console, summary)) }
+            (host_form(page, seats))
+        }
     }
 }
 
@@ -67,34 +74,35 @@ fn is_public(page: &str) -> bool {
 
 /// The form that requests to join the page, as an invitation does.
 fn join_form(console: &Console<'_>, page: &PageSummary) -> Markup {
-    let keys = console.keys.unwrap_or_default();
-    let line = invite::to(page, None).unwrap_or_default();
+    let (Some(keys), Ok(line)) = (console.keys, invite::to(page, None)) else { return html! {} };
+    let form = console.form("join");
     html! {
-        @if !keys.is_empty() && !line.is_empty() {
-            form .card method="post" action="do" {
-                p { "You are not a participant of this page. Its participants decide who can join." }
-                (hidden("line", &line)) (signature(keys))
-                label { "Your name" input name="name" maxlength="40" placeholder="shown to the participants"; }
+        details .fold open[form.is_refused()] {
+            summary { "You are not a participant. Ask to join" }
+            form .card .start-form method="post" action="do" {
+                (form.marker()) (hidden("line", &line))
+                (founding::own_name_field(&form, "name", keys))
+                (form.signature(keys))
                 @if !page.linked { (pages::replace_box()) }
-                button name="act" value="join" { "Request to join" }
+                div .buttons { button name="act" value="join" { "Request to join" } }
                 (command(&["join", &line]))
             }
         }
     }
 }
 
-/// The form that makes a key.
-pub fn new_key() -> Markup {
+/// The form that makes a key. `back` is the view that shows it.
+pub fn new_key(back: &str) -> Markup {
+    let name = html! { input name="name" required maxlength="63" autocomplete="off" pattern="[A-Za-z0-9._\\-]+"; };
+    let passphrase = html! { input type="password" name="passphrase" autocomplete="new-password"; };
     html! {
-        form method="post" action="do" {
+        form .stack method="post" action="do" {
             p { "A key signs your votes and proposals. Its secret stays on this machine." }
-            label {
-                "Key name (letters, digits, . _ -)"
-                input name="name" required maxlength="63" autocomplete="off" pattern="[A-Za-z0-9._\\-]+";
-            }
-            label { "Passphrase" input type="password" name="passphrase" autocomplete="new-password" placeholder="none"; }
-            button name="act" value="new-key" { "Create a key" }
+            (hidden("back", back))
+            (ui::field("Key name", name, "Letters, digits and . _ -", ""))
+            (ui::field("Passphrase (optional)", passphrase, "With a passphrase, you enter it for each vote.", ""))
+            div .buttons { button name="act" value="new-key" { "Create a key" } }
+            (command(&["key", "new", "NAME"]))
         }
-        (command(&["key", "new", "NAME"]))
     }
 }

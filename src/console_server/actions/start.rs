@@ -103,7 +103,7 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
             let name = form.required("name")?;
             form.command.arguments(&["key", "new", &name]);
             form.command.flag("passphrase", !fields.exact("passphrase").is_empty());
-            "pages".clone_into(&mut form.back);
+            form.back = if form.get("back") == "found" { "found" } else { "pages" }.to_owned();
             action(move |client, form| {
                 let identity = client.new_key(&name, form.passphrase()).at("name")?;
                 Ok(format!(
