@@ -20,8 +20,9 @@ use crate::{
 /// With a name, it opens that site or service at the running daemon's gateway, which needs no root and no set-up.
 /// `djdns open djdns` opens a list of these names.
 ///
-/// Without a name, it opens the console. The console shows pages, proposals, peers and music, and lets you vote and propose with your keys. The equivalent
-/// command is shown next to each button. Only your browser can use the console, and only while this command runs. The
+/// Without a name, it opens the console, even if no daemon is running yet. The console lets you found or join a club, shows pages,
+/// proposals, peers and music, and lets you vote and propose with your keys. The equivalent command is shown next to each button.
+/// Only your browser can use the console, and only while this command runs. The
 /// command ends with Ctrl-C, or half an hour after the browser's last request.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns open --print")]

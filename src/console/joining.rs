@@ -278,7 +278,8 @@ fn next(console: &Console<'_>, join: &PendingJoin, progress: &Progress) -> Marku
         } @else if progress.step != Step::Host {
             p .dim .small {
                 @if join.is_automatic && own.iter().all(|own| !own.locked) {
-                    "You can close this tab. Your request stays valid for 14 days, and the console continues when you open it again."
+                    "After the admission, the console hosts the page for you, and approves the end of a founding. "
+                    "If you close the console before that, it continues when you open it again. Your request is valid for 14 days."
                 } @else {
                     "Your request stays valid for 14 days. Come back here after the decision, for the last step."
                 }

@@ -157,7 +157,7 @@ fn two_people_decide_in_their_browsers() {
     }
     ben.open("inbox");
     let key = ben.browser.eval("document.querySelector('.key').textContent");
-    ann.open("pages");
+    ann.open("found");
     ann.press("found", &[("name", "ourclub"), ("friends", key.as_str().expect("a key"))]);
     ann.press("trust", &[]);
     ann.press_in_vain("set", &[("owner", "www"), ("data", "not an address")], "address");
@@ -165,7 +165,7 @@ fn two_people_decide_in_their_browsers() {
     ann.check("page");
     ben.open("");
     ben.check("overview-narrow");
-    ben.browser.eval("document.querySelector('.callout a').click()");
+    ben.browser.eval("document.querySelector('#live a[href^=inbox]').click()");
     ben.browser.wait("document.body.innerText.includes('192.0.2.7')");
     ben.check("decide-narrow");
     ben.press("approve", &[("reason", "yes")]);
@@ -208,7 +208,7 @@ fn the_console_compares_before_it_replaces() {
     let mut ann = Person::new(&home, 390);
     ann.open("inbox");
     ann.press("new-key", &[("name", "ann")]);
-    ann.open("pages");
+    ann.open("found");
     ann.press("found", &[("name", "ourclub")]);
     ann.press("trust", &[]);
     let anchors = || {
@@ -216,7 +216,7 @@ fn the_console_compares_before_it_replaces() {
         status.anchors
     };
     let before = anchors();
-    ann.open("pages");
+    ann.open("found");
     ann.press("found", &[("name", "ourclub")]);
     ann.press_in_vain("trust", &[], "no signature found: ann");
     ann.check("replace-narrow");
@@ -239,7 +239,7 @@ fn buttons_need_no_program_file_and_no_parser() {
     ann.press("new-key", &[("name", "ann")]);
     // As after an upgrade, another file has the program's path.
     fs::write(&program, "not a program").expect("it is written");
-    ann.open("pages");
+    ann.open("found");
     ann.press("found", &[("name", "ourclub")]);
     ann.press("trust", &[]);
     ann.press("set", &[("owner", "note"), ("type", "TXT"), ("data", "--help")]);
@@ -256,17 +256,18 @@ fn a_founding_says_who_decides_alone() {
     let mut ann = Person::new(&home, 390);
     ann.open("inbox");
     ann.press("new-key", &[("name", "ann")]);
-    ann.open("pages");
+    ann.open("found");
     ann.press("found-for-friends", &[("name", "ourclub"), ("count", "3")]);
-    let line = ann.browser.eval("document.querySelector('#invite textarea').value");
+    let line = ann.browser.eval("document.querySelector('#invite code').textContent");
     assert!(line.as_str().is_some_and(|line| line.starts_with("DJDNS:OURCLUB/")), "{line}");
     for place in ["pages", "page?id=ourclub"] {
         ann.open(place);
         let text = ann.browser.text();
         assert!(text.contains("decides alone. 0 of 3 friends admitted"), "{place}: {text}");
     }
+    ann.open("page?id=ourclub&show=invite");
     ann.check("founding-narrow");
-    assert!(!ann.browser.text().contains("End the founding"), "no friend is admitted yet");
+    assert!(!ann.browser.text().contains("No more friends"), "no friend is admitted yet");
 }
 
 /// Adds an album to the page, plays its first song, and seeks in it.
@@ -335,7 +336,7 @@ fn large_pages_are_shown_at_once() {
         ("page?id=names", "n000000"),
         ("page?id=names&find=n01999", "n019999"),
         ("page?id=people", "participants"),
-        ("", "Overview"),
+        ("", "Home"),
         ("pages", "people"),
     ] {
         // The first view may have to wait for a processor that other tests use.
