@@ -1,7 +1,8 @@
 //! Actions on people and machines: lending a vote, naming a key, connecting to a node.
 
 use crate::{
-    client::{DelegateOptions, KeyRef, parse},
+    client::{Client, DelegateOptions, KeyRef, parse, signing::Acquaintances},
+    console::{People, link},
     console_server::submission::{AtField, Parsed, Submission, action},
     limits::BASIS_POINTS,
     time,
@@ -9,6 +10,9 @@ use crate::{
 
 pub fn parse(form: &mut Submission<'_>) -> Parsed {
     let (fields, short_page) = (form.fields, form.short("page"));
+    if matches!(form.get("act"), "lend" | "take-back" | "name-key") {
+        form.back = link("page", &[("id", fields.get("page")), ("show", "people")]);
+    }
     match form.get("act") {
         "lend" => {
             let (page, to) = (form.page()?, form.required("to")?);
@@ -30,11 +34,12 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
                     &delegates,
                     &DelegateOptions { key: form.key(), until },
                 )?;
-                Ok(format!(
-                    "You lent {} % of your vote on {} to {to}.",
-                    f64::from(share) / 100.0,
-                    update.page
-                ))
+                let part = match share {
+                    BASIS_POINTS => String::new(),
+                    share => format!("{} % of ", f64::from(share) / 100.0),
+                };
+                let (page, to) = (page_name(&update.page), name_of(client, &to));
+                Ok(format!("You lent {part}your vote on {page} to {to}."))
             })
         }
         "take-back" => {
@@ -46,7 +51,7 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
                     &[],
                     &DelegateOptions { key: form.key(), until: None },
                 )?;
-                Ok(format!("Your vote on {} is no longer lent.", update.page))
+                Ok(format!("Your vote on {} is no longer lent.", page_name(&update.page)))
             })
         }
         "name-key" => {
@@ -54,7 +59,7 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
             form.command.arguments(&["key", "name", &name, &key]);
             action(move |client, _| {
                 client.name_key(&name, &key).at("name")?;
-                Ok(format!("You can now use the name {name} instead of this key."))
+                Ok(format!("You now see this person as {name}."))
             })
         }
         "connect" => {
@@ -65,9 +70,19 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
                 let peer = client.connect(&to).at("to")?;
                 let state =
                     if peer.was_connected { "was already connected" } else { "is connected" };
-                Ok(format!("The node {} {state}.", peer.key.stub()))
+                Ok(format!("The machine {} {state}.", peer.key.stub()))
             })
         }
         _ => Ok(None),
     }
+}
+
+fn page_name(page: &impl ToString) -> String {
+    let name = page.to_string();
+    name.strip_suffix('.').filter(|bare| !bare.is_empty()).unwrap_or(&name).to_owned()
+}
+
+/// The name of a key. Any other text is returned as it is.
+fn name_of(client: &mut Client, person: &str) -> String {
+    People::new(Acquaintances::of(client).rows()).name(person)
 }

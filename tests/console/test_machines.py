@@ -1,0 +1,61 @@
+"""People and machines by name: on, last seen, direct or relayed, how far a seal is, and lent votes."""
+
+from club import Home
+from people import Person, lab
+
+
+class Machines(lab.Test):
+    """The tests run in order. ann and ben are behind routers that need a relay, and cleo's machine is public."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.homes = Home("cleo"), Home("ann", "symmetric"), Home("ben", "symmetric")
+        cls.club = lab.Club("ourclub", *cls.homes)
+        cls.ann = Person(cls.homes[1], keyboard=True)
+
+    def look_at(self, name):
+        for width, theme in ((390, "dark"), (1280, "light")):
+            self.ann.look(width, theme)
+            self.ann.screenshot(name)
+            self.assertEqual(self.ann.faults(), [], f"{name} at {width} px")
+
+    def test_machines_have_names(self):
+        ann = self.ann
+        ann.click("Network")
+        ann.sees("ann you This machine On", "cleo Direct connection On", "ben Relayed by cleo On", "All accepted changes are final")
+        ann.sees("The machine of ben", "Not reachable from the internet")
+        self.assertNotIn("z6Mk", ann.text)
+        self.look_at("network")
+
+    def test_a_seal_waits_for_a_machine_that_is_off(self):
+        ann, ben = self.ann, self.homes[2]
+        ben.stop()
+        self.club.change("set", "nas", "A", "192.0.2.10")
+        ann.click("People and lending")
+        ann.sees("ben Last seen", "1 change is not final yet", "% of the signatures", "machine of ben must come online next")
+        self.look_at("people")
+        ben.start()
+        ann.sees("All accepted changes are final")
+
+    def test_a_lent_vote_counts_in_the_tally(self):
+        ann, cleo = self.ann, self.homes[0]
+        ann.click("Lend your vote")
+        ann.choose("Lend to", "cleo")
+        ann.type("Percent", "120")
+        ann.click("Lend", near="Until")
+        ann.until("the error", "return document.querySelector('[name=percent][aria-invalid=true]')?.value === '120'")
+        ann.type("Percent", "100")
+        ann.click("Lend", near="Until")
+        ann.sees("You lent your vote on ourclub to cleo.", "You lend the vote to cleo")
+        lab.wait_for(lambda: any(row["away"] for row in cleo.json("page", "participants", "ourclub")), "ann's lending at cleo's")
+        cleo.run("propose", "ourclub", "params", "track1_bp=4000")
+        ann.click("Votes")
+        # ann's power counts with cleo's vote already, so only ben's vote adds any.
+        ann.sees("cleo (with lent votes)", "you (vote lent to cleo)", "1 to 2 more votes are needed", "A vote from ben would be enough.")
+        self.look_at("lent")
+        ann.go("page?id=ourclub&show=people")
+        ann.click("Take my vote back")
+        ann.sees("Your vote on ourclub is no longer lent.")
+
+
+lab.main()
