@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use super::{
     Console, Fields, OwnKey, answer,
     markup::{Tone, bare, command, counted, link, number, plain, short, time},
-    proposals::{Reviews, Voice, details, hidden, signature},
+    proposals::{Reviews, Voice, details, hidden},
     ui::{Icon, avatar, card, icon, notice, row, tile},
 };
 use crate::control::{
@@ -119,7 +119,7 @@ fn undo(console: &Console<'_>, page: &PageSummary, id: &str, seats: &[OwnKey]) -
             div {
                 form method="post" action="do" {
                     (hidden("act", "revert")) (hidden("page", &page.page_id)) (hidden("id", id)) (form.marker())
-                    (signature(seats))
+                    (form.signature(seats))
                     button .secondary .small { (icon(Icon::Undo)) "Propose to undo this change" }
                 }
                 (command(&["propose", bare(&page.name), "revert", &short(id)]))

@@ -10,14 +10,11 @@ use super::{
     proposals::{self, Item, Place, Reviews, Voice, advice, details, hidden, signature, viewers},
     ui::{Icon, avatar, card, copy_box, empty, fold, notice, page_header, row},
 };
-use crate::{
-    control::{
-        report::{InboxPage, InboxReport, PetitionReport},
-        request::{Answer, Failure, Request},
-        review::{ReviewAnswer, ReviewRequest, VotedPage},
-        states::{OperationState, PetitionState},
-    },
-    governance::ballot::Choice,
+use crate::control::{
+    report::{InboxPage, InboxReport, PetitionReport},
+    request::{Answer, Failure, Request},
+    review::{ReviewAnswer, ReviewRequest, VotedPage},
+    states::{OperationState, PetitionState},
 };
 
 /// The user's requests that are listed (choice: a screen).
@@ -29,7 +26,7 @@ fn own_keys<'s>(console: &Console<'s>) -> &'s [OwnKey] {
 }
 
 /// The inboxes of the user's keys.
-pub fn all(console: &mut Console<'_>) -> Result<Vec<InboxReport>, Failure> {
+fn all(console: &mut Console<'_>) -> Result<Vec<InboxReport>, Failure> {
     let mut inboxes = Vec::new();
     for key in viewers(own_keys(console)) {
         inboxes.push(answer!(console, Request::Inbox { key }, Answer::Inbox(inbox) => inbox));
@@ -228,12 +225,7 @@ fn voted(console: &mut Console<'_>, shown: &HashSet<&str>) -> Markup {
 fn ended_row(voice: Voice<'_>, item: Item<'_>, reviews: &Reviews) -> Option<Markup> {
     let review = reviews.get(item.id())?;
     let votes = review.votes.as_ref()?;
-    let own = match votes.own.first() {
-        Some((_, Choice::Approve)) => "You approved this. ",
-        Some(_) => "You rejected this. ",
-        None => "",
-    };
-    let about = html! { (own) (voice.texts(&votes.cast())) (details(voice, review)) };
+    let about = html! { (voice.texts(&votes.cast())) (details(voice, review)) };
     let picture = avatar(&voice.name(&review.author));
     Some(row(picture, voice.sentence(review), about, proposals::state_badge(item)))
 }

@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use super::{
     Console,
     markup::{Tone, badge, counted, plain, time},
-    proposals::advice,
+    proposals::{Voice, advice},
     ui::{Icon, avatar, progress, row, status, tile},
 };
 use crate::control::{
@@ -13,6 +13,7 @@ use crate::control::{
     machines::{Machines, MachinesOf, NextSeal},
     report::Participant,
     request::{Answer, Request},
+    sentence::{Text, Word, words},
 };
 
 /// A machine that signed within this many seconds without being connected has only just left (choice: the daemon counts
@@ -116,20 +117,21 @@ pub fn seal(console: &Console<'_>, seal: &NextSeal) -> Markup {
             html! { "Signing begins " (time(seal.due, now)) ". " (needs) },
         ),
         _ => {
+            let names = seal.awaited.iter().map(|key| Word::Possessive(key.clone()).into());
+            let awaited = words!["Waiting for ", Text::list(names, 0, "or"), " machine. "];
+            let awaited =
+                html! { @if !seal.awaited.is_empty() { (Voice::of(console).text(&awaited)) } };
             let bar = progress("Signatures", seal.percent, 100);
             (
                 tile(Icon::Clock, Tone::Notice),
                 waits,
-                html! { (bar) (seal.percent) " % of the signatures are here. " (needs) },
+                html! { (bar) (seal.percent) " % of the signatures are here. " (awaited) (needs) },
             )
         }
     };
     html! {
         ul .rows .seal { (row(picture, title, about, html! {})) }
         @if let Some(why) = &seal.obstacle { (advice(Tone::Notice, people, why)) }
-        @if let Some(why) = &seal.delay {
-            // The text before the colon repeats the progress.
-            (advice(Tone::Dim, people, why.split_once(": ").filter(|_| why.starts_with("the next seal")).map_or(why.as_str(), |(_, next)| next)))
-        }
+        @if let Some(why) = &seal.delay { (advice(Tone::Notice, people, why)) }
     }
 }

@@ -110,7 +110,7 @@ fn lending(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup
                         (field("Percent", share, "", error("percent")))
                         (field("Until", until, "Without a date, until you take it back.", error("until")))
                     }
-                    (signature(seats))
+                    (form.signature(seats))
                     button name="act" value="lend" { "Lend" }
                 }
                 (command(&["delegate", bare(&page.summary.name), "--to", "NAME"]))

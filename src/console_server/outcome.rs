@@ -67,7 +67,7 @@ fn told(
     let id = id.to_string();
     let reviews = client.reviews(page, [&id]);
     let Some(review) = reviews.get(&id) else { return plain.to_owned() };
-    let people = People::new(Acquaintances::of(client).rows());
+    let people = People::new(Acquaintances::of(client).rows()).shortened();
     let keys = client.keys().unwrap_or_default();
     let own = keys.first().filter(|_| keys.len() == 1).map(|own| own.key.to_string());
     let reader = Reader { name: &|key| people.name(key), own: own.as_deref() };

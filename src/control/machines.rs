@@ -43,7 +43,9 @@ pub struct NextSeal {
     pub quorum: String,
     /// The share of the needed signatures that this node has, in percent.
     pub percent: u64,
-    /// What a slow seal waits for, as a sentence with keys.
+    /// Some participants whose machines the seal waits for. Any of them brings it further.
+    pub awaited: Vec<String>,
+    /// Why this node holds the seal back, as a sentence.
     pub delay: Option<String>,
     /// Why no seal is possible, and what helps, as a sentence with keys.
     pub obstacle: Option<String>,

@@ -77,7 +77,7 @@ pub struct Votes {
     /// Participants who have not voted, while votes are needed.
     pub missing: Group,
     pub needed: Option<Needed>,
-    /// The approving power as a percentage of what is needed, at most 100.
+    /// The approval as a percentage of what is needed, by power or by people, whichever is less.
     pub percent: u8,
     /// Whether it has enough votes, and no conflicting proposal has more.
     pub is_accepted: bool,

@@ -22,7 +22,7 @@ class Machines(lab.Test):
     def test_machines_have_names(self):
         ann = self.ann
         ann.click("Network")
-        ann.sees("ann you This machine On", "cleo Direct connection On", "ben Relayed by cleo On", "All accepted changes are final")
+        ann.sees("ann You This machine On", "cleo Direct connection On", "ben Relayed by cleo On", "All accepted changes are final")
         ann.sees("The machine of ben", "Not reachable from the internet")
         self.assertNotIn("z6Mk", ann.text)
         self.look_at("network")
@@ -32,7 +32,7 @@ class Machines(lab.Test):
         ben.stop()
         self.club.change("set", "nas", "A", "192.0.2.10")
         ann.click("People and lending")
-        ann.sees("ben Last seen", "1 change is not final yet", "% of the signatures", "machine of ben must come online next")
+        ann.sees("ben Last seen", "1 change is not final yet", "% of the signatures", "Waiting for ben's machine")
         self.look_at("people")
         ben.start()
         ann.sees("All accepted changes are final")

@@ -31,8 +31,8 @@ class Voting(lab.Test):
             "A change of participants or rules then needs 3 of 4 votes (now 3 of 3).",
             "wants dan.ourclub to point to 192.0.2.44",
         ]
-        ann.sees(*sentences, "Easier to remember", "1 more vote is needed, from", "2 more votes are needed, from")
-        self.assertNotRegex(ann.text, r"[0-9a-f]{8}|\\195|djdns vote")
+        ann.sees(*sentences, "ben wants wiki", "Easier to remember", "Agreed ben", "1 more vote is needed, from", "2 more votes are needed, from")
+        self.assertNotRegex(ann.text, r"[0-9a-f]{8}|\\195|z6Mk|djdns vote")
         self.assertIn("(7)", ann.title)
         for command in (["inbox"], ["proposals", "ourclub"]):
             printed = self.club.ann.run(*command)
@@ -60,7 +60,7 @@ class Voting(lab.Test):
     def test_a_vote_stays_visible(self):
         ann = self.ann
         ann.click("Approve", near="40 %")
-        ann.sees("You approved cleo", "proposal to change the share of votes", "1 more vote is needed, from ben", "Your votes", "You approved this")
+        ann.sees("You approved cleo's proposal to change the share of votes", "1 more vote is needed, from ben", "Your votes", "You approved this")
         ann.click("Change my vote")
         ann.click("Reject", near="Withdraw my vote")
         ann.sees("You rejected cleo", "You rejected this", "Too few votes remain")
@@ -68,7 +68,7 @@ class Voting(lab.Test):
         ann.click("Approve", near="wiki.ourclub")
         ann.sees("proposal to make wiki.ourclub point to www.ourclub.", "has enough votes and is in effect")
         # Once the change is final, only the log has the votes.
-        ann.sees("made wiki.ourclub point to www.ourclub You approved this. You and ben")
+        ann.sees("made wiki.ourclub point to www.ourclub You and ben agreed.")
         self.assertIn("(5)", ann.title)
         self.look_at("voted")
 

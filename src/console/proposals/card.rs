@@ -12,6 +12,7 @@ use crate::{
     control::{
         report::{OperationReport, PetitionReport},
         review::Review,
+        sentence::{Word, words},
         states::OperationState,
     },
     time::left,
@@ -116,14 +117,15 @@ impl Cards<'_, '_> {
             @if !operation.warning.is_empty() { (advice(Tone::Notice, people, &operation.warning)) }
             @for rival in &operation.excludes {
                 (notice(Tone::Notice, "", html! { p {
-                    "Only one of the two can take effect: this proposal, or "
+                    (voice.text(&words!["This conflicts with ", Word::Possessive(rival.author.clone()), " "]))
                     a href={ "#p" (short(&rival.id)) } {
+                        "proposal "
                         @match self.reviews.get(&rival.id) {
-                            Some(other) => { "the proposal " (voice.aim(other)) }
-                            None => { "the proposal " (plain(&people.named(&rival.change))) }
+                            Some(other) => { (voice.aim(other)) }
+                            None => { (plain(&people.named(&rival.change))) }
                         }
                     }
-                    " by " (plain(&voice.name(&rival.author))) "."
+                    ". Only one of the two can take effect."
                 } }))
             }
             @match state {

@@ -6,6 +6,7 @@ use super::{Place, Voice};
 use crate::{
     console::{
         Console, OwnKey,
+        form::Form,
         markup::{Tone, plain},
         ui::{Icon, field, icon},
     },
@@ -18,20 +19,9 @@ pub fn hidden(name: &str, value: &str) -> Markup {
     html! { input type="hidden" name=(name) value=(value); }
 }
 
-/// Which key signs, and its passphrase.
+/// Which key signs, and its passphrase, for a form that shows no errors at its fields.
 pub fn signature(keys: &[OwnKey]) -> Markup {
-    let locked: Vec<&str> = keys.iter().filter(|key| key.locked).map(|key| &*key.name).collect();
-    let choice =
-        html! { select name="as" { @for key in keys { option value=(key.name) { (key.name) } } } };
-    let passphrase = html! { input type="password" name="passphrase" autocomplete="off" required[keys.len() == 1]; };
-    html! {
-        @match keys {
-            [] => {}
-            [key] => { (hidden("as", &key.name)) }
-            _ => { (field("Sign as", choice, "", "")) }
-        }
-        @if !locked.is_empty() { (field(&format!("Passphrase of {}", locked.join(" or ")), passphrase, "", "")) }
-    }
+    Form::default().signature(keys)
 }
 
 /// The fields that say what a form decides. Without a first button that does nothing, Enter would press "Approve".
@@ -78,7 +68,7 @@ pub fn vote(console: &Console<'_>, place: Place<'_>, id: &str, own: &[(String, C
     );
     let fields = html! {
         form .vote method="post" action="do" {
-            (target(place, id)) (form.marker()) (signature(&seats))
+            (target(place, id)) (form.marker()) (form.signature(&seats))
             details .fold open[form.is_refused() && !form.value("reason", "").is_empty()] { summary { "Add a reason" } div { (reason) } }
             div .buttons {
                 @if only != Some(Choice::Approve) { button name="act" value="approve" { (icon(Icon::Check)) "Approve" } }
@@ -102,7 +92,7 @@ pub fn decide(console: &Console<'_>, place: Place<'_>, petition: &PetitionReport
     html! {
         @if !place.seats.is_empty() {
             form .vote method="post" action="do" {
-                (target(place, &petition.id)) (form.marker()) (signature(place.seats))
+                (target(place, &petition.id)) (form.marker()) (form.signature(place.seats))
                 details .fold open[form.is_refused()] {
                     summary { "Add a reason" }
                     div { (field("Reason", reason, "Needed to refuse. The sender of the request can read it.", error)) }

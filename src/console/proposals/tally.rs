@@ -8,7 +8,7 @@ use crate::{
         markup::{counted, number, plain},
         ui::{Icon, icon, progress},
     },
-    control::review::{Group, Voter, Votes},
+    control::review::{Group, Needed, Voter, Votes},
 };
 
 /// `author` is the key whose reason the card shows elsewhere.
@@ -29,7 +29,7 @@ pub fn tally(voice: Voice<'_>, votes: &Votes, author: &str) -> Markup {
                 }
             }
             @if votes.needed.is_some() {
-                (progress("Approval, of what is needed", votes.percent.into(), 100))
+                @if votes.needed != Some(Needed::Blocked) { (progress("Approval, of what is needed", votes.percent.into(), 100)) }
                 p .outlook { (voice.texts(&votes.outlook())) }
             }
             @for voter in voters.filter(|voter| voter.key != author && !voter.reason.is_empty()) {

@@ -84,5 +84,5 @@ fn page_name(page: &impl ToString) -> String {
 
 /// The name of a key. Any other text is returned as it is.
 fn name_of(client: &mut Client, person: &str) -> String {
-    People::new(Acquaintances::of(client).rows()).name(person)
+    People::new(Acquaintances::of(client).rows()).shortened().name(person)
 }

@@ -1,5 +1,7 @@
 //! Reports whose machines are on, and how far the next seal of each page is (S8).
 
+use std::collections::BTreeSet;
+
 use super::{
     Api, operations,
     quorum::{Attendance, Seats},
@@ -11,8 +13,9 @@ use crate::{
         request::Failure,
         shares::Shares,
     },
-    governance::{Governance, State},
-    key::PublicKey,
+    governance::{Governance, State, rounds::progress::Awaited},
+    key::{PublicKey, RawKey},
+    limits::REVIEW_PEOPLE_MAX,
 };
 
 /// The pages, and the participants of each, that are listed (choice: a few screens).
@@ -54,7 +57,14 @@ fn next_seal(api: Api<'_>, page: &Governance, seats: &Seats<'_>) -> NextSeal {
     let waiting = accepted.filter(|state| matches!(state, State::Ratified | State::Passed)).count();
     let progress = api.node.consensus().seal_progress(&page.page().id());
     let (sealed, is_possible) = (page.page().head().time, seats.are_enough());
-    let delay = || operations::unsealed(api.node, page).or_else(|| seats.progress(page));
+    let mut nodes: BTreeSet<RawKey> = match progress.as_ref().map(|progress| &progress.awaited) {
+        Some(Awaited::Votes(nodes)) => nodes.iter().copied().collect(),
+        Some(Awaited::Proposal { node, .. }) => node.iter().copied().collect(),
+        None => BTreeSet::new(),
+    };
+    nodes.remove(&api.node.key().raw());
+    let listed = if waiting > 0 { nodes.len().min(REVIEW_PEOPLE_MAX) } else { 0 };
+    let awaited = page.speakers().filter(|speaker| nodes.remove(&speaker.node.raw())).take(listed);
     NextSeal {
         waiting,
         sealed,
@@ -62,7 +72,8 @@ fn next_seal(api: Api<'_>, page: &Governance, seats: &Seats<'_>) -> NextSeal {
         quorum: Shares::of(page.page().roster().iter().map(|(_, power)| power))
             .reaching(seats.quorum),
         percent: progress.map_or(0, |progress| progress.percent),
-        delay: (waiting > 0 && is_possible).then(delay).flatten(),
+        awaited: awaited.map(|speaker| speaker.participant.to_string()).collect(),
+        delay: operations::unsealed(api.node, page).filter(|_| waiting > 0),
         obstacle: (!is_possible).then(|| seats.missing(page)),
     }
 }

@@ -54,7 +54,13 @@ pub(super) fn of(
         let count =
             page.page().roster().len().saturating_sub(votes.agreed.len() + votes.against.len());
         votes.missing = Group { more: count.saturating_sub(named.len()), named };
-        votes.needed = Some(needed(reviewer, weakest, &missing));
+        let needed = needed(reviewer, weakest, &missing);
+        // The power can be enough while too few people have agreed.
+        if let Needed::Between { least, .. } | Needed::About { least, .. } = needed {
+            let agreed = votes.agreed.len();
+            votes.percent = votes.percent.min((agreed * 100 / (agreed + least).max(1)) as u8);
+        }
+        votes.needed = Some(needed);
     }
     Some(votes)
 }
