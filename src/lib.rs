@@ -105,6 +105,8 @@
 //! | A4 | `agent::task`, `agent::jobs`, `agent::attachment`, `daemon::agents` | built |
 //! | A5 | `agent::asked` | built |
 //! | A6 | `agent::handover` | built |
+//! | A7 | `agent::policy`, `daemon::agents`, `os::confinement` | built |
+//! | A8 | `agent::home_proof`, `agent::senders`, `agent::policy` | built |
 //! | W1 | `web::site`, `web::site::layout`, `web::site::retention`, `store::sites`, `node::sites`, `peers::site_parts`, `daemon::sites`, `client::sites` | built |
 //! | W2 | `http::web`, `http::web::router`, `http::web::isolation`, `http::web::owners`, `web::host`, `daemon::web` | built |
 //! | W3 | `daemon::https`, `daemon::https::authority`, `client::system::https` | built |

@@ -73,19 +73,29 @@ fn a_program_inherits_no_descriptor_of_the_daemon() {
     let home = Home::new();
     let socket = UdpSocket::bind("127.0.0.1:0").expect("a port is free");
     let socket = OwnedFd::from(socket);
-    let inode = format!("socket:[{}]", rustix::fs::fstat(&socket).expect("it is open").st_ino);
     let script = "exec 3<&0 7<&0 8</etc/passwd </dev/null; export LISTEN_FDS=1 LISTEN_PID=$$; \
                   exec \"$0\" \"$@\"";
     let (serve, mut command) = (home.serve(), home.program(Path::new("/bin/sh")));
     command.args(["-c", script]).arg(serve.get_program()).args(serve.get_args());
     let daemon = home.start_as(command.stdin(socket));
     let node = Node { home, _daemon: daemon };
-    // The program's parent is the daemon's child.
-    let script = "ls -l /proc/$$/fd; echo parent; ls -l /proc/$PPID/fd";
-    let said = node.asks("list", script, &[]).expect("it answers");
-    let (own, parent) = said.split_once("parent").expect("two lists");
+    let own = node.asks("list", "ls -l /proc/$$/fd", &[]).expect("it answers");
     assert!(own.contains("/input") && !own.contains("socket:") && !own.contains("passwd"), "{own}");
-    assert!(parent.contains("pipe:") && !parent.contains(&inode), "{parent}");
+}
+
+/// A7 accepts: a program that reads its own folder and writes the task's, although the node's data lie next to it.
+/// `tests/agents` tries all that is forbidden.
+#[test]
+fn a_program_reads_its_folder_but_no_key() {
+    let node = Node::start();
+    let (model, key) = (node.home.write("model", "steel"), node.home.data_dir().join("node.key"));
+    let (model, key) = (model.display(), key.display());
+    let script = format!(
+        "cp {model} copy && cat copy; cat {key} || echo ' no key'; touch {model} || echo unchanged; \
+         kill -0 $PPID || echo no signal"
+    );
+    let said = node.asks("reader", &script, &[]);
+    assert_eq!(said.as_deref(), Ok("steel no key\nunchanged\nno signal\n"));
 }
 
 /// A4 refuses: programs that take too long, write too much or use too much memory. None leaves a process behind.
@@ -131,7 +141,7 @@ fn texts_of_agents_stay_texts() {
     node.types(&["agent", "send", "ben", text, "--from", "ann"]).expect("it is sent");
     let shown = node.types(&["agent", "inbox"]).expect("it is shown");
     let lines: Vec<&str> = shown.lines().collect();
-    assert!(lines[0].starts_with("did:key:z6Mk"), "{shown}");
+    assert!(lines[0].starts_with("did:key:z6Mk") && lines[0].contains(" from ann, "), "{shown}");
     assert_eq!(lines.len(), 4);
     assert!(lines[1..].iter().all(|line| line.starts_with("  ")), "{shown}");
     assert!(!shown.contains(['\u{1b}', '\u{7}', '\u{202e}']), "{shown:?}");

@@ -1,0 +1,102 @@
+"""What tasks may do: the options, agents of older versions, and ordinary programs."""
+
+import hashlib
+import json
+import socket
+
+from machine import Machine, lab, older_kernel
+
+CHANGES = """set -e
+cd {folder}
+echo one > new && chmod 640 new && mv new newer && ln -s newer link && ln newer hard
+mkdir -p deep/er && echo two > deep/er/file && truncate -s 1 deep/er/file && cp -a deep copy
+cat link copy/er/file; ls | grep -c newer; stat -c %a newer copy
+rm -r newer link hard deep copy
+"""
+
+
+class Permissions(lab.Test):
+    @classmethod
+    def setUpClass(cls):
+        # Debian 12's kernel, on which the supervisor does the most.
+        cls.ann = Machine("ann", **older_kernel(LANDLOCK="2"))
+        cls.model, cls.cache = cls.ann.write("models/steel", "hard"), cls.ann.write("cache/README", "").parent
+
+    def can(self, agent, command):
+        return self.ann.succeeds(agent, f"if ({command}) > /dev/null; then echo yes; fi") == "yes"
+
+    def test_allowed_paths_are_readable_or_writable(self):
+        self.ann.interpreter("shell", "sh")
+        self.assertFalse(self.can("shell", f"cat {self.model}"))
+        shown = self.ann.run("agent", "restrict", "shell", "--allow-read", "models", "--allow-write", "cache")
+        self.assertIn(f"the program's folder, {self.model.parent}\n", shown)
+        self.assertTrue(self.can("shell", f"cat {self.model}"))
+        self.assertFalse(self.can("shell", f"touch {self.model}"))
+        self.assertEqual(self.ann.succeeds("shell", CHANGES.format(folder=self.cache)).split()[:2], ["one", "t1"])
+        self.assertFalse(self.can("shell", f"rm -r {self.cache}"))
+
+    def test_keys_and_missing_paths_cannot_be_allowed(self):
+        for path, error in [(self.ann.data, "has keys or data"), (".config/djdns/keys", "has keys or data"), ("absent", "absent")]:
+            done = self.ann.execute("djdns", "agent", "restrict", "shell", "--allow-read", path, check=False)
+            self.assertNotEqual(done.returncode, 0)
+            self.assertIn(error, done.stderr)
+        self.assertIn("cannot write", self.ann.execute("djdns", "agent", "restrict", "shell", "--allow-write", "/usr", check=False).stderr)
+
+    def test_the_network_is_open_unless_it_is_denied(self):
+        self.ann.interpreter("online", "/usr/bin/python3", "--allow-write", "cache")
+        self.ann.interpreter("offline", "/usr/bin/python3", "--no-network")
+        other = lab.Home("other", serve=None)
+        with other.network():
+            # Another machine's port is open even if the daemon has the same number.
+            remote = socket.create_server((other.ipv4, 8053))
+        with self.ann.network():
+            local, database = socket.create_server(("127.0.0.1", 9000)), socket.socket(socket.AF_UNIX)
+        database.bind(str(self.cache / "database"))
+        database.listen()
+        (self.cache / "database").chmod(0o777)
+        dns = int(self.ann.json("status")["dns"][0].rpartition(":")[2])
+        uses = [
+            f"create_connection(('{other.ipv4}', 8053))",
+            "create_connection(('127.0.0.1', 9000))",
+            f"create_connection(('127.0.0.1', {dns}))",
+            f"socket(AF_INET, SOCK_DGRAM).sendto(b'x', ('127.0.0.1', {dns}))",
+            f"socket(AF_UNIX).connect('{self.cache}/database')",
+        ]
+        script = "from socket import *\n" + "".join(f"try: {use}; print('yes')\nexcept PermissionError: print('no')\n" for use in uses)
+        with remote, local, database:
+            self.assertEqual(self.ann.succeeds("online", script).split(), ["yes"] * 5)
+            self.assertEqual(self.ann.succeeds("offline", script).split(), ["no"] * 5)
+
+    def test_ordinary_runtimes_work(self):
+        self.ann.agent("runtimes", self.ann.install("runtimes.sh"))
+        for runtime in "make", "python", "node", "java":
+            self.assertEqual(self.ann.succeeds("runtimes", runtime), f"{runtime} works")
+
+    def test_an_older_agent_keeps_its_files_but_no_keys(self):
+        ann = self.ann
+        ann.agent("intruder", ann.install("forbidden.py"))
+        ann.stop()
+        forget_policies(ann.data / "agents")
+        ann.start()
+        self.assertEqual(ann.json("agent", "show", "shell")["allow_write"], ["/"])
+        self.assertTrue(self.can("shell", f"cat {self.model} && echo more >> {self.model} && ls / /sys /var /dev/shm"))
+        # Both folders have the keys or the data directory below them.
+        for folder in ann.folder, ann.data.parent:
+            self.assertEqual(ann.succeeds("shell", "umask 027\n" + CHANGES.format(folder=folder)).split(), ["one", "t1", "640", "750"])
+        self.assertEqual(json.loads(ann.succeeds("intruder", ann.target()))["succeeded"], [])
+        ann.run("agent", "restrict", "shell")
+        self.assertFalse(self.can("shell", f"cat {self.model}"))
+
+
+def forget_policies(path):
+    """Rewrites the file `agents` as older versions write it: without the map that follows the array of agents."""
+    stored = path.read_bytes()
+    magic, content = stored[:8], stored[40:]
+    assert hashlib.sha256(content).digest() == stored[8:40]
+    # The map has fewer than 16 entries, and its keys have 32 bytes.
+    count = content.count(b"/.config/djdns/keys")
+    content = content[: content.rindex(bytes([0x80 + count, 0xC4, 32]))]
+    path.write_bytes(magic + hashlib.sha256(content).digest() + content)
+
+
+lab.main()
