@@ -99,6 +99,7 @@
 //! | C1 | `content::tree`, `music::library`, `page::rdata::album` | built |
 //! | C2 | `store::content`, `content::replicas`, `peers::copies` | built |
 //! | C3 | `content::fetch`, `content::message`, `store::content`, `peers::content` | built |
+//! | C4 | `page::rdata::tags`, `music::details`, `music::album`, `music::layout`, `music::merge` | built |
 //! | A1 | `agent::card`, `agent::own`, `page::rdata::agent` | built |
 //! | A2 | `agent::message`, `agent::own`, `agent::receiving`, `node::agents::seal` | built |
 //! | A3 | `agent::exchange`, `agent::holding`, `agent::outgoing`, `peers::agents` | built |

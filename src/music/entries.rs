@@ -51,7 +51,7 @@ pub(crate) fn albums(entries: &Entries) -> Vec<ListedAlbum> {
     }
     let regular = entries.iter().filter(|(owner, _)| unlisted.contains_key(owner));
     let mut albums = album::read(regular.map(|(owner, sets)| (owner, &sets[..])), &|_| None);
-    // Version 0.1 could leave a track out of the ALBUM record of its entry.
+    // Version 0.2 could leave a track out of the ALBUM record of its entry.
     for album in &mut albums {
         let tracks = album.owners.iter().filter_map(|owner| unlisted.get(owner)).flatten();
         album.items.extend(tracks.map(|track| Item { track: track.clone(), details: None }));

@@ -62,7 +62,7 @@ pub(crate) fn merge(listed: Vec<ListedAlbum>, groups: &[Vec<File>]) -> Vec<Merge
 struct Page {
     albums: Vec<Merged>,
     by_title: HashMap<String, Vec<usize>>,
-    /// Listed tracks without an album, and albums that version 0.1 named after the folder of a disc.
+    /// Listed tracks without an album, and albums that version 0.2 named after the folder of a disc.
     strays: Vec<usize>,
     /// The contents of all files in the folders.
     on_disk: HashSet<Id>,
@@ -152,7 +152,7 @@ impl Merged {
                 self.replaced.push((std::mem::replace(old, new.clone()), new));
             }
         }
-        // Version 0.1 listed some files twice.
+        // Version 0.2 listed some files twice.
         let placed = items.iter().filter(|item| item.details.is_some());
         let placed: BTreeSet<Id> = placed.map(|item| item.track.content).collect();
         items.retain(|item| item.details.is_some() || !placed.contains(&item.track.content));

@@ -42,9 +42,9 @@ pub fn handle(
     let store = node.library().store()?;
     let now = node.now();
     Ok(match request {
-        ContentRequest::Albums { page } => ContentAnswer::Albums(list(api, page.as_deref())?.0),
+        ContentRequest::Albums { page } => ContentAnswer::Albums(list(api, page)?.0),
         ContentRequest::AlbumDetails { page } => {
-            let (albums, details) = list(api, page.as_deref())?;
+            let (albums, details) = list(api, page)?;
             ContentAnswer::AlbumDetails(albums, details)
         }
         ContentRequest::Proposed { page, user, after } => {
@@ -127,9 +127,9 @@ pub fn handle(
 }
 
 /// The albums of a page, or of all pages.
-fn list(api: Api<'_>, page: Option<&str>) -> Result<(Albums, Vec<AlbumDetails>), Failure> {
+fn list(api: Api<'_>, page: Option<String>) -> Result<(Albums, Vec<AlbumDetails>), Failure> {
     let (node, store) = (api.node, api.node.library().store()?);
-    let name = page.map(|page| node.select(page)).transpose()?;
+    let name = page.map(|page| node.select(&page)).transpose()?;
     let shelf = node.library().shelf();
     let is_meant =
         |album: &&Release| name.as_ref().is_none_or(|of| album.page == *of.page().name());

@@ -64,7 +64,7 @@ impl Records {
         self.add_all(&[folder.to_vec()])
     }
 
-    /// Lists tracks as version 0.1 did.
+    /// Lists tracks as version 0.2 did.
     fn list_without_tags(&mut self, name: &str, title: &str, files: &[File]) {
         let tracks = files.iter().map(|file| file.track.content).collect();
         let (title, artist, date) = (title.to_owned(), "X".to_owned(), String::new());
@@ -277,7 +277,7 @@ fn numbers_artists_and_genres_are_kept() {
 }
 
 #[test]
-fn albums_of_version_0_1_gain_their_details() {
+fn albums_of_version_0_2_gain_their_details() {
     let discs = [disc(1, &["Intro", "a"], ""), disc(2, &["Intro", "b"], "")];
     let (mut old, mut whole) = (Records::default(), Records::default());
     whole.add(&discs.concat());
@@ -297,7 +297,7 @@ fn albums_of_version_0_1_gain_their_details() {
 }
 
 #[test]
-fn albums_that_version_0_1_broke_are_repaired() {
+fn albums_that_version_0_2_broke_are_repaired() {
     let discs = [disc(1, &["Intro", "a"], ""), disc(2, &["Intro", "b"], "")];
     let mut page = Records::default();
     page.list_without_tags("x-night", "Night", &[&discs[0][..], &discs[0][..1]].concat());
