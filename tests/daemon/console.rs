@@ -94,34 +94,40 @@ impl Person {
     /// [`Person::press`] in the form that stands in the same part of the page as this text.
     fn press_beside(&mut self, text: &str, act: &str, fields: &[(&str, &str)]) {
         self.send(text, act, fields);
-        self.browser.wait("window.before === undefined && document.readyState === 'complete'");
-        let said = self.browser.text();
-        assert!(said.contains("Done"), "{act}: {said}");
+        let succeeded =
+            self.browser.eval("document.querySelector('#outcome .message.good') !== null");
+        assert_eq!(succeeded, true, "{act}: {}", self.browser.text());
     }
 
     /// Presses a button of a form whose fields are refused with these words. What was typed stays.
     fn press_in_vain(&mut self, act: &str, fields: &[(&str, &str)], says: &str) {
         self.send("", act, fields);
-        self.browser.wait("document.querySelector('form .said.bad') !== null");
-        let said = self.browser.eval("document.querySelector('form .said.bad').innerText");
+        let errors = "[...document.querySelectorAll('.message.bad, .error')].map((error) => error.innerText).join()";
+        let said = self.browser.eval(errors);
         assert!(said.as_str().is_some_and(|said| said.contains(says)), "{act}: {said}");
+        assert_eq!(self.browser.eval("sent.isConnected"), true);
         for (name, value) in fields {
-            let form = "document.querySelector('.said.bad').parentElement";
-            let typed = format!("{form}.elements.{name}.value");
-            assert_eq!(self.browser.eval(&typed), *value);
+            assert_eq!(self.browser.eval(&format!("sent.elements.{name}.value")), *value);
         }
     }
 
+    /// Sends a form, which stays in `window.sent`, and waits for the view with the outcome.
     fn send(&mut self, text: &str, act: &str, fields: &[(&str, &str)]) {
         let fields = serde_json::to_string(fields).expect("text");
-        self.browser.eval("window.before = true");
         self.browser.eval(&format!(
-            "{{ const beside = (button) => !'{text}' || button.closest('.proposal').innerText.includes('{text}');
+            "{{ const beside = (button) => !'{text}' || button.closest('.proposal').textContent.includes('{text}');
                 const button = [...document.querySelectorAll('[name=act][value={act}]')].find(beside);
-                const form = button.form;
-                for (const [name, value] of {fields}) form.elements[name].value = value;
-                button.type === 'hidden' ? form.requestSubmit() : button.click(); }}"
+                window.sent = button.form;
+                for (const [name, value] of {fields}) sent.elements[name].value = value;
+                button.type === 'hidden' ? sent.requestSubmit() : button.click(); }}"
         ));
+        self.browser.wait("!sent.hasAttribute('aria-busy')");
+    }
+
+    /// Proposes a record with the form of "Why?", whose hidden fields can name any owner and type.
+    fn propose(&mut self, fields: &[(&str, &str)]) {
+        self.open("why?name=unused.ourclub");
+        self.press("set", fields);
     }
 
     /// No page is wider than the window, and the browser's log has no error.
@@ -130,7 +136,8 @@ impl Person {
         let wide = self.browser.eval("document.documentElement.scrollWidth - innerWidth");
         assert!(wide.as_i64().is_some_and(|wide| wide <= 0), "{picture} is too wide by {wide}");
         assert_eq!(self.browser.errors, [""; 0], "{picture}");
-        let markup = self.browser.eval("document.querySelectorAll('b, i, #main script').length");
+        let markup =
+            self.browser.eval("document.querySelectorAll('b:not(.tip b), i, #main script').length");
         assert_eq!(markup, 0, "{picture}: text became markup");
     }
 }
@@ -160,8 +167,9 @@ fn two_people_decide_in_their_browsers() {
     ann.open("found");
     ann.press("found", &[("name", "ourclub"), ("friends", key.as_str().expect("a key"))]);
     ann.press("trust", &[]);
-    ann.press_in_vain("set", &[("owner", "www"), ("data", "not an address")], "address");
-    ann.press("set", &[("owner", "www"), ("data", "192.0.2.7"), ("reason", "<b>our</b> site")]);
+    ann.open("why?name=www.ourclub");
+    ann.press_in_vain("set", &[("data", "not an address")], "address");
+    ann.propose(&[("owner", "www"), ("data", "192.0.2.7"), ("reason", "<b>our</b> site")]);
     ann.check("page");
     ben.open("");
     ben.check("overview-narrow");
@@ -171,14 +179,14 @@ fn two_people_decide_in_their_browsers() {
     ben.press("approve", &[("reason", "yes")]);
     let found = daemon.addresses_over_tcp("www.ourclub.".parse().expect("a name"));
     assert_eq!(found, ["192.0.2.7".parse::<Ipv4Addr>().expect("an address")]);
+    ann.propose(&[("owner", "mail"), ("type", "MX"), ("data", "10 www")]);
     // Ann's page stays open, and follows by itself.
     ann.open("page?id=ourclub");
-    ann.press("set", &[("owner", "mail"), ("type", "MX"), ("data", "10 www")]);
     ben.open("page?id=ourclub");
-    ben.press_beside("10 www", "reject", &[("reason", "no mail")]);
-    ann.browser.wait("document.body.innerText.includes('no mail') || document.body.innerText.includes('1 against')");
+    ben.press_beside("mail.ourclub", "reject", &[("reason", "no mail")]);
+    ann.browser.wait("document.body.textContent.includes('no mail')");
     let script = "\"<script>document.title = 'stolen'</script>\"";
-    ann.press("set", &[("owner", "<b>bold</b>"), ("type", "TXT"), ("data", script)]);
+    ann.propose(&[("owner", "<b>bold</b>"), ("type", "TXT"), ("data", script)]);
     ann.check("markup");
     ben.open("inbox");
     ben.press_beside("stolen", "approve", &[("reason", "<i>fine</i>")]);
@@ -221,7 +229,7 @@ fn the_console_compares_before_it_replaces() {
     ann.press_in_vain("trust", &[], "no signature found: ann");
     ann.check("replace-narrow");
     assert_eq!(anchors(), before);
-    ann.browser.eval("document.querySelector('.said.bad').parentElement.elements.replace.click()");
+    ann.browser.eval("sent.elements.replace.click()");
     ann.press("trust", &[]);
     assert_ne!(anchors(), before);
 }
@@ -242,9 +250,11 @@ fn buttons_need_no_program_file_and_no_parser() {
     ann.open("found");
     ann.press("found", &[("name", "ourclub")]);
     ann.press("trust", &[]);
-    ann.press("set", &[("owner", "note"), ("type", "TXT"), ("data", "--help")]);
-    let text = ann.browser.text();
-    assert!(text.contains("set note TXT --as=ann -- --help"), "{text}");
+    ann.propose(&[("owner", "note"), ("type", "TXT"), ("data", "--help")]);
+    let outcome = ann.browser.eval("document.getElementById('outcome').textContent");
+    let command = "set note TXT --as=ann -- --help";
+    assert!(outcome.as_str().is_some_and(|outcome| outcome.contains(command)), "{outcome}");
+    ann.open("page?id=ourclub");
     let page = ann.browser.eval("document.getElementById('live').innerText");
     assert!(page.as_str().is_some_and(|page| page.contains("--help")), "{page}");
 }
@@ -287,13 +297,14 @@ fn play(home: &Home, ann: &mut Person, ben: &mut Person) {
     ann.browser.wait("document.querySelector('.albums a') !== null");
     assert!(ann.browser.text().contains("First <i>steps"), "{}", ann.browser.text());
     ann.browser.eval("document.querySelector('.albums a').click()");
-    ann.browser.wait("document.querySelectorAll('audio').length === 2");
-    ann.browser.eval("window.song = document.querySelector('audio'); song.play()");
+    ann.browser.wait("document.querySelectorAll('.song').length === 2");
+    ann.browser.eval("window.song = document.querySelector('#player audio')");
+    ann.browser.eval("document.querySelector('.song button').click()");
     ann.browser.wait("song.currentTime > 0.1 && song.duration > 2.9");
     ann.browser.eval("song.currentTime = 2");
     ann.browser.wait("!song.seeking && song.currentTime > 2.1");
     // The next song follows by itself.
-    ann.browser.wait("song.ended && !document.querySelectorAll('audio')[1].paused");
+    ann.browser.wait("document.querySelector('.song:last-child .playing') !== null");
     ann.check("music");
 }
 
