@@ -163,7 +163,7 @@ fn two_people_decide_in_their_browsers() {
         person.press("new-key", &[("name", name)]);
     }
     ben.open("inbox");
-    let key = ben.browser.eval("document.querySelector('.key').textContent");
+    let key = ben.browser.eval("[...document.querySelectorAll('.copy-box code')].map((box) => box.textContent).find((text) => text.startsWith('did:key:'))");
     ann.open("found");
     ann.press("found", &[("name", "ourclub"), ("friends", key.as_str().expect("a key"))]);
     ann.press("trust", &[]);
