@@ -1,5 +1,7 @@
 //! Actions on a page as a whole, and the forms of earlier versions that set or delete records.
 
+use std::net::Ipv4Addr;
+
 use crate::{
     client::{Change, Client, ClientError, ForgetOptions, NewRecord, RecordType, RequestOptions},
     console::bare,
@@ -20,6 +22,9 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
             let verb = if act == "set" { "propose" } else { "request" };
             form.command.arguments(&[verb, &short_page, "set", &owner, &rtype, &data]);
             let rtype = rtype.parse::<RecordType>().at("type")?;
+            if rtype == RecordType::A && data.parse::<Ipv4Addr>().is_err() {
+                return Err(Refusal::at("data", "enter an IPv4 address, such as 192.0.2.1"));
+            }
             let (page, change) = (form.page()?, Change::Set(NewRecord::new(owner, rtype, data)));
             if act == "set" {
                 return action(move |client, form| {
