@@ -171,6 +171,7 @@ class Tools(lab.Test):
         async with assistant("--propose-as", "ann") as it:
             proposed = await it.call("propose_change", **change)
             self.assertEqual((proposed["state"], proposed["untrusted"]["votes"]), ("open", []))
+            self.assertIn("wiki.ourclub to point to www.ourclub", proposed["untrusted"]["summary"][0])
             lab.wait_for(lambda: proposed["id"] in [row["id"] for row in proposals()], "the proposal at Ben's")
             ben.run("vote", "ourclub", proposed["id"], "--reason", "fine")
             while not (again := await it.call("propose_change", **change))["untrusted"]["votes"]:

@@ -5,9 +5,10 @@ use serde_json::{Value, json};
 use super::{Call, Effect, Kind, Parameter, Tool, optional, required};
 use crate::{
     client::{
-        Change, ClientError, Name, NewRecord, Page, Proposal, RecordType, Result, pages::export,
-        parse, signing::Acquaintances,
+        Change, ClientError, Id, Name, NewRecord, Page, Proposal, RecordType, Result,
+        pages::export, parse, review::Reviews, signing::Acquaintances,
     },
+    control::sentence::Reader,
     limits::MCP_ROWS_MAX,
 };
 
@@ -174,7 +175,14 @@ fn read_page(call: &mut Call) -> Result<Value> {
     }))
 }
 
-fn proposal(proposal: &Proposal, people: &Acquaintances) -> Value {
+/// What a proposal or a batch does, in the sentences of `djdns inbox`. `None` if the daemon is too old for that.
+fn sentences(id: Id, reviews: &Reviews, people: &Acquaintances) -> Option<Vec<String>> {
+    let reader = Reader { name: &|key| people.short(key), own: None };
+    reviews.get(&id.to_string()).map(|review| review.lines(reader))
+}
+
+fn proposal(proposal: &Proposal, reviews: &Reviews, people: &Acquaintances) -> Value {
+    let summary = sentences(proposal.id, reviews, people);
     let votes = proposal.report.ballots.iter().take(MCP_ROWS_MAX).map(|ballot| {
         json!({ "voter": people.short(&ballot.voter), "choice": ballot.choice, "reason": ballot.reason })
     });
@@ -184,7 +192,7 @@ fn proposal(proposal: &Proposal, people: &Acquaintances) -> Value {
         "votes_needed": proposal.votes_needed,
         "untrusted": {
             "author": people.short(&proposal.report.author),
-            "summary": people.named(&proposal.summary),
+            "summary": summary.unwrap_or_else(|| vec![people.named(&proposal.summary)]),
             "records": proposal.diff.iter().take(MCP_ROWS_MAX).collect::<Vec<_>>(),
             "warning": proposal.warning,
             "votes": votes.collect::<Vec<_>>(),
@@ -205,18 +213,25 @@ fn list_proposals(call: &mut Call) -> Result<Value> {
     let more = list.more + list.proposals.len().saturating_sub(MCP_ROWS_MAX);
     list.proposals.truncate(MCP_ROWS_MAX);
     let people = Acquaintances::of(&mut call.client);
-    let batches = list.batches.iter().take(MCP_ROWS_MAX).map(|batch| {
+    list.batches.truncate(MCP_ROWS_MAX);
+    let ids = list.batches.iter().map(|batch| &batch.report.id);
+    let reviews =
+        call.client.reviews(&page, ids.chain(list.proposals.iter().map(|it| &it.report.id)));
+    let batches = list.batches.iter().map(|batch| {
         json!({
             "id": batch.id.to_string(),
             "proposals": batch.states.iter().map(|(_, count)| count).sum::<usize>(),
             "votes_needed": batch.votes_needed,
-            "untrusted": { "author": people.short(&batch.author.to_string()) },
+            "untrusted": {
+                "author": people.short(&batch.author.to_string()),
+                "summary": sentences(batch.id, &reviews, &people),
+            },
         })
     });
     Ok(json!({
         "page": list.page,
         "batches": batches.collect::<Vec<_>>(),
-        "proposals": list.proposals.iter().map(|it| proposal(it, &people)).collect::<Vec<_>>(),
+        "proposals": list.proposals.iter().map(|it| proposal(it, &reviews, &people)).collect::<Vec<_>>(),
         "more": more,
     }))
 }
@@ -240,7 +255,8 @@ fn propose(call: &mut Call) -> Result<Value> {
         _ => return Err(ClientError::invalid("set and add need a `type` and `data`")),
     };
     let proposed = call.client.propose_without_vote(&page, &change, key)?;
-    let mut result = proposal(&proposed, &Acquaintances::of(&mut call.client));
+    let reviews = call.client.reviews(&page, [&proposed.report.id]);
+    let mut result = proposal(&proposed, &reviews, &Acquaintances::of(&mut call.client));
     result["next_step"] = "People vote on it in the console, or with `djdns inbox`.".into();
     Ok(result)
 }
