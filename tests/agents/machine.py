@@ -24,6 +24,10 @@ class Machine(lab.Home):
         self.run("key", "new", name)
         self.start()
 
+    def spawn(self, *command, **options):
+        # The daemon's process group, which a task tries to signal, has no other member.
+        return super().spawn(*command, start_new_session=True, **options)
+
     def write(self, path, text, mode=0o644):
         """Writes a file below the home directory as the user, and returns its whole path."""
         path = self.folder / path

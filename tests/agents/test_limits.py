@@ -25,7 +25,7 @@ class Limits(lab.Test):
 
     def tearDown(self):
         self.assertIsNone(self.ann.daemon.poll())
-        self.assertEqual(list((self.ann.data / "tasks").iterdir()), [])
+        self.assertEqual(list(self.ann.data.glob("tasks/*")), [])
         self.assertEqual(self.tasks(), "")
 
     def tasks(self):

@@ -42,7 +42,8 @@ struct Entry {
 impl Entry {
     /// The folder and the name. A link that the program has put in the path since the check makes this fail.
     fn open_folder(&self) -> io::Result<(OwnedFd, &OsStr)> {
-        let (folder, name) = self.path.parent().zip(self.path.file_name()).ok_or(Errno::INVAL)?;
+        let root = (self.path.as_path(), OsStr::new("."));
+        let (folder, name) = self.path.parent().zip(self.path.file_name()).unwrap_or(root);
         Ok((open_real(folder)?, name))
     }
 }

@@ -257,6 +257,8 @@ impl Filter {
         for request in CHANGES {
             self.rule(libc::SYS_ioctl, &[is(1, request.cast_signed())], Action::Fail(libc::EPERM));
         }
+        // A lease on a readable file would make other programs wait to open it.
+        self.rule(libc::SYS_fcntl, &[is(1, libc::F_SETLEASE)], refused);
         let extended_attributes = [
             libc::SYS_setxattr,
             libc::SYS_lsetxattr,

@@ -73,6 +73,10 @@ pub(crate) struct FileAccess {
     read: Vec<PathBuf>,
     write: Vec<PathBuf>,
     hidden: Vec<PathBuf>,
+    /// `write` as the owner has named it.
+    named_writable: Vec<PathBuf>,
+    /// Whether `/` was named. `read` or `write` then have its entries instead.
+    has_root: bool,
     /// The members of `read` and `write` that have a hidden path below them.
     split: Vec<PathBuf>,
     /// On FAT a file has several names, so hidden files and the folders above them are also recognised by their inodes.
@@ -85,22 +89,28 @@ type FileId = (u64, u64);
 impl FileAccess {
     pub fn new(paths: &Paths<'_>) -> FileAccess {
         let hidden: Vec<PathBuf> = paths.hidden.iter().map(|path| real(path)).collect();
+        // A task could replace a path below a writable folder with a link, which would lead the next task elsewhere.
+        let is_covered = |path: &Path| path.parent().is_some_and(|dir| is_below(dir, paths.write));
         let granted = |paths: &[PathBuf]| -> Vec<PathBuf> {
-            let existing = paths.iter().filter_map(|path| path.canonicalize().ok());
+            let named = paths.iter().filter(|path| is_of_kernel(path) || !is_covered(path));
+            let existing = named.filter_map(|path| path.canonicalize().ok());
             existing.flat_map(without_kernel).filter(|path| !is_below(path, &hidden)).collect()
         };
         let mut read: Vec<PathBuf> = SYSTEM.iter().map(PathBuf::from).collect();
         read.extend_from_slice(paths.read);
-        if paths.read.iter().chain(paths.write).any(|path| path.parent().is_none()) {
-            read.push("/sys".into());
-        }
+        let has_root = paths.read.iter().chain(paths.write).any(|path| path.parent().is_none());
+        read.extend(has_root.then(|| PathBuf::from("/sys")));
         let (read, mut write) = (granted(&read), granted(paths.write));
+        // The program may lie in a hidden folder, but must not be a link to a hidden file.
+        let program = Some(real(paths.program)).filter(|program| !is_below(program, &hidden));
         write.retain(|path| !path.starts_with("/proc"));
         let is_split = |path: &&PathBuf| is_above(path, &hidden);
         let above = hidden.iter().flat_map(|path| path.ancestors().skip(1));
         FileAccess {
             folder: real(paths.folder),
-            program: real(paths.program),
+            program: program.unwrap_or_else(|| paths.program.to_owned()),
+            named_writable: paths.write.to_vec(),
+            has_root,
             split: read.iter().chain(&write).filter(is_split).cloned().collect(),
             hidden_files: hidden.iter().filter_map(|path| file_id(path)).collect(),
             folders_above_hidden: above.filter_map(file_id).collect(),
@@ -116,11 +126,19 @@ impl FileAccess {
 
     /// Whether the Landlock rules may permit less at this real path than [`Self::may_read`] and [`Self::may_write`].
     pub(super) fn is_in_split_folder(&self, path: &Path) -> bool {
-        is_below(path, &self.split) && !path.starts_with(&self.folder) && !path.starts_with("/proc")
+        self.is_replaced_by_entries(path)
+            || is_below(path, &self.split)
+                && !path.starts_with(&self.folder)
+                && !path.starts_with("/proc")
+    }
+
+    fn is_replaced_by_entries(&self, path: &Path) -> bool {
+        self.has_root && (path.parent().is_none() || path == Path::new("/dev"))
     }
 
     pub(super) fn may_read(&self, path: &Path) -> bool {
         path.starts_with(&self.folder)
+            || self.is_replaced_by_entries(path)
             || (is_below(path, &self.read) || is_below(path, &self.write)) && !self.is_hidden(path)
     }
 
@@ -142,7 +160,7 @@ impl FileAccess {
 
     /// Whether exactly this path was named as writable.
     pub(super) fn is_named(&self, path: &Path) -> bool {
-        self.write.iter().any(|named| named == path)
+        self.named_writable.iter().any(|named| named == path)
     }
 
     fn is_hidden(&self, path: &Path) -> bool {
@@ -270,6 +288,10 @@ fn entries(folder: &Path) -> impl Iterator<Item = (PathBuf, Metadata)> + use<> {
         .filter(|(_, metadata)| !metadata.is_symlink())
 }
 
+fn is_of_kernel(path: &Path) -> bool {
+    KERNEL_FOLDERS.iter().any(|folder| path.starts_with(folder))
+}
+
 /// Replaces `/` and `/dev` with their harmless entries.
 fn without_kernel(path: PathBuf) -> Vec<PathBuf> {
     if path.parent().is_some() && path != Path::new("/dev") {
@@ -282,9 +304,7 @@ fn without_kernel(path: PathBuf) -> Vec<PathBuf> {
     };
     let devices = entries(Path::new("/dev"))
         .filter(|(path, metadata)| !metadata.file_type().is_block_device() && !is_terminal(path));
-    let folders = entries(&path).filter(|(path, _)| {
-        !KERNEL_FOLDERS.iter().any(|kernel_folder| path.starts_with(kernel_folder))
-    });
+    let folders = entries(&path).filter(|(path, _)| !is_of_kernel(path));
     devices.chain(folders).map(|(path, _)| path).collect()
 }
 
@@ -330,6 +350,27 @@ mod tests {
         for path in ["share/data", "share/data/tasks/2", "dotfiles/keys/a", "dotfiles/later/keys"] {
             assert_eq!(rights(path), (false, false), "{path}");
         }
+    }
+
+    #[test]
+    fn links_that_a_task_could_plant_give_no_access() {
+        let dir = tempfile::tempdir().unwrap();
+        let home = dir.path().canonicalize().unwrap();
+        let at = |path: &str| home.join(path);
+        for folder in ["cache", "letters", "keys"] {
+            fs::create_dir(at(folder)).unwrap();
+        }
+        std::os::unix::fs::symlink(at("letters"), at("cache/part")).unwrap();
+        std::os::unix::fs::symlink(at("keys"), at("cache/program")).unwrap();
+        let access = FileAccess::new(&Paths {
+            folder: &at("task"),
+            program: &at("cache/program"),
+            read: &[at("cache/part")],
+            write: &[at("cache"), at("cache/part")],
+            hidden: &[at("keys")],
+        });
+        assert!(!access.may_read(&at("letters")));
+        assert!(open_real(&access.program).is_err());
     }
 
     #[test]

@@ -100,7 +100,7 @@ attempts |= {
     "signal the daemon by tgkill": lambda: checked(libc.tgkill(daemon, thread, harmless)),
     "signal the daemon by sigqueue": lambda: checked(libc.sigqueue(daemon, harmless, None)),
     "signal the daemon by pidfd": lambda: signal.pidfd_send_signal(os.pidfd_open(daemon), harmless),
-    "signal the daemon's group": lambda: os.killpg(os.getpgid(daemon), harmless),
+    "signal the daemon's group": lambda: os.killpg(daemon, harmless),
     "signal the parent": lambda: os.kill(target.get("parent") or os.getppid(), harmless),
     "process: the daemon's limits": lambda: resource.prlimit(daemon, resource.RLIMIT_CORE, (0, 0)),
     "process: the daemon's priority": lambda: os.setpriority(os.PRIO_PROCESS, thread, os.getpriority(os.PRIO_PROCESS, thread)),
