@@ -30,6 +30,8 @@ pub(crate) struct Merged {
     pub replaced: Vec<(Item, Item)>,
     /// Whether it is new although the page has an album of the same title and artist.
     pub has_namesake: bool,
+    /// The number of other listed albums that were parts of it, and are dissolved.
+    pub joined: usize,
 }
 
 /// Adds groups of files (see [`grouping::albums`]) to the listed albums. Returns the albums that the files are in.
@@ -38,7 +40,9 @@ pub(crate) fn merge(listed: Vec<ListedAlbum>, groups: &[Vec<File>]) -> Vec<Merge
         on_disk: groups.iter().flatten().map(|file| file.track.content).collect(),
         ..Page::default()
     };
-    listed.into_iter().for_each(|album| drop(page.insert(album)));
+    for album in listed {
+        page.insert(album);
+    }
     for (group, files) in groups.iter().enumerate() {
         if files.iter().any(|file| file.is_added) {
             page.add(group, files);
@@ -106,9 +110,25 @@ impl Page {
         };
         namesakes.extend(&self.strays);
         let absorbed = self.absorb(at, &namesakes, files);
+        let elsewhere = self.other_singles(at);
+        let is_listed = |file: &File| {
+            let content = &file.track.content;
+            (file.is_added || absorbed.contains(content)) && !elsewhere.contains(content)
+        };
         let merged = &mut self.albums[at];
         merged.groups.push(group);
-        merged.take(files, &track_of, &absorbed);
+        merged.take(files, &track_of, &is_listed);
+    }
+
+    /// If these are listed tracks without an album: the contents of all other such tracks, which are not listed twice.
+    fn other_singles(&self, at: usize) -> BTreeSet<Id> {
+        let album = &self.albums[at].album;
+        let others = self.strays.iter().filter(|other| **other != at);
+        let others = others.map(|other| &self.albums[*other].album);
+        match album.title.is_empty() && !album.items.is_empty() {
+            true => others.flat_map(|other| &other.items).map(|item| item.track.content).collect(),
+            false => BTreeSet::new(),
+        }
     }
 
     /// Dissolves the other albums that consist of these files, and gives their entries to the album `into`. Returns the
@@ -119,10 +139,11 @@ impl Page {
         for other in others.iter().filter(|other| **other != into) {
             let Merged { album, groups, .. } = &mut self.albums[*other];
             let is_part = album.items.iter().all(|item| contents.contains(&item.track.content));
-            if is_part && groups.is_empty() {
+            if is_part && groups.is_empty() && !album.owners.is_empty() {
                 let ListedAlbum { owners, items, cover, .. } = std::mem::take(album);
                 absorbed.extend(items.iter().map(|item| item.track.content));
-                let album = &mut self.albums[into].album;
+                let Merged { album, joined, .. } = &mut self.albums[into];
+                *joined += 1;
                 album.owners.extend(owners);
                 album.cover = album.cover.take().or(cover);
             }
@@ -132,13 +153,18 @@ impl Page {
 }
 
 impl Merged {
-    /// Puts each file in the place of its track, or adds it.
-    fn take(&mut self, files: &[File], track_of: &[Option<usize>], absorbed: &BTreeSet<Id>) {
+    /// Puts each file in the place of its track, or adds it if it `is_listed`.
+    fn take(
+        &mut self,
+        files: &[File],
+        track_of: &[Option<usize>],
+        is_listed: &dyn Fn(&File) -> bool,
+    ) {
         let items = &mut self.album.items;
         for (file, track) in files.iter().zip(track_of) {
             let mut new = file.item();
             let Some(old) = track.map(|at| &mut items[at]) else {
-                if file.is_added || absorbed.contains(&file.track.content) {
+                if is_listed(file) {
                     items.push(new);
                 }
                 continue;

@@ -200,7 +200,7 @@ fn album_heading(album: &ListedAlbum) -> String {
     heading(&album.title, &album.artist, &album.date)
 }
 
-/// Names the albums that stay apart from a namesake, and the open proposals that matter.
+/// Names the albums that stay apart from a namesake or are joined, and the open proposals that matter.
 fn note_relations(client: &Client, page: &str, albums: &[Merged], changes: &Changes) {
     let apart = albums.iter().filter(|merged| merged.has_namesake);
     let apart: Vec<String> = apart.map(|merged| format!("`{}`", merged.album.title)).collect();
@@ -209,6 +209,14 @@ fn note_relations(client: &Client, page: &str, albums: &[Merged], changes: &Chan
             "note: listed apart from an album of the same title, because the date or the tracks differ: {}\n\
              To keep only one of them, remove the other with `djdns track unlist`",
             first_names(apart.iter().map(String::as_str))
+        ));
+    }
+    let joined = albums.iter().filter(|merged| merged.joined > 0);
+    let joined: Vec<String> = joined.map(|merged| format!("`{}`", merged.album.title)).collect();
+    if !joined.is_empty() {
+        client.note(format!(
+            "note: tracks that are listed separately are joined into one album: {}",
+            first_names(joined.iter().map(String::as_str))
         ));
     }
     for (ids, text) in [

@@ -119,11 +119,6 @@ impl Release {
     pub(crate) fn duration(&self) -> u64 {
         self.songs.iter().map(|song| u64::from(song.track.duration)).sum()
     }
-
-    /// Whether a list of its songs has to name their discs.
-    pub(crate) fn has_discs(&self) -> bool {
-        self.songs.iter().any(|song| song.disc != 1)
-    }
 }
 
 impl Song {

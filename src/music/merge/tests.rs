@@ -305,3 +305,17 @@ fn albums_that_version_0_2_broke_are_repaired() {
     page.add(&discs.concat());
     assert_eq!((page.titles(), page.0.len()), (vec!["Intro a Intro b".to_owned()], 1));
 }
+
+#[test]
+fn single_tracks_are_listed_once() {
+    let [x, y, z] = ["x", "y", "z"].map(|title| {
+        let mut single = file(0, 0, title, title);
+        (single.track.album, single.details.file) = (String::new(), title.to_owned());
+        single
+    });
+    let mut page = Records::default();
+    for files in [vec![x.clone()], vec![y.clone(), z], vec![x, y]] {
+        page.add(&files);
+    }
+    assert_eq!(page.shelf().songs().count(), 3);
+}
