@@ -36,6 +36,7 @@ mod welcome;
 mod why;
 
 pub use form::RefusedForm;
+pub use frame::DETAIL;
 pub use joining::PendingJoin;
 pub use markup::{bare, link, short, typed_line};
 pub use people::People;
@@ -246,11 +247,6 @@ impl Console<'_> {
         let view = View::new("Failed", main);
         let frame = Frame { report: Some(report), is_refused: true, ..Frame::default() };
         Page { status: 400, html: frame.around(&view).into_string(), media: None }
-    }
-
-    /// Whether the user can sign here.
-    fn signs(&self) -> bool {
-        self.keys.is_some_and(|keys| !keys.is_empty())
     }
 
     /// The user's keys that are participants of a page.

@@ -54,7 +54,7 @@ fn start_form(console: &mut Console<'_>, keys: &[OwnKey]) -> Markup {
             (form.marker()) (hidden("act", "found-for-friends"))
             (ui::field("Name of the club", name, "One word. All of the club's names end in it, as in www.ourclub.", error("name")))
             (own_name_field(&form, "person", keys))
-            (ui::field("Number of friends", count, "Without you. If fewer friends join, you can continue without the rest.", error("count")))
+            (ui::field("Number of friends", count, "Without you. If fewer friends join, you can continue without the rest. With three or more, the club survives a lost key.", error("count")))
             (form.signature(keys))
             (welcome::daemon_consent(console))
             div .buttons { button { "Found the club" } }

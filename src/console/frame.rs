@@ -114,8 +114,12 @@ fn outcome(report: &ActionReport) -> Markup {
     let headline = if report.succeeded { headline.to_owned() } else { capitalised(headline) };
     let (warnings, remarks): (Vec<&str>, Vec<&str>) =
         lines(&report.notes).partition(|line| line.starts_with(WARNING));
+    let (details, remarks): (Vec<&str>, Vec<&str>) =
+        remarks.into_iter().partition(|line| line.starts_with(DETAIL));
+    let detail = |line: &&str| html! { p { (sentence(&capitalised(&line[DETAIL.len()..]))) } };
     let body = html! {
         @for line in result.chain(remarks) { p { (sentence(line)) } }
+        @if !details.is_empty() { (super::ui::fold("Details", html! { @for line in &details { (detail(line)) } })) }
         @if !report.command.is_empty() { (command_toggle(&report.command)) }
     };
     html! {
@@ -131,6 +135,9 @@ fn outcome(report: &ActionReport) -> Markup {
 /// How the client begins a note that is a warning.
 const WARNING: &str = "warning: ";
 
+/// How an action begins a note that is folded away.
+pub const DETAIL: &str = "detail: ";
+
 fn lines(text: &str) -> impl Iterator<Item = &str> {
     text.lines().map(str::trim).filter(|line| !line.is_empty())
 }
@@ -139,7 +146,8 @@ fn lines(text: &str) -> impl Iterator<Item = &str> {
 fn capitalised(line: &str) -> String {
     let first = line.split(' ').next().unwrap_or_default();
     let mut line = line.to_owned();
-    if !first.is_empty() && first.bytes().all(|byte| byte.is_ascii_lowercase()) {
+    if !first.is_empty() && first != "djdns" && first.bytes().all(|byte| byte.is_ascii_lowercase())
+    {
         line[..1].make_ascii_uppercase();
     }
     line

@@ -18,6 +18,9 @@ use crate::{
     page::name::Name,
 };
 
+/// How often an open view replaces the invitation (choice: rarely while it is scanned, and soon after an address has changed).
+const RENEWED_SECONDS: u64 = 600;
+
 /// The line that invites to a page, and whether it has an address of this node.
 ///
 /// # Errors
@@ -54,8 +57,11 @@ pub fn section(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup, 
     let daemon_runs = welcome::daemon_runs(console);
     let invitation = html! {
         p { "Send this line to your friends. They open their console, choose “Join a club” and paste it." }
-        (ui::copy_box("the invitation", &line))
-        @if let Some(code) = drawn(&line) { (code) }
+        // Each line is signed with the time, but a code must hold still for a camera. A line of another length has other addresses.
+        div .stack id={ "invitation-" (line.len()) "-" (console.now / RENEWED_SECONDS) } data-keep {
+            (ui::copy_box("the invitation", &line))
+            @if let Some(code) = drawn(&line) { (code) }
+        }
         // The daemon sends the notice only once, so updates must not remove it.
         div #dht-notice data-keep {
             @if let Some(notice) = notice {

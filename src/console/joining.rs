@@ -235,6 +235,7 @@ pub fn steps_view(console: &mut Console<'_>, query: &Fields) -> Result<View, Fai
                         aria-current=[is_current.then_some("step")] {
                         div {
                             strong { (plain(text)) }
+                            @if is_current && !progress.has_failed && (*step != Step::Host || join.is_automatic) { " " (ui::spinner()) }
                             @if *step < progress.step { span .visually-hidden { ": done" } }
                             @if is_current {
                                 @for line in progress.words.lines() { p .dim { (sentence(line)) } }

@@ -40,7 +40,7 @@ def story(width, keyboard=False, checked=("ann", "ben", "cleo")):
             ann.sees("This also starts djdns")
             self.check(ann, "2-found")
             ann.click("Found the club")
-            ann.sees("You founded ourclub", "No requests yet")
+            ann.sees("You founded ourclub", "Keep a copy", "strangers can see its address", "No requests yet")
             self.check(ann, "3-invitation")
             ann.click("Copy the invitation")
             ann.sees("Copied")
@@ -85,9 +85,9 @@ def story(width, keyboard=False, checked=("ann", "ben", "cleo")):
                 ann.pick("Choose a folder", folder)
             else:
                 ann.drop(folder, ".drop")
-            if ann.value("Name") != "www":
-                ann.type("Name", "www")
+            ann.sees("Our club", "2 files")
             ann.click("Propose the site")
+            ann.sees("You proposed", "www.ourclub")
             ben.sees("Waiting for your vote", "www.ourclub")
             self.assertTrue(ben.title.startswith("(1) Home"), ben.title)
             self.check(ben, "10-home-vote")

@@ -8,22 +8,60 @@ use crate::{
         AdmitOptions, Client, ClientError, ErrorKind, FoundOptions, FoundingState, HostOptions, Id,
         JoinOptions, Name, NewPage, Result, TrustedPage, parse, presence::person_name, signing,
     },
-    console::{link, short},
+    console::{DETAIL, link, short},
     console_server::{
         command_line::abbreviated,
         submission::{AtField, Parsed, Refusal, Submission, action},
     },
     control::request::Request,
     governance::founding::FRIENDS_MAX,
+    mutex::lock,
     page::icann,
     plural::counted,
     web::host::{self, of_name},
 };
 
+/// The actions of people who may never have seen a terminal.
+const FIRST_STEPS: [&str; 6] =
+    ["found-for-friends", "join", "admit", "host", "end-founding", "start-daemon"];
+
+/// Words of the notes that the user must not miss, and what is said about them outside the fold.
+const SUMMARIES: [(&str, &str); 2] = [
+    ("you have a new key", "You now have a key for voting. Keep a copy of its file."),
+    (
+        "public DHT",
+        "Friends find this machine through a public network, in which strangers can see its address.",
+    ),
+];
+
 /// The reason that a refused person reads.
 const DECLINED: &str = "no reason was given";
 
 pub fn parse(form: &mut Submission<'_>) -> Parsed {
+    let Some(perform) = parse_fields(form)? else { return Ok(None) };
+    let is_first_step = FIRST_STEPS.contains(&form.get("act"));
+    action(move |client, form| {
+        let result = perform(client, form)?;
+        if is_first_step {
+            fold_notes(&mut lock(&form.notes));
+        }
+        Ok(result)
+    })
+}
+
+/// The client's notes are written for a terminal. Only warnings and a summary stay in sight.
+fn fold_notes(notes: &mut Vec<String>) {
+    let summary = SUMMARIES.iter().filter(|(sign, _)| notes.iter().any(|note| note.contains(sign)));
+    let summary = summary.map(|(_, sentence)| *sentence).collect::<Vec<_>>().join(" ");
+    for note in notes.iter_mut() {
+        let text = note.trim_start_matches("note: ").lines().collect::<Vec<_>>().join(". ");
+        let kind = if text.starts_with("warning: ") { "" } else { DETAIL };
+        *note = format!("{kind}{text}.");
+    }
+    notes.push(summary);
+}
+
+fn parse_fields(form: &mut Submission<'_>) -> Parsed {
     let (fields, short_page) = (form.fields, form.short("page"));
     let replace = form.is_checked("replace");
     match form.get("act") {
@@ -330,5 +368,22 @@ pub fn next_step(page: &Name, founding: FoundingState) -> String {
              All votes become equal once every friend has finished joining and a friend has approved this."
         ),
         FoundingState::Ended => "A new participant needs 70 % of the votes.".to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn warnings_and_a_summary_stay_in_sight() {
+        let mut notes = ["warning: few\nOne is lost", "note: the public DHT\nTurn it off"]
+            .map(str::to_owned)
+            .to_vec();
+        fold_notes(&mut notes);
+        assert_eq!(
+            notes,
+            ["warning: few. One is lost.", "detail: the public DHT. Turn it off.", SUMMARIES[1].1]
+        );
     }
 }
