@@ -28,7 +28,7 @@ class Story(lab.Test):
         cls.club.follow(cls.cleo)
 
     def assert_explains_grant(self, text, label):
-        self.assertIn(f"this grants {label}.ourclub and all names below it", text)
+        self.assertIn(f"controls {label}.ourclub and all names below it, without a vote", text)
         self.assertIn(f"djdns propose ourclub unlink {label}", text)
 
     def test_a_participant_claims_a_name(self):
@@ -38,7 +38,8 @@ class Story(lab.Test):
         self.assert_explains_grant(self.ann.run("inbox"), "home")
         self.assert_explains_grant(self.ann.run("proposals", "ourclub"), "home")
         console = self.ann.json("status")["http"]
-        self.assert_explains_grant(self.ann.curl(f"http://{console}/page?id={self.club.id}").text, "home")
+        view = self.ann.curl(f"http://{console}/page?id={self.club.id}").text
+        self.assertIn("home.ourclub</bdi> and all names below it, without a vote", view)
         lab.wait_for(lambda: "home.ourclub." in stored(self.ann), "the proposed subpage at Ann's")
         self.club.approve(proposal, self.ben)
         self.assertEqual(self.ben.json("name", "list")[0]["state"], "granted")

@@ -152,6 +152,10 @@ impl Entry<'_> {
         let name = self.name.clone();
         match rtype {
             _ if added.is_empty() => {}
+            RecordType::A if is_kept && !removed.is_empty() => {
+                let kept = self.values(&without(&after, &added));
+                description.note(words![name, " also keeps pointing to ", kept, "."]);
+            }
             RecordType::NS if !self.owner.is_apex() => description.warn(words![
                 "The operator of these name servers then controls ",
                 name,
