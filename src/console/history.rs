@@ -114,7 +114,7 @@ fn change_row(
 fn undo(console: &Console<'_>, page: &PageSummary, id: &str, seats: &[OwnKey]) -> Markup {
     let form = console.form(&format!("undo-{id}"));
     html! {
-        details .fold id={ "undo-" (short(id)) } open[form.is_refused()] {
+        details .fold .undo id={ "undo-" (short(id)) } open[form.is_refused()] {
             summary { "Undo" }
             div {
                 form method="post" action="do" {

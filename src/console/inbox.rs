@@ -8,7 +8,7 @@ use super::{
     Console, Fields, KEYS_ASKED, OwnKey, View, answer,
     markup::{Tone, badge, bare, command, counted, link, number, plain, short},
     proposals::{self, Item, Place, Reviews, Voice, advice, details, hidden, signature, viewers},
-    ui::{Icon, avatar, card, copy_box, empty, fold, notice, page_header, row},
+    ui::{Icon, avatar, card, copy_box, empty, fold, icon, notice, page_header, row},
 };
 use crate::control::{
     report::{InboxPage, InboxReport, PetitionReport},
@@ -86,10 +86,15 @@ pub fn waiting_rows(console: &mut Console<'_>, most: usize) -> Markup {
             let outlook = review.votes.as_ref().map(|votes| voice.texts(&votes.outlook()));
             let outlook =
                 outlook.unwrap_or_else(|| html! { "A request to " (plain(bare(&page.page))) });
-            rows.push(row(avatar(&voice.name(&review.author)), title, outlook, html! {}));
+            rows.push(row(
+                avatar(&voice.name(&review.author)),
+                title,
+                outlook,
+                icon(Icon::Forward),
+            ));
         }
     }
-    html! { @if !rows.is_empty() { ul .rows { @for row in rows { (row) } } } }
+    html! { @if !rows.is_empty() { ul .rows .waiting { @for row in rows { (row) } } } }
 }
 
 pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> {

@@ -84,12 +84,12 @@ pub fn tile(symbol: Icon, tone: Tone) -> Markup {
 }
 
 /// The number of `.hue-N` classes.
-const HUES: u32 = 8;
+const HUES: usize = 8;
 
 /// The class that tints an element. The same name always has the same colour.
 pub fn hue(name: &str) -> String {
-    let sum = name.bytes().fold(0u32, |sum, byte| sum.wrapping_mul(31).wrapping_add(byte.into()));
-    format!("hue-{}", sum % HUES)
+    let first = usize::from(name.bytes().next().unwrap_or_default());
+    format!("hue-{}", (first + 3 * name.len()) % HUES)
 }
 
 /// A circle with the first letter of a name. Screen readers skip it.

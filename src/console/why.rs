@@ -229,7 +229,7 @@ fn proposals(console: &mut Console<'_>, explanation: &Explanation, seats: &[OwnK
     let items = Item::first(&[], &explanation.operations, &[]);
     html! {
         @if !explanation.operations.is_empty() {
-            h2 { "Proposals for this name" }
+            h2 { "Proposals that affect this name" }
             div .stack { (cards(console, Place { page, id, back: "", seats }, &items)) }
         }
     }

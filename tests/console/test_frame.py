@@ -110,7 +110,7 @@ class Frame(lab.Test):
         ann.go("why?name=drums.ourclub")
         ann.type("Message", "half a sent")
         self.club.ben.run("propose", "ourclub", "set", "drums", "A", "192.0.2.77")
-        ann.sees("Proposals for this name", "192.0.2.77")
+        ann.sees("Proposals that affect this name", "192.0.2.77")
         self.assertEqual(self.count(), before + 1)
         self.assertTrue(ann.title.startswith(f"({before + 1}) "), ann.title)
         self.assertEqual(ann.js("return document.activeElement.value"), "half a sent")

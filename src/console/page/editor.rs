@@ -28,10 +28,10 @@ const RECORDS_SHOWN: usize = 100;
 fn choice(kind: Kind) -> (Icon, &'static str, &'static str) {
     match kind {
         Kind::Address => (Icon::Machine, "Address", "A machine, by its IP address"),
-        Kind::Alias => (Icon::Forward, "Alias", "The same as another name"),
+        Kind::Alias => (Icon::Alias, "Alias", "The same as another name"),
         Kind::App => (Icon::Service, "App", "A web app on this machine"),
-        Kind::Text => (Icon::Page, "Text", "A note or a verification code"),
-        Kind::Mail => (Icon::Invite, "Mail", "The server that receives mail"),
+        Kind::Text => (Icon::Text, "Text", "A note or a verification code"),
+        Kind::Mail => (Icon::Mail, "Mail", "The server that receives mail"),
         Kind::Server => (Icon::Network, "Server", "A game or chat server with its port"),
         Kind::Other => (Icon::Name, "Other", "Any type of DNS record"),
     }

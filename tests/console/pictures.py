@@ -1,0 +1,57 @@
+"""Writes docs/console-home.png and docs/console-votes.png: ann's console in the club of club.py. Needs root and Debian's apt.
+
+    DJDNS=PROGRAM /usr/bin/python3 -B tests/console/pictures.py
+
+The console uses the system's font. A server has only DejaVu, so this script gives ann's machine Inter, as on a desktop.
+"""
+
+import os
+import pathlib
+import subprocess
+import tempfile
+
+from club import LivedIn
+from people import Person, lab
+
+DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
+FONTS = """<fontconfig>
+    <dir>{folder}</dir>
+    <alias binding="strong"><family>sans</family><prefer><family>Inter</family></prefer></alias>
+    <alias binding="strong"><family>DejaVu Sans</family><prefer><family>Inter</family></prefer></alias>
+    <include>/etc/fonts/fonts.conf</include>
+</fontconfig>"""
+
+
+def save(person, name):
+    """Writes the window with a palette of 256 colours, which makes the file much smaller."""
+    person.until("the covers", "return [...document.images].every(image => image.complete || !image.checkVisibility())")
+    person.js("document.activeElement.blur()")
+    person.browser.command("Input.dispatchMouseEvent", type="mouseMoved", x=0, y=0)
+    palette = "split[a][b];[a]palettegen[p];[b][p]paletteuse"
+    shot = person.screenshot(name, whole=False)
+    subprocess.run(["ffmpeg", "-nostdin", "-loglevel", "error", "-y", "-i", shot, "-vf", palette, DOCS / f"console-{name}.png"], check=True)
+
+
+if "LAB_SCRATCH" not in os.environ:
+    with tempfile.TemporaryDirectory() as folder:
+        subprocess.run("apt-get -qq download fonts-inter && dpkg -x fonts-inter*.deb .", shell=True, cwd=folder, check=True)
+        pathlib.Path(folder, "fonts.conf").write_text(FONTS.format(folder=folder))
+        os.environ["SHOTS"] = folder
+        lab.enter()
+
+club = LivedIn()
+club.ann.environment["FONTCONFIG_FILE"] = f"{os.environ['SHOTS']}/fonts.conf"
+ann = Person(club.ann)
+ann.browser.command("Emulation.setScrollbarsHidden", hidden=True)
+for proposal in ("delete", "params"):
+    club.approve(club.open[proposal])
+ann.go()
+save(ann, "home")
+
+ann.look(theme="dark")
+ann.go("inbox")
+ann.click("Listen")
+ann.until("the song to play", "return document.querySelector('#player audio').currentTime > 9")
+ann.js("scrollTo(0, 0)")
+save(ann, "votes")
+os._exit(0)
