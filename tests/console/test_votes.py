@@ -1,5 +1,7 @@
 """Proposals as sentences: what a voter sees and hears before voting, and after the click."""
 
+import os
+
 from club import LivedIn
 from people import Person, lab
 
@@ -11,6 +13,10 @@ class Voting(lab.Test):
     def setUpClass(cls):
         cls.club = LivedIn()
         cls.ann = Person(cls.club.ann)
+
+    def printed(self, *words):
+        """The output of a command of the tested program, also if SETUP names another."""
+        return self.club.ann.execute(os.environ["DJDNS"], *words).stdout
 
     def look_at(self, name):
         for width, theme in ((390, "dark"), (1280, "light")):
@@ -35,7 +41,7 @@ class Voting(lab.Test):
         self.assertNotRegex(ann.text, r"[0-9a-f]{8}|\\195|z6Mk|djdns vote")
         self.assertIn("(7)", ann.title)
         for command in (["inbox"], ["proposals", "ourclub"]):
-            printed = self.club.ann.run(*command)
+            printed = self.printed(*command)
             for sentence in sentences if command == ["inbox"] else sentences[:-1]:
                 self.assertIn(sentence, printed)
             self.assertNotIn("\\195", printed)
@@ -87,7 +93,7 @@ class Voting(lab.Test):
                 "made nas.ourclub point to 2001:db8::10 as well", "added the text “Rehearsal is on Thursdays” to notes.ourclub",
                 "made mail.ourclub receive mail at nas.ourclub (priority 10)", "made films.ourclub lead to a service on"]
         ann.sees(*done, "ourclub was founded with 3 participants")
-        printed = self.club.ann.run("page", "history", "ourclub")
+        printed = self.printed("page", "history", "ourclub")
         for sentence in done:
             self.assertIn(sentence, printed)
         self.look_at("history")

@@ -10,13 +10,16 @@ mod records;
 mod roster;
 mod votes;
 
-use std::{cell::OnceCell, collections::HashSet};
+use std::{
+    cell::{OnceCell, RefCell},
+    collections::{BTreeMap, HashSet},
+};
 
 use super::{Api, operations::at_version, petitions, sites};
 use crate::{
     control::{
         request::Failure,
-        review::{Review, ReviewAnswer, ReviewRequest},
+        review::{Needed, Review, ReviewAnswer, ReviewRequest},
         sentence::{Clause, Description, Tense, Word, words},
     },
     governance::{
@@ -113,13 +116,15 @@ struct Reviewer<'a> {
     page: &'a Governance,
     /// Counted at the first use, and only once: a page can have a million participants.
     powers: OnceCell<Powers>,
+    /// The missing votes by track and ballots. Many proposals have the same ballots, and lent votes are slow to count.
+    needed: RefCell<BTreeMap<votes::Ballots, Needed>>,
     /// The ended operations that [`Reviewer::load`] has read.
     versions: Option<Versions>,
 }
 
 impl<'a> Reviewer<'a> {
     fn new(api: Api<'a>, page: &'a Governance) -> Reviewer<'a> {
-        Reviewer { api, page, powers: OnceCell::new(), versions: None }
+        Reviewer { api, page, powers: OnceCell::new(), needed: RefCell::default(), versions: None }
     }
 
     fn powers(&self) -> &Powers {

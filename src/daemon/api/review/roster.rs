@@ -8,6 +8,7 @@ use super::{
 use crate::{
     control::sentence::{Clause, Description, Text, Word, count, number, words},
     governance::{
+        founding,
         operation::{Change, RosterChange, SetLink, SetRoster, Track},
         statement::Statement,
     },
@@ -63,7 +64,7 @@ fn of_roster(reviewer: &Reviewer<'_>, statement: &Statement, set: &SetRoster) ->
         RosterChange::Remove(key) => {
             Description::of(Clause::act("remove", words![person(*key), " from ", name]))
         }
-        RosterChange::SetPower(_) if proposal.is_some_and(|one| page.is_handover(one)) => {
+        RosterChange::SetPower(_) if is_handover(reviewer, statement, set) => {
             let rest = words!["the founding of ", name, ", so that every participant has one vote"];
             Description::of(Clause::act("end", rest))
         }
@@ -243,21 +244,42 @@ fn compare(before: &Club, after: &Club, description: &mut Description) {
     }
 }
 
-/// The rules at a sealed version of the roster. `None` if the log does not reach back so far.
-fn past_parameters(reviewer: &Reviewer<'_>, mut version: Id) -> Option<Parameters> {
-    for _ in 0..REVIEW_ROSTER_STEPS_MAX {
-        let Some(statement) = reviewer.statement(&version) else {
-            let page = reviewer.page.page();
-            let is_origin = version == origin_roster_version(&page.id());
-            return is_origin.then(|| page.genesis().raw().parameters.clone());
-        };
-        let Change::SetRoster(set) = &statement.as_operation()?.change else { return None };
-        if let RosterChange::SetParameters(parameters) = &set.change {
-            return Some(parameters.clone());
-        }
+/// The changes that led to a version of the roster, newest first, and whether they reach back to the founding.
+fn changes_before(reviewer: &Reviewer<'_>, mut version: Id) -> (Vec<RosterChange>, bool) {
+    let mut changes = Vec::new();
+    while changes.len() < REVIEW_ROSTER_STEPS_MAX
+        && let Some(statement) = reviewer.statement(&version)
+        && let Some(Change::SetRoster(set)) = statement.as_operation().map(|it| &it.change)
+    {
+        changes.push(set.change.clone());
         version = set.parent;
     }
-    None
+    (changes, version == origin_roster_version(&reviewer.page.page().id()))
+}
+
+/// The rules at a sealed version of the roster. `None` if the log does not reach back so far.
+fn past_parameters(reviewer: &Reviewer<'_>, version: Id) -> Option<Parameters> {
+    let (changes, is_whole) = changes_before(reviewer, version);
+    let set = changes.into_iter().find_map(|change| match change {
+        RosterChange::SetParameters(parameters) => Some(parameters),
+        _ => None,
+    });
+    set.or_else(|| is_whole.then(|| reviewer.page.page().genesis().raw().parameters.clone()))
+}
+
+/// Whether the founder gives up deciding alone by this operation, or did so (G14).
+fn is_handover(reviewer: &Reviewer<'_>, statement: &Statement, set: &SetRoster) -> bool {
+    if let Some(proposal) = reviewer.page.proposal(&statement.id()) {
+        return reviewer.page.is_handover(proposal);
+    }
+    let RosterChange::SetPower(new) = &set.change else { return false };
+    let founder = founding::founder(reviewer.page.page().genesis().roster().iter());
+    let is_of_founder =
+        |change: &RosterChange| matches!(change, RosterChange::SetPower(old) if old.key == new.key);
+    new.power == 1
+        && new.key == statement.author().raw()
+        && founder.is_some_and(|(founder, _)| founder.raw() == new.key)
+        && !changes_before(reviewer, set.parent).0.iter().any(is_of_founder)
 }
 
 /// A clause for each rule that changes. Without the previous rules, for every rule.
@@ -275,7 +297,12 @@ fn rules(old: Option<&Parameters>, new: &Parameters, page: Word) -> Description 
     }
     match description.clauses.len() {
         0 => description.clauses.push(Clause::act("confirm", words!["the rules of ", page])),
-        1 | 2 => {}
+        1 => {}
+        _ if *new == Parameters::default() => {
+            description.summary =
+                Some(Clause::act("switch", words![page, " to the default rules"]));
+        }
+        2 => {}
         _ => {
             description.summary = Some(Clause::act("change", Text::from("the rules of ").and(page)))
         }

@@ -6,7 +6,8 @@ use super::Reviewer;
 use crate::{
     control::review::{Group, Needed, Voter, Votes},
     governance::{
-        Cast, Governance, Proposal, State, ballot::Choice, statement::Statement, tally::Tally,
+        Cast, Governance, Proposal, State, ballot::Choice, operation::Track, statement::Statement,
+        tally::Tally,
     },
     key::PublicKey,
     limits::{REVIEW_COMBINED_VOTERS_MAX, REVIEW_PEOPLE_MAX},
@@ -14,6 +15,9 @@ use crate::{
 
 /// The largest page whose missing voters are named (choice: on a larger page, eight names are a random sample).
 const NAMED_ROSTER_MAX: usize = 200;
+
+/// All that the missing votes of a proposal depend on.
+pub(super) type Ballots = (Track, Vec<(PublicKey, Choice)>);
 
 /// The votes on an operation, or on the operations of a batch. `None` without open operations.
 pub(super) fn of(
@@ -109,7 +113,9 @@ fn needed(reviewer: &Reviewer<'_>, proposal: &Proposal, missing: &[PublicKey]) -
     let is_enough = |tally: &Tally| tally.is_eligible(track, parameters, roster.len());
     let is_lent = page.has_lent_power(proposal);
     if is_lent && (1..=REVIEW_COMBINED_VOTERS_MAX).contains(&missing.len()) {
-        return by_combination(page, proposal, missing, &is_enough);
+        let ballots = (track, proposal.cast().map(|(key, cast)| (*key, cast.choice)).collect());
+        let count = || by_combination(page, proposal, missing, &is_enough);
+        return reviewer.needed.borrow_mut().entry(ballots).or_insert_with(count).clone();
     }
     let mut powers = reviewer.powers().clone();
     let voters = proposal.cast().filter(|(_, cast)| cast.choice != Choice::Withdraw);
