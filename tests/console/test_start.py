@@ -38,6 +38,7 @@ class Start(lab.Test):
             ann.type("Name of the club", club)
             ann.type("Your name", person)
             ann.click("Found the club")
+            ann.sees(error)
             self.assertIn(error, ann.js("return document.activeElement.closest('.field').innerText"))
             self.assertEqual((ann.value("Name of the club"), ann.value("Your name")), (club, person))
         self.check(ann, "found-error")
