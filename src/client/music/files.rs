@@ -24,7 +24,10 @@ pub fn find(client: &Client, paths: &[PathBuf]) -> Result<Vec<TaggedFile>> {
         match tags::read(&path) {
             Ok(tags) => found.push(TaggedFile { path, tags }),
             Err(Refusal::Unsupported(why)) if !is_named => left_out.push((path, why)),
-            Err(why) => errors.push(format!("{}: {why}", path.display())),
+            Err(why) => {
+                let known = walk::unsupported(&path).filter(|_| matches!(why, Refusal::NotMusic));
+                errors.push(format!("{}: {}", path.display(), known.unwrap_or(why)));
+            }
         }
     }
     drop(progress);

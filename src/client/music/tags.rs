@@ -11,6 +11,7 @@ mod quiet;
 #[cfg(test)]
 pub mod samples;
 mod source;
+mod wavpack;
 
 use std::{
     fs::File,

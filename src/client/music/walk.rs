@@ -109,10 +109,7 @@ impl Walk {
                 "its name does not end like a music file's. To add it, give its path".to_owned(),
             ),
             Err(Refusal::Unsupported(why)) => Some(why),
-            Err(_) if ends_in(path, UNSUPPORTED) => Some(
-                Refusal::format(&path.extension()?.to_string_lossy().to_uppercase()).to_string(),
-            ),
-            Err(_) => None,
+            Err(_) => unsupported(path).map(|why| why.to_string()),
         }
     }
 
@@ -121,6 +118,12 @@ impl Walk {
             self.files.push(Candidate { path: path.to_owned(), is_named: false });
         }
     }
+}
+
+/// The refusal of a file whose name ends like a format that djdns does not read. Not every format has telling first bytes.
+pub fn unsupported(path: &Path) -> Option<Refusal> {
+    let ending = path.extension().filter(|_| ends_in(path, UNSUPPORTED))?;
+    Some(Refusal::format(&ending.to_string_lossy().to_uppercase()))
 }
 
 /// Whether a file is read when its folder is searched.

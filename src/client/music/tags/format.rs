@@ -8,6 +8,7 @@ use lofty::file::FileType;
 use super::{
     Refusal, flac, iff, mp4, mpeg, ogg,
     source::{Source, big},
+    wavpack,
 };
 
 /// The sound in a file.
@@ -28,7 +29,7 @@ impl Audio {
 }
 
 /// The first bytes of formats that players play and djdns does not read.
-const UNSUPPORTED: [(&[u8], &str); 18] = [
+const UNSUPPORTED: [(&[u8], &str); 19] = [
     (b"\x30\x26\xb2\x75\x8e\x66\xcf\x11", "WMA"),
     (b"\x1a\x45\xdf\xa3", "Matroska or WebM"),
     (b"DSD ", "DSF"),
@@ -37,6 +38,7 @@ const UNSUPPORTED: [(&[u8], &str); 18] = [
     (b"tBaK", "TAK"),
     (b"OFR ", "OptimFROG"),
     (b"ajkg", "Shorten"),
+    (b"ADIF", "AAC in ADIF"),
     (b"caff", "Core Audio"),
     (b".snd", "Sun audio"),
     (b".RMF", "RealAudio"),
@@ -62,7 +64,7 @@ pub fn recognise(source: &Source, skips_junk: bool) -> Result<Audio, Refusal> {
         (b"FORM", _, b"AIFF" | b"AIFC") => iff::aiff(source, start),
         (_, b"ftyp" | b"moov", _) => mp4::measure(source, start),
         (b"MAC ", ..) => by_lofty("audio/x-ape", FileType::Ape),
-        (b"wvpk", ..) => by_lofty("audio/x-wavpack", FileType::WavPack),
+        (b"wvpk", ..) => Ok(wavpack::measure(source, start)?),
         (b"MPCK" | [b'M', b'P', b'+', _], ..) => by_lofty("audio/x-musepack", FileType::Mpc),
         _ => {
             if let Some((_, name)) = UNSUPPORTED.iter().find(|(magic, _)| head.starts_with(magic)) {

@@ -110,8 +110,14 @@ pub fn measure(source: &Source, start: u64, skips_junk: bool) -> io::Result<Opti
     let Some(bit_rate) = first.bit_rate else {
         return Ok(Some(Audio::new("audio/aac", FileType::Aac, count(source, start)?)));
     };
-    let seconds = match announced_frames(&head) {
-        Some(frames) => seconds(frames * first.samples, first.sample_rate),
+    let announced =
+        announced_frames(&head).map(|frames| seconds(frames * first.samples, first.sample_rate));
+    // A file that was cut, or joined from several, keeps the header of another length.
+    let is_possible = |seconds: &f64| {
+        (7000.0..500_000.0).contains(&((source.size - start) as f64 * 8.0 / seconds))
+    };
+    let seconds = match announced.filter(is_possible) {
+        Some(seconds) => seconds,
         None if is_constant(source, start, bit_rate)? => {
             seconds((source.size - start) * 8, bit_rate)
         }

@@ -18,6 +18,9 @@ const TAIL_BYTES: u64 = 128 * 1024;
 /// A first page of sound that ends after more seconds comes from the middle of a broadcast (choice: pages last a second).
 const FIRST_PAGE_SECONDS_MAX: u64 = 60;
 
+/// Streams of a file that are looked at (choice: sound, an index, and lyrics in many languages).
+const STREAMS_MAX: usize = 64;
+
 struct Page {
     is_first: bool,
     stream: u64,
@@ -47,48 +50,74 @@ impl Page {
     }
 }
 
-/// `start` is the offset of the first page.
-pub fn measure(source: &Source, start: u64) -> Result<Audio, Refusal> {
-    let mut at = start;
-    let first = Page::next(source, &mut at)?.ok_or_else(Refusal::no_audio)?;
-    let mut headers = source.read(start + first.lengths.0, first.lengths.1)?;
-    let is = |magic: &[u8]| headers.starts_with(magic);
-    let (media_type, parser, rate) = if is(b"\x01vorbis") {
-        ("audio/ogg", FileType::Vorbis, little(&headers, 12, 4))
+/// The media type, the parser of the tags and the sample rate of a stream, by its first packet.
+fn codec(packet: &[u8]) -> Option<(&'static str, FileType, u64)> {
+    let is = |magic: &[u8]| packet.starts_with(magic);
+    if is(b"\x01vorbis") {
+        Some(("audio/ogg", FileType::Vorbis, little(packet, 12, 4)))
     } else if is(b"OpusHead") {
-        ("audio/opus", FileType::Opus, 48_000)
+        Some(("audio/opus", FileType::Opus, 48_000))
     } else if is(b"Speex   ") {
-        ("audio/x-speex", FileType::Speex, little(&headers, 36, 4))
+        Some(("audio/x-speex", FileType::Speex, little(packet, 36, 4)))
     } else if is(b"\x7fFLAC") {
-        ("audio/ogg", FileType::Flac, flac::sample_rate(headers.get(17..).unwrap_or_default()))
-    } else if headers.len() < 8 {
-        return Err(Refusal::no_audio());
+        Some(("audio/ogg", FileType::Flac, flac::sample_rate(packet.get(17..)?)))
     } else {
-        return Err(Refusal::format("Ogg with video or an unknown codec"));
+        None
+    }
+}
+
+/// `start` is the offset of the first page. Other streams, such as an index or lyrics, may be mixed with the sound.
+pub fn measure(source: &Source, start: u64) -> Result<Audio, Refusal> {
+    let (mut at, mut streams, mut sound) = (start, Vec::new(), None);
+    while let Some(page) = Page::next(source, &mut at)?.filter(|page| page.is_first)
+        && streams.len() < STREAMS_MAX
+    {
+        let packet = source.read(at - page.lengths.1, page.lengths.1)?;
+        if packet.starts_with(b"\x80theora") {
+            return Err(Refusal::Unsupported("it is a video".to_owned()));
+        }
+        sound = sound.or_else(|| Some((page.stream, codec(&packet)?)));
+        streams.push(page.stream);
+    }
+    let Some((stream, (media_type, parser, rate))) = sound else {
+        let is_cut = streams.is_empty() || at > source.size;
+        return Err(if is_cut {
+            Refusal::no_audio()
+        } else {
+            Refusal::format("Ogg with an unknown codec")
+        });
     };
-    let mut skipped = 0;
+    let (mut at, mut headers, mut skipped) = (start, Vec::new(), 0);
     while let Some(page) = Page::next(source, &mut at)? {
+        if page.stream != stream {
+            continue;
+        }
+        if (headers.len() as u64) < MUSIC_TAGS_BYTES_MAX
+            && (page.samples == 0 || parser != FileType::Flac)
+        {
+            let length = page.lengths.1 + if parser == FileType::Flac { 0 } else { page.lengths.0 };
+            headers.extend(source.read(at - length, length)?);
+        }
         if page.samples > 0 {
             skipped = if page.samples > FIRST_PAGE_SECONDS_MAX * rate { page.samples } else { 0 };
             break;
         }
-        if parser == FileType::Flac && (headers.len() as u64) < MUSIC_TAGS_BYTES_MAX {
-            headers.extend(source.read(at - page.lengths.1, page.lengths.1)?);
-        }
     }
-    let samples = samples(source, start, first.stream)?;
+    if parser == FileType::Flac {
+        // Behind nine bytes of their own, the header packets are the start of a FLAC file. A last block of padding ends it.
+        headers = [headers.get(9..).unwrap_or_default(), &[0x81, 0, 0, 0]].concat();
+    }
+    let samples = samples(source, start, stream, &streams)?;
     let samples = Some(samples.saturating_sub(skipped)).filter(|left| *left > 0).unwrap_or(samples);
-    // Behind nine bytes of their own, the header packets are the start of a FLAC file. A last block of padding ends it.
-    let tags = headers.get(9..).filter(|_| parser == FileType::Flac);
-    let tags = tags.map(|blocks| [blocks, &[0x81, 0, 0, 0]].concat());
-    Ok(Audio { tags, ..Audio::new(media_type, parser, seconds(samples, rate)) })
+    Ok(Audio { tags: Some(headers), ..Audio::new(media_type, parser, seconds(samples, rate)) })
 }
 
-/// The samples of a stream, and of the streams that are chained behind it.
-fn samples(source: &Source, start: u64, stream: u64) -> io::Result<u64> {
+/// The samples of one of the `streams` with which a file begins, and of the streams that are chained behind them.
+fn samples(source: &Source, start: u64, stream: u64, streams: &[u64]) -> io::Result<u64> {
     let tail = source.read(source.size.saturating_sub(TAIL_BYTES), TAIL_BYTES)?;
+    let is_other = |page: &Page| page.stream != stream && streams.contains(&page.stream);
     let mut pages = (0..tail.len()).rev().filter_map(|at| Page::parse(&tail[at..]));
-    if let Some(last) = pages.find(|page| page.samples > 0)
+    if let Some(last) = pages.find(|page| page.samples > 0 && !is_other(page))
         && last.stream == stream
     {
         return Ok(last.samples);
@@ -98,7 +127,9 @@ fn samples(source: &Source, start: u64, stream: u64) -> io::Result<u64> {
         if page.is_first {
             earlier = earlier.saturating_add(std::mem::take(&mut current));
         }
-        current = current.max(page.samples);
+        if !is_other(&page) {
+            current = current.max(page.samples);
+        }
     }
     Ok(earlier.saturating_add(current))
 }

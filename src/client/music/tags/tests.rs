@@ -31,16 +31,25 @@ fn aiff() -> Vec<u8> {
 #[test]
 fn files_without_a_length_are_measured() {
     let variable = [[9; 20].as_slice(), &[14; 172]].concat();
+    let mut cut = mp3(&[9; 77]);
+    cut[36..48].copy_from_slice(b"Xing\0\0\0\x01\0\x01\0\0");
     for (bytes, title, media_type, seconds) in [
         (flac(0, 20, &["TITLE=Piped"]), "Piped", "audio/flac", 10),
         (flac(3000, 1, &[]), "x", "audio/flac", 1),
         (ogg_flac(1), "In Ogg", "audio/ogg", 3),
         ([ogg_flac(1), ogg_flac(2)].concat(), "In Ogg", "audio/ogg", 6),
         (streamed_wave(b"RIFF", &[], 24_000), "x", "audio/wav", 3),
+        (
+            [ogg(2, 9, 0, b"fishead\0"), ogg_flac(1), ogg(4, 9, 999_999, b"")].concat(),
+            "In Ogg",
+            "audio/ogg",
+            3,
+        ),
         (rf64(), "Large", "audio/wav", 2),
         (aiff(), "Name", "audio/aiff", 2),
         (fragmented_mp4(b"mp4a"), "x", "audio/mp4", 9),
         (mp3(&variable), "x", "audio/mpeg", 5),
+        (cut, "x", "audio/mpeg", 2),
         (mp3(&[9]), "x", "audio/mpeg", 1),
         ([vec![7; 5000], mp3(&[9; 77])].concat(), "x", "audio/mpeg", 2),
     ] {
