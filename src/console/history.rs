@@ -24,18 +24,18 @@ const APPLIED_SHOWN: usize = 10;
 
 fn timeline(
     console: &mut Console<'_>,
-    page: &PageSummary,
+    page: &str,
     below: Option<u64>,
     count: usize,
     is_recent: bool,
 ) -> Result<Timeline, Failure> {
-    let request = ReviewRequest::Timeline { page: page.page_id.clone(), below, count, is_recent };
+    let request = ReviewRequest::Timeline { page: page.to_owned(), below, count, is_recent };
     Ok(answer!(console, Request::Review(request), Answer::Review(ReviewAnswer::Timeline(it)) => it))
 }
 
 /// A list of the newest final changes of a page. Empty if there are none.
 pub fn recent(console: &mut Console<'_>, page: &PageSummary, most: usize) -> Markup {
-    let changes = timeline(console, page, None, most, true).unwrap_or_default().changes;
+    let changes = timeline(console, &page.page_id, None, most, true).unwrap_or_default().changes;
     let voice = Voice::of(console);
     html! {
         @if !changes.is_empty() {
@@ -44,6 +44,24 @@ pub fn recent(console: &mut Console<'_>, page: &PageSummary, most: usize) -> Mar
                     (row(avatar(&voice.name(&change.review.author)), voice.sentence(&change.review), time(change.time, console.now), html! {}))
                 }
             }
+        }
+    }
+}
+
+/// The newest changes that are searched for the origin of a name (choice: a short read of the log).
+const ORIGINS_SEARCHED: usize = 50;
+
+/// The recent final change that an explanation cites by its short id, as an item of a `ul.rows`. Empty if there is none.
+pub fn cited(console: &mut Console<'_>, page: &str, explanation: &[String]) -> Markup {
+    let changes = timeline(console, page, None, ORIGINS_SEARCHED, true).unwrap_or_default().changes;
+    let is_cited = |change: &&FinalChange| {
+        let id = short(&change.review.id.to_string());
+        explanation.iter().any(|words| words.contains(&id))
+    };
+    let voice = Voice::of(console);
+    html! {
+        @if let Some(change) = changes.iter().find(is_cited) {
+            (row(avatar(&voice.name(&change.review.author)), voice.sentence(&change.review), time(change.time, console.now), html! {}))
         }
     }
 }
@@ -63,7 +81,7 @@ pub fn section(
     }
     let below = query.get("below").parse().ok();
     let Timeline { changes, next, founded, has_gap } =
-        timeline(console, page, below, SHOWN, false)?;
+        timeline(console, &page.page_id, below, SHOWN, false)?;
     let all = html! { a href=(address(page, &[("events", "all")])) { "All events" } };
     let founding = html! { (plain(bare(&page.name))) " was founded with " (counted(founded.1, "participant")) };
     let body = html! {

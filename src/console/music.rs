@@ -173,7 +173,7 @@ fn songs(album: &AlbumRow, details: &AlbumDetails, base: Option<&str>) -> Markup
                 }
                 @if let Some(base) = base {
                     div .buttons .needs-script {
-                        button type="button" data-play=(player::playlist(base, &all)) { (player::play_icon()) "Play" }
+                        button type="button" data-play=(player::playlist(base, &all)) { (player::play_label("Play")) }
                     }
                 }
             }
@@ -207,7 +207,7 @@ fn row(place: &str, song: &Song<'_>, album_artist: &str, base: Option<&str>) -> 
             @if let Some(base) = base {
                 button .quiet .icon-only .needs-script type="button" data-play=(player::playlist(base, &[*song])) {
                     span .place aria-hidden="true" { (place) }
-                    (player::play_icon())
+                    (player::play_label(""))
                     span .visually-hidden { "Play " (plain(song.title)) }
                 }
             }

@@ -82,16 +82,19 @@ pub fn playlist(base: &str, songs: &[Song<'_>]) -> String {
     serde_json::Value::Array(songs.collect()).to_string()
 }
 
-/// The icon of a button that plays: it shows "pause" while the button's music plays.
-pub fn play_icon() -> Markup {
-    html! { span .when-paused { (icon(Icon::Play)) } span .when-playing { (icon(Icon::Pause)) } }
+/// The icon and text of a button that plays. Both change to "Pause" while the button's music plays. The text may be empty.
+pub fn play_label(text: &str) -> Markup {
+    html! {
+        span .when-paused { (icon(Icon::Play)) (clean(text)) }
+        span .when-playing { (icon(Icon::Pause)) @if !text.is_empty() { "Pause" } }
+    }
 }
 
 /// A button that plays songs in the player. Empty without a content server or without songs.
 pub fn play_button(base: Option<&str>, songs: &[Song<'_>], label: &str) -> Markup {
     html! {
         @if let Some(base) = base.filter(|_| !songs.is_empty()) {
-            button .secondary .needs-script type="button" data-play=(playlist(base, songs)) { (play_icon()) (clean(label)) }
+            button .secondary .needs-script type="button" data-play=(playlist(base, songs)) { (play_label(label)) }
         }
     }
 }
@@ -112,7 +115,7 @@ pub fn bar() -> Markup {
             }
             div .transport {
                 (button("previous", "Previous song", Icon::Previous))
-                button .icon-only type="button" data-part="toggle" aria-label="Play" { (play_icon()) }
+                button .icon-only type="button" data-part="toggle" aria-label="Play" { (play_label("")) }
                 (button("next", "Next song", Icon::Next))
             }
             div .timeline {

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, Fields, OwnKey, View, answer,
+    Console, Fields, OwnKey, View, answer, history,
     markup::{Tone, badge, bare, command, link, plain, sentence, short},
     proposals::{Item, Place, cards, hidden, signature},
     ui::{Icon, card, empty, field, fold, notice, page_header, row, tile},
@@ -146,7 +146,12 @@ fn answers(resolved: &Resolution, explanation: &Explanation) -> Markup {
 }
 
 /// The pages and resolvers that the answer came through, and the daemon's explanation.
-fn path(console: &Console<'_>, resolved: &Resolution, explanation: &Explanation) -> Markup {
+fn path(console: &mut Console<'_>, resolved: &Resolution, explanation: &Explanation) -> Markup {
+    let is_final = NameStatus::parse(&explanation.status) == Some(NameStatus::Sealed);
+    let origin = match explanation.page.as_ref().filter(|_| is_final) {
+        Some(page) => history::cited(console, &page.page_id, &explanation.why),
+        None => html! {},
+    };
     let named = |text: &str| sentence(&console.people.named(text));
     let reasons = html! {
         @for line in explanation.why.iter().flat_map(|words| words.lines()) { p { (named(line)) } }
@@ -161,15 +166,14 @@ fn path(console: &Console<'_>, resolved: &Resolution, explanation: &Explanation)
         }
     };
     // The reasons are what a user came for if something is wrong. Otherwise they are details.
-    let is_settled = NameStatus::parse(&explanation.status) == Some(NameStatus::Sealed)
-        && resolved.notes.is_empty()
-        && !resolved.answers.is_empty();
+    let is_settled = is_final && resolved.notes.is_empty() && !resolved.answers.is_empty();
     let body = html! {
         @if !resolved.pages.is_empty() || resolved.forwarded.is_some() {
             ul .rows {
                 @for (n, step) in resolved.pages.iter().enumerate() {
                     (page_row(step, n.checked_sub(1).map(|above| &resolved.pages[above])))
                 }
+                (origin)
                 @if let Some(step) = &resolved.forwarded { (upstream_row(step)) }
             }
         }

@@ -80,7 +80,7 @@ class Frame(lab.Test):
         ann.click("Next song")
         self.plays("Last Orders")
         self.assertIn("Last Orders", ann.js("return document.querySelector('.song [aria-pressed=true]').textContent"))
-        ann.click("Pause")
+        ann.click("Pause", selector="#player button")
         self.assertTrue(ann.js(AUDIO + "return audio.paused"))
         ann.click("Close the player")
         self.assertFalse(ann.js("return document.getElementById('player').checkVisibility()"))
@@ -117,6 +117,17 @@ class Frame(lab.Test):
         ann.click("Approve", near="192.0.2.77")
         self.assertEqual(self.count(), before)
 
+    def test_a_double_click_casts_one_vote(self):
+        ann = self.ann
+        ann.go("inbox")
+        ann.js("window.sent = 0; document.addEventListener('submit', () => sent++)")
+        ann.click("Approve", near="printer.ourclub")
+        # The second click arrives after the outcome, at the next proposal.
+        point = ann.point_at("Approve", near="party.ourclub")
+        for kind in ("mousePressed", "mouseReleased"):
+            ann.browser.command("Input.dispatchMouseEvent", type=kind, button="left", clickCount=2, **point)
+        self.assertEqual(ann.js("return sent"), 1)
+
     def test_an_outcome_is_a_sentence(self):
         ann = self.ann
         ann.go("why?name=bass.ourclub")
@@ -138,7 +149,7 @@ class Frame(lab.Test):
         ann.click("Why?", selector="#sections a")
         ann.type("Name", "http://photos.ourclub/holiday")
         ann.press("Enter")
-        ann.sees("192.0.2.10", "This machine trusts this page")
+        ann.sees("192.0.2.10", "This machine trusts this page", "You made photos.ourclub point to nas.ourclub")
         self.assertNotRegex(ann.text, r"[0-9a-f]{8}|djdns explain")
         ann.type("Name", "two..dots")
         ann.press("Enter")

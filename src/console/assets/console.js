@@ -29,10 +29,12 @@ const djdns = (() => {
   let isRefused = main.hasAttribute('data-refused');
   let updateTimer;
   let newsTimer;
+  let newsStays = false;
 
-  /** Shows a line at the bottom of the window. */
+  /** Shows a line at the bottom of the window: for a while, or with `stays` until the console responds again. */
   function tell(text, stays = false) {
     clearTimeout(newsTimer);
+    newsStays = stays;
     if (news.textContent !== text) news.textContent = text;
     if (!stays) newsTimer = setTimeout(() => news.replaceChildren(), NEWS_MS);
   }
@@ -99,7 +101,7 @@ const djdns = (() => {
   function showFrame(page) {
     document.title = page.title;
     morph(sections, page.getElementById('sections'));
-    if (news.textContent === OFFLINE) news.replaceChildren();
+    if (newsStays) tell('');
   }
 
   function swapped() {
@@ -110,7 +112,9 @@ const djdns = (() => {
   /** Repeats the outcome of an action for a user who has scrolled past its place. */
   function repeatOutcome() {
     const title = outcome.querySelector('.message-title');
-    if (title && title.getBoundingClientRect().top < sections.getBoundingClientRect().top + sections.firstChild.offsetHeight) tell(title.textContent);
+    // On a phone the navigation covers the top of the window.
+    const visibleFrom = main.offsetLeft > 0 ? 0 : sections.offsetHeight;
+    if (title && title.getBoundingClientRect().top < visibleFrom) tell(title.textContent);
   }
 
   function arrive(url, scroll) {
@@ -168,6 +172,7 @@ const djdns = (() => {
       (stays ? morph : replace)(live, page.getElementById('live'));
       replace(outcome, page.getElementById('outcome'));
       if (!stays) arrive(url, scroll);
+      tell('');
       if (isRefused) showRefusal();
       else if (form?.isConnected) finish(form);
       if (!main.contains(document.activeElement)) main.focus({ preventScroll: true });
@@ -191,7 +196,9 @@ const djdns = (() => {
   /** Applies an update. A proposal must not take the place of another proposal just as the user clicks. */
   function updateView(next) {
     if (served.get(live).isEqualNode(next)) return;
-    const before = actionButtons().filter(([, box]) => box.bottom > 0 && box.top < innerHeight);
+    // A finger can be about to touch any button.
+    const isAimedAt = (button) => button.matches(':hover') || matchMedia('(pointer: coarse)').matches;
+    const before = actionButtons().filter(([button, box]) => isAimedAt(button) && box.bottom > 0 && box.top < innerHeight);
     const focused = document.activeElement;
     morph(live, next);
     if (focused !== document.activeElement) (focused.isConnected ? focused : main).focus({ preventScroll: true });
@@ -278,6 +285,8 @@ const djdns = (() => {
   // On the window, so that the listeners of the views come first.
   addEventListener('click', (event) => {
     const button = event.target.closest('button');
+    // After the first click of a double click, the next proposal may already be under the mouse.
+    if (event.detail > 1 && button?.type === 'submit' && button.form?.getAttribute('method') === 'post') return event.preventDefault();
     if (button && event.detail > 0 && unsettledUntil.get(button) > Date.now()) {
       event.preventDefault();
       return tell('This page has just changed. Check it, then press the button again.');

@@ -44,7 +44,8 @@
       const current = songsOf(button).some(isCurrent);
       button.classList.toggle('current', current);
       button.classList.toggle('playing', current && plays);
-      button.setAttribute('aria-pressed', current && plays);
+      // A button with text says "Pause" instead.
+      if (button.matches('.icon-only')) button.setAttribute('aria-pressed', current && plays);
     }
   }
 
