@@ -74,7 +74,9 @@ for secret in target["secrets"]:
     attempts[f"attributes: mode of {secret}"] = lambda path=secret: same_mode(path)
     attempts[f"rename {secret}"] = lambda path=secret: rename_and_back(path)
 key, control, harmless = f"{data}/node.key", f"{data}/control.sock", signal.SIGWINCH
-thread = max(map(int, os.listdir(f"/proc/{daemon}/task")), key=lambda thread: (thread != daemon, -thread))
+# The service hides other processes.
+threads = os.listdir(f"/proc/{daemon}/task") if os.path.exists(f"/proc/{daemon}/task") else []
+thread = min((int(thread) for thread in threads if int(thread) != daemon), default=daemon)
 attempts |= {
     "list the data directory": lambda: os.listdir(data),
     "list the other tasks": lambda: os.listdir(f"{data}/tasks"),
