@@ -5,10 +5,13 @@ use maud::{Markup, html};
 use super::Voice;
 use crate::{
     console::{
-        markup::{counted, number, plain},
+        markup::plain,
         ui::{Icon, icon, progress},
     },
-    control::review::{Group, Needed, Voter, Votes},
+    control::{
+        review::{Group, Needed, Voter, Votes},
+        sentence::{count, number},
+    },
 };
 
 /// `author` is the key whose reason the card shows elsewhere.
@@ -46,7 +49,7 @@ fn name(voice: Voice<'_>, key: &str) -> Markup {
 fn people(voice: Voice<'_>, group: &Group) -> Markup {
     html! {
         @for (n, voter) in group.named.iter().enumerate() { @if n > 0 { ", " } (person(voice, voter)) }
-        @if group.named.is_empty() { (counted(group.more, "participant")) }
+        @if group.named.is_empty() { (count(group.more, "participant")) }
         @else if group.more > 0 { " and " (number(group.more)) " more" }
     }
 }

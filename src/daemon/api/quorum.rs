@@ -187,15 +187,16 @@ impl Attendance<'_> {
             match self.voter(page, key) {
                 Voter::Named => {}
                 Voter::Lost(_) if chosen.and_then(Presence::node) == Some(self.own) => {
-                    moved.push(key.to_string());
+                    moved.push(key);
                 }
                 Voter::Lost(seconds) => {
                     lost.push(format!("{key} (not seen for {})", lasted(seconds)));
                     least_lost = Some(least_lost.unwrap_or(power).min(power));
                 }
                 Voter::Unnamed => {
-                    unnamed.push(key.to_string());
-                    new += usize::from(page.page().roster().power(key).is_none());
+                    unnamed.push(key);
+                    let is_sealed = std::ptr::eq(roster, page.page().roster());
+                    new += usize::from(!is_sealed && page.page().roster().power(key).is_none());
                 }
             }
         }
@@ -204,12 +205,12 @@ impl Attendance<'_> {
             ways.push(format!(
                 "start the old node of {0}, or if it is permanently lost, have {0} run `djdns host {name} \
                  --old-node-lost` here",
-                listed(moved)
+                listed(&moved)
             ));
         }
         if !lost.is_empty() {
             let nodes = agree(lost.len(), "node", "nodes");
-            ways.push(format!("start the {nodes} of {}", listed(lost)));
+            ways.push(format!("start the {nodes} of {}", listed(&lost)));
         }
         if !unnamed.is_empty() {
             let place = match (page.page().is_demonstration(), unnamed.len()) {
@@ -222,7 +223,7 @@ impl Attendance<'_> {
                 new if new == unnamed.len() => " right after the change",
                 _ => " (new participants: right after the change)",
             };
-            ways.push(format!("have {} run `djdns host {name}`{place}{after}", listed(unnamed)));
+            ways.push(format!("have {} run `djdns host {name}`{place}{after}", listed(&unnamed)));
         }
         if let Some(least) = least_lost {
             // A seal without the lost node has to be possible, or its participant cannot be removed.
@@ -262,12 +263,10 @@ fn lost_node(name: &str, others_suffice: bool) -> String {
 }
 
 /// The first of many, and how many more there are.
-fn listed(mut all: Vec<String>) -> String {
-    if all.len() > NAMED_MAX {
-        let more = all.split_off(NAMED_MAX).len();
-        all.push(format!("{more} more"));
-    }
-    all.join(", ")
+fn listed(all: &[impl ToString]) -> String {
+    let mut first: Vec<String> = all.iter().take(NAMED_MAX).map(ToString::to_string).collect();
+    first.extend((all.len() > NAMED_MAX).then(|| format!("{} more", all.len() - NAMED_MAX)));
+    first.join(", ")
 }
 
 /// The nodes that vote on the next seal of a page.
