@@ -39,10 +39,15 @@ pub fn fill(tags: &mut Tags, found: &[&Tag]) {
     let is_date = |date: &String| !date.trim_matches(['0', '-']).is_empty();
     tags.date = dates.into_iter().find(is_date).unwrap_or_default();
     tags.disc_title = text(ItemKey::SetSubtitle);
-    let place =
-        Place::parse(&text(ItemKey::TrackNumber)).map(|(place, _)| place).unwrap_or_default();
-    let disc =
-        digits(text(ItemKey::DiscNumber).trim_start_matches(|c: char| !c.is_ascii_digit())).0;
+    // lofty gives an ID3v2 or APE number that is not only digits, such as `B1`, under the key of the total.
+    let number = |key, total| match (text(key), text(total)) {
+        (number, total) if number.is_empty() && total.parse::<u32>().is_err() => total,
+        (number, _) => number,
+    };
+    let track = number(ItemKey::TrackNumber, ItemKey::TrackTotal);
+    let place = Place::parse(&track).map(|(place, _)| place).unwrap_or_default();
+    let disc = number(ItemKey::DiscNumber, ItemKey::DiscTotal);
+    let disc = digits(disc.trim_start_matches(|c: char| !c.is_ascii_digit())).0;
     (tags.disc, tags.side, tags.number) = (disc.unwrap_or(place.disc), place.side, place.number);
 }
 
