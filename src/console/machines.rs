@@ -1,5 +1,7 @@
 //! People with their machines: on or last seen, direct or relayed, and how far the next seal is.
 
+use std::cmp::Reverse;
+
 use maud::{Markup, html};
 
 use super::{
@@ -50,6 +52,23 @@ impl Network {
                 _ => { "Direct connection" }
             }
         }
+    }
+
+    /// A list of participants: the user, and then by power and name. `more` follows the state of each machine.
+    pub fn people(
+        &self,
+        console: &Console<'_>,
+        roster: &[Participant],
+        more: &dyn Fn(&Participant) -> Markup,
+    ) -> Markup {
+        let is_user = |one: &Participant| {
+            console.keys.unwrap_or_default().iter().any(|own| own.key == one.key)
+        };
+        let mut roster: Vec<&Participant> = roster.iter().collect();
+        roster.sort_by_cached_key(|one| {
+            (!is_user(one), Reverse(one.power), console.people.name(&one.key).to_lowercase())
+        });
+        html! { ul .rows .people { @for one in roster { (self.person(console, one, more(one))) } } }
     }
 
     /// A participant as an item of a `ul.rows`. `more` follows the state of the machine.

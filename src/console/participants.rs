@@ -26,7 +26,7 @@ pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -
         }
     };
     let people = html! {
-        ul .rows .people { @for one in roster { (network.person(console, one, vote(console, one, is_equal))) } }
+        (network.people(console, roster, &|one| vote(console, one, is_equal)))
         @if summary.participants > roster.len() {
             p .dim .small { "The " (roster.len()) " with the most vote power, of " (number(summary.participants)) "." }
         }

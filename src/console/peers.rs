@@ -31,7 +31,15 @@ pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
         Ok(_) => return Err(super::other_answer()),
         // Peers are off because the user wants that, or no daemon runs.
         Err(why) => {
-            let main = html! { (header) (advice(Tone::Notice, console.people, &why.message)) (command(&["peers"])) };
+            let main = html! {
+                (header)
+                @if super::welcome::daemon_runs(console) {
+                    (advice(Tone::Notice, console.people, &why.message))
+                } @else {
+                    (super::welcome::stopped(console))
+                }
+                (command(&["peers"]))
+            };
             return Ok(View::new("Network", main));
         }
     };
@@ -103,7 +111,7 @@ fn people(console: &Console<'_>, page: &PageMachines, network: &Network) -> Mark
     let all = html! { a href=(link("page", &[("id", &page.page_id), ("show", "people")])) { "People and lending" } };
     let more = page.participants.saturating_sub(page.roster.len());
     let body = html! {
-        ul .rows .people { @for one in &page.roster { (network.person(console, one, html! {})) } }
+        (network.people(console, &page.roster, &|_| html! {}))
         @if more > 0 { p .dim .small { "and " (number(more)) " more" } }
         (machines::seal(console, &page.seal))
     };
@@ -119,6 +127,7 @@ fn connections(console: &Console<'_>, peers: &Peers, network: &Network) -> Marku
         } @else {
             ul .rows { @for peer in peers.peers.iter().take(ROWS_SHOWN) { (connection(peer, network)) } }
             @if more > 0 { p .dim .small { "and " (number(more)) " more" } }
+            (fold("Keys and addresses", addresses(peers, network)))
         }
         @for faulty in &peers.liars {
             (notice(Tone::Bad, &format!("The machine {} is blocked", stub(&faulty.key)), html! { p { (plain(&faulty.what)) } }))
@@ -134,12 +143,12 @@ fn connection(peer: &Peer, network: &Network) -> Markup {
     let title = html! {
         @match route.and_then(|route| route.name.as_ref()) {
             Some(name) => { "The machine of " (plain(name)) }
-            None => { "A machine without a name (" (stub(&peer.key)) ")" }
+            None => { "A machine of no known participant" }
         }
     };
     let about = html! {
         @if let Some(route) = route { (network.way(route)) " · " }
-        (plain(&peer.place())) " · for " (lasted(peer.connected_seconds)) " · " (found(&peer.found))
+        "connected for " (lasted(peer.connected_seconds))
         @if !peer.pages.is_empty() { " · shares " (counted(peer.pages.len(), "page")) }
     };
     let state = match peer.silent_seconds {
@@ -147,6 +156,18 @@ fn connection(peer: &Peer, network: &Network) -> Markup {
         None => status(Tone::Good, &format!("{:.0} ms", (peer.round_trip_seconds * 1000.0).ceil())),
     };
     row(tile(Icon::Machine, Tone::Dim), title, about, state)
+}
+
+fn addresses(peers: &Peers, network: &Network) -> Markup {
+    let name = |key: &str| network.connections.as_ref()?.route(key)?.name.clone();
+    html! {
+        dl .facts {
+            @for peer in peers.peers.iter().take(ROWS_SHOWN) {
+                dt { @if let Some(name) = name(&peer.key) { (plain(&name)) " " } code { (stub(&peer.key)) } }
+                dd { (plain(&peer.place())) ", " (found(&peer.found)) }
+            }
+        }
+    }
 }
 
 fn connect(console: &Console<'_>) -> Markup {

@@ -105,5 +105,25 @@ class Voting(lab.Test):
         ann.sees("wanted to remove printer.ourclub")
         self.look_at("events")
 
+    def test_a_batch_hides_nothing(self):
+        ann, ben = self.ann, self.club.ben
+        zone = [line for line in ben.run("page", "export", "ourclub").splitlines() if not line.startswith("photos")]
+        zone += [f"h{n} 300 A 192.0.2.{n}" for n in range(100, 220)] + ['x 300 TXT "<img src=x>"', "zz 300 NS ns.example.org."]
+        (ben.folder / "zone").write_text("\n".join(zone) + "\n")
+        ben.run("propose", "ourclub", "apply", "zone", "--yes")
+        ann.click("Votes")
+        ann.sees("ben wants to make 123 changes", "add the name server ns.example.org to zz.ourclub", "then controls zz.ourclub",
+                 "remove photos.ourclub, with the alias for nas.ourclub", "Not listed here: 113 new names.")
+        self.look_at("batch")
+        ann.click("Read all 123 changes")
+        ann.sees("One vote decides all 123 changes.")
+        text = ann.text
+        ann.click("Next")
+        ann.sees("Previous")
+        text += ann.text
+        self.assertEqual(text.count("ben wants"), 123)
+        self.assertIn("“<img src=x>”", text)
+        self.assertEqual(ann.faults(), [])
+
 
 lab.main()
