@@ -15,6 +15,7 @@ use crate::{
         founding::{newcomer::POLL_INTERVAL, reminders::Reminder},
     },
     console::PendingJoin,
+    control::request::Request,
     mutex::lock,
     system,
 };
@@ -81,6 +82,10 @@ impl Joins {
         let mut client = Client::new(self.options.clone());
         if let Some(line) = line {
             client.begin_to_fetch(line, false)?;
+            // The user may have cancelled before the page was trusted.
+            if client.reminders().iter().all(|other| other.page != row.page) {
+                return untrust_if_missing(&mut client, row.page).map(drop);
+            }
             dht_entry::permit(&mut client, Some(row.page), true);
         }
         let request = JoinRequest { key: row.key, petition };
@@ -101,5 +106,18 @@ impl Joins {
             system::pause(POLL_INTERVAL);
         }
         Ok(())
+    }
+}
+
+/// Withdraws the trust in a page that has not arrived. Returns false if the page is here.
+pub fn untrust_if_missing(client: &mut Client, page: Id) -> Result<bool> {
+    let is_missing = |error: &ClientError| error.kind() == ErrorKind::NotFound;
+    match client.page_report(&page.to_string()) {
+        Err(error) if is_missing(&error) => {}
+        found => return found.map(|_| false),
+    }
+    match client.ask(Request::Forget { page: page.to_string(), untrust: true }) {
+        Err(error) if !is_missing(&error) => Err(error),
+        _ => Ok(true),
     }
 }

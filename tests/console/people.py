@@ -189,9 +189,17 @@ class Person:
         self.clicks += 1
         if self.keyboard:
             return self.tab_to(name, near, selector)
-        point = self.point_at(name, near, selector)
-        for kind in ("mousePressed", "mouseReleased"):
-            self.browser.command("Input.dispatchMouseEvent", type=kind, button="left", clickCount=1, **point)
+        mouse = lambda kind, point: self.browser.command("Input.dispatchMouseEvent", type=kind, button="left", clickCount=1, **point)
+
+        def hits():
+            # An update may move the element, and Chromium drops input until it has painted a new page.
+            point = self.point_at(name, near, selector)
+            mouse("mousePressed", point)
+            is_hit = self.js(FIND + "return target.matches(':active')", selector, name, near)
+            mouse("mouseReleased", point if is_hit else {"x": 0, "y": 0})
+            return is_hit
+
+        lab.wait_for(hits, f"{self.name}'s click on {name!r}")
 
     def click(self, name, near=None, selector=CLICKABLE):
         """Uses a link, button, fold or checkbox, and waits until nothing is `aria-busy`."""

@@ -68,7 +68,7 @@ class Start(lab.Test):
         self.check(ben, "searching")
         ben.click("Cancel")
         ben.sees("You cancelled the request", "Welcome to djdns")
-        self.assertEqual([anchor["name"] for anchor in ben.home.json("status", check=False)["anchors"]], ["."])
+        lab.wait_for(lambda: len(ben.home.json("status", check=False)["anchors"]) == 1, "the end of the trust")
         self.join("ben")
         ben.click("Join", selector="button")
         ben.click("Home")

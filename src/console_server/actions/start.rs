@@ -5,15 +5,15 @@ use std::env;
 use crate::{
     beacon::{Invitation, InvitationRefusal},
     client::{
-        AdmitOptions, Client, ClientError, ErrorKind, FoundOptions, FoundingState, HostOptions, Id,
+        AdmitOptions, Client, ClientError, FoundOptions, FoundingState, HostOptions, Id,
         JoinOptions, Name, NewPage, Result, TrustedPage, parse, presence::person_name, signing,
     },
     console::{DETAIL, link, short},
     console_server::{
         command_line::abbreviated,
+        joins,
         submission::{AtField, Parsed, Refusal, Submission, action},
     },
-    control::request::Request,
     governance::founding::FRIENDS_MAX,
     mutex::lock,
     page::icann,
@@ -344,16 +344,11 @@ fn join(form: &mut Submission<'_>) -> Parsed {
 /// Stops working on a request to join. A page that has not arrived is no longer trusted.
 fn cancel_join(client: &mut Client, page: Id) -> Result<String, Refusal> {
     client.forget_reminders(page);
-    let is_missing = client
-        .page_report(&page.to_string())
-        .is_err_and(|error| error.kind() == ErrorKind::NotFound);
-    if !is_missing {
-        return Ok("You dismissed the request.\nThis machine still uses the page's names. You can end that in the page's settings.".to_owned());
+    Ok(match joins::untrust_if_missing(client, page)? {
+        true => "You cancelled the request.",
+        false => "You dismissed the request.\nThis machine still uses the page's names. You can end that in the page's settings.",
     }
-    match client.ask(Request::Forget { page: page.to_string(), untrust: true }) {
-        Err(error) if error.kind() != ErrorKind::NotFound => Err(error.into()),
-        _ => Ok("You cancelled the request.".to_owned()),
-    }
+    .to_owned())
 }
 
 /// Says what follows an admission.

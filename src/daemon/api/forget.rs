@@ -76,7 +76,9 @@ fn remove_anchors(
 ) -> Result<Option<Forgotten>, Failure> {
     let node = api.node;
     let named = Name::parse(selector).ok();
-    let is_meant = |name: &Name, page: &Id| named.as_ref() == Some(name) || stored == Some(page);
+    // A page that has not arrived is known only by its whole id.
+    let id = stored.copied().or_else(|| Id::from_hex(selector));
+    let is_meant = |name: &Name, page: &Id| named.as_ref() == Some(name) || id == Some(*page);
     let meant = node.anchors().into_iter().filter(|(name, page)| is_meant(name, page));
     let mut taken_back = None;
     for (name, page) in meant {
