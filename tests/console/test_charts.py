@@ -1,23 +1,33 @@
 """The charts show what the daemon has counted, by mouse, by keyboard and without scripts."""
 
 import re
+import socket
+import threading
 
 from people import Person, lab
 
 TIP = "return [...document.querySelectorAll('.tip')].find(tip => tip.checkVisibility())?.innerText.replace(/\\s+/g, ' ')"
 
 
+def answer(upstream):
+    """An upstream resolver that has the same address for every name."""
+    while True:
+        query, client = upstream.recvfrom(512)
+        question = query[12:query.index(0, 12) + 5]
+        record = bytes.fromhex("c00c 0001 0001 00000e10 0004 c6336401")
+        upstream.sendto(query[:2] + bytes.fromhex("8180 0001 0001 0000 0000") + question + record, client)
+
+
 class Charts(lab.Test):
     @classmethod
     def setUpClass(cls):
-        # ben's daemon is ann's upstream resolver, and has the page `outside`.
-        cls.ben = lab.Home("ben")
-        lab.Club("outside", cls.ben).change("set", "www", "A", "203.0.114.1")
-        cls.ben.stop()
-        cls.ben.start("--dns", f"{cls.ben.ipv4}:53")
-        cls.home = lab.Home("ann", serve=("--dns", "127.0.0.1:53", "--upstream", cls.ben.ipv4))
+        cls.home, cls.ben = lab.Home("ann", serve=("--upstream", "127.0.0.1:5300")), lab.Home("ben")
+        with cls.home.network():
+            upstream = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        upstream.bind(("127.0.0.1", 5300))
+        threading.Thread(target=answer, args=[upstream], daemon=True).start()
         lab.Club("ourclub", cls.home, cls.ben).change("set", "www", "A", "192.0.2.1")
-        cls.home.execute("dig", "@127.0.0.1", *["www.ourclub"] * 7, *["www.outside"] * 4)
+        cls.home.execute("dig", "@127.0.0.1", *["www.ourclub"] * 7, *["www.example.org"] * 4)
         cls.ann = Person(cls.home)
         cls.ann.click("Network")
         cls.ann.click("Charts")

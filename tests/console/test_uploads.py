@@ -14,6 +14,8 @@ class Uploads(lab.Test):
     def setUpClass(cls):
         cls.home = lab.Home("ann")
         lab.Club("ourclub", cls.home)
+        # Without it, Chromium cannot read file names that are not ASCII.
+        cls.home.environment["LANG"] = "C.UTF-8"
         cls.ann = Person(cls.home)
         cls.ann.close_console()
         cls.temporary = pathlib.Path(tempfile.mkdtemp(dir=cls.home.folder))
