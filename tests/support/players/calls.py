@@ -17,8 +17,8 @@ FORBIDDEN = """addChatMessage changePassword createInternetRadioStation createPo
 WITHOUT_PARAMETERS = """ping getLicense getOpenSubsonicExtensions getUsers getScanStatus startScan getMusicFolders getIndexes getArtists
     getGenres getStarred getStarred2 getNowPlaying getPlaylists getPlayQueue getPlayQueueByIndex getBookmarks getPodcasts
     getNewestPodcasts getInternetRadioStations getShares getChatMessages getVideos getLyrics""".split()
-# The responses to these change from one request to the next.
-VARYING = {"getRandomSongs", "getSimilarSongs", "getSimilarSongs2", "createPlaylist", "getNowPlaying"}
+# The responses to these can change from one request to the next.
+VARYING = {"getIndexes", "getRandomSongs", "getSimilarSongs", "getSimilarSongs2", "createPlaylist", "getNowPlaying"}
 # What OpenSubsonic adds to the XML schema of Subsonic.
 ADDED = set("""type serverVersion openSubsonic openSubsonicExtensions tokenInfo lyricsList sonicMatch playQueueByIndex artists
     albumArtists displayArtist displayAlbumArtist genres musicBrainzId isCompilation releaseDate discTitles played mediaType userRating
@@ -105,9 +105,9 @@ class Validator:
         if "$ref" in response:
             path = (path.parent / response["$ref"]).resolve()
             response = json.loads(path.read_text())
-        schema = response["content"].get("application/json", {}).get("schema")
-        # A call that returns a file has no schema of its own for errors.
-        target = path.parent / schema["$ref"] if schema else self.openapi / "schemas/SubsonicResponse.json"
+        schema = response["content"].get("application/json", {}).get("schema", {}).get("$ref")
+        # The calls that return a file, and getTranscodeDecision, have no schema of their own for errors.
+        target = path.parent / schema if schema else self.openapi / "schemas/SubsonicResponse.json"
         validator = jsonschema.Draft202012Validator(
             {"$ref": target.resolve().as_uri()}, registry=self.registry, format_checker=jsonschema.FormatChecker())
         errors = list(validator.iter_errors(document))
