@@ -171,7 +171,7 @@ pub fn view(console: &mut Console<'_>) -> View {
             Icon::Chart,
             "djdns is not running",
             "It counts queries and traffic while it runs.",
-            ui::copy_box("the command that starts djdns", "djdns serve"),
+            html! { a .button href="./" { "Go to Home" } },
         ),
     };
     View::new(

@@ -63,11 +63,6 @@ impl Form {
         html! { input type="hidden" name="form" value=(self.name); }
     }
 
-    /// An element id for a field, unique in the view.
-    pub fn id(&self, field: &str) -> String {
-        format!("{}-{field}", self.name)
-    }
-
     /// Whether this form was refused. A fold around it must then be open.
     pub fn is_refused(&self) -> bool {
         self.refused.is_some()
@@ -97,7 +92,12 @@ impl Form {
             input name=(input.name) value=(self.value(input.name, input.value)) autocomplete="off"
                 autocapitalize="none" spellcheck="false" aria-invalid=[error.map(|_| "true")];
         };
-        ui::field(input.label, control, input.hint, error.unwrap_or_default())
+        ui::field(
+            input.label,
+            control,
+            if error.is_some() { "" } else { input.hint },
+            error.unwrap_or_default(),
+        )
     }
 
     /// The fields that choose the signing key, and that take its passphrase.

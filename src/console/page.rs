@@ -143,11 +143,11 @@ fn head(console: &Console<'_>, page: &OpenPage, show: &str) -> Markup {
     };
     let actions = html! {
         @if console.keys.is_some() {
-            a .button href=(page.link("add")) { (icon(Icon::Plus)) "Add a name" }
+            a .button .adds href=(page.link("add")) { (icon(Icon::Plus)) "Add a name" }
         }
         @if !page.seats.is_empty() {
-            a .button .secondary href=(page.link("site")) { (icon(Icon::Globe)) "Add a site" }
-            a .button .secondary href=(page.link("music")) { (icon(Icon::Music)) "Add music" }
+            a .button .secondary .adds href=(page.link("site")) { (icon(Icon::Globe)) "Add a site" }
+            a .button .secondary .adds href=(page.link("music")) { (icon(Icon::Music)) "Add music" }
         }
     };
     let show = if OTHER_VIEWS.contains(&show) { show } else { "" };

@@ -21,7 +21,7 @@ pub enum Kind {
     /// CNAME.
     Alias,
     /// SERVICE.
-    App,
+    Service,
     /// TXT.
     Text,
     /// MX.
@@ -33,15 +33,22 @@ pub enum Kind {
 }
 
 impl Kind {
-    pub const ALL: [Kind; 7] =
-        [Kind::Address, Kind::Alias, Kind::App, Kind::Text, Kind::Mail, Kind::Server, Kind::Other];
+    pub const ALL: [Kind; 7] = [
+        Kind::Address,
+        Kind::Alias,
+        Kind::Service,
+        Kind::Text,
+        Kind::Mail,
+        Kind::Server,
+        Kind::Other,
+    ];
 
     /// Its value in forms and addresses.
     pub fn word(self) -> &'static str {
         match self {
             Kind::Address => "address",
             Kind::Alias => "alias",
-            Kind::App => "app",
+            Kind::Service => "service",
             Kind::Text => "text",
             Kind::Mail => "mail",
             Kind::Server => "server",
@@ -147,14 +154,14 @@ pub fn describe(rtype: RecordType, data: &[u8]) -> Option<Description> {
             (Icon::Music, "Album", Album::from_rdata(data).map_or("Unreadable".to_owned(), album))
         }
         (_, RecordType::TRACK | RecordType::TAGS) => return None,
-        (_, RecordType::SERVICE) => (Icon::Service, "App", "Shared from a machine".to_owned()),
+        (_, RecordType::SERVICE) => (Icon::Service, "Service", "Shared from a machine".to_owned()),
         (_, RecordType::PAGE) => (Icon::Page, "Subpage", "Has its own participants".to_owned()),
         (_, RecordType::AGENT) => (Icon::Service, "Agent", "A program that takes tasks".to_owned()),
         (_, RecordType::BEACON) => {
             (Icon::Network, "Beacon", "Leads to a host of the page".to_owned())
         }
         _ => {
-            let (label, value) = (format!("{rtype} record"), field("data").to_owned());
+            let (label, value) = (rtype.to_string(), field("data").to_owned());
             return Some(Description { icon: Icon::Name, label, value });
         }
     };
@@ -186,9 +193,9 @@ mod tests {
         check(RecordType::SRV, "0 5 25565 nas.club.", "Server: nas.club, port 25565");
         check(RecordType::TXT, r#""F\195\188nf \"x\"""#, "Text: Fünf \"x\"");
         // A text field would join these strings, or lose a character.
-        check(RecordType::TXT, "a b", r#"TXT record: "a" "b""#);
-        check(RecordType::TXT, r#""a\010b""#, r#"TXT record: "a\010b""#);
-        check(RecordType::TXT, r#""""#, r#"TXT record: """#);
+        check(RecordType::TXT, "a b", r#"TXT: "a" "b""#);
+        check(RecordType::TXT, r#""a\010b""#, r#"TXT: "a\010b""#);
+        check(RecordType::TXT, r#""""#, r#"TXT: """#);
     }
 
     #[test]

@@ -46,13 +46,13 @@ class Names(lab.Test):
 
     def test_each_kind_has_a_form(self):
         self.add("Alias", {"Name": "Küche", "Points to": "nas"})
-        self.ann.sees("(küche) Alias nas.ourclub")
+        self.ann.sees("küche (xn--kche-0ra.ourclub) Alias nas.ourclub")
         self.add("Text", {"Name": "note", "Text": 'Fünf <b>"Freunde"</b>; --help'})
         self.ann.sees('Text Fünf <b>"Freunde"</b>; --help')
         self.add("Mail", {"Name": "mail", "Mail server": "mx.example.org"})
         self.add("Server", {"Name": "game", "Service": "minecraft", "Runs on": "nas", "Port": "25565"})
         self.add("Other", {"Name": "nas", "Type": "caa", "Data": '0 issue "example.org"'})
-        self.add("App", {"Name": "films", "Port": "8096"})
+        self.add("Service", {"Name": "films", "Port": "8096"})
         self.ann.sees("No app listens on port 8096")
         self.assertEqual(self.records("xn--kche-0ra"), ["CNAME nas.ourclub."])
         self.assertEqual(self.records("mail"), ["MX 10 mx.example.org."])

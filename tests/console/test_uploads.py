@@ -60,7 +60,7 @@ class Uploads(lab.Test):
         ann.type("Name", "www")
         ann.click("Propose the site")
         ann.sees("You proposed", "www.ourclub Site 124 files")
-        self.assertIn("Copying the files: 4096 KiB of", " ".join(ann.js("return steps")))
+        self.assertIn("Copying the files: 4 MiB of", " ".join(ann.js("return steps")))
         self.assertIn("We meet on Thursdays", self.get("").text)
         self.assertEqual(self.get("media/F%C3%BCnf%20&%20co/film.bin").body, film)
         self.assertEqual([self.get(path).status for path in ("empty", "media/119.txt", ".env")], [200, 200, 404])

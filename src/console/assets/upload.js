@@ -18,8 +18,8 @@
   const counted = (count, noun) => `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
 
   function size(bytes) {
-    if (bytes < 10 << 10) return counted(bytes, 'byte');
-    return bytes < 10 << 20 ? `${bytes >> 10} KiB` : `${Math.floor(bytes / 2 ** 20).toLocaleString('en')} MiB`;
+    if (bytes < 1 << 10) return counted(bytes, 'byte');
+    return bytes < 1 << 20 ? `${bytes >> 10} KiB` : `${(bytes / 2 ** 20).toLocaleString('en', { maximumFractionDigits: 1 })} MiB`;
   }
 
   async function walk(entry, files) {

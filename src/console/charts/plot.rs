@@ -82,7 +82,11 @@ struct Axis {
 impl Axis {
     /// At most four round steps from 0 to at least `most`.
     fn linear(most: f64, unit: Unit) -> Axis {
-        let most = if unit == Unit::Percent { 100.0 } else { most.max(4.0) };
+        let most = match unit {
+            Unit::Percent => 100.0,
+            Unit::Bytes => most.max(4096.0),
+            _ => most.max(4.0),
+        };
         let base =
             if unit == Unit::Bytes { 1024f64.powf((most / 4.0).log(1024.0).floor()) } else { 1.0 };
         let step = match unit {
@@ -171,7 +175,7 @@ impl Chart<'_> {
                             line .grid x1="0" x2="100%" y1=(y) y2=(y) {}
                             text .y x="-8" y=(y) dy="4" { (self.unit.tick(*tick)) }
                         }
-                        @for (n, start) in self.hours.iter().enumerate().skip(2).step_by(LABEL_EVERY) {
+                        @for (n, start) in self.hours.iter().enumerate().step_by(LABEL_EVERY) {
                             @let x = percent(self.x(n as f64));
                             line .grid x1=(x) x2=(x) y1="100%" y2="103%" {}
                             text .x x=(x) y="100%" dy="20" data-hour=(start) { (clock(*start)) }

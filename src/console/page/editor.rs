@@ -29,7 +29,7 @@ fn choice(kind: Kind) -> (Icon, &'static str, &'static str) {
     match kind {
         Kind::Address => (Icon::Machine, "Address", "A machine, by its IP address"),
         Kind::Alias => (Icon::Alias, "Alias", "The same as another name"),
-        Kind::App => (Icon::Service, "App", "A web app on this machine"),
+        Kind::Service => (Icon::Service, "Service", "A web app on this machine"),
         Kind::Text => (Icon::Text, "Text", "A note or a verification code"),
         Kind::Mail => (Icon::Mail, "Mail", "The server that receives mail"),
         Kind::Server => (Icon::Network, "Server", "A game or chat server with its port"),
@@ -39,7 +39,8 @@ fn choice(kind: Kind) -> (Icon, &'static str, &'static str) {
 
 /// The view that adds a name, or with `to` a record to an existing name.
 pub(super) fn add_view(console: &Console<'_>, page: &OpenPage, query: &Fields) -> View {
-    let kinds = Kind::ALL.into_iter().filter(|kind| *kind != Kind::App || !page.seats.is_empty());
+    let kinds =
+        Kind::ALL.into_iter().filter(|kind| *kind != Kind::Service || !page.seats.is_empty());
     let kind = kinds.clone().find(|kind| kind.word() == query.get("kind")).unwrap_or(Kind::Address);
     let to = Owner::parse(query.get("to"), &page.name).ok().filter(|_| !query.get("to").is_empty());
     let title = match &to {
@@ -87,7 +88,7 @@ pub(super) fn add_view(console: &Console<'_>, page: &OpenPage, query: &Fields) -
                     button name="act" value="add-record" { (page.verb()) " the " @if to.is_some() { "record" } @else { "name" } }
                     a .button .quiet href=(page.link("")) { "Cancel" }
                 }
-                @if kind == Kind::App { (command(&["share", "PORT", "--at", &format!("NAME{}", page.suffix())])) }
+                @if kind == Kind::Service { (command(&["share", "PORT", "--at", &format!("NAME{}", page.suffix())])) }
                 @else { (command(&[&page.verb().to_lowercase(), page.title(), "add", "NAME", "TYPE", "DATA"])) }
             }
         }
@@ -148,7 +149,7 @@ fn kind_fields(page: &OpenPage, form: &Form, kind: Kind, values: &[(&str, String
         @match kind {
             Kind::Address => (input("address", "IP address", "", "Such as 192.168.1.20 or 2001:db8::20.")),
             Kind::Alias => (input("target", "Points to", "", &host)),
-            Kind::App => (input("port", "Port", "", "If the app is at localhost:8096, its port is 8096. Only the participants' machines can open the app.")),
+            Kind::Service => (input("port", "Port", "", "If the app is at localhost:8096, its port is 8096. Only the participants' machines can open the app.")),
             Kind::Text => (input("text", "Text", "", "Anyone who can look up the name can read the text.")),
             Kind::Mail => {
                 (input("target", "Mail server", "", &host))
@@ -193,7 +194,7 @@ fn options(form: &Form, kind: Kind, ttl: Option<u32>) -> Markup {
             summary { "More options" }
             div .stack {
                 (form.input(Input::new("reason", "Reason").hint("The participants see it when they vote.")))
-                @if kind != Kind::App {
+                @if kind != Kind::Service {
                     (ui::field("Cache time (TTL)", select, "Devices may use the old value this long after a change.", errors[0].unwrap_or_default()))
                 }
             }
@@ -244,7 +245,7 @@ pub(super) fn name_view(
             @let form = console.form(&format!("{} {old}", set.rtype));
             @let is_editable = can_edit && !set.rtype.is_private();
             form .card .editor method="post" action="do" data-still {
-                header { h2 { (description.label) } span .dim .small { (set.rtype) } }
+                header { h2 { (description.label) } span .dim .small { (set.rtype) " record" } }
                 (hidden("owner", &word)) (hidden("exists", "on")) (hidden("kind", kind.word()))
                 (hidden("old-type", &set.rtype.to_string())) (hidden("old", &old))
                 @if is_editable {

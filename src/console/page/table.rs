@@ -54,7 +54,7 @@ pub(super) fn section(
                     form .find role="search" action="page" {
                         (hidden("id", page.id()))
                         input type="search" name="find" value=(find) aria-label="Search the names"
-                            placeholder="Name, address or text" autocomplete="off";
+                            placeholder="Name or address" autocomplete="off";
                         button .secondary { (icon(Icon::Search)) "Search" }
                     }
                     p .dim .small role="status" {
@@ -105,7 +105,7 @@ pub(super) fn section(
 
 fn no_names(console: &Console<'_>, page: &OpenPage) -> Markup {
     let text =
-        format!("A name such as www{} can lead to a site, a machine or an app.", page.suffix());
+        format!("A name such as www{} can lead to a site, a machine or a service.", page.suffix());
     let next = html! {
         @if !page.seats.is_empty() { a .button href=(page.link("site")) { "Add a site" } }
         @if console.keys.is_some() { a .button .secondary href=(page.link("add")) { "Add a name" } }
@@ -154,10 +154,10 @@ pub(super) fn open_link(name: &Name, port: Option<u16>) -> Markup {
 fn name_cell(page: &OpenPage, owner: &str) -> Markup {
     let readable = owner.contains("xn--").then(|| idna::domain_to_unicode(owner).0);
     html! {
-        @if owner == "@" { (plain(page.title())) } @else {
+        @if let Some(readable) = readable { (plain(&readable)) " " span .suffix { "(" (plain(owner)) (plain(&page.suffix())) ")" } }
+        @else if owner == "@" { (plain(page.title())) } @else {
             bdi { (clean(owner)) span .suffix { (clean(&page.suffix())) } }
         }
-        @if let Some(readable) = readable { " " span .suffix { "(" (plain(&readable)) ")" } }
     }
 }
 

@@ -110,7 +110,7 @@ pub fn record(
                 "target",
             )
         }
-        Kind::App | Kind::Other => {
+        Kind::Service | Kind::Other => {
             let rtype: RecordType =
                 filled("type", "enter the record's type, such as CAA")?.parse().at("type")?;
             if !rtype.is_data() {
@@ -162,7 +162,7 @@ pub fn check_free_for(rtype: RecordType, sets: &[RecordSet], name: &str) -> Resu
         _ if has(RecordType::PAGE) => "is a subpage",
         _ if has(RecordType::CNAME) => "is an alias, which can have no other records",
         RecordType::CNAME if !sets.is_empty() => "has other records, so it cannot be an alias",
-        RecordType::SITE if has(RecordType::SERVICE) => "is an app",
+        RecordType::SITE if has(RecordType::SERVICE) => "is a service",
         RecordType::SERVICE if has(RecordType::SITE) => "is a site",
         _ => return Ok(()),
     };

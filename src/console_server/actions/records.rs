@@ -25,7 +25,7 @@ use crate::{
 
 pub fn parse(form: &mut Submission<'_>) -> Parsed {
     let run = match form.get("act") {
-        "add-record" if form.get("kind") == Kind::App.word() => share,
+        "add-record" if form.get("kind") == Kind::Service.word() => share,
         "add-record" => add,
         "change-record" => change,
         "remove-record" => remove,
@@ -183,14 +183,12 @@ fn share(
     let options = ShareOptions { propose: form.propose_options(), ..ShareOptions::default() };
     let shared =
         client.share(port, &name, &options).map_err(|error| Refusal::from(error).or_at("port"))?;
-    let mut result = match &shared.proposal {
+    let result = match &shared.proposal {
         Some(proposal) => outcome::proposed(client, &target.page, proposal.id),
         None => format!("{} now leads to port {port} of this machine.", target.name),
     };
     if !shared.service.is_listening {
-        result += &format!(
-            "\nNo app listens on port {port} at the moment. Start the app, or add the name again with the right port."
-        );
+        client.note(format!("warning: no app listens on port {port}. Start the app, or add the name again with the right port."));
     }
     Ok(result)
 }
