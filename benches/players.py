@@ -53,9 +53,9 @@ def main(albums):
             file.writelines(zone(albums))
         machine.djdns("page", "join", "tunes", machine.djdns("page", "create", "tunes", "--participant", "demo:alice", "--zone", file.name, "-q"))
         print(f"| {albums:,} albums, {albums * SONGS:,} songs | median ms | kB |\n|---|---|---|")
-        status = json.loads(row(machine, "first request after a change", "getScanStatus", rounds=1))
+        status = json.loads(row(machine, "first request after a change of the music", "getScanStatus", rounds=1))
         assert status["subsonic-response"]["scanStatus"]["count"] == albums * SONGS, status
-        row(machine, "first search after a change", "search3", rounds=1, query="night")
+        row(machine, "first search after that", "search3", rounds=1, query="night")
         songs = machine.call("search3", query="", songCount=1000)["searchResult3"]["song"]
         row(machine, "an album", "getAlbum", id=songs[-1]["albumId"])
         row(machine, "all artists", "getArtists")
@@ -68,6 +68,8 @@ def main(albums):
         row(machine, "star a song", "star", id=lambda n: songs[n]["id"])
         row(machine, "report a play", "scrobble", id=lambda n: songs[n]["id"])
         row(machine, "50 albums, frequent", "getAlbumList2", type="frequent", size=50)
+        machine.djdns("propose", "tunes", "set", "www", "A", "192.0.2.1", "--as", "demo:alice")
+        row(machine, "first request after a change of another name", "ping", rounds=1)
         requests = albums * SONGS // 500
         row(machine, f"500 songs of a full sync ({requests} requests)", "search3", rounds=max(requests, 1),
             query="", artistCount=0, albumCount=0, songCount=500, songOffset=lambda n: n * 500)

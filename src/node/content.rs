@@ -92,8 +92,13 @@ impl Listing {
             });
             self.state = state.clone();
         }
-        let soft: BTreeMap<Owner, RecordSets> =
-            page.soft_owners().map(|owner| (owner.clone(), page.ratified(owner).0)).collect();
+        // A change of any other name must not rebuild a large library.
+        let matters = |(owner, sets): &(Owner, RecordSets)| {
+            self.sealed.contains_key(owner)
+                || sets.iter().any(|set| self.types.contains(&set.rtype))
+        };
+        let soft = page.soft_owners().map(|owner| (owner.clone(), page.ratified(owner).0));
+        let soft: BTreeMap<Owner, RecordSets> = soft.filter(matters).collect();
         has_changed |= soft != self.soft;
         self.soft = soft;
         has_changed
