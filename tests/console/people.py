@@ -212,12 +212,19 @@ class Person:
         """Replaces the text of a field. Reaching the field counts as a click, unless the field has the focus already."""
         if self.until(f"the field {label!r}", FIND + "return document.activeElement === target ? 'here' : 'away'", FIELDS, label, near) == "away":
             self.reach(label, near, FIELDS)
-        self.browser.command("Input.dispatchKeyEvent", type="rawKeyDown", key="a", modifiers=2, commands=["selectAll"])
-        self.browser.command("Input.dispatchKeyEvent", type="keyUp", key="a", modifiers=2)
-        if text:
-            self.browser.command("Input.insertText", text=text)
-        else:
-            self.press("Backspace")
+        before = self.value(label, near)
+
+        def arrives():
+            # A busy Chromium drops text that comes right after a script has moved the focus.
+            self.browser.command("Input.dispatchKeyEvent", type="rawKeyDown", key="a", modifiers=2, commands=["selectAll"])
+            self.browser.command("Input.dispatchKeyEvent", type="keyUp", key="a", modifiers=2)
+            if text:
+                self.browser.command("Input.insertText", text=text)
+            else:
+                self.press("Backspace")
+            return text == before or self.value(label, near) != before
+
+        lab.wait_for(arrives, f"{self.name}'s text in {label!r}")
 
     def value(self, label, near=None):
         """The text in a field."""
