@@ -17,7 +17,8 @@ use crate::{
 /// Remarks about a folder that are shown (choice: a few lines).
 const NOTES_SHOWN: usize = 6;
 /// Words of the client's unlabelled notes that the user has to see.
-const REMARKS: [&str; 3] = ["already has", "needs no vote", "would be replaced"];
+const REMARKS: [&str; 4] =
+    ["already has", "has to be accepted too", "needs no vote", "would be replaced"];
 
 pub fn parse(form: &mut Submission<'_>) -> Parsed {
     match form.get("act") {

@@ -50,7 +50,7 @@ fn names(page: &Governance, of: &ExcerptOf) -> (Vec<NameRow>, usize) {
     let mut found: Vec<(Owner, Ratified)> = page
         .outline()
         .filter(|(owner, ..)| of.after.as_ref().is_none_or(|after| canonical(owner, after).is_gt()))
-        .filter(|(owner, _, entry)| search.matches(owner, entry))
+        .filter(|(owner, types, entry)| search.matches(owner, types, entry))
         .map(|(owner, _, entry)| (owner, entry))
         .collect();
     let more = found.len().saturating_sub(of.names);
@@ -75,13 +75,22 @@ impl<'p> Search<'p> {
         Search { text: text.to_lowercase(), page }
     }
 
-    fn matches(&self, owner: &Owner, entry: &Ratified) -> bool {
+    fn matches(&self, owner: &Owner, types: &[RecordType], entry: &Ratified) -> bool {
+        // Decoding the records costs most, and most names have only addresses.
+        let may_match = |rtype: &RecordType| match *rtype {
+            RecordType::A => self.text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.'),
+            RecordType::AAAA => {
+                self.text.bytes().all(|byte| byte.is_ascii_hexdigit() || b":.".contains(&byte))
+            }
+            _ => true,
+        };
         self.text.is_empty()
             || self.is_in_name(owner)
-            || entry
-                .sets()
-                .iter()
-                .any(|set| set.rdata.iter().any(|data| self.is_in_data(set.rtype, &data.0)))
+            || types.iter().any(may_match)
+                && entry
+                    .sets()
+                    .iter()
+                    .any(|set| set.rdata.iter().any(|data| self.is_in_data(set.rtype, &data.0)))
     }
 
     fn is_in_name(&self, owner: &Owner) -> bool {
