@@ -202,7 +202,7 @@ impl Console<'_> {
         let view = match route {
             Route::Home => home::view(self),
             Route::Found => Ok(founding::view(self)),
-            Route::Join => Ok(joining::form_view(self)),
+            Route::Join => Ok(joining::form_view(self, query)),
             Route::Joining => joining::steps_view(self, query),
             Route::Demonstration => welcome::demonstration_view(self),
             Route::Pages => pages::view(self, query),

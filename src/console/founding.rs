@@ -83,7 +83,7 @@ fn by_keys(console: &Console<'_>, keys: &[OwnKey]) -> Markup {
         details .fold .start-form open[form.is_refused()] {
             summary { "I already have the other participants' keys" }
             div .card {
-                @if keys.is_empty() { (super::page::new_key("found")) } @else {
+                @if keys.is_empty() { (welcome::new_key("found")) } @else {
                     form .stack method="post" action="do" {
                         (form.marker()) (hidden("act", "found"))
                         (form.input(Input::new("name", "Name of the page")))

@@ -277,7 +277,7 @@ fn keys(keys: &[OwnKey]) -> Markup {
     let body = html! {
         @if !keys.is_empty() { p { "These are your public keys, which you can share. Friends can found a page with them." } }
         @for key in keys { p { strong { (plain(&key.name)) } } (copy_box(&format!("the key {}", key.name), &key.key)) }
-        (super::page::new_key("inbox"))
+        (super::welcome::new_key("inbox"))
     };
     fold("Your keys", body)
 }

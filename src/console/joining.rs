@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, Fields, OwnKey, View, answer, founding,
+    Console, Fields, OwnKey, View, answer, founding, invite,
     markup::{Tone, bare, clean, command, link, plain, sentence},
     proposals::{hidden, signature},
     ui::{self, Icon, icon},
@@ -35,12 +35,12 @@ pub struct PendingJoin {
 }
 
 /// The form that accepts an invitation.
-pub fn form_view(console: &mut Console<'_>) -> View {
+pub fn form_view(console: &mut Console<'_>, query: &Fields) -> View {
     let form = console.form("join");
     let keys = console.keys.unwrap_or_default();
     let line = html! {
         textarea name="line" rows="4" required autofocus spellcheck="false" autocomplete="off" placeholder="DJDNS:…"
-            aria-invalid=[form.error("line").map(|_| "true")] { (form.value("line", "")) }
+            aria-invalid=[form.error("line").map(|_| "true")] { (form.value("line", query.get("line"))) }
     };
     let hint = "Your friend finds it under “Invite” in the console.";
     let needs_consent = form.is_about("replace");
@@ -207,7 +207,9 @@ fn request_for(console: &mut Console<'_>, page: &str) -> Option<PendingJoin> {
 
 /// The steps of one request.
 pub fn steps_view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> {
-    let Some(join) = request_for(console, query.get("id")) else { return Ok(form_view(console)) };
+    let Some(join) = request_for(console, query.get("id")) else {
+        return Ok(form_view(console, query));
+    };
     let Joining { page, progress } = Joining::of(console, &join)?;
     let name = clean(bare(&join.name));
     let is_done = progress.step == Step::Done;
@@ -248,14 +250,21 @@ pub fn steps_view(console: &mut Console<'_>, query: &Fields) -> Result<View, Fai
                 }
             }
             @if let Some(page) = page.as_ref().filter(|_| is_done) { (founding::notice(page, console.people)) }
-            (next(console, &join, &progress))
+            (next(console, &join, &progress, page.as_ref()))
         }
     };
     Ok(View::new(title, main))
 }
 
 /// What the user can do at this step.
-fn next(console: &Console<'_>, join: &PendingJoin, progress: &Progress) -> Markup {
+fn next(
+    console: &Console<'_>,
+    join: &PendingJoin,
+    progress: &Progress,
+    page: Option<&PageReport>,
+) -> Markup {
+    // A page that is here needs no new invitation.
+    let line = page.and_then(|page| invite::to(&page.summary, None).ok()).unwrap_or_default();
     let own = console.keys.unwrap_or_default().iter().filter(|own| own.key == join.key);
     let own: Vec<OwnKey> = own.cloned().collect();
     html! {
@@ -271,7 +280,7 @@ fn next(console: &Console<'_>, join: &PendingJoin, progress: &Progress) -> Marku
         } @else if progress.has_failed || progress.step == Step::Fetch {
             form .buttons method="post" action="do" {
                 (hidden("act", "cancel-join")) (hidden("page", &join.page))
-                a .button .secondary[!progress.has_failed] href="join" {
+                a .button .secondary[!progress.has_failed] href=(link("join", &[("line", &line)])) {
                     @if progress.has_failed { "Ask again" } @else { "Use another invitation" }
                 }
                 button .quiet { @if progress.has_failed { "Dismiss" } @else { "Cancel" } }

@@ -7,7 +7,6 @@ mod table;
 mod upload;
 
 use maud::{Markup, html};
-pub use next_steps::new_key;
 
 use super::{
     Console, Fields, OwnKey, View, answer,

@@ -1,10 +1,10 @@
-//! The first visit: the three ways to begin, the demonstration, and starting the daemon.
+//! The first visit: the three ways to begin, the demonstration, starting the daemon, and making a key.
 
 use maud::{Markup, html};
 
 use super::{
     Console, View, answer,
-    markup::{Tone, link},
+    markup::{Tone, command, link},
     proposals::hidden,
     ui::{self, Icon, icon},
 };
@@ -127,4 +127,20 @@ pub fn read_only() -> Markup {
         (ui::copy_box("the command", "djdns open"))
     };
     ui::notice(Tone::Dim, "This address is read-only", body)
+}
+
+/// The form that makes a key. `back` is the view that shows it.
+pub fn new_key(back: &str) -> Markup {
+    let name = html! { input name="name" required maxlength="63" autocomplete="off" pattern="[A-Za-z0-9._\\-]+"; };
+    let passphrase = html! { input type="password" name="passphrase" autocomplete="new-password"; };
+    html! {
+        form .stack method="post" action="do" {
+            p { "A key signs your votes and proposals. Its secret stays on this machine." }
+            (hidden("back", back))
+            (ui::field("Key name", name, "Letters, digits and . _ -", ""))
+            (ui::field("Passphrase (optional)", passphrase, "With a passphrase, you enter it for each vote.", ""))
+            div .buttons { button name="act" value="new-key" { "Create a key" } }
+            (command(&["key", "new", "NAME"]))
+        }
+    }
 }

@@ -9,7 +9,7 @@ from club import site
 from people import Person, lab
 
 # The most clicks of each person. Reaching a field counts as a click, and so does dropping the folder.
-CLICKS_MAX = {"ann": 13, "ben": 8, "cleo": 5}
+CLICKS_MAX = {"ann": 12, "ben": 7, "cleo": 6}
 
 
 def story(width, keyboard=False, checked=("ann", "ben", "cleo")):

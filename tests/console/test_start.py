@@ -91,7 +91,8 @@ class Start(lab.Test):
 
     def test_the_next_console_completes_the_joining(self):
         ann, ben = self.ann, self.ben
-        self.join("Ben B")
+        ben.click("Ask again")
+        ben.type("Your name", "Ben B")
         ben.click("Join", selector="button")
         ann.sees("Ben B asks to join")
         ben.close_console()
@@ -101,7 +102,7 @@ class Start(lab.Test):
         ann.sees("Ben B Joined")
         ben.sees("ourclub is being founded", "1 of 3 friends admitted")
 
-    def test_a_passphrase_is_not_kept(self):
+    def test_replacing_and_a_passphrase_need_the_user(self):
         cleo = Person(lab.Home("cleo"), scripts=False)
         cleo.go("found")
         cleo.click("I already have the other participants' keys")
@@ -109,8 +110,14 @@ class Start(lab.Test):
         cleo.type("Passphrase", "a long secret")
         cleo.click("Create a key")
         cleo.sees("You created the key cleo")
+        # This machine already has another page of the same name.
+        cleo.home.run("found", "ourclub", "--friends", "3", env={"DJDNS_KEYS": str(cleo.home.folder / "other-keys")})
         cleo.go("join")
         cleo.type("Invitation", self.invitation)
+        cleo.type("Passphrase", "a long secret")
+        cleo.click("Join", selector="button")
+        cleo.sees("Nothing was changed", "check the box")
+        cleo.click("Replace the page")
         cleo.type("Passphrase", "a long secret")
         cleo.click("Join", selector="button")
         cleo.sees("Joining ourclub")

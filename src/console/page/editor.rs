@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use super::{OpenPage, next_steps, table};
+use super::{OpenPage, table};
 use crate::{
     console::{
         Console, Fields, View, answer,
@@ -99,7 +99,7 @@ pub(super) fn add_view(console: &Console<'_>, page: &OpenPage, query: &Fields) -
 /// What stands in place of a form if the user has no key here.
 pub(super) fn cannot_sign(console: &Console<'_>) -> Markup {
     html! {
-        @if console.keys.is_some() { div .card { (next_steps::new_key("pages")) } } @else {
+        @if console.keys.is_some() { div .card { (crate::console::welcome::new_key("pages")) } } @else {
             (ui::notice(Tone::Dim, "This console only shows the page", html! {
                 p { "To change the page, open the console with " code { "djdns open" } "." }
             }))

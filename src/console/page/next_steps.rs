@@ -1,4 +1,4 @@
-//! What a page still needs of this user: trust, a request to join, a host, a key.
+//! What a page still needs of this user: trust, a request to join, a host.
 
 use maud::{Markup, html};
 
@@ -87,22 +87,6 @@ fn join_form(console: &Console<'_>, page: &PageSummary) -> Markup {
                 div .buttons { button name="act" value="join" { "Request to join" } }
                 (command(&["join", &line]))
             }
-        }
-    }
-}
-
-/// The form that makes a key. `back` is the view that shows it.
-pub fn new_key(back: &str) -> Markup {
-    let name = html! { input name="name" required maxlength="63" autocomplete="off" pattern="[A-Za-z0-9._\\-]+"; };
-    let passphrase = html! { input type="password" name="passphrase" autocomplete="new-password"; };
-    html! {
-        form .stack method="post" action="do" {
-            p { "A key signs your votes and proposals. Its secret stays on this machine." }
-            (hidden("back", back))
-            (ui::field("Key name", name, "Letters, digits and . _ -", ""))
-            (ui::field("Passphrase (optional)", passphrase, "With a passphrase, you enter it for each vote.", ""))
-            div .buttons { button name="act" value="new-key" { "Create a key" } }
-            (command(&["key", "new", "NAME"]))
         }
     }
 }

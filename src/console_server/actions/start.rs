@@ -327,7 +327,10 @@ fn join(form: &mut Submission<'_>) -> Parsed {
             Some(request) => Some(request),
             None => match client.begin_to_fetch(&line, replace) {
                 Err(error @ ClientError::WouldReplacePage { .. }) => {
-                    return Err(Refusal::at("replace", error));
+                    return Err(Refusal::at(
+                        "replace",
+                        error.to_string().replace("add --replace", "check the box in the form"),
+                    ));
                 }
                 joined => client.request_to_join(&joined?.trusted, &options)?,
             },
