@@ -11,7 +11,7 @@ sys.path.append(str(HERE.parent / "web"))
 
 import lab
 
-USER = "games"
+USER = "www-data"
 
 
 class Machine(lab.Home):
