@@ -155,7 +155,9 @@ impl Tail {
         for statement in &self.batches {
             let Some(batch) = statement.as_batch() else { continue };
             if batch.operations.iter().all(|id| left.contains(id)) {
-                batch.operations.iter().for_each(|id| drop(left.take(id)));
+                for id in &batch.operations {
+                    left.remove(id);
+                }
                 groups.push((statement.id(), batch.operations.clone()));
             }
         }

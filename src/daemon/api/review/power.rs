@@ -28,7 +28,7 @@ impl Powers {
     pub fn remove(&mut self, power: u32) {
         match self.0.get_mut(&power) {
             Some(count) if *count > 1 => *count -= 1,
-            _ => drop(self.0.remove(&power)),
+            _ => _ = self.0.remove(&power),
         }
     }
 
