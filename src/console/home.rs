@@ -130,7 +130,7 @@ fn club(
 
 /// The participants, first the user and then the people who are on.
 fn people(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
-    let network = Network::ask(console, MachinesOf::Page(page.summary.page_id.clone()));
+    let network = Network::ask(console, MachinesOf::Nothing);
     let is_user = |seat: &Participant| seats.iter().any(|own| own.key == seat.key);
     let mut roster: Vec<&Participant> = page.roster.iter().collect();
     roster.sort_by_cached_key(|seat| {

@@ -8,6 +8,8 @@ use crate::key::RawKey;
 /// Which pages to report.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum MachinesOf {
+    /// Only the key of this node.
+    Nothing,
     Page(PageSelector),
     /// The pages in which one of these keys takes part, or that this node hosts.
     Own(Vec<RawKey>),

@@ -25,6 +25,7 @@ const PARTICIPANTS_MAX: usize = 30;
 pub(super) fn report(api: Api<'_>, of: &MachinesOf) -> Result<Machines, Failure> {
     let (node, attendance) = (api.node, Attendance::of(api));
     let (pages, listed) = match of {
+        MachinesOf::Nothing => (Vec::new(), 0),
         MachinesOf::Page(page) => (vec![node.select(page)?], 0),
         MachinesOf::Own(keys) => {
             let keys: Vec<PublicKey> =

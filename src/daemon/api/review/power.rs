@@ -14,8 +14,12 @@ pub(super) struct Powers(BTreeMap<u32, usize>);
 
 impl FromIterator<u32> for Powers {
     fn from_iter<I: IntoIterator<Item = u32>>(all: I) -> Powers {
+        // Most neighbours have the same power, so a run costs one lookup.
+        let all: Vec<u32> = all.into_iter().collect();
         let mut powers = Powers::default();
-        all.into_iter().for_each(|power| powers.add(power));
+        for run in all.chunk_by(u32::eq) {
+            *powers.0.entry(run[0]).or_default() += run.len();
+        }
         powers
     }
 }
