@@ -71,7 +71,7 @@ fn add_button(console: &mut Console<'_>) -> Markup {
     let form = |id: &str| link("page", &[("id", id), ("show", "music")]);
     html! {
         @match &own[..] {
-            [] => a .button .secondary href="pages" { "Found or join a club" },
+            [] => a .button href="./" { "Found or join a club" },
             [page] => a .button href=(form(&page.page_id)) { (icon(Icon::Plus)) "Add music" },
             several => @for page in several {
                 a .button .secondary href=(form(&page.page_id)) { (icon(Icon::Plus)) span { "Add to " (plain(bare(&page.name))) } }
@@ -113,7 +113,7 @@ fn shelf(albums: &[(AlbumRow, AlbumDetails)], query: &Fields, base: Option<&str>
     html! {
         // Each update reads the whole library.
         form .find role="search" data-live=[(albums.len() > ALBUMS_SHOWN).then_some(30_000)] {
-            input type="search" name="find" value=(find) aria-label="Find music" placeholder="Album, artist, song or genre";
+            input type="search" name="find" value=(find) aria-label="Find music" placeholder="Album, artist or song";
             button .secondary { (icon(Icon::Search)) "Find" }
         }
         @if found.is_empty() {

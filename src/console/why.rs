@@ -165,8 +165,9 @@ fn path(console: &mut Console<'_>, resolved: &Resolution, explanation: &Explanat
             }
         }
     };
-    // The reasons are what a user came for if something is wrong. Otherwise they are details.
-    let is_settled = is_final && resolved.notes.is_empty() && !resolved.answers.is_empty();
+    // The rows and proposals say in plain words what the reasons say, unless the query failed or left the pages.
+    let is_settled =
+        explanation.page.is_some() && matches!(&*resolved.rcode, "NOERROR" | "NXDOMAIN");
     let body = html! {
         @if !resolved.pages.is_empty() || resolved.forwarded.is_some() {
             ul .rows {
@@ -183,7 +184,7 @@ fn path(console: &mut Console<'_>, resolved: &Resolution, explanation: &Explanat
             }
         }
         @if !is_settled && !reasons.0.is_empty() { div .stack { (reasons) } }
-        @if !proofs.0.is_empty() {
+        @if is_settled || !proofs.0.is_empty() {
             (fold("Technical details", html! { div .stack .small .dim { @if is_settled { (reasons) } (proofs) } }))
         }
         (command(&["explain", bare(&explanation.name)]))

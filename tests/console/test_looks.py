@@ -46,7 +46,7 @@ def kind(address):
     """Addresses of the same kind lead to the same view with other content."""
     path, _, query = address.partition("?")
     fields = urllib.parse.parse_qs(query)
-    return path, tuple(sorted(fields)), tuple(fields.get("show", ()))
+    return path, tuple(sorted(fields.keys() - {"to", "find", "kind"})), tuple(fields.get("show", ()))
 
 
 class Looks(lab.Test):
@@ -62,13 +62,14 @@ class Looks(lab.Test):
             with self.subTest(address=address, width=width, theme=theme):
                 person.look(width, theme)
                 person.screenshot(name)
-                self.assertEqual(person.faults(), [])
                 self.assertEqual(person.js(CUT), [])
+                if (width, theme) == LOOKS[-1]:
+                    person.js("document.querySelectorAll('details').forEach(fold => fold.open = true)")
+                    self.assertEqual(person.js(CUT), [], "with every fold open")
+                self.assertEqual(person.faults(), [])
                 if width == 390:
                     self.assertEqual(person.js(NAVIGATION_ROWS), 1)
         with self.subTest(address=address):
-            person.js("document.querySelectorAll('details').forEach(fold => fold.open = true)")
-            self.assertEqual(person.faults() + person.js(CUT), [], "with every fold open")
             self.assertEqual(person.js(INLINE_CODE), [])
             hosts = person.js("return performance.getEntriesByType('resource').map(entry => new URL(entry.name).hostname)")
             self.assertEqual({host for host in hosts if not host.endswith("localhost")} - {"127.0.0.1"}, set())

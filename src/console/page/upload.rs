@@ -73,7 +73,7 @@ fn drop_area(form: &Form, title: &str, hint: &str) -> Markup {
                 p .drop-title { (clean(title)) }
                 p .drop-details .dim { (clean(hint)) }
             }
-            button .secondary type="button" data-choose { "Choose a folder" }
+            button .secondary .needs-script type="button" data-choose { "Choose a folder" }
             input type="file" webkitdirectory multiple hidden;
             p .drop-error role="alert" {}
             p .error role="alert" { @if let Some(error) = error { (sentence(error)) } }
