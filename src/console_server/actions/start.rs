@@ -25,7 +25,7 @@ use crate::{
 const FIRST_STEPS: [&str; 6] =
     ["found-for-friends", "join", "admit", "host", "end-founding", "start-daemon"];
 
-/// Words of the notes that the user must not miss, and what is said about them outside the fold.
+/// Words of the notes that the user must not miss, and the sentence for each note outside the fold.
 const SUMMARIES: [(&str, &str); 2] = [
     ("you have a new key", "You now have a key for voting. Keep a copy of its file."),
     (
