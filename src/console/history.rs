@@ -9,7 +9,7 @@ use super::{
     ui::{Icon, avatar, card, icon, notice, row, tile},
 };
 use crate::control::{
-    excerpt::{ExcerptOf, HistoryOf, Position, Subject},
+    excerpt::{ExcerptOf, HistoryOf, HistoryPart, Position, Subject},
     history::Event,
     report::PageSummary,
     request::{Answer, Failure, Request},
@@ -80,8 +80,12 @@ pub fn section(
         return events(console, page, query);
     }
     let below = query.get("below").parse().ok();
-    let Timeline { changes, next, founded, has_gap } =
-        timeline(console, &page.page_id, below, SHOWN, false)?;
+    // An older daemon has only the events.
+    let Ok(Timeline { changes, next, founded, has_gap }) =
+        timeline(console, &page.page_id, below, SHOWN, false)
+    else {
+        return events(console, page, query);
+    };
     let all = html! { a href=(address(page, &[("events", "all")])) { "All events" } };
     let founding = html! { (plain(bare(&page.name))) " was founded with " (counted(founded.1, "participant")) };
     let body = html! {
@@ -160,7 +164,16 @@ fn events(
     let of = HistoryOf { from: position(query.get("events")), count: SHOWN, diff: false };
     let request = Request::Excerpt(ExcerptOf::only(&page.page_id, Subject::History(of)));
     let part = answer!(console, request, Answer::Excerpt(excerpt) => excerpt.history);
-    let part = part.ok_or_else(super::other_answer)?;
+    let part = match part {
+        Some(part) => part,
+        // An older daemon sends the whole history.
+        None => {
+            let request = Request::History { page: page.page_id.clone() };
+            let mut events = answer!(console, request, Answer::History(events) => events);
+            events.truncate(SHOWN);
+            HistoryPart { events, next: None }
+        }
+    };
     let ids: Vec<&str> = part
         .events
         .iter()
