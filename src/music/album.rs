@@ -107,9 +107,7 @@ fn items(
         if let Some(title) = own.get(TITLE).and_then(|titles| titles.first()) {
             track.title.clone_from(title);
         }
-        let mut all = tags.get("").cloned().unwrap_or_default();
-        all.extend(own.clone());
-        Some(Item { track, details: Some(Details::read(&all)) })
+        Some(Item { track, details: Some(Details::read(own, tags.get(""))) })
     };
     album.tracks.iter().zip(details::subjects(&album.tracks)).filter_map(item).collect()
 }

@@ -69,10 +69,11 @@ pub(crate) struct Details {
 pub(super) type Tags = BTreeMap<String, Vec<String>>;
 
 impl Details {
-    /// Unknown keys, and numbers that are malformed, are ignored.
-    pub(super) fn read(tags: &Tags) -> Details {
-        let all = |key: &str| tags.get(key).cloned().unwrap_or_default();
-        let one = |key: &str| all(key).into_iter().next().unwrap_or_default();
+    /// A key of the track's `own` tags overrides the `shared` key. Unknown keys and malformed numbers are ignored.
+    pub(super) fn read(own: &Tags, shared: Option<&Tags>) -> Details {
+        let values = |key: &str| own.get(key).or_else(|| shared?.get(key));
+        let all = |key: &str| values(key).cloned().unwrap_or_default();
+        let one = |key: &str| values(key).and_then(|all| all.first()).cloned().unwrap_or_default();
         let number = |key: &str| one(key).parse().unwrap_or(0);
         Details {
             place: Place { disc: number("disc"), side: number("side"), number: number("track") },
@@ -119,7 +120,7 @@ impl Details {
 
     /// The details as they are read from their record.
     pub(crate) fn as_stored(&self) -> Details {
-        Details::read(&self.tags())
+        Details::read(&self.tags(), None)
     }
 }
 
