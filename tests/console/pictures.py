@@ -11,7 +11,7 @@ import subprocess
 import tempfile
 
 from club import LivedIn
-from people import Person, lab
+from people import HEIGHTS, Person, lab
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 FONTS = """<fontconfig>
@@ -22,8 +22,10 @@ FONTS = """<fontconfig>
 </fontconfig>"""
 
 
-def save(person, name):
+def save(person, name, height):
     """Writes the window with a palette of 256 colours, which makes the file much smaller."""
+    HEIGHTS[person.width] = height
+    person.look()
     person.until("the covers", "return [...document.images].every(image => image.complete || !image.checkVisibility())")
     person.js("document.activeElement.blur()")
     person.browser.command("Input.dispatchMouseEvent", type="mouseMoved", x=0, y=0)
@@ -43,15 +45,16 @@ club = LivedIn()
 club.ann.environment["FONTCONFIG_FILE"] = f"{os.environ['SHOTS']}/fonts.conf"
 ann = Person(club.ann)
 ann.browser.command("Emulation.setScrollbarsHidden", hidden=True)
-for proposal in ("delete", "params"):
-    club.approve(club.open[proposal])
+# Fewer waiting proposals leave space for the rest of Home.
+for proposal in ("delete", "params", "participant"):
+    club.ann.run("vote", "ourclub", club.open[proposal])
 ann.go()
-save(ann, "home")
+save(ann, "home", 922)
 
 ann.look(theme="dark")
 ann.go("inbox")
 ann.click("Listen")
 ann.until("the song to play", "return document.querySelector('#player audio').currentTime > 9")
 ann.js("scrollTo(0, 0)")
-save(ann, "votes")
+save(ann, "votes", 848)
 os._exit(0)

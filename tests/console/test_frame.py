@@ -1,6 +1,8 @@
 """What surrounds the views: navigation, the count of waiting votes, outcomes, live updates, the player, and "Why?"."""
 
-from club import LivedIn
+import os
+
+from club import LivedIn, album
 from people import Person, lab
 
 AUDIO = "const audio = document.querySelector('#player audio');"
@@ -103,6 +105,34 @@ class Frame(lab.Test):
             ann.type("Find music", words)
             ann.press("Enter")
             ann.sees(result)
+
+    def test_discs_have_headings_and_play_in_order(self):
+        ann, home = self.ann, self.club.ann
+        box = album(home, "Two Nights", "Fünf Freunde", ["Friday", "Saturday"])
+        for disc, song in enumerate(sorted(box.glob("*.mp3")), 1):
+            (box / f"CD{disc}").mkdir()
+            song.rename(box / f"CD{disc}" / song.name)
+        self.club.accept(lambda: home.execute(os.environ["DJDNS"], "track", "add", box, "--page", "ourclub"))
+        ann.click("Music", selector="#sections a")
+        ann.click("Two Nights")
+        self.assertEqual(ann.js("return [...document.querySelectorAll('.songs h2')].map(h => h.innerText)"), ["Disc 1", "Disc 2"])
+        ann.click("Play Friday")
+        ann.click("Next song")
+        self.plays("Saturday")
+        self.assertEqual(ann.faults(), [])
+
+    def test_the_daemons_address_only_shows(self):
+        ann = self.ann
+        ann.browser.open("http://127.0.0.1:8053/")
+        ann.sees("This address is read-only")
+        self.open_album()
+        ann.click("Play Early Train")
+        ann.click("Pages", selector="#sections a")
+        ann.click("ourclub")
+        ann.sees("wiki.ourclub")
+        self.plays("Early Train")
+        self.assertEqual(ann.js("return document.querySelectorAll('form[method=post]').length"), 0)
+        self.assertEqual(ann.faults(), [])
 
     def test_the_count_follows_and_input_stays(self):
         ann, before = self.ann, self.count()
