@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{report::Participant, request::PageSelector};
+use super::report::Participant;
 use crate::key::RawKey;
 
 /// Which pages to report.
@@ -10,7 +10,8 @@ use crate::key::RawKey;
 pub enum MachinesOf {
     /// Only the key of this node.
     Nothing,
-    Page(PageSelector),
+    /// One page, by its name or id.
+    Page(String),
     /// The pages in which one of these keys takes part, or that this node hosts.
     Own(Vec<RawKey>),
 }

@@ -4,24 +4,23 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     report::{BatchReport, OperationReport},
-    request::PageSelector,
     sentence::{Description, Reader, Tense, Text, Word, count, number, words},
 };
 use crate::{governance::ballot::Choice, id::Id, key::RawKey};
 
-/// A request about proposals as people read them. `viewers` are the reader's keys.
+/// A request about proposals as people read them. `page` is a page's name or id, and `viewers` are the reader's keys.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum ReviewRequest {
     /// Describes operations, batches and petitions. Unknown ids are left out.
-    Describe { page: PageSelector, ids: Vec<Id>, viewers: Vec<RawKey> },
+    Describe { page: String, ids: Vec<Id>, viewers: Vec<RawKey> },
     /// Describes `count` operations of a batch, after skipping `from`.
-    Members { page: PageSelector, batch: Id, from: usize, count: usize },
+    Members { page: String, batch: Id, from: usize, count: usize },
     /// Counts the proposals, batches and petitions that wait for these keys.
     Waiting { viewers: Vec<RawKey> },
     /// The open and the recently ended proposals that these keys have voted on.
     Voted { viewers: Vec<RawKey> },
     /// About `count` final changes below a height, newest first. `is_recent` reads only the end of the log.
-    Timeline { page: PageSelector, below: Option<u64>, count: usize, is_recent: bool },
+    Timeline { page: String, below: Option<u64>, count: usize, is_recent: bool },
 }
 
 /// The response to a [`ReviewRequest`].
