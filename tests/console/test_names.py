@@ -152,5 +152,22 @@ class Names(lab.Test):
         self.ann.sees("You asked")
         lab.wait_for(lambda: "192.0.2.44" in self.ben.run("inbox"), "the request at ben's")
 
+    def test_a_wrong_passphrase_is_an_error_at_its_field(self):
+        ann = self.ann
+        ann.browser.command("Emulation.setScriptExecutionDisabled", value=False)
+        ann.go("page?id=band")
+        ann.js("await fetch('do', {method: 'POST', body: 'act=new-key&name=safe&passphrase=open+sesame'})")
+        ann.go("page?id=band&show=add")
+        ann.type("Name", "safe")
+        ann.type("IP address", "192.0.2.45")
+        ann.choose("Sign as", "safe")
+        ann.type("Passphrase", "open barley")
+        ann.click("Request the name")
+        self.assertRegex(self.error(), "(?s)^Passphrase of safe.*is wrong")
+        self.assertNotIn("barley", ann.js("return document.body.outerHTML"))
+        ann.type("Passphrase", "open sesame")
+        ann.click("Request the name")
+        ann.sees("safe.band")
+
 
 lab.main()

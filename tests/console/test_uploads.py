@@ -101,6 +101,24 @@ class Uploads(lab.Test):
         self.assertNotIn("djdns-upload", ann.text)
         self.assertEqual(self.left(), [])
 
+    def test_cancel_deletes_the_copy_and_proposes_nothing(self):
+        ann = self.ann
+        ann.go("page?id=ourclub&show=site")
+        ann.drop(self.home.folder / "Our club", ".drop")
+        ann.sees("124 files")
+        # The first request with files waits until the test lets it go.
+        ann.js("""const send = fetch, gate = new Promise(done => window.proceed = done);
+                  window.fetch = async (address, options) => { if (options?.body instanceof Blob) await gate; return send(address, options) }""")
+        ann.reach("Propose the site", None, "button")
+        lab.wait_for(self.left, "the temporary folder")
+        ann.sees("Copying the files")
+        ann.screenshot("upload-progress")
+        ann.click("Cancel")
+        ann.js("proceed()")
+        ann.sees("the folder was not added")
+        lab.wait_for(lambda: not self.left(), "the copy to be deleted")
+        self.assertIn("Second try", self.get("").text)
+
     def test_uploads_are_bounded_and_only_for_this_browser(self):
         self.assertRegex(str(self.begin("files=50001&bytes=1")), "400.*more than 50000 files")
         self.assertRegex(str(self.begin(f"files=1&bytes={9 << 30}")), "400.*more than 8 GiB")
