@@ -1,5 +1,6 @@
 //! Reads the format, the playing time and the tags of music files.
 
+mod audio;
 mod fields;
 mod flac;
 mod format;
@@ -15,7 +16,7 @@ mod wavpack;
 
 use std::{
     fs::File,
-    io::{self, BufReader, Cursor, Read, Seek},
+    io::{BufReader, Cursor, Read, Seek},
     path::Path,
 };
 
@@ -28,38 +29,12 @@ use lofty::{
 };
 use unicode_normalization::UnicodeNormalization;
 
-use self::{format::Audio, source::Source};
+pub use self::audio::Refusal;
+use self::{audio::Audio, source::Source};
 use crate::{control::plain_text::is_bidi_control, limits::CONTENT_PICTURE_BYTES_MAX};
 
 /// The formats that are read, for messages.
 pub const FORMATS: &str = "MP3, FLAC, Ogg, Opus, M4A, AAC, WAV, AIFF, APE, WavPack and Musepack";
-
-/// Why a file is not taken.
-#[derive(Debug, thiserror::Error)]
-pub enum Refusal {
-    #[error("it is not music")]
-    NotMusic,
-    /// It may be whole, but djdns does not take its kind.
-    #[error("{0}")]
-    Unsupported(String),
-    #[error("{0}")]
-    Damaged(String),
-    #[error(transparent)]
-    Unreadable(#[from] io::Error),
-}
-
-impl Refusal {
-    /// For a format that players play and djdns does not read.
-    pub fn format(name: &str) -> Refusal {
-        Refusal::Unsupported(format!(
-            "its format ({name}) is not supported. Convert it, for example to FLAC"
-        ))
-    }
-
-    fn no_audio() -> Refusal {
-        Refusal::Damaged("it has no audio, and may be truncated".to_owned())
-    }
-}
 
 /// The tags of a file. Texts may be empty.
 #[derive(Debug, Default)]

@@ -57,7 +57,7 @@ pub fn complete(tags: &mut Tags, path: &Path) {
     let numbered = Place::parse(&stem).and_then(|(place, rest)| {
         let title = rest.trim_start_matches([' ', '-', '.', '_']);
         let is_apart = rest.is_empty() || title.len() < rest.len();
-        // `1999`, `U2` and `D12` are names.
+        // `1999`, `U2` and `B52` are names.
         let most = if place.side > 0 { 9 } else { 999 };
         (is_apart
             && place.side <= 8

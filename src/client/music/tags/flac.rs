@@ -3,8 +3,7 @@
 use lofty::file::FileType;
 
 use super::{
-    Refusal,
-    format::Audio,
+    audio::{Audio, Refusal},
     source::{Source, big, seconds},
 };
 

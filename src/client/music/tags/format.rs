@@ -6,27 +6,11 @@
 use lofty::file::FileType;
 
 use super::{
-    Refusal, flac, iff, mp4, mpeg, ogg,
+    audio::{Audio, Refusal},
+    flac, iff, mp4, mpeg, ogg,
     source::{Source, big},
     wavpack,
 };
-
-/// The sound in a file.
-pub struct Audio {
-    pub media_type: &'static str,
-    /// lofty's parser for the tags.
-    pub parser: FileType,
-    /// `None` if lofty reads it.
-    pub seconds: Option<f64>,
-    /// The tags as a small file of the parser's format, if the parser cannot read the real file.
-    pub tags: Option<Vec<u8>>,
-}
-
-impl Audio {
-    pub fn new(media_type: &'static str, parser: FileType, seconds: f64) -> Audio {
-        Audio { media_type, parser, seconds: Some(seconds), tags: None }
-    }
-}
 
 /// The first bytes of formats that players play and djdns does not read.
 const UNSUPPORTED: [(&[u8], &str); 19] = [

@@ -5,8 +5,7 @@ use std::io;
 use lofty::file::FileType;
 
 use super::{
-    Refusal,
-    format::Audio,
+    audio::{Audio, Refusal},
     source::{Source, big, little, seconds},
 };
 use crate::limits::MUSIC_TAGS_BYTES_MAX;

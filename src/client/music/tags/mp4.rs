@@ -5,8 +5,7 @@ use std::{io, ops::Range};
 use lofty::file::FileType;
 
 use super::{
-    Refusal,
-    format::Audio,
+    audio::{Audio, Refusal},
     source::{Source, big, seconds},
 };
 use crate::limits::MUSIC_TAGS_BYTES_MAX;

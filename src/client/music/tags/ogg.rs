@@ -5,8 +5,8 @@ use std::io;
 use lofty::file::FileType;
 
 use super::{
-    Refusal, flac,
-    format::Audio,
+    audio::{Audio, Refusal},
+    flac,
     source::{Source, little, seconds},
 };
 use crate::limits::MUSIC_TAGS_BYTES_MAX;

@@ -5,7 +5,7 @@ use std::io;
 use lofty::file::FileType;
 
 use super::{
-    format::Audio,
+    audio::Audio,
     source::{Source, little, seconds},
 };
 

@@ -1,0 +1,49 @@
+//! The result of recognising a file: its sound, or why it is not taken.
+
+use std::io;
+
+use lofty::file::FileType;
+
+/// The sound in a file.
+pub struct Audio {
+    pub media_type: &'static str,
+    /// lofty's parser for the tags.
+    pub parser: FileType,
+    /// `None` if lofty reads it.
+    pub seconds: Option<f64>,
+    /// The tags as a small file of the parser's format, if the parser cannot read the real file.
+    pub tags: Option<Vec<u8>>,
+}
+
+impl Audio {
+    pub fn new(media_type: &'static str, parser: FileType, seconds: f64) -> Audio {
+        Audio { media_type, parser, seconds: Some(seconds), tags: None }
+    }
+}
+
+/// Why a file is not taken.
+#[derive(Debug, thiserror::Error)]
+pub enum Refusal {
+    #[error("it is not music")]
+    NotMusic,
+    /// It may be whole, but djdns does not take its kind.
+    #[error("{0}")]
+    Unsupported(String),
+    #[error("{0}")]
+    Damaged(String),
+    #[error(transparent)]
+    Unreadable(#[from] io::Error),
+}
+
+impl Refusal {
+    /// For a format that players play and djdns does not read.
+    pub fn format(name: &str) -> Refusal {
+        Refusal::Unsupported(format!(
+            "its format ({name}) is not supported. Convert it, for example to FLAC"
+        ))
+    }
+
+    pub fn no_audio() -> Refusal {
+        Refusal::Damaged("it has no audio, and may be truncated".to_owned())
+    }
+}
