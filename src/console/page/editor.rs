@@ -209,7 +209,7 @@ pub(super) fn name_view(
     query: &Fields,
 ) -> Result<View, Failure> {
     let owner = Owner::parse(query.get("name"), &page.name).map_err(Failure::refused)?;
-    // A draft has the whole entry, whoever its author is.
+    // A draft has the whole entry, for any author.
     let author = demo::key(demo::NAMES[0]).ok_or_else(other_answer)?;
     let draft = Request::Draft {
         page: page.id().to_owned(),
