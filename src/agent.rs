@@ -21,7 +21,6 @@ pub mod asked;
 pub mod attachment;
 pub mod card;
 pub mod exchange;
-mod handover;
 pub mod holding;
 mod home_proof;
 pub mod jobs;
@@ -43,7 +42,7 @@ pub use own::OwnAgent;
 pub use rows::{AgentRefusal, Asked, Attempt, Change, Job, Outgoing, Received, Recipient, Row};
 pub use task::TaskState;
 
-use rows::{HeldMessage, KnownCard, Relay, decode, encode, id_of};
+use rows::{Handover, HeldMessage, KnownCard, Relay, decode, encode, id_of};
 
 /// What a node keeps of agents.
 #[derive(Clone, Default)]
@@ -76,7 +75,7 @@ pub struct Agents {
     // Not stored.
     /// Nodes that have not answered.
     retries: Retries,
-    handover: handover::Handover,
+    handover: Handover,
     relays: BTreeMap<PublicKey, Relay>,
     /// When a node that had no space for an agent's messages may get some again.
     pauses: BTreeMap<(PublicKey, PublicKey), u64>,

@@ -105,7 +105,7 @@
 //! | A3 | `agent::exchange`, `agent::holding`, `agent::outgoing`, `peers::agents` | built |
 //! | A4 | `agent::task`, `agent::jobs`, `agent::attachment`, `daemon::agents` | built |
 //! | A5 | `agent::asked` | built |
-//! | A6 | `agent::handover` | built |
+//! | A6 | `agent::outgoing::handover` | built |
 //! | A7 | `agent::policy`, `daemon::agents`, `os::confinement` | built |
 //! | A8 | `agent::home_proof`, `agent::senders`, `agent::policy` | built |
 //! | W1 | `web::site`, `web::site::layout`, `web::site::retention`, `store::sites`, `node::sites`, `peers::site_parts`, `daemon::sites`, `client::sites` | built |

@@ -15,7 +15,6 @@ use super::{
     Agents, OwnAgent,
     card::{Card, NodeContact},
     exchange::{FetchOf, Messages, Request, Verdict},
-    handover::keepers,
     message::{Body, Message, MessageRefusal, SealedMessage},
     rows::{AgentRefusal, Change, Outgoing, Recipient, Relay, Row, Sealed, places},
 };
@@ -26,6 +25,10 @@ use crate::{
     limits::*,
     page::{codec, entry::Rdata},
 };
+
+mod handover;
+
+use handover::keepers;
 
 /// The pauses between requests to a node that does not answer.
 const PAUSES: Pauses = Pauses { first: MAIL_RETRY, max: MAIL_RETRY_MAX };
@@ -43,10 +46,10 @@ pub struct Errand {
 }
 
 /// Requests for one round. A node gets one of each kind at most.
-pub(super) struct Round<'a> {
-    pub(super) node: &'a PublicKey,
+struct Round<'a> {
+    node: &'a PublicKey,
     busy: &'a [PublicKey],
-    pub(super) now: u64,
+    now: u64,
     errands: Vec<Errand>,
     /// Requests with messages, by node, and their bytes.
     deliveries: BTreeMap<PublicKey, (usize, usize)>,
@@ -189,11 +192,11 @@ impl Agents {
     }
 
     /// Whether a node can get a request now.
-    pub(super) fn is_free(&self, host: &PublicKey, round: &Round) -> bool {
+    fn is_free(&self, host: &PublicKey, round: &Round) -> bool {
         host != round.node && !round.busy.contains(host) && self.retries.is_due(host, round.now)
     }
 
-    pub(super) fn is_paused(&self, host: &PublicKey, agent: &PublicKey, now: u64) -> bool {
+    fn is_paused(&self, host: &PublicKey, agent: &PublicKey, now: u64) -> bool {
         self.pauses.get(&(*host, *agent)).is_some_and(|until| now < *until)
     }
 
@@ -545,7 +548,7 @@ impl Relay {
 
 impl Round<'_> {
     /// Adds a message to the request for this node, while it fits.
-    pub(super) fn add_message(&mut self, host: &NodeContact, id: Id, message: Rdata) {
+    fn add_message(&mut self, host: &NodeContact, id: Id, message: Rdata) {
         let bytes = message.0.len() + 8;
         let Some((at, total)) = self.deliveries.get_mut(&host.key) else {
             self.deliveries.insert(host.key, (self.errands.len(), bytes));
@@ -565,14 +568,14 @@ impl Round<'_> {
     }
 
     /// Adds a request that passes a card on to this node, once.
-    pub(super) fn add_card(&mut self, host: &NodeContact, card: &Card) {
+    fn add_card(&mut self, host: &NodeContact, card: &Card) {
         if self.introduced.insert((host.key, card.agent())) {
             let request = Request::Card(Rdata(card.bytes().into()));
             self.errands.push(Errand { host: host.clone(), request, rows: Vec::new() });
         }
     }
 
-    pub(super) fn is_full(&self, host: &PublicKey) -> bool {
+    fn is_full(&self, host: &PublicKey) -> bool {
         self.full.contains(host)
     }
 }

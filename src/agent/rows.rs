@@ -1,6 +1,6 @@
 //! What a node stores of agents, row by row, and why something is refused.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
@@ -195,6 +195,17 @@ pub struct Relay {
     pub(super) is_full: bool,
     /// The node, and when a card last named it.
     pub(super) named: Option<(NodeContact, u64)>,
+}
+
+/// The hosts of pages, and what they have accepted. It is not stored: after a restart the hosts get everything again.
+#[derive(Clone, Default)]
+pub struct Handover {
+    /// The hosts of each agent's page, most power first.
+    pub(super) hosts: Arc<BTreeMap<PublicKey, Vec<NodeContact>>>,
+    /// The hosts that have accepted a card, each with the card's agent.
+    pub(super) cards: imbl::OrdSet<(PublicKey, PublicKey)>,
+    /// The held messages that a host has accepted, by message and host.
+    pub(super) messages: imbl::OrdSet<(Id, PublicKey)>,
 }
 
 impl Outgoing {

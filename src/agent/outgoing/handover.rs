@@ -8,30 +8,19 @@ use std::{
     sync::Arc,
 };
 
-use super::{
-    Agents,
-    card::{Card, NodeContact},
-    exchange::Verdict,
-    outgoing::Round,
-    rows::{KnownCard, Recipient},
-};
+use super::Round;
 use crate::{
+    agent::{
+        Agents,
+        card::{Card, NodeContact},
+        exchange::Verdict,
+        rows::{Handover, KnownCard, Recipient},
+    },
     id::Id,
     key::{PublicKey, RawKey},
     limits::{MAIL_FULL_PAUSE, MAIL_HOSTS_OF_PAGE},
     page::{codec, entry::Rdata},
 };
-
-/// The hosts of pages, and what they have accepted. It is not stored: after a restart the hosts get everything again.
-#[derive(Clone, Default)]
-pub(super) struct Handover {
-    /// The hosts of each agent's page, most power first.
-    hosts: Arc<BTreeMap<PublicKey, Vec<NodeContact>>>,
-    /// The hosts that have accepted a card, each with the card's agent.
-    cards: imbl::OrdSet<(PublicKey, PublicKey)>,
-    /// The held messages that a host has accepted, by message and host.
-    messages: imbl::OrdSet<(Id, PublicKey)>,
-}
 
 impl Agents {
     /// The agents of other nodes for which this node has a card or a message.
