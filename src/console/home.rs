@@ -101,7 +101,7 @@ fn club(
             header {
                 h2 id=(heading) { a href=(tab("")) { (plain(pages::title(page))) } }
                 div .buttons {
-                    a .button .secondary .small href=(tab("")) { (icon(Icon::Name)) (counted(page.entries, "name")) }
+                    a .button .secondary .small href=(tab("")) { (icon(Icon::Name)) "Names" }
                     @if !seats.is_empty() { a .button .secondary .small href=(tab("invite")) { (icon(Icon::Invite)) "Invite" } }
                 }
             }

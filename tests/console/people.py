@@ -215,14 +215,22 @@ class Person:
         before = self.value(label, near)
 
         def arrives():
-            # A busy Chromium drops text that comes right after a script has moved the focus.
             self.browser.command("Input.dispatchKeyEvent", type="rawKeyDown", key="a", modifiers=2, commands=["selectAll"])
             self.browser.command("Input.dispatchKeyEvent", type="keyUp", key="a", modifiers=2)
             if text:
                 self.browser.command("Input.insertText", text=text)
             else:
                 self.press("Backspace")
-            return text == before or self.value(label, near) != before
+            if text == before or self.value(label, near) != before:
+                return True
+            # On a busy machine the text is sometimes lost right after a new view has appeared. The second try is reported.
+            focus = self.js("return document.activeElement.outerHTML.slice(0, 80)")
+            print(f"({self.name} types {label!r} again, the focus was on {focus}) ", end="", flush=True)
+            if self.keyboard:
+                self.press("Tab")
+            self.reach(label, near, FIELDS)
+            self.clicks -= 1
+            return False
 
         lab.wait_for(arrives, f"{self.name}'s text in {label!r}")
 
