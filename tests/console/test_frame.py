@@ -147,6 +147,15 @@ class Frame(lab.Test):
         ann.click("Approve", near="192.0.2.77")
         self.assertEqual(self.count(), before)
 
+    def test_a_late_update_does_not_bring_the_last_view_back(self):
+        heading = self.ann.js("""
+            const visit = djdns.visit("music"), fetchNow = fetch;
+            window.fetch = (...request) => visit.then(() => fetchNow(...request));
+            await djdns.refresh();
+            return document.querySelector("h1").innerText;
+        """)
+        self.assertEqual(heading, "Music")
+
     def test_a_double_click_casts_one_vote(self):
         ann = self.ann
         ann.go("inbox")

@@ -212,7 +212,8 @@ const djdns = (() => {
   const isBusy = () => root.classList.contains('loading') || live.querySelector('[aria-busy]') !== null;
 
   async function refresh() {
-    const mine = turn;
+    // A request that starts during a navigation or an action is for the view as it was before.
+    const mine = isBusy() ? null : turn;
     try {
       const response = await fetch(shownUrl, { headers: { 'x-djdns': 'update' } });
       const page = parse(response, await response.text());
