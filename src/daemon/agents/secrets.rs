@@ -44,12 +44,12 @@ pub(crate) fn known(data_dir: &Path) -> Vec<PathBuf> {
     paths
 }
 
-/// The files elsewhere to which entries of these directories, or of their `keys`, are symbolic links.
+/// The symbolic links in these directories and in their `keys`. Hiding a link also hides its target.
 pub(super) fn linked(directories: &[PathBuf]) -> Vec<PathBuf> {
     let directories = directories.iter().flat_map(|path| [path.clone(), path.join("keys")]);
     let entries = directories.flat_map(|path| fs::read_dir(path).into_iter().flatten().flatten());
     let links = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_symlink()));
-    links.filter_map(|link| link.path().canonicalize().ok()).take(JOB_STRAY_SECRETS_MAX).collect()
+    links.map(|link| link.path()).take(JOB_STRAY_SECRETS_MAX).collect()
 }
 
 /// Searches a folder for data directories of other nodes, exported keys and backups. The upper levels come first.

@@ -88,7 +88,9 @@ type FileId = (u64, u64);
 
 impl FileAccess {
     pub fn new(paths: &Paths<'_>) -> FileAccess {
-        let hidden: Vec<PathBuf> = paths.hidden.iter().map(|path| real(path)).collect();
+        let mut hidden: Vec<PathBuf> = paths.hidden.iter().map(|path| real(path)).collect();
+        // If a task removed a link on the way to a hidden path, the link's target would not be hidden from the next task.
+        hidden.extend(paths.hidden.iter().flat_map(|path| links_on_way(path)));
         // A task could replace a path below a writable folder with a link, which would lead the next task elsewhere.
         let is_covered = |path: &Path| path.parent().is_some_and(|dir| is_below(dir, paths.write));
         let granted = |paths: &[PathBuf]| -> Vec<PathBuf> {
@@ -281,6 +283,26 @@ fn real(path: &Path) -> PathBuf {
     path.ancestors().find_map(resolved).unwrap_or_else(|| path.to_owned())
 }
 
+/// The symbolic links through which a path leads, each in its real folder.
+fn links_on_way(path: &Path) -> Vec<PathBuf> {
+    /// The kernel follows no more (path_resolution(7)).
+    const LINKS_MAX: usize = 40;
+    let (mut links, mut paths) = (Vec::<PathBuf>::new(), vec![path.to_owned()]);
+    while let Some(path) = paths.pop() {
+        for step in path.ancestors() {
+            let Some((folder, name)) = step.parent().zip(step.file_name()) else { continue };
+            let Ok(target) = fs::read_link(folder.join(name)) else { continue };
+            let folder = real(folder);
+            let link = folder.join(name);
+            if links.len() < LINKS_MAX && !links.contains(&link) {
+                links.push(link);
+                paths.push(folder.join(target));
+            }
+        }
+    }
+    links
+}
+
 /// The entries of a folder, without symbolic links.
 fn entries(folder: &Path) -> impl Iterator<Item = (PathBuf, Metadata)> + use<> {
     let all = fs::read_dir(folder).into_iter().flatten().flatten();
@@ -349,6 +371,32 @@ mod tests {
         }
         for path in ["share/data", "share/data/tasks/2", "dotfiles/keys/a", "dotfiles/later/keys"] {
             assert_eq!(rights(path), (false, false), "{path}");
+        }
+    }
+
+    #[test]
+    fn links_to_hidden_paths_cannot_be_removed() {
+        let dir = tempfile::tempdir().unwrap();
+        let home = dir.path().canonicalize().unwrap();
+        let at = |path: &str| home.join(path);
+        for folder in ["config", "disk/dotfiles/keys"] {
+            fs::create_dir_all(at(folder)).unwrap();
+        }
+        std::os::unix::fs::symlink("../dotfiles/keys", at("config/keys")).unwrap();
+        std::os::unix::fs::symlink("disk/dotfiles", at("dotfiles")).unwrap();
+        std::os::unix::fs::symlink("circle", at("circle")).unwrap();
+        let access = FileAccess::new(&Paths {
+            folder: &at("task"),
+            program: &at("model"),
+            read: &[],
+            write: std::slice::from_ref(&home),
+            hidden: &[at("config/keys"), at("circle/keys")],
+        });
+        for path in ["config", "config/keys", "dotfiles", "disk/dotfiles/keys"] {
+            assert!(!access.may_change_entry(&at(path)), "{path}");
+        }
+        for path in ["config/other", "disk/dotfiles/other"] {
+            assert!(access.may_change_entry(&at(path)), "{path}");
         }
     }
 
