@@ -9,7 +9,7 @@
 
 use std::{
     ffi::{OsStr, OsString},
-    io,
+    fs, io,
     os::fd::OwnedFd,
     path::{Path, PathBuf},
 };
@@ -231,6 +231,10 @@ impl FileCall<'_> {
     }
 
     fn truncate(&self, file: &OwnedFd) -> io::Result<Reply> {
+        // A path in /proc can lead to the memory file of another program.
+        if !self.access.may_write(&fs::read_link(path_of(file))?) {
+            return Err(Errno::ACCESS.into());
+        }
         let length = self.call.arguments[1];
         match FileType::from_raw_mode(rustix::fs::fstat(file)?.st_mode) {
             FileType::RegularFile if length > self.file_bytes => Err(Errno::FBIG.into()),
