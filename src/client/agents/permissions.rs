@@ -119,8 +119,16 @@ impl Client {
         let listed = self.find_agents(None)?.into_iter().map(|offer| (offer.name, offer.key));
         let own = self.agents()?.into_iter().map(|agent| (agent.name, agent.key));
         let wanted = text.trim_end_matches('.').to_lowercase();
-        let found = listed.chain(own).find(|(name, _)| *name == wanted);
-        found.map(|(_, key)| Sender::Key(key.raw())).ok_or(unknown)
+        let mut keys = listed.chain(own).filter(|(name, _)| *name == wanted).map(|(_, key)| key);
+        let key = keys.next().ok_or(unknown)?;
+        // Any stored page may have the name of another page, or of an agent of this node.
+        if keys.any(|other| other != key) {
+            return Err(ClientError::invalid(format!(
+                "several agents are named {wanted}\n\
+                 Give the agent's key instead. `djdns agent find --json` and `djdns agent list --json` show the keys"
+            )));
+        }
+        Ok(Sender::Key(key.raw()))
     }
 
     /// The names of senders that no page lists: their people, or else their names on this node.
