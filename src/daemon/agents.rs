@@ -133,8 +133,9 @@ fn fetch_results(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<Busy>) {
         if !lock(busy).insert(asked) {
             continue;
         }
+        let all_busy = busy;
         let (node, peers, busy) = (node.clone(), peers.clone(), busy.clone());
-        thread::spawn(move || {
+        let started = thread::Builder::new().spawn(move || {
             let is_wanted = || {
                 let wanted = node.agent_host().with_agents(|agents| agents.wanted_results());
                 wanted.is_ok_and(|wanted| wanted.iter().any(|one| one.asked == asked))
@@ -158,6 +159,10 @@ fn fetch_results(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<Busy>) {
             }
             lock(&busy).remove(&asked);
         });
+        // As in `begin_jobs`.
+        if started.is_err() {
+            lock(all_busy).remove(&asked);
+        }
     }
 }
 
