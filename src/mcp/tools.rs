@@ -209,13 +209,13 @@ fn make_visible(value: &mut Value) {
     }
 }
 
-/// Replaces the characters that an assistant would read but its user cannot see: controls, bidi marks, Unicode tags and
-/// the supplementary variation selectors.
+/// Replaces the characters that an assistant would read but its user cannot see: controls, bidi marks, zero-width spaces
+/// and operators, Unicode tags and the supplementary variation selectors. Scripts and emoji need the joiners.
 fn visible(text: &str) -> String {
     let is_hidden = |c: char| {
         c.is_control() && !matches!(c, '\n' | '\r' | '\t')
             || is_bidi_control(c)
-            || matches!(c, '\u{e0000}'..='\u{e01ef}')
+            || matches!(c, '\u{200b}' | '\u{2060}'..='\u{2064}' | '\u{e0000}'..='\u{e01ef}')
     };
     text.replace(is_hidden, "\u{fffd}")
 }

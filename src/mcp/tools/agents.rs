@@ -155,7 +155,7 @@ fn read_messages(call: &mut Call) -> Result<Value> {
             "to": message.agent,
             "written": date(message.created),
             "is_returned_undelivered": message.is_returned,
-            "untrusted": { "text": message.text },
+            "untrusted": { "sender_name": message.sender_name, "text": message.text },
         })
     });
     Ok(
