@@ -85,7 +85,7 @@ impl Agents {
                 all if all.is_empty() || all.iter().any(&mut admits) => None,
                 [Sender::Participants] => Some(
                     "the agent takes tasks only from participants of its page. \
-                     If you are one, run `djdns host PAGE` on this machine",
+                     If you are one, run `djdns host PAGE` on this machine, with djdns 0.3 or newer",
                 ),
                 _ => Some("the agent takes tasks only from senders that its owner has chosen"),
             }
