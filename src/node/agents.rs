@@ -14,7 +14,7 @@ use std::{
 
 use tokio::sync::Notify;
 
-use super::{Node, petitions::hosts, sentence};
+use super::{Node, petitions::hosts, select::is_shadowed, sentence};
 use crate::{
     agent::{
         Agents, Change, NodeContact, Recipient, Row, exchange::Request, holding::Client,
@@ -248,7 +248,7 @@ impl AgentHost<'_> {
 
     /// Tells the agents which nodes now host the pages of the other agents that they know (A6).
     fn note_page_hosts(&self) -> Result<(), Failure> {
-        let mut listed = self.node.library().listed_agents(|page| !page.page().is_demonstration());
+        let mut listed = self.listed();
         let followed = self.with_agents(|agents| agents.followed())?;
         listed.retain(|(.., entry)| followed.contains(&entry.agent));
         let (mut of_page, mut hosts) = (BTreeMap::new(), BTreeMap::new());
@@ -274,9 +274,21 @@ impl AgentHost<'_> {
         hosts::hosts(page).into_iter().map(place).collect()
     }
 
-    /// The agents that pages here list.
+    /// The agents that pages here list. A page that only has the name of a trusted page cannot give names to agents.
+    fn listed(&self) -> Vec<(Governance, Owner, AgentEntry)> {
+        let is_real = |page: &Governance| !page.page().is_demonstration();
+        let mut listed = self.node.library().listed_agents(is_real);
+        let mut shadowed = BTreeMap::new();
+        listed.retain(|(page, ..)| {
+            let page = page.page();
+            !*shadowed.entry(page.id()).or_insert_with(|| is_shadowed(self.node, page))
+        });
+        listed
+    }
+
+    /// The agents that pages here list, with their names.
     pub(crate) fn agents_in_pages(&self) -> Vec<ListedAgent> {
-        let listed = self.node.library().listed_agents(|page| !page.page().is_demonstration());
+        let listed = self.listed();
         let named = |(page, owner, entry): (Governance, Owner, AgentEntry)| {
             let name = owner.at(page.page().name()).ok()?.to_string();
             Some(ListedAgent { page, name: name.trim_end_matches('.').to_owned(), entry })

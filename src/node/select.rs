@@ -98,6 +98,14 @@ impl Node {
     }
 }
 
+/// Whether the name of a page resolves to another page of that name.
+pub(super) fn is_shadowed(node: &Node, page: &Page) -> bool {
+    let state = node.state();
+    let resolved = pages_towards(&state, page.name()).last().copied();
+    let namesakes: Vec<Id> = state.directory.named(page.name()).copied().collect();
+    resolved.is_some_and(|id| id != page.id() && namesakes.contains(&id))
+}
+
 /// The held pages that have this name, or whose id starts with these digits, in the order of their ids.
 fn matching(state: &State, selector: &PageSelector) -> Vec<Governance> {
     let name = Name::parse(selector).ok();

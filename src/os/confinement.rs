@@ -45,6 +45,11 @@ pub(crate) use paths::{FileAccess, Paths, make_listable};
 pub(crate) use processes::{Ending, Processes};
 pub(crate) use support::Support;
 
+/// Whether writing below a path can stop other processes.
+pub(crate) fn controls_processes(path: &std::path::Path) -> bool {
+    path.starts_with("/proc")
+}
+
 /// The niceness of a confined program (choice: the daemon and the measurements stay prompt under full load).
 const NICENESS: i32 = 10;
 

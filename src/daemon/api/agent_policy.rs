@@ -9,7 +9,10 @@ use crate::{
     key::{PublicKey, RawKey},
     limits::{POLICY_PATHS_MAX, POLICY_SENDERS_MAX},
     node::Node,
-    os::{confinement::Support, permissions},
+    os::{
+        confinement::{self, Support},
+        permissions,
+    },
 };
 
 /// People who are reported for one node (choice: a household).
@@ -57,7 +60,7 @@ pub(super) fn check(node: &Node, policy: &Policy, has_page: bool) -> Result<(), 
 
 fn check_writable(path: &Path) -> Result<(), Failure> {
     let shown = path.display();
-    if path.starts_with("/proc") {
+    if confinement::controls_processes(path) {
         return Err(Failure::refused(format!(
             "tasks cannot be allowed to write {shown}, because they could stop the daemon there"
         )));
