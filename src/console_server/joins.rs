@@ -94,10 +94,10 @@ impl Joins {
                 break;
             }
             let hosted = client.is_admitted(row.page, &request, poll).and_then(|is_admitted| {
-                is_admitted.then(|| client.host_after_admission(row.page, &request)).transpose()
+                is_admitted.then(|| host_once(&mut client, row.page, &request)).transpose()
             });
             match hosted {
-                Ok(Some(_)) | Err(ClientError::PassphraseRequired { .. }) => break,
+                Ok(Some(())) | Err(ClientError::PassphraseRequired { .. }) => break,
                 Ok(None) => {}
                 // The daemon may be restarting.
                 Err(error) if error.kind() == ErrorKind::Unreachable => client.disconnect(),
@@ -107,6 +107,18 @@ impl Joins {
         }
         Ok(())
     }
+}
+
+/// Hosts the page, unless the user has chosen a machine for it in the meantime, which may be another machine.
+fn host_once(client: &mut Client, page: Id, request: &JoinRequest) -> Result<()> {
+    // This removes the requests whose pages are hosted.
+    client.pages_to_host()?;
+    if client.reminders().iter().any(|row| row.console_petition == Some(request.petition)) {
+        client.host_after_admission(page, request)?;
+        // The request must end even if no tab is open, or a later console would host the page again.
+        client.pages_to_host()?;
+    }
+    Ok(())
 }
 
 /// Withdraws the trust in a page that has not arrived. Returns false if the page is here.
