@@ -20,7 +20,7 @@ use crate::{
     control::{
         request::Failure,
         review::{Needed, Review, ReviewAnswer, ReviewRequest},
-        sentence::{Clause, Description, Tense, Word, words},
+        sentence::{Clause, Description, Tense, Word, count, words},
     },
     governance::{
         Governance, Proposal, State, history::Outcome, operation::Change, petition::Petition,
@@ -243,7 +243,21 @@ impl<'a> Reviewer<'a> {
     fn of_operations(&self, id: Id, author: PublicKey, tense: Tense, ids: &[Id]) -> Review {
         let effects: Vec<Effect> = ids.iter().map(|id| self.effect(id)).collect();
         let mut review = batch::describe(self, id, author, tense, &effects);
-        let previews = effects.iter().filter(|_| tense == Tense::Wants).filter_map(|effect| {
+        // A batch can list any operation, but a vote on it counts only for its author's operations (G5b).
+        let is_foreign = |id: &&Id| self.author_of(id).is_some_and(|other| other != author);
+        let foreign = ids.iter().filter(is_foreign).count();
+        if foreign > 0 {
+            review.description.warn(words![
+                format!(
+                    "{} in this batch came from other participants, not from ",
+                    count(foreign, "change")
+                ),
+                Word::Person(author.to_string()),
+                ". A vote on the batch counts only for its author's changes."
+            ]);
+        }
+        let open = ids.iter().zip(&effects).filter(|(id, _)| self.has_preview(id));
+        let previews = open.filter_map(|(_, effect)| {
             let Effect::Entry(Changed { owner, before, after }) = effect else { return None };
             let site =
                 site_of(after).filter(|new| before.as_ref().and_then(site_of) != Some(*new))?;
@@ -251,6 +265,19 @@ impl<'a> Reviewer<'a> {
         });
         review.previews = previews.take(REVIEW_PARTS_MAX).collect();
         review
+    }
+
+    fn author_of(&self, id: &Id) -> Option<PublicKey> {
+        let open = self.page.proposal(id).map(Proposal::statement);
+        open.or_else(|| self.versions.as_ref()?.statement(id)).map(Statement::author)
+    }
+
+    /// Showing a preview makes the gateway serve the site, so rejected and withdrawn proposals have none.
+    fn has_preview(&self, id: &Id) -> bool {
+        self.page.proposal(id).is_some_and(|proposal| {
+            matches!(self.page.state(proposal), State::Open | State::Outvoted(_))
+                && !proposal.is_taken_back()
+        })
     }
 
     /// A petition is not a proposal yet, so its songs cannot be played and its site has no preview.

@@ -90,7 +90,7 @@ pub(super) fn describe(
     for (_, effect) in ranked.iter().take(REVIEW_PARTS_MAX) {
         let one = match effect {
             Effect::Entry(changed) => records::describe(reviewer, &author, changed),
-            Effect::Other(statement) => roster::describe(reviewer, statement),
+            Effect::Other(statement) => roster::describe(reviewer, &author, statement),
             Effect::Unknown => continue,
         };
         description.summary.clone_from(&one.summary);

@@ -154,7 +154,7 @@ impl Tail {
         let mut groups = Vec::new();
         for statement in &self.batches {
             let Some(batch) = statement.as_batch() else { continue };
-            if batch.operations.iter().all(|id| left.contains(id)) {
+            if !batch.operations.is_empty() && batch.operations.iter().all(|id| left.contains(id)) {
                 for id in &batch.operations {
                     left.remove(id);
                 }

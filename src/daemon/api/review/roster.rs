@@ -18,11 +18,15 @@ use crate::{
     page::{genesis::Parameters, origin_roster_version},
 };
 
-/// Describes an operation on track 2.
-pub(super) fn describe(reviewer: &Reviewer<'_>, statement: &Statement) -> Description {
+/// Describes an operation on track 2. `subject` is the person with whom the sentence begins.
+pub(super) fn describe(
+    reviewer: &Reviewer<'_>,
+    subject: &PublicKey,
+    statement: &Statement,
+) -> Description {
     match statement.as_operation().map(|operation| &operation.change) {
         Some(Change::SetLink(link)) => of_link(reviewer, link),
-        Some(Change::SetRoster(set)) => of_roster(reviewer, statement, set),
+        Some(Change::SetRoster(set)) => of_roster(reviewer, subject, statement, set),
         _ => Description::default(),
     }
 }
@@ -44,8 +48,13 @@ fn key_text(key: RawKey) -> String {
     PublicKey::admit(key).map_or_else(|refusal| refusal.to_string(), |key| key.to_string())
 }
 
-fn of_roster(reviewer: &Reviewer<'_>, statement: &Statement, set: &SetRoster) -> Description {
-    let (page, author) = (reviewer.page, statement.author().raw());
+fn of_roster(
+    reviewer: &Reviewer<'_>,
+    subject: &PublicKey,
+    statement: &Statement,
+    set: &SetRoster,
+) -> Description {
+    let page = reviewer.page;
     let name = Word::Name(records::page_name(page));
     let person = |key: RawKey| Word::Person(key_text(key));
     let proposal = page.proposal(&statement.id());
@@ -58,7 +67,7 @@ fn of_roster(reviewer: &Reviewer<'_>, statement: &Statement, set: &SetRoster) ->
             };
             Description::of(Clause::act("admit", words![person(new.key), " to ", name, power]))
         }
-        RosterChange::Remove(key) if *key == author => {
+        RosterChange::Remove(key) if *key == subject.raw() => {
             Description::of(Clause::act("leave", name.into()))
         }
         RosterChange::Remove(key) => {
