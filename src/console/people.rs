@@ -41,12 +41,16 @@ impl People {
                 .entry(look(&chosen(&stub(key), name).unwrap_or_else(|| name.clone())))
                 .or_default() += 1;
         }
+        // "ann and ben agreed" must not be the vote of one person.
+        let has_other_name =
+            |name: &str| name.split(' ').any(|word| word != name && uses.contains_key(word));
         for (key, name) in &mut self.names {
             let stub = stub(key);
             // Letters of other scripts can look like Latin letters. "You" stands for the user in sentences.
             let is_clear = |short: &String| {
                 short.chars().all(|letter| letter < '\u{180}')
-                    && look(short) != "you"
+                    && !look(short).split(' ').any(|word| word == "you")
+                    && !has_other_name(&look(short))
                     && uses.get(&look(short)) == Some(&1)
             };
             if let Some(short) = chosen(&stub, name).filter(is_clear) {
@@ -96,8 +100,8 @@ mod tests {
 
     #[test]
     fn only_a_clear_name_loses_its_key() {
-        let names = ["ben", "Cleo", "cIeo", "\u{430}nn", "you"];
-        let keys = [1, 2, 3, 4, 5].map(|n| SecretKey::from_seed(&[n; 32]).public());
+        let names = ["ben", "Cleo", "cIeo", "\u{430}nn", "you", "dan and ben", "eve and you"];
+        let keys = [1, 2, 3, 4, 5, 6, 7].map(|n| SecretKey::from_seed(&[n; 32]).public());
         let rows = keys
             .iter()
             .zip(names)
