@@ -21,6 +21,8 @@ use crate::control::{
 const SHOWN: usize = 30;
 /// The changes that are listed with a seal among all events (choice: a few lines).
 const APPLIED_SHOWN: usize = 10;
+/// The history of a page with more names and participants is updated rarely (choice: a log of about a megabyte).
+const LARGE_PAGE: usize = 10_000;
 
 fn timeline(
     console: &mut Console<'_>,
@@ -88,8 +90,10 @@ pub fn section(
     };
     let all = html! { a href=(address(page, &[("events", "all")])) { "All events" } };
     let founding = html! { (plain(bare(&page.name))) " was founded with " (counted(founded.1, "participant")) };
+    // An update can read the page's whole log. Earlier changes stay as they are.
+    let is_large = page.entries + page.participants > LARGE_PAGE;
     let body = html! {
-        ul .rows .history {
+        ul .rows .history data-still[below.is_some()] data-live=[is_large.then_some("30000")] {
             @for change in &changes { (change_row(console, page, seats, change)) }
             @if next.is_none() {
                 @if has_gap { (row(tile(Icon::Info, Tone::Dim), html! { "Earlier changes are not stored on this machine" }, html! {}, html! {})) }

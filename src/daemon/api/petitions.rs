@@ -18,7 +18,6 @@ use crate::{
     daemon::attached,
     governance::{
         Governance, Proposal, State,
-        ballot::Choice,
         petition::{
             Petition, Refusal,
             inbox::{Fate, Row, Source},
@@ -246,10 +245,9 @@ impl Api<'_> {
 /// Whether the participant can vote on this operation and has not. A withdrawn ballot can be
 /// replaced.
 pub(super) fn awaits(page: &Governance, proposal: &Proposal, key: &PublicKey) -> bool {
-    let mut cast = proposal.cast().filter(|(_, cast)| cast.choice != Choice::Withdraw);
     page.state(proposal) == State::Open
         && !proposal.is_taken_back()
-        && !cast.any(|(voter, _)| voter == key)
+        && proposal.cast_of(key).is_none()
 }
 
 /// The petitions in the inbox of a page: undecided only, or `all`.
@@ -440,7 +438,7 @@ mod tests {
     use super::*;
     use crate::{
         governance::{
-            ballot::Ballot,
+            ballot::{Ballot, Choice},
             operation::{Change, NewParticipant, Operation, RosterChange, SetRoster, accept},
             petition::{Asking, Joining, Refusing},
             presence::Presence,

@@ -1,6 +1,6 @@
 //! Describes changes of music records as albums. Records that belong to no album are counted.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use super::records::{self, quoted};
 use crate::{
@@ -107,9 +107,10 @@ fn change(old: &Release, new: &Release) -> Clause {
         one.songs.iter().filter(|song| !other.contains(&song.track.content)).count()
     };
     let (added, removed) = (only_in(new, old), only_in(old, new));
+    let old_songs: HashMap<Id, &Song> =
+        old.songs.iter().rev().map(|song| (song.track.content, song)).collect();
     let is_retagged = |song: &Song| {
-        let same = old.songs.iter().find(|known| known.track.content == song.track.content);
-        same.is_some_and(|known| {
+        old_songs.get(&song.track.content).is_some_and(|known| {
             (&known.track.title, &known.track.artist) != (&song.track.title, &song.track.artist)
         })
     };

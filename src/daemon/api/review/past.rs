@@ -245,6 +245,13 @@ pub(super) fn timeline(
     let is_meant = |seal: &&Sealed| below.is_none_or(|below| seal.height < below);
     let mut tail = Tail::read(node, &id)?;
     while !is_recent && !tail.is_whole() && tail.seals.iter().filter(is_meant).count() <= count {
+        // Everything that was read is newer than the changes that are asked for.
+        if !tail.seals.iter().any(|seal| is_meant(&seal)) {
+            tail.seals.clear();
+            tail.ballots.clear();
+            tail.batches.clear();
+            tail.presences.clear();
+        }
         tail.extend(node, &id)?;
     }
     // The ballots and batches of a seal can be older than the part that was read.
