@@ -1,0 +1,77 @@
+//! Keeps the policies of the own agents, and rejects the tasks of other senders (A8).
+
+use std::{path::PathBuf, sync::Arc};
+
+use super::{
+    Agents,
+    own::OwnAgent,
+    policy::{Policy, Sender, people_of},
+    rows::{Change, Job},
+};
+use crate::{
+    governance::Governance,
+    id::Id,
+    key::{PublicKey, RawKey},
+};
+
+impl Agents {
+    /// The policy of an own agent. `None` if an older version has made the agent.
+    pub(crate) fn policy(&self, agent: &PublicKey) -> Option<&Policy> {
+        self.policies.get(&agent.raw()).map(|policy| &**policy)
+    }
+
+    pub(crate) fn set_policy(&mut self, agent: &PublicKey, policy: Policy) {
+        self.policies.insert(agent.raw(), Arc::new(policy));
+        self.changes.push(Change::Own);
+    }
+
+    /// The key directories of all owners.
+    pub(crate) fn key_dirs(&self) -> Vec<PathBuf> {
+        self.policies.values().filter_map(|policy| policy.key_dir.clone()).collect()
+    }
+
+    /// Rejects the open tasks whose senders may not give them. `pages` returns the stored pages.
+    pub(crate) fn reject_other_senders(&mut self, pages: &dyn Fn() -> Vec<Governance>, now: u64) {
+        let mut stored: Option<Vec<Governance>> = None;
+        let mut refusal = |job: &Job| {
+            let agent = self.own_agent(&PublicKey::admitted_before(job.agent))?;
+            let senders = &self.policies.get(&job.agent)?.only_from;
+            let mut admits = |sender: &Sender| {
+                self.admits(agent, *sender, job.from, stored.get_or_insert_with(pages))
+            };
+            match &senders[..] {
+                all if all.is_empty() || all.iter().any(&mut admits) => None,
+                [Sender::Participants] => Some(
+                    "the agent takes tasks only from participants of its page. \
+                     If you are one, run `djdns host PAGE` on this machine, with djdns 0.3 or newer",
+                ),
+                _ => Some("the agent takes tasks only from senders that its owner has chosen"),
+            }
+        };
+        let open = self.jobs.iter().filter(|(_, job)| !job.state.is_final());
+        let refused: Vec<(Id, &str)> =
+            open.filter_map(|(id, job)| Some((*id, refusal(job)?))).collect();
+        for (id, why) in refused {
+            self.reject_sender(&id, why, now);
+        }
+    }
+
+    fn admits(&self, agent: &OwnAgent, sender: Sender, from: RawKey, pages: &[Governance]) -> bool {
+        let from = PublicKey::admitted_before(from);
+        let home = self.home_of(&from);
+        match sender {
+            Sender::Participants => {
+                let page = pages.iter().find(|page| Some(page.page().id()) == agent.page);
+                let page = page.filter(|page| !page.page().is_demonstration());
+                self.own_agent(&from).is_some()
+                    || page.zip(home).is_some_and(|(page, home)| page.is_named(&home))
+            }
+            Sender::Key(key) => {
+                let key = PublicKey::admitted_before(key);
+                from == key
+                    || home
+                        .is_some_and(|home| home == key || people_of(&home, pages).contains(&key))
+            }
+        }
+    }
+}
