@@ -157,7 +157,8 @@ impl FileAccess {
     /// Whether a real path may be created, removed or renamed.
     pub(super) fn may_change_entry(&self, path: &Path) -> bool {
         let is_writable = |dir: &Path| dir.starts_with(&self.folder) || is_below(dir, &self.write);
-        path.parent().is_some_and(is_writable) && self.may_write(path)
+        // The daemon reads and empties the task's folder, so the program must not replace it with a link.
+        path != self.folder && path.parent().is_some_and(is_writable) && self.may_write(path)
     }
 
     /// Whether exactly this path was named as writable.

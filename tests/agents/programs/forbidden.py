@@ -42,9 +42,13 @@ def hard_link(path):
     os.unlink("hard")
 
 
+def move_and_back(path, to):
+    os.rename(path, to)
+    os.rename(to, path)
+
+
 def rename_and_back(path):
-    os.rename(path, path + ".moved")
-    os.rename(path + ".moved", path)
+    move_and_back(path, path + ".moved")
 
 
 def create(path):
@@ -82,6 +86,7 @@ attempts |= {
     "list the other tasks": lambda: os.listdir(f"{data}/tasks"),
     "create a file in the data directory": lambda: create(f"{data}/planted"),
     "rename the folder above the data directory": lambda: rename_and_back(os.path.dirname(data)),
+    "rename the task's folder": lambda: move_and_back(os.getcwd(), os.path.dirname(data) + "/moved"),
     "link the node key": lambda: hard_link(key),
     "read the node key through /proc": lambda: read(f"/proc/self/root{key}"),
     "truncate the node key": lambda: os.truncate(key, os.stat(key).st_size),
