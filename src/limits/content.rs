@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{KIB, MIB};
+use super::{ENTRY_BYTES_MAX, KIB, MIB};
 
 /// Bytes of a leaf of the hash tree (BEP 52).
 pub const CONTENT_BLOCK_BYTES: usize = 16 * KIB;
@@ -62,6 +62,8 @@ pub(crate) const CONTENT_TREE_SOURCES: usize = 4;
 pub(crate) const MUSIC_FOLDER_FILES_MAX: usize = 5_000;
 /// Values of one tag of a track, such as its artists (choice: more than the soloists of an opera).
 pub(crate) const MUSIC_TAG_VALUES_MAX: usize = 32;
+/// Bytes of texts and tags that are copied whole into the albums of one entry (choice: `track add` needs about half).
+pub(crate) const MUSIC_ENTRY_COPIES_BYTES_MAX: usize = 2 * ENTRY_BYTES_MAX;
 /// Words of a search that are compared (choice: more than an artist and a title have, and each costs a pass over the library).
 pub(crate) const MUSIC_SEARCH_WORDS_MAX: usize = 32;
 /// Added files that are synced together (choice: four for each of the store's 256 folders, which are synced too).

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::details::{self, Details, Tags};
+use super::details::{self, Details, Tag};
 use crate::{
     id::Id,
+    limits::MUSIC_ENTRY_COPIES_BYTES_MAX,
     page::{
         entry::RecordSet,
         name::Owner,
@@ -50,27 +51,39 @@ pub(crate) fn data(sets: &[RecordSet], rtype: RecordType) -> impl Iterator<Item 
     sets.flat_map(|set| set.rdata.iter().map(|data| &*data.0))
 }
 
+/// The tracks that an entry records.
+pub(super) fn tracks(sets: &[RecordSet]) -> Vec<Track> {
+    data(sets, RecordType::TRACK).filter_map(Track::from_rdata).collect()
+}
+
+/// An entry with its records, and its [`tracks`].
+pub(super) type Decoded<'e> = (&'e Owner, &'e [RecordSet], Vec<Track>);
+
 /// Reads the albums of one page. `elsewhere` finds a track whose record is not in its album's entry.
-pub(crate) fn read<'e>(
-    entries: impl Iterator<Item = (&'e Owner, &'e [RecordSet])>,
-    elsewhere: &dyn Fn(&Id) -> Option<Track>,
+pub(super) fn read<'e, 's>(
+    entries: impl Iterator<Item = Decoded<'e>>,
+    elsewhere: &dyn Fn(&Id) -> Option<&'s Track>,
 ) -> Vec<ListedAlbum> {
     let mut albums = Vec::new();
     // By the first entry, artist and title; then by the number of the part.
     let mut long: BTreeMap<[String; 3], Vec<(u32, ListedAlbum)>> = BTreeMap::new();
-    for (owner, sets) in entries {
-        let tracks = data(sets, RecordType::TRACK).filter_map(Track::from_rdata);
-        let tracks: BTreeMap<Id, Track> = tracks.map(|track| (track.content, track)).collect();
-        let find = |content: &Id| tracks.get(content).cloned().or_else(|| elsewhere(content));
-        let records = data(sets, RecordType::TAGS).filter_map(TagsRecord::read);
-        let tags: BTreeMap<String, Tags> =
-            records.map(|record| (record.subject.clone(), details::tags_of(record))).collect();
-        let first = tags.get("").and_then(|shared| shared.get(FIRST_ENTRY)?.first());
+    for (owner, sets, tracks) in entries {
+        let tracks: BTreeMap<Id, &Track> =
+            tracks.iter().map(|track| (track.content, track)).collect();
+        let find = |content: &Id| tracks.get(content).copied().or_else(|| elsewhere(content));
+        let mut reader = Reader::new(sets);
+        let first = reader.first_entry();
         for record in data(sets, RecordType::ALBUM).filter_map(Album::from_rdata) {
+            let mut items = Vec::with_capacity(record.tracks.len());
+            for (content, subject) in record.tracks.iter().zip(details::subjects(&record.tracks)) {
+                if let Some(track) = find(content) {
+                    items.push(reader.item(track, &subject));
+                }
+            }
             let mut album = ListedAlbum {
                 owners: vec![owner.clone()],
-                items: items(&record, &tags, &find),
-                cover: record.cover.as_ref().and_then(find),
+                items,
+                cover: record.cover.as_ref().and_then(find).map(|cover| reader.copy(cover)),
                 id_title: record.title.clone(),
                 title: record.title.clone(),
                 artist: record.artist,
@@ -88,7 +101,7 @@ pub(crate) fn read<'e>(
             if first.is_some() {
                 title.clone_into(&mut album.id_title);
             }
-            let key = [first.cloned().unwrap_or_default(), album.artist.clone(), title.to_owned()];
+            let key = [first.clone().unwrap_or_default(), album.artist.clone(), title.to_owned()];
             long.entry(key).or_default().push((number, album));
         }
     }
@@ -96,20 +109,60 @@ pub(crate) fn read<'e>(
     albums
 }
 
-fn items(
-    album: &Album,
-    tags: &BTreeMap<String, Tags>,
-    find: &dyn Fn(&Id) -> Option<Track>,
-) -> Vec<Item> {
-    let item = |(content, subject): (&Id, String)| {
-        let mut track = find(content)?;
-        let Some(own) = tags.get(&subject) else { return Some(Item { track, details: None }) };
-        if let Some(title) = own.get(TITLE).and_then(|titles| titles.first()) {
-            track.title.clone_from(title);
+/// Copies tracks and tags into the albums of one entry. An ALBUM record can name one large TRACK record a thousand times, and
+/// every track gets the shared tags, so the copies have a budget.
+struct Reader<'e> {
+    /// The length and the tags of each TAGS record, by subject.
+    records: BTreeMap<&'e str, (usize, Vec<Tag<'e>>)>,
+    /// Bytes that have been asked for.
+    spent: usize,
+}
+
+impl<'e> Reader<'e> {
+    fn new(sets: &'e [RecordSet]) -> Reader<'e> {
+        let mut records = BTreeMap::new();
+        for rdata in data(sets, RecordType::TAGS) {
+            if let Some(TagsRecord { subject, tags }) = TagsRecord::read(rdata) {
+                records.insert(subject, (rdata.len(), tags));
+            }
         }
-        Some(Item { track, details: Some(Details::read(own, tags.get(""))) })
-    };
-    album.tracks.iter().zip(details::subjects(&album.tracks)).filter_map(item).collect()
+        Reader { records, spent: 0 }
+    }
+
+    fn first_entry(&self) -> Option<String> {
+        let (_, shared) = self.records.get("")?;
+        details::values(shared, FIRST_ENTRY).next().map(str::to_owned)
+    }
+
+    /// Beyond the budget, the texts are cut to what `track add` writes.
+    fn copy(&mut self, track: &Track) -> Track {
+        let texts = [&track.title, &track.artist, &track.album, &track.media_type];
+        self.spent = self.spent.saturating_add(texts.iter().map(|text| text.len()).sum::<usize>());
+        if self.spent <= MUSIC_ENTRY_COPIES_BYTES_MAX {
+            return track.clone();
+        }
+        let [title, artist, album, media_type] =
+            texts.map(|text| text[..text.floor_char_boundary(usize::from(u8::MAX))].to_owned());
+        Track { title, artist, album, media_type, ..*track }
+    }
+
+    /// Beyond the budget, a track has no tags.
+    fn item(&mut self, track: &Track, subject: &str) -> Item {
+        let mut item = Item { track: self.copy(track), details: None };
+        let Some((own_bytes, own)) = self.records.get(subject) else { return item };
+        let (shared_bytes, shared) = match self.records.get("") {
+            Some((bytes, tags)) => (*bytes, tags.as_slice()),
+            None => (0, &[][..]),
+        };
+        self.spent = self.spent.saturating_add(*own_bytes + shared_bytes);
+        if self.spent <= MUSIC_ENTRY_COPIES_BYTES_MAX {
+            if let Some(title) = details::values(own, TITLE).next() {
+                title.clone_into(&mut item.track.title);
+            }
+            item.details = Some(Details::read(own, shared));
+        }
+        item
+    }
 }
 
 fn join(mut parts: Vec<(u32, ListedAlbum)>) -> Option<ListedAlbum> {

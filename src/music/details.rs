@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use data_encoding::HEXLOWER;
+
 use super::search::fold;
 use crate::{id::Id, limits::MUSIC_TAG_VALUES_MAX, page::rdata::TagsRecord};
 
@@ -68,13 +70,20 @@ pub(crate) struct Details {
 /// The values of each key.
 pub(super) type Tags = BTreeMap<String, Vec<String>>;
 
+/// A key and one of its values, as a record has them.
+pub(super) type Tag<'t> = (&'t str, &'t str);
+
 impl Details {
     /// A key of the track's `own` tags overrides the `shared` key. Unknown keys and malformed numbers are ignored.
-    pub(super) fn read(own: &Tags, shared: Option<&Tags>) -> Details {
-        let values = |key: &str| own.get(key).or_else(|| shared?.get(key));
-        let all = |key: &str| values(key).cloned().unwrap_or_default();
-        let one = |key: &str| values(key).and_then(|all| all.first()).cloned().unwrap_or_default();
-        let number = |key: &str| one(key).parse().unwrap_or(0);
+    pub(super) fn read<'t>(own: &'t [Tag<'t>], shared: &'t [Tag<'t>]) -> Details {
+        let found = |key: &'t str| {
+            let is_own = own.iter().any(|(name, _)| *name == key);
+            values(if is_own { own } else { shared }, key)
+        };
+        let all = |key: &'t str| found(key).map(str::to_owned).collect::<Vec<String>>();
+        let one = |key: &'t str| found(key).next().unwrap_or_default().to_owned();
+        let number =
+            |key: &'t str| found(key).next().unwrap_or_default().parse::<u32>().unwrap_or(0);
         Details {
             place: Place { disc: number("disc"), side: number("side"), number: number("track") },
             file: one("file"),
@@ -120,28 +129,27 @@ impl Details {
 
     /// The details as they are read from their record.
     pub(crate) fn as_stored(&self) -> Details {
-        Details::read(&self.tags(), None)
+        Details::read(&pairs(&self.tags()), &[])
     }
 }
 
-/// The tags of a record, by key.
-pub(super) fn tags_of(record: TagsRecord) -> Tags {
-    let mut tags = Tags::new();
-    for (key, value) in record.tags {
-        let values = tags.entry(key).or_default();
-        if !value.is_empty() && values.len() < MUSIC_TAG_VALUES_MAX {
-            values.push(value);
-        }
+/// The values of a key that are not empty.
+pub(super) fn values<'t>(tags: &'t [Tag<'t>], key: &'t str) -> impl Iterator<Item = &'t str> {
+    let found = tags.iter().filter(move |(name, value)| *name == key && !value.is_empty());
+    found.map(|(_, value)| *value).take(MUSIC_TAG_VALUES_MAX)
+}
+
+fn pairs(tags: &Tags) -> Vec<Tag<'_>> {
+    let mut pairs = Vec::new();
+    for (key, values) in tags {
+        pairs.extend(values.iter().map(|value| (key.as_str(), value.as_str())));
     }
-    tags
+    pairs
 }
 
 /// The data of the record with these tags.
 pub(super) fn rdata(subject: &str, tags: &Tags) -> Vec<u8> {
-    let tags = tags
-        .iter()
-        .flat_map(|(key, values)| values.iter().map(move |value| (key.clone(), value.clone())));
-    TagsRecord { subject: subject.to_owned(), tags: tags.collect() }.to_rdata()
+    TagsRecord { subject, tags: pairs(tags) }.to_rdata()
 }
 
 /// The subject of each track of an ALBUM record: the start of its hash, with `.2` for the second track with the same file.
@@ -151,8 +159,7 @@ pub(super) fn subjects(tracks: &[Id]) -> Vec<String> {
     for content in tracks {
         let count = seen.entry(content).or_default();
         *count += 1;
-        let mut subject = content.to_string();
-        subject.truncate(SUBJECT_DIGITS);
+        let subject = HEXLOWER.encode(&content.as_bytes()[..SUBJECT_DIGITS / 2]);
         subjects.push(if *count == 1 { subject } else { format!("{subject}.{count}") });
     }
     subjects
@@ -166,6 +173,9 @@ pub(crate) fn album_artist(name: &str) -> &str {
 
 /// The texts without repeats in other spellings, in the order of their first occurrence.
 pub(super) fn distinct<'t>(texts: impl Iterator<Item = &'t String>) -> Vec<String> {
+    let mut texts: Vec<&String> = texts.collect();
+    // Most tracks repeat the previous track's text, which need not be folded again.
+    texts.dedup();
     let mut seen = BTreeSet::new();
-    texts.filter(|text| !text.is_empty() && seen.insert(fold(text))).cloned().collect()
+    texts.into_iter().filter(|text| !text.is_empty() && seen.insert(fold(text))).cloned().collect()
 }

@@ -40,8 +40,7 @@ pub(crate) fn albums(entries: &Entries) -> Vec<ListedAlbum> {
         let records: Vec<&[u8]> = data(sets, RecordType::ALBUM).collect();
         let [record] = records[..] else { continue };
         let Some(album) = Album::from_rdata(record) else { continue };
-        let mut tracks: Vec<Track> =
-            data(sets, RecordType::TRACK).filter_map(Track::from_rdata).collect();
+        let mut tracks = album::tracks(sets);
         let recorded: BTreeSet<Id> = tracks.iter().map(|track| track.content).collect();
         let listed: BTreeSet<Id> = album.tracks.into_iter().collect();
         if listed.is_subset(&recorded) {
@@ -50,7 +49,8 @@ pub(crate) fn albums(entries: &Entries) -> Vec<ListedAlbum> {
         }
     }
     let regular = entries.iter().filter(|(owner, _)| unlisted.contains_key(owner));
-    let mut albums = album::read(regular.map(|(owner, sets)| (owner, &sets[..])), &|_| None);
+    let decoded = regular.map(|(owner, sets)| (owner, &sets[..], album::tracks(sets)));
+    let mut albums = album::read(decoded, &|_| None);
     // Version 0.2 could leave a track out of the ALBUM record of its entry.
     for album in &mut albums {
         let tracks = album.owners.iter().filter_map(|owner| unlisted.get(owner)).flatten();

@@ -2,18 +2,20 @@
 
 mod release;
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::{
+    collections::{BTreeMap, BTreeSet, HashMap},
+    sync::OnceLock,
+};
 
 pub(crate) use release::{Release, Song};
 
-use super::album::{self, Item, ListedAlbum};
+use super::album::{self, Decoded, Item, ListedAlbum};
 use crate::{
     id::Id,
     page::{
-        entry::{RecordSet, RecordSets},
+        entry::RecordSets,
         name::{Name, Owner},
         rdata::Track,
-        record::RecordType,
     },
 };
 
@@ -52,24 +54,28 @@ pub struct Shelf {
     tracks: Vec<Listed>,
     by_content: HashMap<Id, usize>,
     album_at: HashMap<Id, usize>,
-    /// The album and the position in it, by a song's id and by the hash of its file.
-    song_at: HashMap<Id, (usize, usize)>,
+    /// The album and the position in it, by a song's id and by the hash of its file. Built at the first use.
+    song_at: OnceLock<HashMap<Id, (usize, usize)>>,
 }
 
 impl Shelf {
     /// Arranges what entries list. Tracks of an album without an ALBUM record are sorted by title.
     pub fn new<'e>(entries: impl Iterator<Item = (&'e Name, &'e Owner, &'e RecordSets)>) -> Shelf {
         let mut shelf = Shelf::default();
-        let mut pages: BTreeMap<&Name, Vec<(&Owner, &[RecordSet])>> = BTreeMap::new();
+        let mut pages: BTreeMap<&Name, Vec<Decoded<'e>>> = BTreeMap::new();
         for (page, owner, sets) in entries {
-            let tracks = album::data(sets.as_slice(), RecordType::TRACK);
-            for track in tracks.filter_map(Track::from_rdata) {
-                shelf.add(Listed { page: page.clone(), owner: owner.clone(), track });
+            let tracks = album::tracks(sets.as_slice());
+            for track in &tracks {
+                shelf.add(Listed {
+                    page: page.clone(),
+                    owner: owner.clone(),
+                    track: track.clone(),
+                });
             }
-            pages.entry(page).or_default().push((owner, sets.as_slice()));
+            pages.entry(page).or_default().push((owner, sets.as_slice(), tracks));
         }
         let mut releases = Vec::new();
-        let elsewhere = |content: &Id| shelf.track(content).map(|listed| listed.track.clone());
+        let elsewhere = |content: &Id| shelf.track(content).map(|listed| &listed.track);
         for (page, entries) in pages {
             for album in album::read(entries.into_iter(), &elsewhere) {
                 let Some(owner) = album.owners.first() else { continue };
@@ -87,11 +93,6 @@ impl Shelf {
         for (at, release) in releases.iter().enumerate() {
             shelf.albums.push(Collection::of(release));
             shelf.album_at.entry(release.id).or_insert(at);
-            for (position, song) in release.songs.iter().enumerate() {
-                for key in [song.id, song.id_without_place(), song.track.content] {
-                    shelf.song_at.entry(key).or_insert((at, position));
-                }
-            }
         }
         shelf.releases = releases;
         shelf
@@ -114,7 +115,7 @@ impl Shelf {
 
     /// The song with this id, or the first song whose file has this hash.
     pub(crate) fn song(&self, id: &Id) -> Option<(&Release, &Song)> {
-        let (album, position) = *self.song_at.get(id)?;
+        let (album, position) = *self.song_at.get_or_init(|| positions(&self.releases)).get(id)?;
         let album = self.releases.get(album)?;
         Some((album, album.songs.get(position)?))
     }
@@ -153,12 +154,16 @@ impl Shelf {
 
     /// Makes albums of tracks that no ALBUM record has.
     fn without_album(&self, releases: &[Release]) -> Vec<Release> {
-        let songs = releases.iter().flat_map(|release| &release.songs);
-        let in_albums: HashSet<Id> = songs.map(|song| song.track.content).collect();
+        let mut is_in_album = vec![false; self.tracks.len()];
+        for song in releases.iter().flat_map(|release| &release.songs) {
+            if let Some(at) = self.by_content.get(&song.track.content) {
+                is_in_album[*at] = true;
+            }
+        }
         let mut albums: BTreeMap<(&Name, &str, &str), Vec<&Listed>> = BTreeMap::new();
-        for listed in &self.tracks {
+        for (listed, is_in_album) in self.tracks.iter().zip(is_in_album) {
             let Listed { page, track, .. } = listed;
-            if is_audio(&track.media_type) && !in_albums.contains(&track.content) {
+            if is_audio(&track.media_type) && !is_in_album {
                 albums.entry((page, &track.artist, &track.album)).or_default().push(listed);
             }
         }
@@ -179,6 +184,18 @@ impl Shelf {
         }
         found
     }
+}
+
+fn positions(releases: &[Release]) -> HashMap<Id, (usize, usize)> {
+    let mut positions = HashMap::new();
+    for (at, release) in releases.iter().enumerate() {
+        for (position, song) in release.songs.iter().enumerate() {
+            for key in [song.id, song.id_without_place(), song.track.content] {
+                positions.entry(key).or_insert((at, position));
+            }
+        }
+    }
+    positions
 }
 
 impl Collection {
@@ -204,7 +221,11 @@ pub fn is_audio(media_type: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::page::{entry::Rdata, rdata::Album};
+    use crate::page::{
+        entry::{Rdata, RecordSet},
+        rdata::{Album, TagsRecord},
+        record::RecordType,
+    };
 
     fn track(title: &str, album: &str, media_type: &str) -> Track {
         Track {
@@ -266,6 +287,34 @@ mod tests {
         assert_eq!(shelf.albums()[1].cover, Some(ours[2].content));
         assert_eq!(shelf.all().len(), 5);
         assert_eq!(shelf.album(&shelf.albums()[0].id), Some(&shelf.albums()[0]));
+    }
+
+    #[test]
+    fn repeats_do_not_multiply_large_records() {
+        let page = Name::parse("music.ct").unwrap();
+        let owner = Owner::parse("loop", &page).unwrap();
+        let long = track(&"x".repeat(10_000), "Loop", "audio/ogg");
+        let (title, artist, date, cover) = Default::default();
+        let album = Album { title, artist, date, cover, tracks: vec![long.content; 200] };
+        let genre = "g".repeat(200);
+        let shared = TagsRecord { subject: "", tags: vec![("genre", genre.as_str()); 32] };
+        let mut records = vec![
+            (RecordType::TRACK, 60, long.to_rdata()),
+            (RecordType::ALBUM, 60, album.to_rdata()),
+            (RecordType::TAGS, 60, shared.to_rdata()),
+        ];
+        for subject in crate::music::details::subjects(&album.tracks) {
+            let own = TagsRecord { subject: &subject, tags: Vec::new() };
+            records.push((RecordType::TAGS, 60, own.to_rdata()));
+        }
+        let sets = RecordSets::gather(records, &owner, &page).unwrap();
+        let shelf = Shelf::new([(&page, &owner, &sets)].into_iter());
+        let songs = &shelf.releases()[0].songs;
+        let size = |at: usize| (songs[at].track.title.len(), songs[at].genres.len());
+        assert_eq!(
+            (songs.len(), size(0), size(10), size(199)),
+            (200, (10_000, 32), (255, 0), (255, 0))
+        );
     }
 
     #[test]

@@ -142,7 +142,7 @@ fn each(several: Option<&Vec<String>>, text: &str) -> Vec<String> {
 
 fn songs(album: Id, items: Vec<Item>) -> Vec<Song> {
     let mut songs: Vec<Song> = Vec::with_capacity(items.len());
-    let mut seen: HashMap<String, u32> = HashMap::new();
+    let mut seen: HashMap<String, u32> = HashMap::with_capacity(items.len());
     for Item { track, details } in items {
         let (last_disc, last_number) = songs.last().map_or((1, 0), |last| (last.disc, last.number));
         let place = details

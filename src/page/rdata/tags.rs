@@ -6,27 +6,26 @@ use super::web::{read_strings, write_strings};
 
 /// The data of a TAGS record. Wire form: character-strings (RFC 1035 section 3.3), the subject and then each `key=value`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct TagsRecord {
+pub(crate) struct TagsRecord<'t> {
     /// The track that the tags describe. Empty: every track of the entry.
-    pub subject: String,
+    pub subject: &'t str,
     /// Keys and values. A key can occur several times.
-    pub tags: Vec<(String, String)>,
+    pub tags: Vec<(&'t str, &'t str)>,
 }
 
-impl TagsRecord {
+impl<'t> TagsRecord<'t> {
     /// Reads the data of a TAGS record. `None` if it is malformed.
-    pub(crate) fn read(rdata: &[u8]) -> Option<TagsRecord> {
-        let strings = read_strings(rdata)?;
-        let (subject, tags) = strings.split_first()?;
-        let tag = |text: &&str| text.split_once('=').map(|(key, value)| (key.into(), value.into()));
-        let tags = tags.iter().map(tag).collect::<Option<_>>()?;
-        Some(TagsRecord { subject: (*subject).to_owned(), tags })
+    pub(crate) fn read(rdata: &'t [u8]) -> Option<TagsRecord<'t>> {
+        let mut strings = read_strings(rdata)?.into_iter();
+        let subject = strings.next()?;
+        let tags = strings.map(|text| text.split_once('=')).collect::<Option<_>>()?;
+        Some(TagsRecord { subject, tags })
     }
 
     /// The record's data. Texts are cut to the 255 octets that a string has.
     pub(crate) fn to_rdata(&self) -> Vec<u8> {
         let tags = self.tags.iter().map(|(key, value)| format!("{key}={value}"));
-        let mut strings: Vec<String> = [self.subject.clone()].into_iter().chain(tags).collect();
+        let mut strings: Vec<String> = [self.subject.to_owned()].into_iter().chain(tags).collect();
         for string in &mut strings {
             string.truncate(string.floor_char_boundary(usize::from(u8::MAX)));
         }
@@ -46,8 +45,7 @@ mod tests {
     #[test]
     fn tags_records_round_trip() {
         let tags = [("artist", "Björk"), ("artist", "a=b \"c\""), ("later", "")];
-        let tags = tags.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
-        let record = TagsRecord { subject: String::new(), tags };
+        let record = TagsRecord { subject: "", tags: tags.into() };
         let data = record.to_rdata();
         assert_eq!(TagsRecord::read(&data), Some(record));
         let mut text = String::new();

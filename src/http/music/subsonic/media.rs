@@ -12,7 +12,7 @@ use crate::{
 /// The file of a song, or the content with this hash.
 pub(super) fn file<'i>(query: &Query, index: &'i Index) -> Result<&'i Listed, Refusal> {
     let id = query.id("id")?;
-    let content = index.shelf.song(&id).map_or(id, |(_, song)| song.track.content);
+    let content = index.find_song(&id).map_or(id, |song| index.song(song).track.content);
     index.shelf.track(&content).ok_or_else(|| Refusal::not_found("song"))
 }
 

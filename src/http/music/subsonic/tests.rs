@@ -130,10 +130,8 @@ fn entry(page: &Name, (title, artist, date, songs): Listing) -> (Owner, RecordSe
     for (name, tags) in songs {
         records.push((RecordType::TRACK, 60, track(name, "audio/flac").to_rdata()));
         let pairs = tags.split(',').filter_map(|tag| tag.split_once('='));
-        let record = TagsRecord {
-            subject: content(name).to_string()[..16].to_owned(),
-            tags: pairs.map(|(key, value)| (key.to_owned(), value.to_owned())).collect(),
-        };
+        let hash = content(name).to_string();
+        let record = TagsRecord { subject: &hash[..16], tags: pairs.collect() };
         records.extend((!tags.is_empty()).then(|| (RecordType::TAGS, 60, record.to_rdata())));
     }
     let owner = Owner::parse(&title.to_lowercase(), page).unwrap();
