@@ -74,20 +74,22 @@ impl Listing {
         Listing { name: name.clone(), types, state, sealed, soft }
     }
 
-    /// Follows the page to its present state. Returns whether anything has changed.
+    /// Follows the page to its present state. Returns whether its entries have changed.
     pub(super) fn update(&mut self, page: &Governance) -> bool {
         let state = page.page().state();
-        let mut has_changed = false;
+        // What was sealed before, at each name that the new state changes.
+        let mut replaced: BTreeMap<Owner, Option<RecordSets>> = BTreeMap::new();
         if state.root() != self.state.root() {
             let (sealed, types) = (&mut self.sealed, self.types);
             self.state.diff(state, &mut |difference| {
                 let listed = |value| Page::entry_with(value, types);
                 if let Some((owner, _)) = difference.left.and_then(listed) {
-                    has_changed |= sealed.remove(&owner).is_some();
+                    let before = sealed.remove(&owner);
+                    replaced.entry(owner).or_insert(before);
                 }
                 if let Some((owner, sets)) = difference.right.and_then(listed) {
-                    sealed.insert(owner, sets);
-                    has_changed = true;
+                    let before = sealed.insert(owner.clone(), sets);
+                    replaced.entry(owner).or_insert(before);
                 }
             });
             self.state = state.clone();
@@ -99,9 +101,14 @@ impl Listing {
         };
         let soft = page.soft_owners().map(|owner| (owner.clone(), page.ratified(owner).0));
         let soft: BTreeMap<Owner, RecordSets> = soft.filter(matters).collect();
-        has_changed |= soft != self.soft;
-        self.soft = soft;
-        has_changed
+        let earlier = std::mem::replace(&mut self.soft, soft);
+        // The seal of a ratified entry changes nothing either.
+        let differs = |owner: &Owner| {
+            let sealed = self.sealed.get(owner);
+            let was_sealed = replaced.get(owner).map_or(sealed, Option::as_ref);
+            earlier.get(owner).or(was_sealed) != self.soft.get(owner).or(sealed)
+        };
+        replaced.keys().chain(earlier.keys()).chain(self.soft.keys()).any(differs)
     }
 
     pub(super) fn entries(&self) -> impl Iterator<Item = (&Name, &Owner, &RecordSets)> {
