@@ -9,12 +9,17 @@ use super::{
 
 /// Bytes at the end of a file in which the last frame is searched (choice: a frame has about 10 KB).
 const TAIL_BYTES: u64 = 1 << 20;
+/// Blocks of metadata that are looked at (choice: files have fewer than fifty, but zeros read as endless empty blocks).
+const BLOCKS_MAX: usize = 1000;
 
 /// `start` is the offset of `fLaC`.
 pub fn measure(source: &Source, start: u64) -> Result<Audio, Refusal> {
     let info = source.read(start + 8, 34)?;
     let mut frames = start + 4;
-    loop {
+    for count in 0.. {
+        if count == BLOCKS_MAX {
+            return Err(Refusal::no_audio());
+        }
         let header = source.read(frames, 4)?;
         // The start of a frame, where a block should be: the last block is not marked.
         if header.starts_with(&[0xff]) {

@@ -68,6 +68,9 @@ fn refusals_give_the_true_reason() {
     for bytes in [&flac(8000, 0, &[])[..], b"RIFF\x24\0\0\0WAVEfmt ", &ogg_flac(1)[..90], &title] {
         assert_eq!(why(bytes), "it has no audio, and may be truncated");
     }
+    // A download that has reserved its space, and stopped within the header.
+    let unfinished = [&flac_blocks(8000, &[])[0][..], &[0; 5000], &[0xff, 0xf8]].concat();
+    assert_eq!(why(&unfinished), "it has no audio, and may be truncated");
     assert!(why(&[&title[..], b"TTA1"].concat()).contains("(True Audio)"));
     assert!(why(&ogg(2, 1, 0, b"\x80theora video")).contains("video"));
     assert!(why(&fragmented_mp4(b"drms")).contains("DRM"));
