@@ -19,7 +19,8 @@ pub fn file_name(album: &AlbumRow, n: usize, track: &TrackRow) -> String {
     let is_safe = |c: char| !c.is_control() && !"/\\:*?\"<>|".contains(c);
     let title: String =
         clean(&track.title).chars().map(|c| if is_safe(c) { c } else { '_' }).collect();
-    let title: String = title.trim_start_matches(['.', ' ']).chars().take(CHARACTERS_MAX).collect();
+    let title = title.trim_start_matches(|c: char| c == '.' || c.is_whitespace());
+    let title: String = title.chars().take(CHARACTERS_MAX).collect();
     let title = match title[..title.floor_char_boundary(BYTES_MAX)].trim() {
         "" => track.content.get(..12).unwrap_or("track"),
         title => title,
@@ -65,6 +66,7 @@ mod tests {
         check("../../etc/passwd", "_.._etc_passwd");
         check(" ..", "abababababab");
         check("a\u{202e}b\nc", "a\u{fffd}b_c");
+        check("\u{3000}.hidden", "hidden");
         check("Aux", "_Aux");
         check(&"x".repeat(300), &"x".repeat(80));
         check(&"音".repeat(80), &"音".repeat(66));
