@@ -3,8 +3,9 @@
 
     DJDNS=target/release/djdns benches/console.py [NAMES [PARTICIPANTS]]
 
-The user is a participant of both pages, and each page has an open proposal that waits for the user's vote. The script requests
-each view five times from `djdns open`, prints the first and the median time, and fails if a first view takes more than 0.3 s.
+The user is a participant of both pages, and each page has an open proposal that waits for the user's vote. The page of names also
+has a final change. The script requests each view five times from `djdns open`, prints the first and the median time, and fails
+if a first view takes more than 0.3 s.
 It runs in a network namespace of its own, for which it needs root or user namespaces.
 """
 
@@ -106,11 +107,21 @@ def measure(home, names, participants):
         log = start("serve", "--dns", "127.0.0.1:5353", "--upstream", "127.0.0.1:9")
         if not any("try: " in line for line in log):
             sys.exit("the daemon does not start")
-        run("page", "create", "names", "--participant", "ann", "--participant", "ben", "--zone", str(home / "zone"))
+        run("page", "create", "names", "--participant", "ann", "--participant", "ben", "--zone", str(home / "zone"),
+            "--param", "seal_interval=1s")
         run("page", "import", "people", str(home / "bundle"))
         for page in ("names", "people"):
             run("page", "join", page, json.loads(run("page", "show", page, "--json"))["page_id"])
             run("propose", page, "set", "www", "A", "192.0.2.80", "--as", "ben")
+        for key in ("ann", "ben"):
+            run("host", "names", "--as", key)
+        change = json.loads(run("propose", "names", "set", "final", "A", "192.0.2.81", "--as", "ben", "--json"))
+        run("vote", "names", change["id"], "--as", "ann")
+        deadline = time.monotonic() + 60
+        while "made final.names" not in run("page", "history", "names", "--limit", "5"):
+            if time.monotonic() > deadline:
+                sys.exit("the change does not become final")
+            time.sleep(0.5)
         next(home.rglob("ben.key")).unlink()
 
         browser = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor(http.cookiejar.CookieJar()))
@@ -119,7 +130,7 @@ def measure(home, names, participants):
         with browser.open(entrance) as response:
             console, home_took = response.url, time.perf_counter() - began
         views = [
-            ("Home", "", "people"),
+            ("Home", "", "192.0.2.81"),
             ("Pages", "pages", "people"),
             ("Votes", "inbox", "192.0.2.80"),
             ("names", "page?id=names", "n000000"),
@@ -127,8 +138,11 @@ def measure(home, names, participants):
             ("search for a name", f"page?id=names&find=n{names - 1:06}", "1 name found"),
             ("search for an address", "page?id=names&find=10.0.3.255", "n001023"),
             ("one name", "page?id=names&show=name&name=n000007", "10.0.0.7"),
+            ("History", "page?id=names&show=history", "192.0.2.81"),
+            ("all events", "page?id=names&show=history&events=all", "192.0.2.81"),
             ("page of participants", "page?id=people", "192.0.2.80"),
             ("participants", "page?id=people&show=people", "ann"),
+            ("History of participants", "page?id=people&show=history", "was founded"),
             ("Network", "peers", "Network"),
             ("charts", "charts", "Queries by source"),
         ]

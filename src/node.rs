@@ -160,6 +160,8 @@ pub struct Node {
     last_queried: Mutex<LastQueried>,
     /// Verified beacons of pages. Lock nothing else while this is locked.
     verified: Mutex<Verified>,
+    /// What was found in the logs. Lock nothing else while this is locked.
+    log_lookups: Mutex<log::lookups::Lookups>,
     /// When the node was opened, in milliseconds of the monotonic clock.
     pub(crate) opened_at: u64,
 }
@@ -330,6 +332,7 @@ impl Node {
             loading,
             last_queried: Mutex::new(last_queried),
             verified: Mutex::default(),
+            log_lookups: Mutex::default(),
             opened_at,
         });
         node.vote_recall().open_recall()?;

@@ -24,5 +24,11 @@ pub(crate) const REVIEW_COMBINED_VOTERS_MAX: usize = 8;
 pub(crate) const REVIEW_ROSTER_STEPS_MAX: usize = 256;
 /// Bytes at the end of a log that count as recent (choice: about a thousand statements).
 pub(crate) const REVIEW_RECENT_BYTES: u64 = 256 * KIB as u64;
+/// Further reads of that size for one view of the history, after newer changes are skipped (choice: 4 MB).
+pub(crate) const REVIEW_HISTORY_READS_MAX: usize = 16;
+/// Logs for which the position of the first statement is cached (choice: more pages than a console shows).
+pub(crate) const LOG_CACHED_STARTS_MAX: usize = 256;
+/// Memory for cached entries of foundings and snapshots (choice: some thousand names).
+pub(crate) const LOG_CACHED_VERSIONS_BYTES_MAX: usize = 4 * 1024 * KIB;
 /// A user's own votes that are listed for one page (choice: a few screens).
 pub(crate) const REVIEW_OWN_VOTES_MAX: usize = 10;

@@ -1,6 +1,7 @@
 //! The log of a page: appended to, replayed, and continued from a snapshot.
 
 pub(crate) mod append;
+pub(crate) mod lookups;
 mod past;
 pub(crate) mod repair;
 pub mod replay;

@@ -3,7 +3,7 @@
 //! An operation names the version that it replaces (G3): an earlier operation, which is in the log, or an entry
 //! of the founding or of a snapshot.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use crate::{
     control::request::Failure,
@@ -14,6 +14,7 @@ use crate::{
     },
     id::{Id, Kind},
     limits::LOG_LOOKUP_BYTES,
+    mutex::lock,
     node::{
         Node,
         log::{replay::is_said, snapshot::leaves_of},
@@ -25,7 +26,7 @@ use crate::{
         name::{Name, Owner},
         origin_version,
     },
-    store::Cursor,
+    store::{Cursor, Record},
 };
 
 /// The operations and batches in a page's log, with the entries that they replaced.
@@ -38,6 +39,8 @@ pub struct Versions {
     /// Entries of the founding and of snapshots, by the owner's wire form. Only owners that an operation
     /// changes.
     entries: HashMap<Box<[u8]>, Vec<Entry>>,
+    /// Versions of such entries that an earlier reading has found.
+    cached: BTreeMap<(Owner, Id), RecordSets>,
 }
 
 /// One change of an entry: the records before and after it.
@@ -87,10 +90,35 @@ impl PageHistory<'_> {
         Ok(ids.iter().map(|id| versions.changed(id)).collect())
     }
 
+    /// A position in a page's log before which there is no statement and no seal, only the founding or snapshots.
+    ///
+    /// # Errors
+    /// [`Failure`] when the log cannot be read.
+    pub(crate) fn statements_start(&self, page: &Id) -> Result<Cursor, Failure> {
+        let log = (*page, self.node.store.log_id(page).map_err(sentence)?);
+        let cached = lock(&self.node.log_lookups).start(log);
+        if let Some(start) = cached {
+            return Ok(start);
+        }
+        let mut start = Cursor::START;
+        while let Some((records, next)) =
+            self.node.store.read_change(page, start).map_err(sentence)?
+            && !has_statement(&records)
+        {
+            start = next;
+        }
+        lock(&self.node.log_lookups).add_start(log, start);
+        Ok(start)
+    }
+
     /// A statement in the log of a page, found by the index.
     pub(crate) fn stored_statement(&self, page: &Id, id: &Id) -> Option<Statement> {
         Statement::reopen(&self.node.store.find_in(page, id).ok()??.bytes).ok()
     }
+}
+
+fn has_statement(records: &[Record]) -> bool {
+    records.iter().any(|record| Kind::from_tag(record.kind).is_some_and(is_said))
 }
 
 impl Versions {
@@ -124,10 +152,17 @@ impl Versions {
             return Versions::read(node, page);
         }
         let mut versions = Versions::new(page);
-        let stored: Vec<(Owner, Id)> =
-            ids.iter().filter_map(|id| versions.load_with_parent(node, id)).collect();
-        for (owner, _) in &stored {
-            versions.entries.entry(owner.wire().into()).or_default();
+        let log = (page.id(), node.store.log_id(&page.id()).map_err(sentence)?);
+        let mut stored: Vec<(Owner, Id)> = Vec::new();
+        for id in ids {
+            let Some((owner, version)) = versions.load_with_parent(node, id) else { continue };
+            let cached = lock(&node.log_lookups).version(log, &owner, version);
+            if let Some(sets) = cached {
+                versions.cached.insert((owner, version), sets);
+            } else {
+                versions.entries.entry(owner.wire().into()).or_default();
+                stored.push((owner, version));
+            }
         }
         if stored.is_empty() {
             return Ok(versions);
@@ -140,12 +175,17 @@ impl Versions {
             });
             read.map_err(sentence)?;
         }
+        for (owner, version) in stored {
+            if let Some(sets) = versions.stored(&owner, version) {
+                lock(&node.log_lookups).add_version(log, owner, version, sets);
+            }
+        }
         Ok(versions)
     }
 
     fn new(page: &Page) -> Versions {
-        let (statements, sealed, entries) = Default::default();
-        Versions { page: page.id(), name: page.name().clone(), statements, sealed, entries }
+        let (statements, sealed, entries, cached) = Default::default();
+        Versions { page: page.id(), name: page.name().clone(), statements, sealed, entries, cached }
     }
 
     /// Loads an operation or a batch, and returns the change of an operation.
@@ -182,7 +222,7 @@ impl Versions {
         {
             records.iter().for_each(|record| self.take_entries(record.kind, &record.bytes));
             cursor = next;
-            if records.iter().any(|record| Kind::from_tag(record.kind).is_some_and(is_said)) {
+            if has_statement(&records) {
                 break;
             }
         }
@@ -288,6 +328,9 @@ impl Versions {
 
     /// A version that no operation of the log has written.
     fn stored(&self, owner: &Owner, version: Id) -> Option<RecordSets> {
+        if let Some(sets) = self.cached.get(&(owner.clone(), version)) {
+            return Some(sets.clone());
+        }
         let is_origin = version == origin_version(&self.page, owner);
         let named = if is_origin { Id::ZERO } else { version };
         let entries = self.entries.get(owner.wire());

@@ -30,8 +30,8 @@ use crate::{
     id::{Id, Kind},
     key::PublicKey,
     limits::{
-        REVIEW_ENDED_MAX, REVIEW_OWN_VOTES_MAX, REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX,
-        REVIEW_RECENT_BYTES,
+        REVIEW_ENDED_MAX, REVIEW_HISTORY_READS_MAX, REVIEW_OWN_VOTES_MAX, REVIEW_PARTS_MAX,
+        REVIEW_PEOPLE_MAX, REVIEW_RECENT_BYTES,
     },
     node::{Node, sentence},
     store::Cursor,
@@ -51,6 +51,8 @@ struct Sealed {
 /// The records at the end of a log, newest first.
 struct Tail {
     start: Cursor,
+    /// The log has no statements before this position.
+    floor: Cursor,
     seals: Vec<Sealed>,
     lowest_height: Option<u64>,
     /// The newest ballot of each voter on each operation or batch, with its sequence.
@@ -61,17 +63,23 @@ struct Tail {
 
 impl Tail {
     fn read(node: &Node, page: &Id) -> Result<Tail, Failure> {
+        let floor = node.history().statements_start(page)?;
         let start = Cursor::at(node.store.bytes(page).unwrap_or(0));
         let (seals, ballots, batches, presences) = Default::default();
-        let mut tail = Tail { start, seals, lowest_height: None, ballots, batches, presences };
+        let mut tail =
+            Tail { start, floor, seals, lowest_height: None, ballots, batches, presences };
         tail.extend(node, page)?;
         Ok(tail)
     }
 
     /// Reads further back.
     fn extend(&mut self, node: &Node, page: &Id) -> Result<(), Failure> {
+        if self.is_whole() {
+            return Ok(());
+        }
         let mut records = Vec::new();
-        let start = node.store.read_before(page, self.start, REVIEW_RECENT_BYTES, &mut |record| {
+        let bytes = REVIEW_RECENT_BYTES.min(self.start.offset() - self.floor.offset());
+        let start = node.store.read_before(page, self.start, bytes, &mut |record| {
             let kind = Kind::from_tag(record.kind);
             if matches!(kind, Some(Kind::Seal | Kind::Ballot | Kind::Batch | Kind::Presence)) {
                 records.push((kind, record.bytes));
@@ -121,7 +129,7 @@ impl Tail {
     }
 
     fn is_whole(&self) -> bool {
-        self.start == Cursor::START
+        self.start <= self.floor
     }
 
     /// The votes on an ended operation or batch. Approvals that are older than the tail are only counted.
@@ -244,7 +252,13 @@ pub(super) fn timeline(
     let (node, id, count) = (api.node, page.page().id(), count.clamp(1, REVIEW_ENDED_MAX));
     let is_meant = |seal: &&Sealed| below.is_none_or(|below| seal.height < below);
     let mut tail = Tail::read(node, &id)?;
-    while !is_recent && !tail.is_whole() && tail.seals.iter().filter(is_meant).count() <= count {
+    // The changes that are asked for are below this height. The first seal has height 1.
+    let top = below.unwrap_or(u64::MAX).min(page.page().height() + 1);
+    let mut reads_left = if is_recent || top <= 1 { 0 } else { REVIEW_HISTORY_READS_MAX };
+    while reads_left > 0 && !tail.is_whole() && tail.seals.iter().filter(is_meant).count() <= count
+    {
+        // Skipping newer seals is not counted, so that the next part always begins at a lower height.
+        reads_left -= usize::from(tail.lowest_height.is_some_and(|lowest| lowest < top));
         // Everything that was read is newer than the changes that are asked for.
         if !tail.seals.iter().any(|seal| is_meant(&seal)) {
             tail.seals.clear();
@@ -270,7 +284,11 @@ pub(super) fn timeline(
         listed += (groups.len() + seal.presences.len()).min(REVIEW_PARTS_MAX);
         seals.push((seal, groups));
     }
-    let has_more = rest.peek().is_some() || !tail.is_whole();
+    let unread_below = tail.lowest_height.map_or(top, |lowest| lowest.min(top));
+    let next = match rest.peek() {
+        Some(_) => seals.last().map(|(seal, _)| seal.height),
+        None => (!tail.is_whole() && unread_below > 1).then_some(unread_below),
+    };
     let mut reviewer = Reviewer::new(api, page);
     let groups = seals.iter().flat_map(|(_, groups)| groups.iter().take(REVIEW_ENDED_MAX));
     let small = groups.filter(|(_, ids)| ids.len() <= REVIEW_ENDED_MAX);
@@ -282,8 +300,7 @@ pub(super) fn timeline(
     let genesis = page.page().genesis().raw();
     Ok(Timeline {
         changes,
-        next: has_more
-            .then(|| seals.last().map_or(page.page().height() + 1, |(seal, _)| seal.height)),
+        next,
         founded: (genesis.created, genesis.roster.len()),
         has_gap: tail.is_whole() && tail.lowest_height.unwrap_or(page.page().height() + 1) > 1,
     })
