@@ -75,9 +75,12 @@ pub fn beacons_of_node(
 ) -> BTreeMap<Owner, Beacon> {
     let mut found: BTreeMap<Owner, Beacon> = BTreeMap::new();
     let soft = page.soft_owners().cloned();
-    let sealed = page.page().entries().map(|entry| entry.owner);
-    let owners = [Owner::default()].into_iter().chain(soft).chain(sealed);
-    for owner in owners.take(BEACON_ENTRIES_READ_MAX) {
+    // Every status request comes here, so entries without beacons are neither decoded nor looked up.
+    let sealed = page.page().outline().map(|(owner, types, _)| {
+        (types.contains(&RecordType::BEACON) || types.contains(&RecordType::PAGE)).then_some(owner)
+    });
+    let owners = [Owner::default()].into_iter().chain(soft).map(Some).chain(sealed);
+    for owner in owners.take(BEACON_ENTRIES_READ_MAX).flatten() {
         for text in texts_at(&page.ratified(&owner).0) {
             // Only beacons of this node cost a signature check.
             let short: Option<Short> = text.split('/').next().and_then(|short| short.parse().ok());

@@ -69,22 +69,29 @@ pub(super) fn of(
     Some(votes)
 }
 
+/// Orders the voters of a [`group`].
+type Rank = (bool, bool, Reverse<Option<u32>>);
+
 /// The voters with one choice: the author, the viewers, and then the strongest.
 fn group(page: &Governance, proposal: &Proposal, choice: Choice, viewers: &[PublicKey]) -> Group {
-    let mut cast: Vec<(&PublicKey, &Cast)> =
-        proposal.cast().filter(|(_, cast)| cast.choice == choice).collect();
     let (author, roster) = (proposal.statement().author(), page.page().roster());
-    let more = cast.len().saturating_sub(REVIEW_PEOPLE_MAX);
-    cast.sort_by_cached_key(|(key, _)| {
-        (**key != author, !viewers.contains(key), Reverse(roster.power(key)))
-    });
-    let voter = |(key, cast): &(&PublicKey, &Cast)| Voter {
+    // Only the first few are kept in order, because a proposal can have many thousand voters.
+    let mut first: Vec<(Rank, &PublicKey, &Cast)> = Vec::new();
+    let mut count = 0;
+    for (key, cast) in proposal.cast().filter(|(_, cast)| cast.choice == choice) {
+        count += 1;
+        let rank = (*key != author, !viewers.contains(key), Reverse(roster.power(key)));
+        let at = first.partition_point(|(other, ..)| *other <= rank);
+        first.insert(at, (rank, key, cast));
+        first.truncate(REVIEW_PEOPLE_MAX);
+    }
+    let voter = |(_, key, cast): &(Rank, &PublicKey, &Cast)| Voter {
         key: key.to_string(),
         reason: cast.ballot.as_ballot().map(|ballot| ballot.reason.clone()).unwrap_or_default(),
         has_lent_power: page.absorbed(proposal, key).is_some_and(|power| power.lent > 0),
         lends_to: Vec::new(),
     };
-    Group { named: cast.iter().take(REVIEW_PEOPLE_MAX).map(voter).collect(), more }
+    Group { named: first.iter().map(voter).collect(), more: count - first.len() }
 }
 
 /// The participants without a vote, the strongest first. Empty on a large page.
