@@ -86,6 +86,8 @@ pub struct Console<'s> {
     pub joins: &'s [PendingJoin],
     /// The outcome of the last action.
     pub report: Option<ActionReport>,
+    /// When an invitation view last asked the daemon to enter the DHT. `None` makes the view ask now.
+    pub dht_entered_at: Option<u64>,
     /// The name of this machine in the browser's address, without the port.
     pub host: &'s str,
     /// Seconds since 1970 (UTC).

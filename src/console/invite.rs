@@ -15,11 +15,15 @@ use crate::{
         request::{Answer, Failure, Request},
     },
     id::Id,
+    limits::DOORBELL_EAGER_TIME,
     page::name::Name,
 };
 
 /// How often an open view replaces the invitation (choice: rarely while it is scanned, and soon after an address has changed).
 const RENEWED_SECONDS: u64 = 600;
+
+/// How often an open view tells the daemon to expect friends (choice: before the daemon stops expecting them).
+const DHT_RENEWED_SECONDS: u64 = DOORBELL_EAGER_TIME.as_secs() / 3;
 
 /// The line that invites to a page, and whether it has an address of this node.
 ///
@@ -47,12 +51,7 @@ pub fn to(page: &PageSummary, beacon: Option<Beacon>) -> Result<String, Failure>
 
 /// The invitation, to be copied or scanned, and the people who have answered it.
 pub fn section(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup, Failure> {
-    // Only a console with the user's keys acts for the user. Any program can request the daemon's read-only console.
-    let request = Request::EnterDht { page: Id::from_hex(&page.page_id), is_shared: true };
-    let notice = match console.keys.map(|_| console.source.ask(request)).transpose()? {
-        Some(Answer::EnteredDht { notice, .. }) => notice,
-        _ => None,
-    };
+    let notice = enter_dht(console, page)?;
     let (line, has_address) = line(console.source, page)?;
     let daemon_runs = welcome::daemon_runs(console);
     let invitation = html! {
@@ -79,6 +78,23 @@ pub fn section(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup, 
             (ui::card("Invitation", html! {}, invitation))
             (applicants::card(console, page)?)
         }
+    })
+}
+
+/// Lets friends find this machine. Returns the daemon's notice about the public DHT, if it sends one.
+fn enter_dht(console: &mut Console<'_>, page: &PageSummary) -> Result<Option<String>, Failure> {
+    let now = console.now;
+    let is_recent = console.dht_entered_at.is_some_and(|at| now.abs_diff(at) < DHT_RENEWED_SECONDS);
+    // Only a console with the user's keys acts for the user. Any program can request the daemon's read-only console.
+    if console.keys.is_none() || is_recent {
+        return Ok(None);
+    }
+    let request = Request::EnterDht { page: Id::from_hex(&page.page_id), is_shared: true };
+    let answer = console.source.ask(request)?;
+    console.dht_entered_at = Some(now);
+    Ok(match answer {
+        Answer::EnteredDht { notice, .. } => notice,
+        _ => None,
     })
 }
 

@@ -43,6 +43,8 @@ pub struct ConsoleSite {
     report: Mutex<Option<ActionReport>>,
     /// The time of the browser's last request, in ticks.
     used: Mutex<u64>,
+    /// [`Console::dht_entered_at`], for live updates.
+    dht_entered_at: Mutex<Option<u64>>,
     uploads: Uploads,
 }
 
@@ -75,6 +77,7 @@ impl ConsoleSite {
             reader: Mutex::new(Client::new(options.clone())),
             report: Mutex::default(),
             used: Mutex::new(system::ticks()),
+            dht_entered_at: Mutex::default(),
             uploads: Uploads::new(&std::env::temp_dir()),
         }
     }
@@ -106,6 +109,7 @@ impl ConsoleSite {
         let report = if is_update { None } else { lock(&self.report).take() };
         let report =
             report.map(|report| ActionReport { result: people.named(&report.result), ..report });
+        let dht_entered_at = *lock(&self.dht_entered_at);
         let mut console = Console {
             source: &mut *client,
             people: &people,
@@ -113,10 +117,12 @@ impl ConsoleSite {
             machine,
             joins: &joins,
             report,
+            dht_entered_at: dht_entered_at.filter(|_| is_update),
             host: host_of(request).unwrap_or_default(),
             now: system::now(),
         };
         let page = console.show(path, &query);
+        *lock(&self.dht_entered_at) = console.dht_entered_at.or(dht_entered_at);
         // Without a daemon this client locks the data directory, which actions and commands need.
         client.disconnect();
         page.map(response::of_page)

@@ -44,6 +44,7 @@ pub fn answer(
         machine: None,
         joins: &[],
         report: None,
+        dht_entered_at: None,
         host: asked.host,
         now: node.now(),
     };
