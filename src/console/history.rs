@@ -181,7 +181,9 @@ fn events(
     let ids: Vec<&str> = part
         .events
         .iter()
-        .flat_map(|event| event.described(APPLIED_SHOWN))
+        .flat_map(|event| {
+            event.described(APPLIED_SHOWN).chain(is_ballot(event).then_some(&event.id))
+        })
         .map(String::as_str)
         .collect();
     let reviews = Reviews::ask(console, &page.page_id, &ids, &[]);
@@ -195,6 +197,10 @@ fn events(
         (card("All events", html! { a href=(address(page, &[])) { "Final changes" } }, body))
         (command(&["page", "history", bare(&page.name), "--diff"]))
     })
+}
+
+fn is_ballot(event: &Event) -> bool {
+    event.kind == "ballot"
 }
 
 fn event_row(console: &Console<'_>, event: &Event, reviews: &Reviews) -> Markup {
@@ -223,5 +229,6 @@ fn event_row(console: &Console<'_>, event: &Event, reviews: &Reviews) -> Markup 
         None if event.kind == "fork" => tile(Icon::Warning, Tone::Bad),
         None => tile(Icon::Page, Tone::Dim),
     };
-    row(picture, told(&event.id, Tense::Wanted, &event.what), about, html! {})
+    let tense = if is_ballot(event) { Tense::Done } else { Tense::Wanted };
+    row(picture, told(&event.id, tense, &event.what), about, html! {})
 }

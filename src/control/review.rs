@@ -11,7 +11,7 @@ use crate::{governance::ballot::Choice, id::Id, key::RawKey};
 /// A request about proposals as people read them. `page` is a page's name or id, and `viewers` are the reader's keys.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum ReviewRequest {
-    /// Describes operations, batches and petitions. Unknown ids are left out.
+    /// Describes operations, batches, ballots and petitions. Unknown ids are left out.
     Describe { page: String, ids: Vec<Id>, viewers: Vec<RawKey> },
     /// Describes `count` operations of a batch, after skipping `from`.
     Members { page: String, batch: Id, from: usize, count: usize },

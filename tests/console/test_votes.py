@@ -1,6 +1,7 @@
 """Proposals as sentences: what a voter sees and hears before voting, and after the click."""
 
 import os
+import re
 
 from club import LivedIn
 from people import Person, lab
@@ -38,7 +39,10 @@ class Voting(lab.Test):
             "wants dan.ourclub to point to 192.0.2.44",
         ]
         ann.sees(*sentences, "ben wants wiki", "Easier to remember", "Agreed ben", "1 more vote is needed, from", "2 more votes are needed, from")
-        self.assertNotRegex(ann.text, r"[0-9a-f]{8}|\\195|z6Mk|djdns vote")
+        # The only key is that of the new participant, whose name proves nothing.
+        text, keys = re.subn(r"dan's key begins with z6Mk\w+", "", ann.text)
+        self.assertGreater(keys, 0)
+        self.assertNotRegex(text, r"[0-9a-f]{8}|\\195|z6Mk|djdns vote")
         self.assertIn("(7)", ann.title)
         for command in (["inbox"], ["proposals", "ourclub"]):
             printed = self.printed(*command)
@@ -102,7 +106,7 @@ class Voting(lab.Test):
         ann.sees("You proposed to remove wiki.ourclub, with the alias for www.ourclub.")
         ann.go("page?id=ourclub&show=history")
         ann.click("All events")
-        ann.sees("wanted to remove printer.ourclub")
+        ann.sees("wanted to remove printer.ourclub", "approved ben's proposal to ")
         self.look_at("events")
 
     def test_a_batch_hides_nothing(self):

@@ -23,7 +23,11 @@ use crate::{
         sentence::{Clause, Description, Tense, Word, count, words},
     },
     governance::{
-        Governance, Proposal, State, history::Outcome, operation::Change, petition::Petition,
+        Governance, Proposal, State,
+        ballot::{Ballot, Choice},
+        history::Outcome,
+        operation::Change,
+        petition::Petition,
         statement::Statement,
     },
     id::Id,
@@ -133,12 +137,17 @@ impl<'a> Reviewer<'a> {
 
     fn all(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<Review>, Failure> {
         let statements: Vec<Option<Statement>> = ids.iter().map(|id| self.statement(id)).collect();
-        let members = statements.iter().flatten().flat_map(|statement| self.members(statement));
+        let ballots = statements.iter().flatten().filter_map(Statement::as_ballot);
+        let targets: Vec<Statement> = ballots.filter_map(|ballot| self.target(ballot)).collect();
+        let described = statements.iter().flatten().chain(&targets);
+        let members = described.flat_map(|statement| self.members(statement));
         self.load(members.collect())?;
         let mut reviews = Vec::new();
         for (id, statement) in ids.iter().zip(statements) {
             reviews.extend(match statement {
-                Some(statement) => self.of_statement(&statement, viewers),
+                Some(statement) => {
+                    self.of_ballot(&statement).or_else(|| self.of_statement(&statement, viewers))
+                }
                 None => self.petition(id)?.map(|petition| self.of_petition(&petition)),
             });
         }
@@ -238,6 +247,38 @@ impl<'a> Reviewer<'a> {
         let open: Vec<&Proposal> = members.iter().filter_map(|id| self.page.proposal(id)).collect();
         review.votes = votes::of(self, &open, viewers);
         Some(review)
+    }
+
+    /// The operation or batch that a ballot votes on, if the ballot has only one vote.
+    fn target(&self, ballot: &Ballot) -> Option<Statement> {
+        let (id, _) = ballot.rows.first().filter(|_| ballot.rows.len() == 1)?;
+        self.statement(id)
+    }
+
+    /// "ann approved ben's proposal to …". `None` for other statements.
+    fn of_ballot(&self, statement: &Statement) -> Option<Review> {
+        let ballot = statement.as_ballot()?;
+        let proposals = match self.target(ballot).and_then(|target| self.of_statement(&target, &[]))
+        {
+            Some(review) => {
+                words![Word::Possessive(review.author), " proposal ", review.description.aim()]
+            }
+            None => words![count(ballot.rows.len(), "proposal")],
+        };
+        let is_all = |meant: Choice| ballot.rows.iter().all(|(_, choice)| *choice == meant);
+        let mut description = Description::of(if is_all(Choice::Approve) {
+            Clause::act("approve", proposals)
+        } else if is_all(Choice::Reject) {
+            Clause::act("vote", words!["against ", proposals])
+        } else if is_all(Choice::Withdraw) {
+            Clause::act("take", words!["back the vote on ", proposals])
+        } else {
+            Clause::act("vote", words!["on ", proposals])
+        });
+        if !ballot.reason.is_empty() {
+            description.note(words!["Reason: ", records::quoted(&ballot.reason)]);
+        }
+        Some(Review::new(statement.id(), statement.author().to_string(), Tense::Done, description))
     }
 
     fn of_operations(&self, id: Id, author: PublicKey, tense: Tense, ids: &[Id]) -> Review {

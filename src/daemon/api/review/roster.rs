@@ -65,7 +65,16 @@ fn of_roster(
                 1 => String::new(),
                 power => format!(", with a vote power of {}", number(power as usize)),
             };
-            Description::of(Clause::act("admit", words![person(new.key), " to ", name, power]))
+            let rest = words![person(new.key), " to ", name, power];
+            let mut description = Description::of(Clause::act("admit", rest));
+            if proposal.is_some() {
+                description.note(words![
+                    "Anyone can choose any name. If in doubt, ask whether ",
+                    Word::Possessive(key_text(new.key)),
+                    format!(" key begins with {}", key_stub(new.key))
+                ]);
+            }
+            description
         }
         RosterChange::Remove(key) if *key == subject.raw() => {
             Description::of(Clause::act("leave", name.into()))
