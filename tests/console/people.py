@@ -213,26 +213,15 @@ class Person:
         if self.until(f"the field {label!r}", FIND + "return document.activeElement === target ? 'here' : 'away'", FIELDS, label, near) == "away":
             self.reach(label, near, FIELDS)
         before = self.value(label, near)
-
-        def arrives():
-            self.browser.command("Input.dispatchKeyEvent", type="rawKeyDown", key="a", modifiers=2, commands=["selectAll"])
-            self.browser.command("Input.dispatchKeyEvent", type="keyUp", key="a", modifiers=2)
-            if text:
-                self.browser.command("Input.insertText", text=text)
-            else:
-                self.press("Backspace")
-            if text == before or self.value(label, near) != before:
-                return True
-            # On a busy machine the text is sometimes lost right after a new view has appeared. The second try is reported.
+        self.browser.command("Input.dispatchKeyEvent", type="rawKeyDown", key="a", modifiers=2, commands=["selectAll"])
+        self.browser.command("Input.dispatchKeyEvent", type="keyUp", key="a", modifiers=2)
+        if text:
+            self.browser.command("Input.insertText", text=text)
+        else:
+            self.press("Backspace")
+        if text != before and self.value(label, near) == before:
             focus = self.js("return document.activeElement.outerHTML.slice(0, 80)")
-            print(f"({self.name} types {label!r} again, the focus was on {focus}) ", end="", flush=True)
-            if self.keyboard:
-                self.press("Tab")
-            self.reach(label, near, FIELDS)
-            self.clicks -= 1
-            return False
-
-        lab.wait_for(arrives, f"{self.name}'s text in {label!r}")
+            raise AssertionError(f"{self.name}'s text in {label!r} was lost. The focus is on {focus}")
 
     def value(self, label, near=None):
         """The text in a field."""
