@@ -13,7 +13,7 @@ use crate::control::{
     history::Event,
     report::PageSummary,
     request::{Answer, Failure, Request},
-    review::{FinalChange, Review, ReviewAnswer, ReviewRequest, Timeline},
+    review::{FinalChange, Review, ReviewAnswer, ReviewRequest, Timeline, Votes},
     sentence::Tense,
 };
 
@@ -123,7 +123,7 @@ fn change_row(
     change: &FinalChange,
 ) -> Markup {
     let (voice, review) = (Voice::of(console), &change.review);
-    let cast = review.votes.as_ref().map(|votes| votes.cast()).unwrap_or_default();
+    let cast = review.votes.as_ref().map(Votes::cast).unwrap_or_default();
     let voters =
         review.votes.iter().flat_map(|votes| votes.agreed.named.iter().chain(&votes.against.named));
     let about = html! {

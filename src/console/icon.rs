@@ -19,7 +19,6 @@ pub enum Icon {
     Warning,
     Error,
     Clock,
-    Person,
     People,
     Invite,
     Machine,
@@ -29,7 +28,6 @@ pub enum Icon {
     Alias,
     Text,
     Mail,
-    Key,
     Chart,
     Folder,
     Copy,
@@ -76,7 +74,6 @@ impl Icon {
             Icon::Warning => "M12 3.5 21.5 20h-19zM12 10v4.3M12 17v.1",
             Icon::Error => circled!("M12 7.5V13M12 16.3v.1"),
             Icon::Clock => circled!("M12 7v5.3l3.3 2"),
-            Icon::Person => "M8 8a4 4 0 1 0 8 0a4 4 0 1 0-8 0M4.5 20.5c1-7 14-7 15 0",
             Icon::People => {
                 "M5.5 8.5a3.5 3.5 0 1 0 7 0a3.5 3.5 0 1 0-7 0M2.5 20c1-6.5 12-6.5 13 0M16 5.2c3.5 1 3.5 5.6 0 6.6M18.3 15.5q2.7 1.3 3.2 4.5"
             }
@@ -90,7 +87,6 @@ impl Icon {
             Icon::Alias => "M5 5v5a4 4 0 0 0 4 4h10.5M15 9.5l4.5 4.5-4.5 4.5",
             Icon::Text => "M4.5 6.5h15M4.5 12h15M4.5 17.5h9",
             Icon::Mail => "M3.5 5.5h17v13h-17zM4 7l8 6 8-6",
-            Icon::Key => "M3 12a4 4 0 1 0 8 0a4 4 0 1 0-8 0M11 12h10v3.5M17 12v2.5",
             Icon::Chart => "M4 4v16h16M8.5 16v-4M13 16V7.5M17.5 16v-6",
             Icon::Folder => "M3 5h6.5l2 3H21v11.5H3z",
             Icon::Copy => "M9 9h11v11H9zM15 5.5V4H4v11h1.5",

@@ -99,11 +99,6 @@ pub fn avatar(name: &str) -> Markup {
     html! { span class={ "avatar " (hue(own)) } aria-hidden="true" data-letter=(letter) {} }
 }
 
-/// A name with a small [`avatar`].
-pub fn person(name: &str) -> Markup {
-    html! { span .person { (avatar(name)) (plain(name)) } }
-}
-
 /// A coloured dot with words, such as "On".
 pub fn status(tone: Tone, words: &str) -> Markup {
     html! { span class={ "status " (tone) } { (clean(words)) } }

@@ -126,7 +126,8 @@ mod tests {
         check(&|s| (s.has_resolved, s.asks_djdns, s.labels) = (true, true, Vec::new()), "");
         check(
             &|s| {
-                (s.asks_djdns, s.program, s.data_dir) = (true, "/a/djdns".into(), Some("/d".into()))
+                (s.asks_djdns, s.program, s.data_dir) =
+                    (true, "/a/djdns".into(), Some("/d".into()));
             },
             "sudo /a/djdns system https ourclub --data-dir /d",
         );

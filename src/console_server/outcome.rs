@@ -4,7 +4,7 @@ use crate::{
     client::{Choice, Client, Id, signing::Acquaintances},
     console::People,
     control::{
-        review::Review,
+        review::{Review, Votes},
         sentence::{Reader, Tense, Text, Word, words},
     },
 };
@@ -71,7 +71,7 @@ fn told(
     let keys = client.keys().unwrap_or_default();
     let own = keys.first().filter(|_| keys.len() == 1).map(|own| own.key.to_string());
     let reader = Reader { name: &|key| people.name(key), own: own.as_deref() };
-    let outlook = review.votes.as_ref().map(|votes| votes.outlook()).unwrap_or_default();
+    let outlook = review.votes.as_ref().map(Votes::outlook).unwrap_or_default();
     let state = match review.tense {
         Tense::Done => "The change has enough votes and is in effect.".to_owned(),
         _ if outlook.is_empty() && review.votes.as_ref().is_some_and(|votes| votes.is_accepted) => {

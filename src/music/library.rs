@@ -334,6 +334,6 @@ mod tests {
         let [album] = shelf.albums() else { panic!("{:?}", shelf.albums()) };
         let titles: Vec<&str> = shelf.tracks(album).map(|listed| &*listed.track.title).collect();
         assert_eq!((&*album.title, titles), ("Book", vec!["chapter 1", "chapter 2"]));
-        assert_eq!(crate::music::album::part("Best (of)"), None);
+        assert_eq!(album::part("Best (of)"), None);
     }
 }

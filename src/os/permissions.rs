@@ -98,7 +98,7 @@ pub(crate) fn is_executable(path: &Path) -> bool {
 
 /// Whether this process may write an existing file or directory, which also needs a writable file system.
 pub(crate) fn is_writable(path: &Path) -> bool {
-    rustix::fs::access(path, rustix::fs::Access::WRITE_OK).is_ok()
+    access(path, Access::WRITE_OK).is_ok()
 }
 
 /// Whether a file is marked so that not even root can change it (chattr(1)).

@@ -80,7 +80,7 @@ fn refusals_give_the_true_reason() {
 fn no_change_of_a_byte_causes_a_panic() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("x");
-    let file = fs::File::create(&path).unwrap();
+    let file = File::create(&path).unwrap();
     for mut bytes in
         [flac(0, 2, &[]), ogg_flac(1), rf64(), aiff(), fragmented_mp4(b"mp4a"), mp3(&[9])]
     {

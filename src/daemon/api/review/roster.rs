@@ -322,7 +322,8 @@ fn rules(old: Option<&Parameters>, new: &Parameters, page: Word) -> Description 
         }
         2 => {}
         _ => {
-            description.summary = Some(Clause::act("change", Text::from("the rules of ").and(page)))
+            description.summary =
+                Some(Clause::act("change", Text::from("the rules of ").and(page)));
         }
     }
     description
