@@ -189,7 +189,7 @@ fn notices(console: &mut Console<'_>, inbox: &InboxReport) -> Markup {
     }
 }
 
-/// The proposals that the user has voted on, except those that are `shown` already: cards while the vote can be
+/// The proposals that the user has voted on, unless they are `shown` already: cards while the vote can be
 /// changed, and then rows.
 fn voted(console: &mut Console<'_>, shown: &HashSet<&str>) -> Markup {
     let request = Request::Review(ReviewRequest::Voted { viewers: viewers(own_keys(console)) });

@@ -1,4 +1,4 @@
-//! Keeps the agents of this node, and messages for others, on disk (A1 to A6).
+//! Keeps the agents of this node, and messages for other nodes' agents, on disk (A1 to A6).
 //!
 //! [`crate::agent`] decides. This module reads the files when agents are first needed, and stores every change before it
 //! counts. A node without agents has no files for them.

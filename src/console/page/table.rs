@@ -24,7 +24,7 @@ use crate::{
 
 /// Records of one name that the table lists (choice: a name's own view has all of them).
 const RECORDS_SHOWN: usize = 6;
-/// Proposed names that are listed above the others (choice: the proposals follow in full).
+/// Proposed names that are listed above the table (choice: the proposals follow in full).
 const PROPOSED_SHOWN: usize = 5;
 
 /// The names that match the query. `more` names follow them.

@@ -77,7 +77,7 @@ pub enum Stop {
     Canceled,
 }
 
-/// Runs a program in the present folder, and returns its exit status. `environment`: variables besides those that every
+/// Runs a program in the present folder, and returns its exit status. `environment`: variables in addition to the variables that every
 /// program needs.
 ///
 /// # Errors

@@ -75,7 +75,7 @@ pub(super) fn handle(api: Api<'_>, request: ReviewRequest) -> Result<ReviewAnswe
     })
 }
 
-/// The current pages in which one of these keys takes part, each with those keys.
+/// The current pages in which one of these keys takes part, each with its participating keys.
 fn pages_of(node: &Node, viewers: &[PublicKey]) -> Vec<(Governance, Vec<PublicKey>)> {
     let with_keys = |page: Governance| {
         let takes_part = |key: &&PublicKey| page.page().roster().power(key).is_some();

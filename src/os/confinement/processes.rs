@@ -76,7 +76,7 @@ impl Processes {
         let (all, mut usage) = (descendants(&mut |_| {}), Usage::default());
         let (mut measured, mut deleted) = (Vec::new(), BTreeMap::new());
         for process in &all {
-            // The first thread may have ended before the others.
+            // The first thread may have ended before the other threads.
             let resident = |thread: &PathBuf| {
                 sum_of(&thread.join("status"), &["RssAnon", "RssShmem", "VmSwap", "VmPTE"])
             };
