@@ -57,7 +57,11 @@ impl<'a> Pairing<'a> {
         };
         pairing.pair_by_bytes();
         pairing.pair_retagged(on_disk);
-        pairing.pair_by_place(on_disk);
+        // The same recordings first, in case several tracks have one place.
+        pairing.pair_by_place(on_disk, true);
+        pairing.pair_renumbered(on_disk);
+        pairing.pair_discs_without_places(on_disk);
+        pairing.pair_by_place(on_disk, false);
         pairing
     }
 
@@ -133,28 +137,84 @@ impl<'a> Pairing<'a> {
         pairs.into_iter().for_each(|(file, track)| self.pair(file, track));
     }
 
-    fn pair_by_place(&mut self, on_disk: &HashSet<Id>) {
+    /// Pairs a file whose number was corrected with the track of its disc that has its title and duration, and whose file is gone.
+    fn pair_renumbered(&mut self, on_disk: &HashSet<Id>) {
+        // Without the album's other files, a missing file says nothing.
+        if !self.is_paired.contains(&true) {
+            return;
+        }
+        let items = &self.album.items;
+        for (at, file) in self.unpaired_files() {
+            let (new, here) = (&file.track, slot(&file.details));
+            // Another order of the same recordings can be another album, unless the folder has some of the album's bytes.
+            let may_move = self.shared > 0 || !self.slots.contains(&Some(here));
+            if !file.is_added || !may_move || new.duration < DURATION_TELLING {
+                continue;
+            }
+            let is_it = |track: &usize| {
+                let Item { track: listed, details } = &items[*track];
+                !self.is_paired[*track]
+                    && listed.duration == new.duration
+                    && details.as_ref().is_some_and(|old| old.place.normal().disc == here.0.disc)
+                    && !on_disk.contains(&listed.content)
+                    && fold(&listed.title) == fold(&new.title)
+            };
+            let found = (0..items.len()).find(is_it);
+            if let Some(track) = found {
+                self.pair(at, track);
+            }
+        }
+    }
+
+    /// Pairs a disc with consecutive tracks without TAGS records, if all of its titles and durations agree.
+    fn pair_discs_without_places(&mut self, on_disk: &HashSet<Id>) {
+        let (items, files) = (&self.album.items, self.files);
+        let mut discs: BTreeMap<u32, Vec<usize>> = BTreeMap::new();
+        for (at, file) in files.iter().enumerate() {
+            discs.entry(file.details.place.normal().disc).or_default().push(at);
+        }
+        // One title, such as "Intro", can be on every disc.
+        for (disc, run) in discs.into_iter().filter(|(_, run)| run.len() > 1) {
+            let fits = |at: usize, track: usize| match self.track_of[at] {
+                Some(paired) => paired == track,
+                None => items.get(track).is_some_and(|item| {
+                    item.details.is_none()
+                        && !self.is_paired[track]
+                        && !on_disk.contains(&item.track.content)
+                        && is_as_long(&item.track, &files[at].track)
+                        && fold(&item.track.title) == fold(&files[at].track.title)
+                }),
+            };
+            // Only the first disc begins the album: a later disc can have the same titles in another mix.
+            let mut starts = if disc == 1 { 0..1 } else { 1..items.len() };
+            let found =
+                starts.find(|start| run.iter().zip(*start..).all(|(at, track)| fits(*at, track)));
+            if let Some(start) = found {
+                run.into_iter().zip(start..).for_each(|(at, track)| self.pair(at, track));
+            }
+        }
+    }
+
+    /// With `is_same`, a file is paired only with the same recording.
+    fn pair_by_place(&mut self, on_disk: &HashSet<Id>, is_same: bool) {
         let items = &self.album.items;
         let mut by_slot: BTreeMap<Slot, Vec<usize>> = BTreeMap::new();
         for (at, slot) in self.slots.iter().enumerate() {
             slot.inspect(|slot| by_slot.entry(*slot).or_default().push(at));
         }
-        // The same recordings first, in case several tracks have one place.
-        for is_same in [true, false] {
-            for (at, file) in self.unpaired_files() {
-                let Some(tracks) = by_slot.get(&slot(&file.details)) else { continue };
-                let is_free = |track: &usize| !self.is_paired[*track];
-                let is_gone = |track: &usize| !on_disk.contains(&items[*track].track.content);
-                let mut free = tracks.iter().copied().filter(is_free).peekable();
-                self.conflicts += usize::from(!is_same && free.peek().is_some());
-                let found = free.filter(is_gone).find(|track| match is_same {
-                    true => is_same_recording(&items[*track].track, &file.track),
-                    // An assumed place is no reason to remove a track.
-                    false => items[*track].details.is_some(),
-                });
-                if let Some(track) = found {
-                    self.pair(at, track);
-                }
+        for (at, file) in self.unpaired_files() {
+            let Some(tracks) = by_slot.get(&slot(&file.details)) else { continue };
+            let is_free = |track: &usize| !self.is_paired[*track];
+            let is_gone = |track: &usize| !on_disk.contains(&items[*track].track.content);
+            let mut free = tracks.iter().copied().filter(is_free).peekable();
+            self.conflicts += usize::from(!is_same && free.peek().is_some());
+            let found = free.filter(is_gone).find(|track| match is_same {
+                true => is_same_recording(&items[*track].track, &file.track),
+                // An assumed place is no reason to remove a track.
+                false => items[*track].details.is_some(),
+            });
+            if let Some(track) = found {
+                self.pair(at, track);
             }
         }
     }

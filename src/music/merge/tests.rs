@@ -307,6 +307,41 @@ fn albums_that_version_0_2_broke_are_repaired() {
 }
 
 #[test]
+fn a_corrected_number_moves_the_track() {
+    let long = |disc: u32, number: u32, title: &str, bytes: &str| {
+        let mut file = file(disc, number, title, bytes);
+        file.track.duration = 200;
+        file
+    };
+    let mut page = Records::default();
+    page.add(&[long(1, 1, "a", "a"), long(1, 4, "c", "c"), long(1, 13, "b", "wrong")]);
+    let mut album = vec![long(1, 1, "a", "a"), long(1, 3, "b", "right"), long(1, 4, "c", "c")];
+    assert_eq!(page.add(&album), ["b"]);
+    assert_eq!(page.titles(), ["a b c"]);
+    // The same title and duration again: while the first file is there, and on another disc.
+    album.push(long(1, 5, "b", "reprise"));
+    assert_eq!(page.add(&album), [""; 0]);
+    assert_eq!(page.add(&[long(1, 1, "a", "a"), long(2, 1, "b", "mono")]), [""; 0]);
+    assert_eq!(page.titles(), ["a b c b b"]);
+}
+
+#[test]
+fn a_new_rip_replaces_a_disc_without_tags() {
+    let discs = |rip: &str| [disc(1, &["Intro", "a"], rip), disc(2, &["Intro", "b"], rip)];
+    for (tagged, ripped) in [(0, 1), (1, 0)] {
+        let mut page = Records::default();
+        page.list_without_tags("x-night", "Night", &discs("old").concat());
+        page.add(&discs("old")[tagged]);
+        assert_eq!(page.add(&discs("new")[ripped]).len(), 2);
+        assert_eq!(page.titles(), ["Intro a Intro b"]);
+    }
+    let mut page = Records::default();
+    page.list_without_tags("x-night", "Night", &disc(1, &["Intro", "a"], "stereo"));
+    assert_eq!(page.add(&disc(2, &["Intro", "a"], "mono")), [""; 0]);
+    assert_eq!(page.shelf().songs().count(), 4);
+}
+
+#[test]
 fn single_tracks_are_listed_once() {
     let [x, y, z] = ["x", "y", "z"].map(|title| {
         let mut single = file(0, 0, title, title);
