@@ -51,8 +51,14 @@ pub(crate) fn albums(entries: &Entries) -> Vec<ListedAlbum> {
     let regular = entries.iter().filter(|(owner, _)| unlisted.contains_key(owner));
     let decoded = regular.map(|(owner, sets)| (owner, &sets[..], album::tracks(sets)));
     let mut albums = album::read(decoded, &|_| None);
-    // Version 0.2 could leave a track out of the ALBUM record of its entry.
     for album in &mut albums {
+        // Files are matched by the whole title, which the TRACK records have.
+        let mut titles = album.items.iter().map(|item| &item.track.album);
+        let whole = titles.find(|title| layout::part_title(title) == album.title).cloned();
+        if let Some(title) = whole {
+            album.title = title;
+        }
+        // Version 0.2 could leave a track out of the ALBUM record of its entry.
         let tracks = album.owners.iter().filter_map(|owner| unlisted.get(owner)).flatten();
         album.items.extend(tracks.map(|track| Item { track: track.clone(), details: None }));
     }
@@ -70,12 +76,27 @@ pub(crate) fn write(
         let Some(first) = owners.first() else { return Vec::new() };
         let mut records = layout::records(&merged.album, first).into_iter();
         let entry = |owner: Owner| {
-            let after = layout::entry(before(&owner), records.next().unwrap_or_default());
+            let mut part = records.next().unwrap_or_default();
+            let pictures = extra_pictures(before(&owner), &merged.album);
+            part.extend(pictures.iter().map(|picture| (RecordType::TRACK, picture.to_rdata())));
+            let after = layout::entry(before(&owner), part);
             (owner, after)
         };
         owners.into_iter().map(entry).collect()
     };
     albums.iter().zip(names(entries, albums, groups)).map(write).collect()
+}
+
+/// The files of an entry that are not audio, and that neither its ALBUM record nor the `new` album's cover names.
+fn extra_pictures(sets: &[RecordSet], new: &ListedAlbum) -> Vec<Track> {
+    let mut named: BTreeSet<Id> = new.cover.iter().map(|cover| cover.content).collect();
+    for old in data(sets, RecordType::ALBUM).filter_map(Album::from_rdata) {
+        named.extend(old.cover);
+        named.extend(old.tracks);
+    }
+    let mut files = album::tracks(sets);
+    files.retain(|file| !is_audio(&file.media_type) && !named.contains(&file.content));
+    files
 }
 
 /// The names of each album: the names that it has, and free names for further parts.

@@ -44,12 +44,17 @@ pub(crate) fn parts(album: &ListedAlbum) -> Vec<&[Item]> {
     parts
 }
 
+/// What the ALBUM records of an album with several entries keep of its title.
+pub(super) fn part_title(title: &str) -> &str {
+    &title[..title.floor_char_boundary(PART_TITLE_BYTES_MAX)]
+}
+
 /// The records of each part. `first` is the entry of the first part.
 pub(crate) fn records(album: &ListedAlbum, first: &Owner) -> Vec<Vec<(RecordType, Vec<u8>)>> {
     let parts = parts(album);
     let count = parts.len();
     let part = |(items, number): (&[Item], usize)| {
-        let cut = &album.title[..album.title.floor_char_boundary(PART_TITLE_BYTES_MAX)];
+        let cut = part_title(&album.title);
         let record = Album {
             title: match count {
                 1 => album.title.clone(),

@@ -342,6 +342,33 @@ fn a_new_rip_replaces_a_disc_without_tags() {
 }
 
 #[test]
+fn a_box_with_a_long_title_is_found_again() {
+    let files = with(disc(1, &["a"; 200], ""), |file| file.track.album = "n".repeat(250));
+    let mut page = Records::default();
+    page.add(&files);
+    let before = page.0.clone();
+    page.add(&files);
+    assert!(before.len() > 1 && page.0 == before);
+}
+
+#[test]
+fn extra_pictures_stay_in_their_entry() {
+    let (mut page, files) = (Records::default(), disc(1, &["a", "b"], ""));
+    page.add(&files[..1]);
+    let mut back = file(0, 0, "Back", "back").track;
+    back.media_type = "image/png".to_owned();
+    let (owner, before) = page.0.pop_first().unwrap();
+    let mut records = vec![(RecordType::TRACK, back.to_rdata())];
+    for set in &before {
+        records.extend(set.rdata.iter().map(|data| (set.rtype, data.0.to_vec())));
+    }
+    page.0.insert(owner, layout::entry(&[], records));
+    page.add(&files);
+    assert_eq!(page.titles(), ["a b"]);
+    assert!(page.shelf().track(&back.content).is_some());
+}
+
+#[test]
 fn single_tracks_are_listed_once() {
     let [x, y, z] = ["x", "y", "z"].map(|title| {
         let mut single = file(0, 0, title, title);
