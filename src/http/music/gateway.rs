@@ -312,7 +312,7 @@ async fn converse(
         async move {
             let mut answer = match request.uri().path().starts_with("/rest/") {
                 true => server.serve(request).await,
-                false => answer(request, here, &*server.library).await,
+                false => answer(request, here, &server).await,
             };
             if let Content::Stream(stream) = answer.body_mut() {
                 stream.used = Some(used);
@@ -331,19 +331,39 @@ async fn converse(
     }
 }
 
-async fn answer(request: Request<Incoming>, here: SocketAddr, library: &dyn Library) -> Answer {
+async fn answer(request: Request<Incoming>, here: SocketAddr, server: &subsonic::Server) -> Answer {
     let path = request.uri().path().to_owned();
     if let Some(refused) = refusal(&request, here.ip().to_canonical()) {
         return refused;
     }
     let (parts, body) = request.into_parts();
     let is_read = [Method::GET, Method::HEAD].contains(&parts.method);
+    let library = server.library.clone();
     match &*path {
-        "/discover" if parts.method == Method::POST => discover(body, library).await,
+        "/discover" if parts.method == Method::POST => {
+            let body = read_body(body).await;
+            server.work(move || discover(body.as_deref(), &*library)).await
+        }
         "/discover" => not_allowed("POST"),
         _ if !is_read => not_allowed("GET, HEAD"),
         "/ping" => plain(StatusCode::OK, "pong\n"),
-        "/peers" => revalidated(json(&library.peers().await), &parts.headers),
+        "/peers" => {
+            // `peers` reads the library. No worker is held while the peers reply.
+            let rebuild = move || {
+                drop(library.shelf());
+                plain(StatusCode::OK, "")
+            };
+            server.work(rebuild).await;
+            revalidated(json(&server.library.peers().await), &parts.headers)
+        }
+        _ => server.work(move || from_shelf(&parts, here, &*library)).await,
+    }
+}
+
+/// Responds to a GET or HEAD that reads the library, which is rebuilt first if a page has changed.
+fn from_shelf(parts: &Parts, here: SocketAddr, library: &dyn Library) -> Answer {
+    let path = parts.uri.path();
+    match path {
         "/tracks" => revalidated(json(&track_rows(&library.shelf())), &parts.headers),
         _ => match path.strip_prefix("/content/") {
             Some(content) => {
@@ -359,7 +379,7 @@ async fn answer(request: Request<Incoming>, here: SocketAddr, library: &dyn Libr
             None => {
                 match path.strip_prefix("/playlist/").and_then(|name| name.strip_suffix(".m3u8")) {
                     Some(name) => {
-                        revalidated(playlist(name, &parts, here, &library.shelf()), &parts.headers)
+                        revalidated(playlist(name, parts, here, &library.shelf()), &parts.headers)
                     }
                     None => plain(
                         StatusCode::NOT_FOUND,
@@ -395,9 +415,8 @@ async fn read_body(body: Incoming) -> Option<Bytes> {
     body.ok().map(http_body_util::Collected::to_bytes)
 }
 
-async fn discover(body: Incoming, library: &dyn Library) -> Answer {
-    let asked: Option<Discover> =
-        read_body(body).await.and_then(|body| serde_json::from_slice(&body).ok());
+fn discover(body: Option<&[u8]>, library: &dyn Library) -> Answer {
+    let asked: Option<Discover> = body.and_then(|body| serde_json::from_slice(body).ok());
     let Some(Discover { peer }) = asked else {
         return plain(
             StatusCode::BAD_REQUEST,

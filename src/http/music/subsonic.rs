@@ -64,8 +64,21 @@ impl Server {
         Server { library, state: State::new(host), workers }
     }
 
-    /// Responds to a request below `/rest/`. Long lists and disk writes would hold up the songs that are being sent, so the
-    /// work is done on another thread.
+    /// Makes a response on another thread. Rebuilding the library, long lists and disk writes would hold up the songs that are
+    /// being sent.
+    pub(super) async fn work(&self, job: impl FnOnce() -> Answer + Send + 'static) -> Answer {
+        let permit = self.workers.clone().acquire_owned().await;
+        let work = spawn_blocking(move || {
+            let _permit = permit;
+            job()
+        });
+        work.await.unwrap_or_else(|_| {
+            let words = Bytes::from_static(b"The request failed. See the log of djdns.\n");
+            respond(StatusCode::INTERNAL_SERVER_ERROR, "text/plain; charset=utf-8", words)
+        })
+    }
+
+    /// Responds to a request below `/rest/`.
     pub(super) async fn serve(self: Arc<Self>, request: Request<Incoming>) -> Answer {
         let (parts, body) = request.into_parts();
         let form = match parts.method {
@@ -74,9 +87,8 @@ impl Server {
             _ => Some(Default::default()),
         };
         let form = form.map(http_body_util::Collected::to_bytes);
-        let permit = self.workers.clone().acquire_owned().await;
-        let work = spawn_blocking(move || {
-            let _permit = permit;
+        let server = self.clone();
+        let job = move || {
             let in_url = parts.uri.query().unwrap_or_default().as_bytes();
             let query = Query::read(&[in_url, b"&", form.as_deref().unwrap_or_default()].concat());
             if form.is_none() {
@@ -88,12 +100,9 @@ impl Server {
             let method = parts.uri.path().trim_start_matches("/rest/");
             let method = method.strip_suffix(".view").unwrap_or(method);
             let is_head = parts.method == Method::HEAD;
-            respond_to(method, &query, &parts.headers, is_head, &*self.library, &self.state)
-        });
-        work.await.unwrap_or_else(|_| {
-            let words = Bytes::from_static(b"The request failed. See the log of djdns.\n");
-            respond(StatusCode::INTERNAL_SERVER_ERROR, "text/plain; charset=utf-8", words)
-        })
+            respond_to(method, &query, &parts.headers, is_head, &*server.library, &server.state)
+        };
+        self.work(job).await
     }
 }
 
