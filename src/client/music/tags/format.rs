@@ -8,7 +8,7 @@ use lofty::file::FileType;
 use super::{
     audio::{Audio, Refusal},
     flac, iff, mp4, mpeg, ogg,
-    source::{Source, big},
+    source::{Source, big, little},
     wavpack,
 };
 
@@ -50,6 +50,7 @@ pub fn recognise(source: &Source, skips_junk: bool) -> Result<Audio, Refusal> {
         (b"MAC ", ..) => by_lofty("audio/x-ape", FileType::Ape),
         (b"wvpk", ..) => Ok(wavpack::measure(source, start)?),
         (b"MPCK" | [b'M', b'P', b'+', _], ..) => by_lofty("audio/x-musepack", FileType::Mpc),
+        _ if is_old_musepack(&head) => Err(Refusal::format("Musepack SV4 to SV6")),
         _ => {
             if let Some((_, name)) = UNSUPPORTED.iter().find(|(magic, _)| head.starts_with(magic)) {
                 return Err(Refusal::format(name));
@@ -61,6 +62,13 @@ pub fn recognise(source: &Source, skips_junk: bool) -> Result<Audio, Refusal> {
             }
         }
     }
+}
+
+/// Before version 7, Musepack has no signature. Its first word has a bit rate of 0 (variable), no intensity stereo, the version,
+/// and a block size of 1.
+fn is_old_musepack(head: &[u8]) -> bool {
+    let word = little(head, 0, 4);
+    word >> 22 == 0 && (4..=6).contains(&((word >> 11) & 0x3ff)) && word & 0x3f == 1
 }
 
 /// The offset behind the ID3v2 tags, which taggers put before files of every format.

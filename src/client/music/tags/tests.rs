@@ -72,6 +72,8 @@ fn refusals_give_the_true_reason() {
     let unfinished = [&flac_blocks(8000, &[])[0][..], &[0; 5000], &[0xff, 0xf8]].concat();
     assert_eq!(why(&unfinished), "it has no audio, and may be truncated");
     assert!(why(&[&title[..], b"TTA1"].concat()).contains("(True Audio)"));
+    assert!(why(b"\xc1\x27\x20\0").contains("(Musepack SV4"));
+    assert!(why(&[&title[..], b"\xc1\x2f\x20\0"].concat()).contains("(Musepack SV4"));
     assert!(why(&ogg(2, 1, 0, b"\x80theora video")).contains("video"));
     assert!(why(&fragmented_mp4(b"drms")).contains("DRM"));
 }
