@@ -127,7 +127,9 @@ class Names(lab.Test):
         self.ann.click("Delete it even if")
         self.ann.click("Stop trusting diary")
         self.ann.sees("You removed diary")
-        self.assertNotIn("diary", self.home.run("page", "list") + self.home.run("status"))
+        # The line about the DHT describes the last announcements, which end in the background.
+        status = [line for line in self.home.run("status").splitlines() if not line.startswith("others can see")]
+        self.assertNotIn("diary", "\n".join([self.home.run("page", "list"), *status]))
 
     def test_a_participant_leaves(self):
         band = lab.Club("band", self.home, self.ben)
