@@ -174,7 +174,7 @@ fn two_people_decide_in_their_browsers() {
     ben.open("");
     ben.check("overview-narrow");
     ben.browser.eval("document.querySelector('#live a[href^=inbox]').click()");
-    ben.browser.wait("document.body.innerText.includes('192.0.2.7')");
+    ben.browser.wait("document.querySelector('.proposal')?.innerText.includes('192.0.2.7')");
     ben.check("decide-narrow");
     ben.press("approve", &[("reason", "yes")]);
     let found = daemon.addresses_over_tcp("www.ourclub.".parse().expect("a name"));

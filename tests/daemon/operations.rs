@@ -281,7 +281,7 @@ fn metrics_and_health_are_served_on_loopback_only() {
     let address = web(&home);
     let (code, head, body) = got(address, "/");
     assert_eq!(code, 200);
-    assert!(head.contains("text/html") && body.contains("all is well"), "{body}");
+    assert!(head.contains("text/html") && body.contains(">Running<"), "{body}");
     assert_eq!(
         (got(address, "/health").0, got(address, "/health").2),
         (200, "all is well\n".into())

@@ -39,7 +39,9 @@ fn a_peer_has_the_name_of_its_participant() {
     // A name that people give themselves comes with their key.
     ben.says(&["peers"], "  Annie (z6Mk");
     let shown = console(&ben);
-    assert!(shown.contains(">Annie (z6Mk") && shown.contains(">direct<"), "{shown}");
+    assert!(shown.contains("The machine of <bdi>Annie</bdi>"), "{shown}");
+    assert!(shown.contains("<bdi>Annie</bdi> <code>z6Mk"), "{shown}");
+    assert!(shown.contains(">Direct connection"), "{shown}");
     ben.types(&["key", "name", "sister", key]);
     ben.says(&["peers"], "  sister  direct  to 127.0.0.1");
     ben.says(&["status"], "sister: direct");
