@@ -30,6 +30,7 @@ import os
 import pathlib
 import pwd
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -80,6 +81,9 @@ def main():
     result = unittest.main(testLoader=InWrittenOrder(), verbosity=2, warnings="ignore", exit=False).result
     failed = {getattr(test, "test_case", test) for test, _ in result.failures + result.errors}
     passed = result.testsRun - len(result.skipped) - sum(isinstance(test, unittest.TestCase) for test in failed)
+    # This is process 1 of its own namespace. The DHT would report its closed pipe after the last line.
+    with contextlib.suppress(ProcessLookupError):
+        os.kill(-1, signal.SIGKILL)
     print(f"{passed} passed, {len(failed)} failed", flush=True)
     os._exit(1 if failed else 0)
 
