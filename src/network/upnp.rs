@@ -167,7 +167,7 @@ impl Mapping {
     /// Maps a UDP socket of this machine by UPnP, in a task of the current tokio runtime. IPv4 only. For a socket on
     /// the unspecified address, the address towards the router is used.
     pub fn keep(socket: SocketAddr, routers: Routers) -> Mapping {
-        // Only a target with a router needs the nonce and the clock.
+        // Only PCP needs the nonce. Without a clock, only the first few restarts of the router cause a renewal.
         let settings = Settings { routers, port: None, nonce: [0; 12], ticks: || 0 };
         let v4 = Some(Target { inside: socket, router: None });
         Mapping::start(settings, Targets { v4, v6: None })

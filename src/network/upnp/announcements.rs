@@ -29,10 +29,10 @@ const PCP_CLIENT_PORT: u16 = 5350;
 const RENEWALS: Rate = Rate::one_per(ANNOUNCED_RESTARTS, ANNOUNCED_RESTARTS_EVERY);
 
 /// Calls `restarted` whenever the router may have lost its mappings. `own` is this machine's address on the router's
-/// network. Never returns.
+/// network. UPnP works without the address of the `router`. Never returns.
 pub(super) async fn listen(
     own: Ipv4Addr,
-    router: IpAddr,
+    router: Option<IpAddr>,
     ticks: fn() -> u64,
     restarted: impl Fn() + Sync,
 ) {
@@ -40,7 +40,7 @@ pub(super) async fn listen(
     let by_ssdp = |datagram: &[u8], _| history.is_restart(datagram, ticks());
     let mut renewals = RateLimiter::new(RENEWALS, 0);
     let by_pcp = |datagram: &[u8], from| {
-        from == router && pcp::is_announcement(datagram) && renewals.take(ticks())
+        Some(from) == router && pcp::is_announcement(datagram) && renewals.take(ticks())
     };
     tokio::join!(
         listen_at(SSDP, SSDP_PORT, own, by_ssdp, &restarted),

@@ -62,11 +62,18 @@ struct Signals {
 impl Signals {
     /// Listens to the router's announcements. Never returns.
     async fn listen(&self, target: Option<Target>, settings: &Settings) {
-        let Some(Target { inside: SocketAddr::V4(own), router: Some(router) }) = target else {
+        let Some(Target { inside: SocketAddr::V4(own), router }) = target else {
             return std::future::pending().await;
         };
+        // Where the system names no gateway, a private address shows that there is a router.
+        let is_behind_router =
+            own.ip().is_private() && settings.routers.search_at.ip().is_multicast();
+        if router.is_none() && !is_behind_router {
+            return std::future::pending().await;
+        }
         let restarted = || [&self.v4, &self.v6].into_iter().for_each(Notify::notify_one);
-        announcements::listen(*own.ip(), router.ip(), settings.ticks, restarted).await;
+        let router = router.map(|router| router.ip());
+        announcements::listen(*own.ip(), router, settings.ticks, restarted).await;
     }
 }
 
