@@ -13,7 +13,7 @@ use crate::{
     id::Id,
     key::RawKey,
     limits::{SEAL_AHEAD, SEAL_HEARING},
-    os::file_system,
+    os::{file_system, platform::Platform},
     page::{Head, codec},
     store::{Store, StoreError},
 };
@@ -21,7 +21,7 @@ use crate::{
 /// The longest time between writing a journal and renaming it (choice: one sync of a slow disk).
 const WRITE_SECONDS_MAX: i64 = 1;
 
-/// When the file of the node key last changed, in seconds and nanoseconds. No copy keeps that time.
+/// When the file of the node key last changed, in seconds and nanoseconds. Only on Windows can a copy keep that time.
 type KeyStamp = (u64, u64);
 
 /// The pages on which the vote journal may be outdated.
@@ -82,6 +82,17 @@ impl Recall {
         self.pages.entry(page).or_insert(doubt);
     }
 
+    /// Doubts every journal on Windows, where old files can be copied back with all their timestamps. An earlier doubt
+    /// may be part of such a copy, so it starts again.
+    fn note_undetectable_copy(&mut self, platform: Platform, pages: &[Id], now: u64) {
+        if platform == Platform::Windows {
+            self.pages.retain(|_, doubt| doubt.is_restored);
+            for page in pages {
+                self.note_copied(*page, now);
+            }
+        }
+    }
+
     fn encode(&self) -> Vec<u8> {
         let pages: Vec<(&Id, &Doubt)> = self.pages.iter().collect();
         codec::encode(&(self.stamp, pages))
@@ -129,14 +140,18 @@ impl VoteRecall<'_> {
             (self.node.store.recall()?, self.node.store.pages()?, self.node.now());
         let mut recall =
             Recall::at_start(stored.as_deref(), stamp.unwrap_or_default(), &pages, now);
-        for page in pages {
-            let journal = on_host(&self.node.store.open_height_path(&page, &self.node.key().raw()));
+        for page in &pages {
+            let journal = on_host(&self.node.store.open_height_path(page, &self.node.key().raw()));
             if journal.is_some_and(|path| is_copy(&path)) {
-                recall.note_copied(page, now);
+                recall.note_copied(*page, now);
             }
         }
         if stamp.is_some() && stored != Some(recall.encode()) {
             recall.save(&self.node.store);
+        }
+        // Every start does this, so it need not be saved.
+        if on_host(&self.node.data_dir).is_some() {
+            recall.note_undetectable_copy(Platform::CURRENT, &pages, now);
         }
         self.node.state().recall = recall;
         Ok(())
@@ -221,6 +236,18 @@ mod tests {
         let restored = start(Some(&[]), 1);
         assert_eq!(is_restored(&restored), Some(true));
         assert_eq!(is_restored(&start(Some(&restored.encode()), 2)), Some(true));
+    }
+
+    #[test]
+    fn every_start_on_windows_counts_as_a_copy() {
+        let doubt = |platform, mut recall: Recall| {
+            recall.note_undetectable_copy(platform, &[PAGE], 2000);
+            recall.pages.get(&PAGE).map(|doubt| (doubt.is_restored, doubt.since))
+        };
+        assert_eq!(doubt(Platform::Linux, start(None, 1)), None);
+        assert_eq!(doubt(Platform::Windows, start(None, 1)), Some((false, 2000)));
+        assert_eq!(doubt(Platform::Windows, start(Some(b"damaged"), 1)), Some((false, 2000)));
+        assert_eq!(doubt(Platform::Windows, start(Some(&[]), 1)), Some((true, 1000)));
     }
 
     #[test]
