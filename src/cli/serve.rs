@@ -137,7 +137,7 @@ fn start_in_background(context: &Context, data_dir: &Path) -> Result<()> {
         ))
     };
     let program = env::current_exe().map_err(|error| failed(&error))?;
-    let mut command = process::detached(program);
+    let mut command = process::without_terminal(program);
     command.args(env::args_os().skip(1).filter(|word| word != "--background"));
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
     let mut daemon = command.spawn().map_err(|error| failed(&error))?;

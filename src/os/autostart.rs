@@ -49,7 +49,7 @@ pub(crate) fn enable(command: &[String]) -> io::Result<Autostart> {
 /// Starts a command that outlives this process and its terminal.
 pub(crate) fn start_detached(command: &[String]) -> io::Result<()> {
     let (program, arguments) = command.split_first().ok_or(io::ErrorKind::InvalidInput)?;
-    let mut daemon = super::process::detached(program);
+    let mut daemon = super::process::without_terminal(program);
     daemon
         .args(arguments)
         .current_dir("/")

@@ -1,6 +1,6 @@
 //! Starts processes, and measures their memory.
 
-use std::process::Command;
+use std::{ffi::OsStr, process::Command};
 
 #[cfg(unix)]
 mod unix;
@@ -18,5 +18,35 @@ pub(crate) fn this_program() -> Command {
         true => detached("/proc/self/exe"),
         // Without a path the command fails when it is started.
         false => detached(std::env::current_exe().unwrap_or_default()),
+    }
+}
+
+/// A command whose process does not belong to this terminal.
+///
+/// A daemon that was started with a terminal takes the first SIGHUP after the terminal's end as a request to stop.
+pub(crate) fn without_terminal(program: impl AsRef<OsStr>) -> Command {
+    #[cfg(unix)]
+    return in_new_session(program);
+    #[cfg(windows)]
+    detached(program)
+}
+
+#[cfg(test)]
+#[cfg(unix)]
+mod tests {
+    use std::process::Stdio;
+
+    use rustix::process::{Pid, getsid};
+
+    use super::*;
+
+    #[test]
+    fn a_daemon_leads_its_own_session() {
+        let mut child = without_terminal("cat").stdin(Stdio::piped()).spawn().unwrap();
+        let pid = Pid::from_child(&child);
+        let session = getsid(Some(pid));
+        // This closes the input.
+        child.wait().unwrap();
+        assert_eq!(session, Ok(pid));
     }
 }

@@ -14,6 +14,16 @@ pub(crate) fn detached(program: impl AsRef<OsStr>) -> Command {
     command
 }
 
+/// A command whose process leads a new session, and so has no controlling terminal (setsid(2)).
+#[expect(unsafe_code, reason = "std's wrapper of setsid is not stable")]
+pub(super) fn in_new_session(program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(program);
+    let leave = || rustix::process::setsid().map(drop).map_err(std::io::Error::from);
+    // SAFETY: setsid is async-signal-safe, and the closure neither allocates nor locks.
+    unsafe { command.pre_exec(leave) };
+    command
+}
+
 /// The command in a variable such as `$PAGER`. If its program is missing, it exits with 127.
 pub(crate) fn from_command_line(line: &str) -> Command {
     let mut command = Command::new("sh");
