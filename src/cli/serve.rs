@@ -3,9 +3,11 @@
 use std::{
     env,
     fmt::Display,
+    io,
     net::SocketAddr,
     path::{Path, PathBuf},
     process::Stdio,
+    thread,
 };
 
 use clap::Args;
@@ -27,7 +29,7 @@ use crate::{
     control::{
         client::Client,
         report::Status,
-        request::{Answer, Request},
+        request::{Answer, FailureKind, Request},
     },
     daemon::{self, ServeOptions, Startup, log_output, sockets, suffixes},
     dns::{Places, Upstream},
@@ -93,7 +95,7 @@ pub struct Serve {
     /// Join the DHT through this node instead of the public bootstrap nodes; may be repeated
     #[arg(long, value_name = "ADDR")]
     dht_bootstrap: Vec<DhtNode>,
-    /// Run without a terminal and without a log, and return when the daemon is ready
+    /// Run without a terminal, and return when the daemon is ready; `djdns logs` shows its log
     #[arg(long)]
     background: bool,
     /// Stop the running daemon instead, and wait until it has ended
@@ -129,26 +131,39 @@ fn check_none_runs(data_dir: &Path) -> Result<()> {
     )))
 }
 
+/// Whether a daemon responds. Its control socket accepts connections earlier, when its start can still fail.
+fn is_ready(data_dir: &Path) -> bool {
+    let Ok(Some(mut daemon)) = Client::connect(data_dir) else { return false };
+    let response = daemon.ask(&Request::Status, &mut |_, _, _| {});
+    !response.is_err_and(|failure| failure.kind == FailureKind::Unreachable)
+}
+
 /// Starts this command line again, without `--background`, as a process that outlives the terminal.
 fn start_in_background(context: &Context, data_dir: &Path) -> Result<()> {
-    let failed = |why: &dyn Display| {
-        ClientError::refused(format!(
-            "cannot start the daemon: {why}\nRun the command without --background to see its log"
-        ))
-    };
+    let failed =
+        |why: &dyn Display| ClientError::refused(format!("cannot start the daemon: {why}"));
     let program = env::current_exe().map_err(|error| failed(&error))?;
     let mut command = process::without_terminal(program);
     command.args(env::args_os().skip(1).filter(|word| word != "--background"));
-    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    // After this process has ended, the daemon's writes to the pipe fail, which it ignores.
+    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
     let mut daemon = command.spawn().map_err(|error| failed(&error))?;
+    let errors = daemon.stderr.take();
+    let log = thread::spawn(move || io::read_to_string(errors?).ok());
     // A large page can take minutes to load, so the wait has no deadline.
-    while !matches!(Client::connect(data_dir), Ok(Some(_))) {
+    while !is_ready(data_dir) {
         if let Some(status) = daemon.try_wait().map_err(|error| failed(&error))? {
-            return Err(failed(&format!("it ended with {status}")));
+            let log = log.join().ok().flatten().unwrap_or_default();
+            let lines = log.lines().map(|line| line.trim_start_matches("djdns: "));
+            let why = lines.fold(format!("it ended with {status}"), |why, line| why + "\n" + line);
+            return Err(failed(&why));
         }
         system::pause(LOCK_PAUSE);
     }
-    context.note(format!("the daemon runs as process {}", daemon.id()));
+    context.note(format!(
+        "the daemon runs as process {}. `djdns status` shows its state",
+        daemon.id()
+    ));
     Ok(())
 }
 

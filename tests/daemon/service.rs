@@ -50,6 +50,20 @@ fn commands_reload_and_stop_the_daemon() {
     assert_eq!([["serve", "--stop"], ["config", "reload"]].map(exit_code), [Some(4); 2]);
 }
 
+/// The secret file is read after the control socket is bound.
+#[test]
+fn a_failed_background_start_says_why() {
+    let home = Home::new();
+    let config =
+        home.write("djdns.toml", "[transfer]\nkey = \"a\"\nsecret-file = \"absent.key\"\n");
+    let mut serve = home.serve();
+    serve.args(["--background", "--config"]).arg(&config).stderr(Stdio::piped());
+    let output = serve.output().expect("it starts");
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(1), "{said}");
+    assert!(said.contains("cannot start the daemon") && said.contains("absent.key"), "{said}");
+}
+
 #[test]
 fn a_socket_left_by_a_killed_daemon_is_replaced() {
     let home = Home::new();
