@@ -98,8 +98,11 @@ pub struct Serve {
     /// Run without a terminal, and return when the daemon is ready; `djdns logs` shows its log
     #[arg(long)]
     background: bool,
-    /// Stop the running daemon instead, and wait until it has ended
-    #[arg(long, conflicts_with = "background")]
+    /// Stop the daemon of the data directory instead, and wait until it has ended
+    #[arg(long, conflicts_with_all = [
+        "background", "dns", "dot", "doh", "doq", "upstreams", "http", "content", "web", "listen", "peers",
+        "public_address", "dht", "dht_bootstrap",
+    ])]
     stop: bool,
     /// Run as the service of `djdns system enable`, with the log and the list of suffixes in this directory
     #[arg(long, value_name = "DIR", hide = true, conflicts_with_all = ["background", "stop"])]
