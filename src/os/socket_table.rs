@@ -12,6 +12,8 @@ mod pcb_list;
 pub(super) mod procfs;
 #[cfg(all(target_os = "linux", feature = "portable"))]
 mod procfs_list;
+#[cfg(any(target_os = "macos", all(unix, test, feature = "portable")))]
+mod socket_info;
 #[cfg(windows)]
 mod windows;
 

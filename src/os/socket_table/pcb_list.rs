@@ -48,19 +48,27 @@ pub(super) fn read(list: &[u8]) -> Vec<Entry> {
     entries
 }
 
+/// One end of a socket, from the offsets of its fields. An IPv4 address is in the last four of 16 bytes.
+pub(super) fn address(
+    record: &[u8],
+    families: usize,
+    ip: usize,
+    port: usize,
+) -> Option<SocketAddr> {
+    let is_ipv6 = record.get(families)? & INP_IPV6 != 0;
+    let v4 = IpAddr::from(field::<4>(record, ip + 12)?);
+    let ip = if is_ipv6 { ipv6(field(record, ip)?).to_canonical() } else { v4 };
+    Some(SocketAddr::new(ip, u16::from_be_bytes(field(record, port)?)))
+}
+
 fn entry(addresses: &[u8], socket: &[u8]) -> Option<Entry> {
-    let is_ipv6 = addresses.get(FAMILIES)? & INP_IPV6 != 0;
-    let address = |ip: usize, port: usize| {
-        let v4 = IpAddr::from(field::<4>(addresses, ip + 12)?);
-        let ip = if is_ipv6 { ipv6(field(addresses, ip)?).to_canonical() } else { v4 };
-        Some(SocketAddr::new(ip, u16::from_be_bytes(field(addresses, port)?)))
-    };
     // A record without a socket of the kernel has zeros, which would make root its user.
     let is_open = field(socket, HANDLE)? != [0; 8]
         && u16::from_ne_bytes(field(socket, STATE)?) & SS_NOFDREF == 0;
     is_open.then_some(Entry {
-        local: address(LOCAL_IP, LOCAL_PORT)?,
-        remote: address(REMOTE_IP, REMOTE_PORT).filter(|remote| remote.port() != 0),
+        local: address(addresses, FAMILIES, LOCAL_IP, LOCAL_PORT)?,
+        remote: address(addresses, FAMILIES, REMOTE_IP, REMOTE_PORT)
+            .filter(|remote| remote.port() != 0),
         process: Some(u32::from_ne_bytes(field(socket, LAST_PROCESS)?)),
         serial: u64::from_ne_bytes(field(addresses, GENERATION)?),
         user: u32::from_ne_bytes(field(socket, USER)?),
