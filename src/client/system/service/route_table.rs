@@ -46,7 +46,9 @@ pub fn read(platform: Platform, root: &Root) -> Result<Table> {
             let namespaces = vec![name.clone()];
             table.own.push(Rule { name, server: server(&lines), namespaces });
         } else {
-            table.foreign.push(suffix_of(&name));
+            // A `domain` line overrides the name of its file, but djdns must not replace that file either.
+            let domains = lines.iter().filter_map(|line| domain(line));
+            table.foreign.extend(domains.chain([name.as_str()]).map(suffix_of));
         }
     }
     Ok(table)
@@ -86,6 +88,12 @@ fn server(lines: &[String]) -> Option<SocketAddr> {
     let [_, ip, port] = lines else { return None };
     let (ip, port) = (ip.strip_prefix("nameserver ")?, port.strip_prefix("port ")?);
     Some(SocketAddr::new(ip.parse().ok()?, port.parse().ok()?))
+}
+
+/// The name in a line such as `domain corp`.
+fn domain(line: &str) -> Option<&str> {
+    let mut words = line.split_whitespace();
+    words.next().filter(|word| *word == "domain").and(words.next())
 }
 
 fn of_nrpt(rules: Vec<nrpt::Rule>) -> Table {

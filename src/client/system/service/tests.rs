@@ -98,6 +98,15 @@ fn routes_follow_and_foreign_files_stay() {
 }
 
 #[test]
+fn a_foreign_file_can_name_another_domain() {
+    let mac = Mac::installed();
+    let text = "# domain ct\ndomain\tClub1.\nnameserver 192.0.2.1\n";
+    fs::create_dir_all(mac.machine.root.at("/etc/resolver")).unwrap();
+    fs::write(mac.machine.root.at("/etc/resolver/vpn"), text).unwrap();
+    assert_eq!(mac.publish("127.0.0.1:5300\nct\nvpn\nclub1\n", 0), ["ct"]);
+}
+
+#[test]
 fn a_pause_ends_by_itself() {
     let (mac, list) = (Mac::installed(), "127.0.0.1:5300\nct\n");
     mac.client.system_pause(u64::MAX, &mac.options).unwrap();
