@@ -88,6 +88,8 @@ fn apply(client: &Client, machine: &Machine, step: &Step) -> anyhow::Result<()> 
             .note(format!("skipped, because this is a test directory: {}", step.describe(layout))),
         Step::Start(service) if is_windows => windows_services::start(service.name())?,
         Step::Start(service) => {
+            // A job stays disabled even after its file is removed, and `bootstrap` then reports only an I/O error.
+            let _ = launchctl(&["enable", &format!("system/{}", service.name())]);
             launchctl(&["bootstrap", "system", &launchd::daemon_file(service.name())])?;
         }
         Step::Stop(service) => stop(is_windows, service.name())?,
