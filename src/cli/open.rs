@@ -11,7 +11,7 @@ use crate::{
     control::request::Request,
     http::Http,
     limits::{CONSOLE_IDLE, CONSOLE_REQUEST_TIME},
-    os::process::start_browser,
+    os::{platform::Platform, process::start_browser},
     page::name::Name,
     system,
 };
@@ -48,6 +48,10 @@ impl Open {
             }
             if self.print || !start_browser(&url) {
                 output::print(&format!("{url}\n"))?;
+            } else if Platform::CURRENT == Platform::MacOs {
+                context.note(format!(
+                    "note: Safari may not find names below localhost\nIn that case, open {url} in Firefox or Chrome"
+                ));
             }
             return Ok(());
         }
