@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use crate::support::daemon::{Daemon, Home, PATIENCE};
+use crate::support::daemon::{Daemon, Home, PATIENCE, back_off};
 use djdns::{
     beacon::Beacon,
     control::request::{Answer, Request},
@@ -126,8 +126,8 @@ impl Node {
             if found == [expect] {
                 return waited;
             }
-            let peers = self.try_types(&["peers"]);
-            assert!(waited < PATIENCE, "{name} has {found:?}, not {expect}: {peers:?}");
+            let peers = || self.try_types(&["peers"]);
+            assert!(waited < PATIENCE, "{name} has {found:?}, not {expect}: {:?}", peers());
             system::pause(Duration::from_millis(10));
         }
     }
@@ -143,7 +143,7 @@ impl Node {
             }
             let waited = Duration::from_millis(system::ticks() - begun);
             assert!(waited < PATIENCE, "{}: not {expect}: {said:?}", words.join(" "));
-            system::pause(Duration::from_millis(20));
+            back_off(begun);
         }
     }
 
@@ -154,7 +154,7 @@ impl Node {
         while !self.types(&["proposals", page]).contains(&operation[..8]) {
             let waited = Duration::from_millis(system::ticks() - begun);
             assert!(waited < PATIENCE, "it does not hear of {operation}");
-            system::pause(Duration::from_millis(10));
+            back_off(begun);
         }
     }
 }

@@ -35,6 +35,12 @@ pub fn program() -> PathBuf {
     std::env::var_os("DJDNS_TEST_PROGRAM").unwrap_or(env!("CARGO_BIN_EXE_djdns").into()).into()
 }
 
+/// Sleeps between two checks of a wait that began at the tick `begun`. A check often starts a process, so the pause grows with
+/// the wait. It lengthens the wait by at most a tenth, or by 10 ms.
+pub fn back_off(begun: u64) {
+    system::pause(Duration::from_millis(((system::ticks() - begun) / 10).clamp(10, 250)));
+}
+
 /// A directory for a daemon, gone with the test.
 pub struct Home(tempfile::TempDir);
 

@@ -11,7 +11,7 @@ use std::{
 
 use crate::support::{
     clock::Clock,
-    daemon::{Daemon, Home, NO_UPSTREAM},
+    daemon::{Daemon, Home, NO_UPSTREAM, back_off},
     lan::Machine,
     public_dht::PublicDht,
     tools::tool,
@@ -246,7 +246,7 @@ impl Node {
                 words.join(" "),
                 self.complaints()
             );
-            system::pause(Duration::from_millis(50));
+            back_off(begun);
         }
     }
 
@@ -311,10 +311,10 @@ impl Node {
 /// Waits until a condition holds, for at most [`PATIENCE`].
 #[track_caller]
 pub fn wait_for(what: &str, holds: impl Fn() -> bool) {
-    let end = system::ticks() + PATIENCE.as_millis() as u64;
+    let begun = system::ticks();
     while !holds() {
-        assert!(system::ticks() < end, "waited in vain for {what}");
-        system::pause(Duration::from_millis(50));
+        assert!(system::ticks() - begun < PATIENCE.as_millis() as u64, "waited in vain for {what}");
+        back_off(begun);
     }
 }
 

@@ -6,6 +6,7 @@ use rustix::process::Signal;
 
 use super::node::{Node, PATIENCE, PORT};
 use crate::support::{
+    daemon::back_off,
     homes::{Home, Internet, Router},
     lan::Lan,
     miniupnpd::{Miniupnpd, Offer},
@@ -32,7 +33,7 @@ fn wait(node: &Node, patience: Duration, condition: impl Fn() -> bool) -> Durati
             return waited;
         }
         assert!(waited < patience, "{:?}\n{}", addresses(node), node.says(&["peers"]));
-        system::pause(Duration::from_millis(50));
+        back_off(begun);
     }
 }
 
