@@ -133,6 +133,7 @@ pub use pages::{
     integrity::{ChosenSeal, Freshness, Verification},
     invite::Invitation,
     join::{JoinOptions, JoinRequest, JoinedPage},
+    light::LightCopy,
     renew::{RenewOptions, RenewedPage},
     summary::{Page, PageDetails, Participant},
     survival::{Survival, Tolerance},

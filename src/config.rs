@@ -24,6 +24,7 @@ pub mod errors;
 pub mod file;
 pub mod hosts;
 pub(crate) mod http_names;
+pub(crate) mod light;
 pub(crate) mod paths;
 pub(crate) mod patterns;
 pub mod peers;
@@ -237,7 +238,7 @@ impl Config {
         table.get_mut().remove(web::NAME);
         if let Some(DeValue::Table(peers)) = table.get_mut().get_mut("peers").map(Spanned::get_mut)
         {
-            for name in relay::NAMES.into_iter().chain([public_address::NAME]) {
+            for name in relay::NAMES.into_iter().chain([public_address::NAME, light::NAME]) {
                 peers.remove(name);
             }
         }
@@ -254,6 +255,7 @@ impl Config {
         let config = Config::deserialize(toml::Deserializer::from(table)).map_err(refused)?;
         PublicAddress::in_text(text).map_err(refused)?;
         relay::RelaySettings::parse(text).map_err(refused)?;
+        light::parse(text).map_err(refused)?;
         sites::SiteSettings::parse(text).map_err(refused)?;
         http_names::parse(text).map_err(refused)?;
         web::parse(text).map_err(refused)?;

@@ -17,6 +17,7 @@ pub(crate) mod excerpt;
 pub(crate) mod gateway;
 pub mod history;
 pub(crate) mod https;
+pub(crate) mod light;
 pub(crate) mod machines;
 pub(crate) mod names;
 pub mod peers;

@@ -36,6 +36,7 @@ pub(crate) mod founding;
 pub mod height;
 pub mod history;
 pub mod lending;
+pub(crate) mod light_seal;
 pub mod node_power;
 pub mod operation;
 pub mod petition;

@@ -87,6 +87,7 @@
 //! | N9 | `sync::introduction`, `peers::introductions`, `peers::symmetric_router` | built |
 //! | N10 | `sync::membership`, `peers::memberships` | built |
 //! | N11 | `network::relay`, `network::relay::quota`, `network::relay::health`, `peers::relay`, `config::relay` | built |
+//! | N12 | `page::trie::partial`, `governance::light_seal`, `sync::light`, `sync::light_copy`, `node::light`, `dns::lookup::light`, `peers::light` | built |
 //! | D1 | `beacon`, `beacon::code` | built |
 //! | D2 | `discovery`, `discovery::broadcast`, `discovery::lan` | built |
 //! | D3 | `discovery::dht`, `discovery::dht::topic`, `peers::dht`, `node::announced`, `node::dht_memory` | built |

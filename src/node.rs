@@ -64,6 +64,7 @@ pub(crate) mod import;
 pub mod install_snapshot;
 pub(crate) mod key;
 mod last_heard;
+pub(crate) mod light;
 pub(crate) mod liveness;
 pub(crate) mod load;
 pub mod log;
@@ -143,6 +144,8 @@ pub struct Node {
     secondaries: OnceLock<Listener>,
     /// How each page is followed (N8).
     pub wishes: FollowPolicies,
+    /// The files of light copies (N12).
+    pub(crate) light: light::LightFiles,
     /// Content that pages list.
     library: content::Library,
     sites: sites::SiteState,
@@ -325,6 +328,7 @@ impl Node {
             listener: OnceLock::new(),
             secondaries: OnceLock::new(),
             wishes,
+            light: light::LightFiles::default(),
             library: content::Library::default(),
             sites: sites::SiteState::default(),
             announced: announced::Announced::default(),
@@ -343,6 +347,7 @@ impl Node {
             opened_at,
         });
         node.vote_recall().open_recall()?;
+        light::LightCopies::of(&node).load()?;
         node.loader().load(progress)?;
         if node.env.demonstration
             && anchors_bytes.is_empty()
@@ -365,6 +370,10 @@ impl Node {
                 .anchors
                 .iter()
                 .fold(settings, |view, (name, page)| view.with_anchor(name, *page));
+            let now = self.now();
+            let copies = state.light.copies.values();
+            let anchored =
+                copies.fold(anchored, |view, copy| light::with_copy(&view, None, copy, now));
             let view =
                 state.held().fold(anchored, |view, (_, page)| with_page(&view, built(page), page));
             let is_damaged = |page: &PageState| page.damage.is_some() || page.repair.is_some();
@@ -374,7 +383,6 @@ impl Node {
             let view = images.fold(view, |view, image| view.with_built(image));
             self.view.store(Arc::new(view));
             state.is_shown = true;
-            let now = self.now();
             for id in state.held().map(|(id, _)| *id).collect::<Vec<Id>>() {
                 self.freshness().refresh(&mut state, &id, now);
                 self.fork_tracker().show_trouble(&state, &id);

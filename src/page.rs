@@ -557,7 +557,8 @@ pub fn entry_key(owner: &Owner) -> Id {
     owner_key(owner.wire())
 }
 
-fn owner_key(wire: &[u8]) -> Id {
+/// [`entry_key`] of an owner in wire form.
+pub(crate) fn owner_key(wire: &[u8]) -> Id {
     Id::hash(&[b"djdns/1/state/entry/", wire])
 }
 

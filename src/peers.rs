@@ -28,7 +28,7 @@ use crate::{
     limits::*,
     mutex::lock,
     network::{self, Bounds, Network, NetworkError, upnp::Routers},
-    node::{Node, retention::policy},
+    node::{Node, light::LightCopies, retention::policy},
     sync::{Book, Event, Handed, Input, Moment, SyncEngine, Want},
     system,
 };
@@ -53,6 +53,7 @@ mod introductions;
 mod invitations;
 mod known_peers;
 mod last_heard;
+mod light;
 mod local_beacon;
 mod log_limiter;
 mod memberships;
@@ -123,6 +124,7 @@ struct Shared {
     /// This node's own beacon.
     beacon: ArcSwapOption<Beacon>,
     missing: Mutex<MissingPages>,
+    buckets: light::WantedBuckets,
     candidates: Mutex<candidates::Candidates>,
     sightings: Mutex<Sightings>,
     partings: Mutex<Partings>,
@@ -196,6 +198,7 @@ impl Peers {
             beacon_due: Notify::new(),
             beacon: ArcSwapOption::empty(),
             missing: Mutex::default(),
+            buckets: light::WantedBuckets::default(),
             candidates: Mutex::default(),
             sightings: Mutex::default(),
             partings: Mutex::default(),
@@ -312,6 +315,11 @@ impl Shared {
     fn fetch_anchors(&self) {
         for lacking in self.node.damaged_pages().pages_to_refetch() {
             self.queue.want(lacking, Want::Anchor);
+        }
+        let copies = LightCopies::of(&self.node);
+        for copy in copies.all().into_iter().filter(|copy| copies.choice(&copy.id()) == Some(false))
+        {
+            self.queue.want(Lacking { page: copy.id(), name: copy.name }, Want::Anchor);
         }
         for (name, page) in self.node.anchors() {
             if self.node.page(&page).is_none() && !self.node.damaged_pages().is_damaged(&page) {

@@ -9,6 +9,7 @@
 //! pages/<page id>/carried, heard  votes on the next seal, and last attestations; may be lost
 //! anchors               a few bytes of the caller, replaced atomically
 //! peers, wishes         the same for data that may be lost (see [`StateFile`])
+//! light/                light copies: a file for each seal and each bucket; may be lost
 //! index/                offsets of named records; rebuilt from the logs if it does not match them
 //! ```
 //! Changes that [`Store::append`], [`Store::found`], [`Store::put_letter`] and [`Store::set_anchors`] have
@@ -27,6 +28,7 @@ mod frame;
 mod image;
 mod index;
 mod journal;
+mod light;
 mod lock;
 mod log;
 pub mod mail;

@@ -44,6 +44,8 @@ mod future_seals;
 mod in_flight;
 pub(crate) mod introduction;
 pub(crate) mod last_heard;
+mod light;
+pub(crate) mod light_copy;
 pub(crate) mod membership;
 pub mod message;
 mod named_nodes;
@@ -495,6 +497,12 @@ pub trait Replica {
     #[doc(hidden)]
     fn missing_statements(&self, _page: &Id) -> Vec<Id> {
         Vec::new()
+    }
+
+    /// The light copies (N12). None: this storage has only whole pages.
+    #[doc(hidden)]
+    fn light_store(&self) -> Option<&dyn light_copy::LightStore> {
+        None
     }
 
     /// Notes that no peer has anything more for a page.

@@ -17,6 +17,7 @@ mod import;
 mod inspect;
 mod invite;
 mod leave;
+pub mod light;
 mod renew;
 
 /// Show, found, copy and trust pages.

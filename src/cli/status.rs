@@ -19,6 +19,7 @@ use crate::{
         attention::QUERY_LOG_IS_ON,
         connections::{Connections, WithConnections},
         https::HttpsReport,
+        light::LightReport,
         report,
         running::{EncryptedDoors, Forwarding, Mirror},
         shell_word::typed,
@@ -47,15 +48,25 @@ pub struct Status {}
 impl Status {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let client::Status { report: status, connections, web, https, .. } = context.status()?;
+        let light: Vec<LightReport> =
+            context.light_copies()?.into_iter().map(|copy| copy.report).collect();
         if context.json {
             let connections = connections.as_ref();
             let status = WithConnections { report: &status, connections };
-            return output::print_json(&WithWeb { status, web, https });
+            return output::print_json(&WithWeb { status, web, https, light_copies: &light });
         }
         let known = Acquaintances::of(context);
         let text = pages(&context.attendance()?, system::now(), context.style)
             + "\n"
-            + &render(context.style, &status, &connections.unwrap_or_default(), web, https, &known);
+            + &render(
+                context.style,
+                &status,
+                &connections.unwrap_or_default(),
+                web,
+                https,
+                &light,
+                &known,
+            );
         context.print_paged(&text)
     }
 }
@@ -69,10 +80,14 @@ struct WithWeb<'a> {
     web: Option<SocketAddr>,
     #[serde(skip_serializing_if = "Option::is_none")]
     https: Option<HttpsReport>,
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    light_copies: &'a [LightReport],
 }
 
 /// Peers that are listed by name (choice: a club fits into two lines).
 const PEERS_SHOWN: usize = 6;
+/// Light copies that have a row of their own.
+const LIGHT_COPIES_SHOWN: usize = 6;
 
 /// Participants that are listed for one page (choice: a club fits).
 const PARTICIPANTS_SHOWN: usize = 12;
@@ -142,6 +157,7 @@ fn render(
     connections: &Connections,
     web: Option<SocketAddr>,
     https: Option<HttpsReport>,
+    light: &[LightReport],
     known: &Acquaintances,
 ) -> String {
     let mut table = Table::new(["", ""]);
@@ -212,6 +228,15 @@ fn render(
     }
     status.mirrors.iter().for_each(|mirrors| row("secondaries", secondaries(mirrors)));
     row("pages", format!("{}, with {} entries", status.pages, status.entries));
+    for LightReport { summary, light, .. } in light.iter().take(LIGHT_COPIES_SHOWN) {
+        row(
+            "light copy",
+            format!("{} {}", summary.name, super::page::light::stored(summary, light)),
+        );
+    }
+    if let more @ 1.. = light.len().saturating_sub(LIGHT_COPIES_SHOWN) {
+        row("light copy", format!("and {more} more: see `djdns page list`"));
+    }
     row("proposals", status.open_operations.to_string());
     let root = status.root.as_deref().unwrap_or("none");
     let public = if status.demonstration { " (the public demonstration)" } else { "" };
@@ -375,7 +400,7 @@ ourclub.  4 participants, 1 entry, 2 open proposals
             });
             let status = serde_json::from_value(status).unwrap();
             let known = Acquaintances::just(SecretKey::from_seed(&[1; 32]).public(), "ann");
-            render(Style::plain(), &status, &Connections::default(), None, None, &known)
+            render(Style::plain(), &status, &Connections::default(), None, None, &[], &known)
         };
         let trying = shown("127.0.0.1:5300");
         assert_eq!(trying.lines().filter(|line| line.contains("port 53")).count(), 1, "{trying}");

@@ -170,6 +170,8 @@ fn report(
     row("peers.dht-bootstrap", texts(first), &origin(!first.is_empty()));
     let public = PublicAddress::load(config).ok().flatten();
     row("peers.public-address", texts(public.as_slice()), &origin(public.is_some()));
+    let light = config::light::load(config).unwrap_or_default();
+    row("peers.light-copies", vec![light.unwrap_or(true).to_string()], &origin(light.is_some()));
     let relay = RelaySettings::load(config).unwrap_or_default();
     row(
         "peers.relay",

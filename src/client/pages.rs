@@ -11,6 +11,7 @@ pub mod history;
 pub mod integrity;
 pub mod invite;
 pub mod join;
+pub mod light;
 pub mod lookup;
 pub mod renew;
 pub mod stage;

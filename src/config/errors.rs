@@ -186,7 +186,7 @@ pub fn plain(message: &str, text: &str, line: usize) -> String {
         return match section {
             Some("peers") => unknown_among(
                 unknown,
-                &[&PEERS[..], &super::relay::NAMES].concat(),
+                &[&PEERS[..], &super::relay::NAMES, &[super::light::NAME]].concat(),
                 "setting of [peers]",
             ),
             Some("content") => unknown_among(

@@ -179,6 +179,8 @@ pub enum Request {
     WebNames,
     /// The counts of each hour of the last day.
     Day,
+    /// Reports light copies, or chooses between a light and a whole copy (N12).
+    Light(super::light::LightRequest),
 }
 
 /// The answer to a request.
@@ -300,6 +302,7 @@ pub enum Answer {
     Machines(super::machines::Machines),
     WebNames(Vec<super::gateway::WebLink>),
     Day(Vec<super::day::HourReport>),
+    Light(super::light::LightAnswer),
 }
 
 /// The settings to change (see [`Request::Follow`]). `None` keeps a setting.

@@ -25,6 +25,7 @@ pub(crate) mod history;
 mod import;
 pub(crate) mod invitations;
 pub(crate) mod keys;
+mod light;
 pub(crate) mod lost_nodes;
 mod machines;
 mod names;

@@ -25,7 +25,7 @@ use crate::{
     config::{
         Config, ConfigError,
         content::Content,
-        http_names,
+        http_names, light,
         peers::{Contact, Peers},
         public_address::{PublicAddress, PublicAddressSetting},
         relay::RelaySettings,
@@ -44,7 +44,7 @@ use crate::{
     http::ProxyNames,
     limits::HOSTS_BYTES_READ_FIRST,
     mutex::lock,
-    node::Node,
+    node::{Node, light::LightCopies},
     system,
 };
 
@@ -145,6 +145,7 @@ impl LiveConfig {
         }
         node.publisher().set_network_zones(&settings.network_zones);
         node.sites().set_settings(SiteSettings::load(&config)?);
+        LightCopies::of(node).allow(light::load(&config)?.unwrap_or(true));
         let http_names = ProxyNames::default();
         http_names.set(http_names::load(&config)?);
         let transfers = TransferService::new(node);
@@ -195,6 +196,7 @@ impl LiveConfig {
         let public_address = PublicAddress::load(&config)?;
         let relay = RelaySettings::load(&config)?;
         let sites = SiteSettings::load(&config)?;
+        let allows_light = light::load(&config)?.unwrap_or(true);
         let http_names = http_names::load(&config)?;
         let mut state = self.state();
         let settings = self.read(&config);
@@ -234,6 +236,12 @@ impl LiveConfig {
             state.public_address.configured = public_address;
             if let Some(peers) = self.running_peers() {
                 peers.set_public_address(state.public_address.get());
+            }
+        }
+        if LightCopies::of(&self.node).allow(allows_light) {
+            reloaded.changed.push("peers.light-copies");
+            if let Some(peers) = self.running_peers() {
+                peers.fetch_anchors();
             }
         }
         self.node.library().set_max(config.content.bytes_max());

@@ -82,7 +82,9 @@ pub fn for_targets<'v>(
         let AuthoritativePage { page, cut, ttl_max, .. } = found;
         let occluded = |label| {
             let node = page.node(target.owner(label, cut));
-            node.is_some_and(|node| node.is_delegation() || node.is_subtree_alias())
+            // A light copy fetches no bucket for this section: the peer would learn more about the query (N12).
+            !page.knows(target.owner(label, cut))
+                || node.is_some_and(|node| node.is_delegation() || node.is_subtree_alias())
         };
         if !(0..cut).any(occluded) {
             let node = page.node(target.owner(0, cut));

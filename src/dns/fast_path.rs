@@ -142,6 +142,13 @@ pub(super) fn look_at<const ROOM: usize>(
     }
     let at = At { page, cut, ttl_max, recursive };
     let said = say(page, usual, cut, first);
+    // A light copy is sure only of the records right below its apex. Other names need more buckets (N12).
+    if page.is_light() {
+        let is_entry = cut == 1 && matches!((first, &said), (Some(Some(_)), Said::Records(_)));
+        if !(is_entry && page.knows(usual.path.owner(0, 1))) {
+            return FastPathOutcome::Unusual;
+        }
+    }
     let rcode = match said {
         Said::Records(_) | Said::Elsewhere(..) => Rcode::NOERROR,
         Said::Nothing(rcode) => rcode,

@@ -125,6 +125,9 @@ impl<'v, 'o> Chase<'v, 'o> {
         let Chase { view, wanted, outside, .. } = self;
         let mut over = pin!(over);
         while let Some((name, referral)) = self.next_step() {
+            if let Some(failed) = referral.as_ref().and_then(|it| it.missing_bucket(view)) {
+                return failed;
+            }
             let next = Wanted { name, ..wanted };
             let seeking = async {
                 match &referral {

@@ -26,6 +26,8 @@ use crate::{
     page::{apex, name::Name, record::RecordType},
 };
 
+mod light;
+
 impl<'v> Answer<'v> {
     /// Answers a query, also a malformed one.
     pub fn of(view: &'v View, query: &Query<'_>) -> Answer<'v> {
@@ -175,7 +177,7 @@ impl<'v> Search<'v> {
                 if !page.meta().fresh {
                     self.stale = self.stale.or(Some(page));
                 }
-                self.descend(&at)
+                if page.is_light() { self.descend_light(&at) } else { self.descend(&at) }
             }
             Authority::Missing(label, id, trouble) => {
                 let real = suffix::strip(name).unwrap_or(*name);

@@ -50,6 +50,18 @@ impl Referral {
         Some(Referral { name, zone, servers, glue })
     }
 
+    /// The failure to answer with, if the first address of a server has to come from a bucket that a light copy is
+    /// missing (N12).
+    pub(super) fn missing_bucket<'v>(&self, view: &'v View) -> Option<Answer<'v>> {
+        let servers =
+            self.servers.iter().take(DELEGATED_SERVERS_MAX).filter(|_| self.glue.is_empty());
+        let mut answers = servers.map(|server| Answer::look_up(view, server, RecordType::A));
+        let leads_on = |it: &Answer<'_>| {
+            !it.answer.is_empty() || it.outside.is_some() || it.lacks_bucket(view)
+        };
+        answers.find(leads_on).filter(|answer| answer.lacks_bucket(view))
+    }
+
     /// Addresses of the zone's servers: those that the page has, or else those of their names. Servers below another
     /// zone cut are left out, for two zones could lead to each other.
     pub(super) async fn addresses(&self, view: &View, outside: &dyn Resolver) -> Vec<SocketAddr> {

@@ -366,6 +366,9 @@ impl Service {
         }
         if let Some((outside, wanted)) = self.sought(&answer, query) {
             answer = follow::follow_known(&view, answer, wanted, outside)?;
+            if answer.lacks_bucket(&view) && self.may_come(&answer, query) {
+                return None;
+            }
             answer = answer.for_client(query, exchange);
         }
         Some(self.respond(query, &self.without_circle(answer, query), exchange))
@@ -379,10 +382,18 @@ impl Service {
         }
         let mut patience = None;
         let mut pages_left = MISS_PAGES_ON_THE_WAY_MAX;
-        let answer = loop {
+        loop {
             let begun = self.at_once(&view, query, exchange);
             let (fetch, lacking) = match self.awaited(begun, query, pages_left) {
-                Ok(whole) => break whole,
+                Ok(begun) => {
+                    // An alias from an upstream resolver, or a name server's name, may lead into a light copy.
+                    let answer = self.complete(&view, begun, query, exchange).await;
+                    let left = if answer.lacks_bucket(&view) { pages_left } else { 0 };
+                    match self.awaited(answer, query, left) {
+                        Ok(answer) => return self.respond(query, &answer, exchange),
+                        Err(awaited) => awaited,
+                    }
+                }
                 Err(awaited) => awaited,
             };
             // A page that arrives may lead to another missing page. After a timeout the query is answered from the pages
@@ -394,9 +405,7 @@ impl Service {
             };
             pages_left = if has_come { pages_left - 1 } else { 0 };
             view = exchange.view_of(self.0.views.load_full(), query);
-        };
-        let answer = self.complete(&view, answer, query, exchange).await;
-        self.respond(query, &answer, exchange)
+        }
     }
 
     /// The first view with the hosts file, or the newest one after [`HOSTS_PATIENCE`].

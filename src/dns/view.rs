@@ -37,7 +37,9 @@ use crate::{
     page::{
         entry::{EntryRef, RecordSets},
         name::{Name, Owner},
+        owner_key,
         record::RecordType,
+        trie::partial::Buckets,
     },
 };
 
@@ -126,6 +128,8 @@ pub struct PageView {
     nodes: Table,
     /// Whether a query used this page since the flag was last cleared. All versions of a page share it.
     asked: Arc<AtomicBool>,
+    /// The buckets of a light copy, whose names are `nodes` (N12). None for a whole page.
+    buckets: Option<Arc<Buckets>>,
 }
 
 /// Result of a walk from the anchor down to a name.
@@ -301,6 +305,30 @@ impl View {
         })
     }
 
+    /// Adds a light copy, or updates it with the entries that have changed (N12). Empty sets delete a name.
+    #[must_use]
+    pub(crate) fn with_light(
+        &self,
+        meta: PageMeta,
+        buckets: Arc<Buckets>,
+        entries: &[(Owner, RecordSets)],
+    ) -> View {
+        let mut page = match self.page(&meta.id).filter(|page| page.is_light()) {
+            Some(before) => PageView { meta, ..before.clone() },
+            None => PageView { meta, nodes: Table::new(), asked: Arc::default(), buckets: None },
+        };
+        page.buckets = Some(buckets);
+        for (owner, sets) in entries {
+            page.put(owner.wire(), sets, u32::MAX);
+        }
+        self.with_built(page)
+    }
+
+    /// Whether a page is a light copy.
+    pub(crate) fn is_light(&self, page: &Id) -> bool {
+        self.page(page).is_some_and(PageView::is_light)
+    }
+
     /// Updates a page to a new seal: its SOA serial, and the maximum TTL of negative answers, which a seal
     /// may change (G4).
     #[must_use]
@@ -472,6 +500,8 @@ impl View {
             let Some(link) = first.flatten().and_then(PackedName::link) else {
                 return Authority::Page(AuthoritativePage { page, cut: label, ttl_max, first });
             };
+            // A light copy keeps the bucket of a link that is in use.
+            page.knows(path.owner(label - 1, label));
             soft_ttl = soft_ttl.min(link.soft_ttl);
             (above, id, label) = (Some((page, ttl_max)), link.page, label - 1);
         }
@@ -495,7 +525,8 @@ fn speaks_above(qtype: RecordType, below: Option<&PageView>) -> bool {
     match qtype {
         RecordType::PAGE | RecordType::DS => true,
         RecordType::BEACON => {
-            below.and_then(|page| page.node(b"")?.get(RecordType::BEACON)).is_none()
+            below.is_none_or(|page| page.knows(b""))
+                && below.and_then(|page| page.node(b"")?.get(RecordType::BEACON)).is_none()
         }
         _ => false,
     }
@@ -521,7 +552,7 @@ impl PageView {
             count_below(&mut counts, owner.wire());
             PackedName::build(owner.wire(), 0, &sets, u32::MAX)
         }));
-        let mut page = PageView { meta, nodes, asked: Arc::default() };
+        let mut page = PageView { meta, nodes, asked: Arc::default(), buckets: None };
         page.count_children(counts);
         page
     }
@@ -539,7 +570,8 @@ impl PageView {
                 PackedName::build_in(octets, entry.owner, 0, &entry, u32::MAX);
             });
         }
-        let mut page = PageView { meta, nodes: nodes.finish(), asked: Arc::default() };
+        let mut page =
+            PageView { meta, nodes: nodes.finish(), asked: Arc::default(), buckets: None };
         page.count_children(counts);
         page
     }
@@ -565,6 +597,23 @@ impl PageView {
     /// The name, id, serial and freshness.
     pub fn meta(&self) -> &PageMeta {
         &self.meta
+    }
+
+    /// The buckets of a light copy; none for a whole page.
+    #[inline]
+    pub(crate) fn buckets(&self) -> Option<&Buckets> {
+        self.buckets.as_deref()
+    }
+
+    #[inline]
+    pub(crate) fn is_light(&self) -> bool {
+        self.buckets.is_some()
+    }
+
+    /// Whether the page knows if this owner has an entry. A light copy marks the owner's bucket as used.
+    #[inline]
+    pub(super) fn knows(&self, owner: &[u8]) -> bool {
+        self.buckets().is_none_or(|buckets| buckets.use_key(&owner_key(owner)))
     }
 
     /// Maximum TTL of answers from this page, in seconds (T6).
@@ -632,7 +681,7 @@ impl PageView {
         v6[15] = 1;
         let records = [(RecordType::A, ttl, vec![127, 0, 0, 1]), (RecordType::AAAA, ttl, v6)];
         let meta = PageMeta { name, id: Id::ZERO, serial: 0, fresh: true, absence_ttl: u32::MAX };
-        let mut page = PageView { meta, nodes: Table::new(), asked: Arc::default() };
+        let mut page = PageView { meta, nodes: Table::new(), asked: Arc::default(), buckets: None };
         for owner in ["@", "*"] {
             let owner = Owner::parse(owner, &page.meta.name).expect("a valid owner");
             let sets = RecordSets::gather(records.clone(), &owner, &page.meta.name)

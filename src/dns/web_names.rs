@@ -173,11 +173,15 @@ pub(super) fn gateway_answer(
     let (gateway, labels) = view.gateway()?;
     let question = query.question.as_ref().filter(|_| query.fault.is_none())?;
     let (name, qtype) = (&question.path, question.qtype);
-    let is_web_name = question.class == CLASS_IN
-        && is_enabled(labels, name, qtype, client)
-        && matches!(look_up_path(view, name), Lookup::Found(_));
-    if !is_web_name {
+    if question.class != CLASS_IN || !is_enabled(labels, name, qtype, client) {
         return None;
+    }
+    match look_up_path(view, name) {
+        Lookup::Found(_) => {}
+        Lookup::PageMissing { page, name } if view.is_light(&page) => {
+            return Some(Answer::without_bucket(page, name));
+        }
+        _ => return None,
     }
     let Authority::Page(found) = view.place(name, qtype) else { return None };
     let ttl = GATEWAY_ANSWER_TTL.min(found.ttl_max);

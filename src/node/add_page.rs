@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::{
     Node, Progress, anchors,
+    light::LightCopies,
     log::replay::{self, Cause, Check, Note, PageLog, Reopened, checking},
     memory,
     publish::{built, with_page},
@@ -123,6 +124,8 @@ impl Node {
         self.put(&mut state, page);
         self.freshness().keep_fresh(&mut state, &id, self.now());
         self.tell_change(&id);
+        drop(state);
+        LightCopies::of(self).replace_by_whole(&id);
     }
 
     /// Trusts a page for a name and everything below it, durably (T2).
@@ -136,7 +139,7 @@ impl Node {
 
     /// Checks that a page is stored, and was founded with this name (P6).
     pub(crate) fn check_bound(&self, name: &Name, id: &Id) -> Result<(), Failure> {
-        let Some(page) = self.page(id) else {
+        let Some(bound) = self.state().name_of(id).cloned() else {
             return Err(Failure::not_found(format!(
                 "the page {id} is not here\n\
                  `djdns serve` fetches it from peers. To import a bundle of it: `djdns page import {} \
@@ -144,11 +147,10 @@ impl Node {
                 typed(name)
             )));
         };
-        let bound = page.page().name();
-        if bound != name {
+        if bound != *name {
             return Err(Failure::refused(format!(
                 "the page {id} is bound to the name {bound}, not {name}: `djdns page join {} {}`",
-                typed(bound),
+                typed(&bound),
                 id.short()
             )));
         }

@@ -13,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-use super::{Node, sentence};
+use super::{Node, light::LightCopies, sentence};
 use crate::{
     control::{
         report::Following,
@@ -22,6 +22,7 @@ use crate::{
     id::Id,
     limits::{FOLLOW_EVERY_MAX, FOLLOW_EVERY_MIN, WISHES_MAX},
     mutex::lock,
+    page::name::Name,
     store::{StateFile, Store, StoreError},
     sync::{Pace, Wish},
 };
@@ -123,10 +124,7 @@ impl FollowPolicies {
 /// # Errors
 /// [`Failure`].
 pub fn follow(node: &Node, selector: &str, change: &WishChange) -> Result<Following, Failure> {
-    let id = match node.select(&selector.to_owned()) {
-        Ok(page) => page.page().id(),
-        Err(failure) => Id::from_hex(selector).ok_or(failure)?,
-    };
+    let (id, name) = meant(node, selector)?;
     if let Some(Pace::Every(every)) = change.pace
         && !(FOLLOW_EVERY_MIN..=FOLLOW_EVERY_MAX).contains(&every)
     {
@@ -144,6 +142,11 @@ pub fn follow(node: &Node, selector: &str, change: &WishChange) -> Result<Follow
         node.wishes.set(&node.store, &id, wish)?;
     }
     if let Some(yes) = change.announce {
+        if yes && LightCopies::of(node).has(&id) {
+            return Err(Failure::refused(
+                "a light copy serves no peers, so it is never announced\nFetch the whole page first, with --whole",
+            ));
+        }
         if yes && node.page(&id).is_some_and(|page| page.page().is_demonstration()) {
             return Err(Failure::refused(
                 "this is a demonstration page. Its keys are public, so it is never announced",
@@ -152,11 +155,26 @@ pub fn follow(node: &Node, selector: &str, change: &WishChange) -> Result<Follow
         node.announcements().announce(&id, yes)?;
         node.wishes.tell(&id, wish);
     }
-    let name = node.page(&id).map(|page| page.page().name().to_string());
+    let name = name.map(|name| name.to_string());
     Ok(Following {
         announced: node.announcements().is_announced(&id),
         ..following(name, &id, wish)
     })
+}
+
+/// The page that `page follow` names, with its name if it is stored whole or as a light copy.
+///
+/// # Errors
+/// [`Failure`] if the selector is neither a stored page nor a whole page id.
+pub(crate) fn meant(node: &Node, selector: &str) -> Result<(Id, Option<Name>), Failure> {
+    let failure = match node.select(&selector.to_owned()) {
+        Ok(page) => return Ok((page.page().id(), Some(page.page().name().clone()))),
+        Err(failure) => failure,
+    };
+    match LightCopies::of(node).select(selector) {
+        Some(copy) => Ok((copy.id(), Some(copy.name))),
+        None => Ok((Id::from_hex(selector).ok_or(failure)?, None)),
+    }
 }
 
 fn changed(before: Wish, change: &WishChange) -> Wish {

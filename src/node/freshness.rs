@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use super::{Node, State};
+use super::{Node, State, light::LightCopies};
 use crate::{
     governance::{
         Governance,
@@ -48,6 +48,7 @@ impl Freshness<'_> {
             return;
         }
         state.freshness_checked = now;
+        LightCopies::of(self.node).show_freshness(state, now);
         for id in state.held().map(|(id, _)| *id).collect::<Vec<Id>>() {
             if state.of(&id).attestations.expire(now) {
                 self.attestations_changed(state, &id, now);

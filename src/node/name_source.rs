@@ -2,7 +2,7 @@
 
 use super::{
     Node,
-    select::{link_towards, pages_towards},
+    select::{link_in, pages_towards},
     state::State,
 };
 use crate::{
@@ -79,16 +79,18 @@ pub(super) fn responsible_page(state: &State, name: &Name) -> Option<(Id, NameSo
     if let Some(page) = state.anchors.get(name) {
         return Some((*page, NameSource::Anchor));
     }
-    let Some(last) = pages_towards(state, name).last().and_then(|id| state.page(id)) else {
+    let last = pages_towards(state, name).pop();
+    let Some((id, last_name)) = last.and_then(|id| Some((id, state.name_of(&id)?))) else {
         let above = state.anchors.iter().filter(|(anchor, _)| name.is_at_or_below(anchor));
         let (_, page) = above.max_by_key(|(anchor, _)| anchor.wire().len())?;
         return Some((*page, NameSource::Unknown));
     };
-    let (id, last_name) = (last.page().id(), last.page().name());
-    Some(match link_towards(last, name) {
+    Some(match link_in(state, &id, name).map(|link| link.page) {
         _ if last_name == name => (id, NameSource::Link),
         Some(linked) if name.parent().as_ref() == Some(last_name) => (linked, NameSource::Link),
         Some(linked) => (linked, NameSource::Unknown),
+        // A light copy cannot show that nothing is below a name (N12).
+        None if state.page(&id).is_none() => (id, NameSource::Unknown),
         None => (id, NameSource::Records),
     })
 }

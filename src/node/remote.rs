@@ -11,6 +11,7 @@ use super::{
     forks::keep_evidence,
     import::not_due,
     install_snapshot::AdoptRefusal,
+    light::LightCopies,
     log::{
         append::PendingAppend,
         replay::{self, Check, Note, Step, WholeRefusal},
@@ -40,7 +41,7 @@ use crate::{
     store::Record,
     sync::{
         FetchedParts, LocalPage, Refused, Replica, Sealed, Stashed, Verdict,
-        message::PetitionAnswer, open_set as ids_of, open_set_with,
+        light_copy::LightStore, message::PetitionAnswer, open_set as ids_of, open_set_with,
     },
 };
 
@@ -69,8 +70,16 @@ impl Replica for Node {
     }
 
     fn beacons(&self, page: &Id) -> Vec<Beacon> {
+        let copies = LightCopies::of(self);
+        if let Some(copy) = copies.get(page) {
+            return copies.beacons_towards(&copy.name, page);
+        }
         let page = synced(&self.state(), page).cloned();
         page.map_or_else(Vec::new, |page| beacons_of(&page, &mut self.verified()))
+    }
+
+    fn light_store(&self) -> Option<&dyn LightStore> {
+        Some(self)
     }
 
     fn stored(&self, page: &Id, id: &Id) -> Option<Vec<u8>> {

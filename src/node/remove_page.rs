@@ -8,6 +8,7 @@ use std::{
 use super::{
     State,
     damage::{self, Damage},
+    light::LightCopies,
     retention::Retention,
 };
 use crate::{
@@ -49,7 +50,8 @@ impl Retention<'_> {
         self.node.inboxes.forget(id);
         self.node.outboxes.forget(id);
         self.last_queried().forget(id);
-        gone.map(|()| damage)
+        let was_light = LightCopies::of(self.node).remove(id);
+        if was_light { Ok(None) } else { gone.map(|()| damage) }
     }
 
     /// Takes a page out of the view, and ends the admission of its participants to services.
@@ -68,6 +70,9 @@ impl Retention<'_> {
         };
         if let Some(damage) = self.node.damaged_pages().damaged_meant(selector) {
             return Ok(damage.page);
+        }
+        if let Some(copy) = LightCopies::of(self.node).select(selector) {
+            return Ok(copy.id());
         }
         // A page that is still being fetched is named by the name that it is trusted for, if any.
         let state = self.node.state();

@@ -51,7 +51,10 @@ impl<'a> Retention<'a> {
     /// Why a page is kept.
     pub(crate) fn kept(&self, id: &Id) -> Option<Kept> {
         let state = self.node.state();
-        let own = self.own_reason(&state, state.page(id)?);
+        let own = match state.page(id) {
+            Some(page) => self.own_reason(&state, page),
+            None => state.light.copies.get(id).map(|_| self.light_reason(&state, id))?,
+        };
         let is_needed = || self.is_kept_subpage(id) || self.parents(&state).contains(id);
         Some(own.unwrap_or_else(|| if is_needed() { Kept::Way } else { Kept::Asked }))
     }
@@ -65,7 +68,18 @@ impl<'a> Retention<'a> {
             let other = if is_needed { Kept::Way } else { Kept::Asked };
             (*id, self.own_reason(&state, page).unwrap_or(other))
         };
-        state.held().map(reason).collect()
+        let light = state.light.copies.keys().map(|id| {
+            let other = if parents.contains(id) { Kept::Way } else { Kept::Asked };
+            (*id, self.light_reason(&state, id).unwrap_or(other))
+        });
+        state.held().map(reason).chain(light).collect()
+    }
+
+    /// Why a light copy or an unfinished download is kept, apart from the pages below it.
+    fn light_reason(&self, state: &State, id: &Id) -> Option<Kept> {
+        let is_wished = self.node.wishes.of(id) != USUAL || state.light.choices.contains_key(id);
+        let is_trusted = state.anchors.values().any(|anchor| anchor == id);
+        is_trusted.then_some(Kept::Trusted).or(is_wished.then_some(Kept::Wished))
     }
 
     /// Parents of the pages that are kept for a reason of their own.
@@ -89,6 +103,7 @@ impl<'a> Retention<'a> {
             (
                 Kept::Wished,
                 self.node.wishes.of(&id) != USUAL
+                    || state.light.choices.contains_key(&id)
                     || self.node.announcements().setting(&id) == Some(true),
             ),
         ];
@@ -117,11 +132,12 @@ impl<'a> Retention<'a> {
         let parts = parts.map(|(id, kept)| {
             let genesis = kept.genesis.as_deref().map(Genesis::decode);
             let name = genesis.and_then(Result::ok).map(|genesis| genesis.raw().name.clone());
-            let is_trusted = state.anchors.values().any(|anchor| anchor == id);
-            let stays = is_trusted || self.node.wishes.of(id) != USUAL;
-            row(id, &name.unwrap_or(Name::root()), stays.then_some(Kept::Trusted))
+            row(id, &name.unwrap_or(Name::root()), self.light_reason(state, id))
         });
-        complete.chain(parts).collect()
+        // Buckets have their own limit.
+        let light = state.light.copies.iter().filter(|(id, _)| state.download(id).is_none());
+        let light = light.map(|(id, copy)| row(id, &copy.name, self.light_reason(state, id)));
+        complete.chain(parts).chain(light).collect()
     }
 
     /// Notes that a participant of this machine uses a page.
@@ -201,7 +217,10 @@ impl<'a> Retention<'a> {
     fn is_unused_in(&self, state: &State, id: &Id) -> bool {
         let Some(page) = state.page(id) else {
             let is_damaged = state.pages.get(id).is_some_and(|page| page.damage.is_some());
-            return !is_damaged && !state.anchors.values().any(|anchor| anchor == id);
+            let is_linked = |name| pages_towards(state, name).contains(id);
+            return !is_damaged
+                && !state.anchors.values().any(|anchor| anchor == id)
+                && !state.name_of(id).is_some_and(is_linked);
         };
         self.own_reason(state, page).is_none_or(|kept| kept == Kept::Hosted)
             && !pages_towards(state, page.page().name()).contains(id)

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use super::{Node, State, damage::is_prefix, name_source::responsible_page};
+use super::{Node, State, damage::is_prefix, light::LightCopies, name_source::responsible_page};
 use crate::{
     control::{
         replacement::NameSource,
         request::{Failure, PageSelector},
+        shell_word::typed,
     },
     dns::View,
     governance::Governance,
@@ -14,6 +15,7 @@ use crate::{
     page::{
         Page,
         name::{Name, Owner},
+        record::PageLink,
     },
 };
 
@@ -41,6 +43,14 @@ impl Node {
         match found.as_slice() {
             [] => Err(match self.damaged_pages().damaged_meant(selector) {
                 Some(damage) => Failure::refused(damage.sentence),
+                None if let Some(copy) = LightCopies::of(self).select(selector) => {
+                    Failure::refused(format!(
+                        "{} is a light copy here, and this command needs the whole page\n\
+                         To fetch the whole page: `djdns page follow {} --whole`",
+                        copy.name,
+                        typed(selector)
+                    ))
+                }
                 None if let Some(id) = unavailable.filter(|_| has_namesake) => {
                     Failure::not_found(format!(
                         "`{selector}` means the page {}, which is not here\nAnother page has the \
@@ -116,31 +126,38 @@ fn matching(state: &State, selector: &PageSelector) -> Vec<Governance> {
     ids.into_iter().filter_map(|id| state.page(id)).cloned().collect()
 }
 
-/// The held pages that lead to a name: from the deepest anchor at or above it down through the
+/// The whole pages and light copies that lead to a name: from the deepest anchor at or above it down through the
 /// links (T2).
 pub(crate) fn pages_towards(state: &State, name: &Name) -> Vec<Id> {
     let mut pages = Vec::new();
     let mut above = std::iter::successors(Some(name.clone()), Name::parent);
     let mut next = above.find_map(|name| state.anchors.get(&name).copied());
-    while let Some(held) = next.and_then(|id| state.page(&id)) {
-        pages.push(held.page().id());
-        next = (held.page().name() != name).then(|| link_towards(held, name)).flatten();
+    while let Some((id, here)) = next.and_then(|id| Some((id, state.name_of(&id)?))) {
+        pages.push(id);
+        next = link_in(state, &id, name).map(|link| link.page);
         // A link to a page of another name leads nowhere (P6). Following it could lead in a circle.
         next = next.filter(|id| {
-            state.page(id).map(|below| below.page().name()).is_some_and(|below| {
-                name.is_at_or_below(below) && below.parent().as_ref() == Some(held.page().name())
+            state.name_of(id).is_some_and(|below| {
+                name.is_at_or_below(below) && below.parent().as_ref() == Some(here)
             })
         });
     }
     pages
 }
 
-/// The page that the next label between `page` and `name` links to.
-pub(super) fn link_towards(page: &Governance, name: &Name) -> Option<Id> {
-    let owner = name.relative_to(page.page().name()).ok()?;
-    let one_label = std::iter::successors(Some(owner), Owner::parent);
-    let label = one_label.filter(|owner| !owner.is_apex()).last()?;
-    Some(page.ratified(&label).0.page_link()?.page)
+/// The link at the next label between a page and `name`. A light copy has it only if it has its bucket.
+pub(super) fn link_in(state: &State, page: &Id, name: &Name) -> Option<PageLink> {
+    let label = first_label(state.name_of(page)?, name)?;
+    match state.page(page) {
+        Some(whole) => whole.ratified(&label).0.page_link(),
+        None => state.light.copies.get(page)?.sets(&label)?.page_link(),
+    }
+}
+
+/// The label of `name` right below the name of a page, as an owner in that page.
+pub(super) fn first_label(page: &Name, name: &Name) -> Option<Owner> {
+    let owners = std::iter::successors(name.relative_to(page).ok(), Owner::parent);
+    owners.filter(|owner| !owner.is_apex()).last()
 }
 
 /// The page that answers for a name, and the name's owner in it.

@@ -7,7 +7,8 @@ use std::{
 
 use super::{
     NodeNotice, anchors::Anchors, carrying::Stored, damage::Damage, directory::Directory,
-    install_snapshot::PartialState, log::repair::Repair, page_peers::PagePeers, recall::Recall,
+    install_snapshot::PartialState, light::state::LightState, log::repair::Repair,
+    page_peers::PagePeers, recall::Recall,
 };
 use crate::{
     dns::PageView,
@@ -34,6 +35,7 @@ pub(crate) struct State {
     /// Indexes over the held pages.
     pub directory: Directory,
     pub anchors: Anchors,
+    pub light: LightState,
     pub notices: Vec<NodeNotice>,
     /// When the freshness of all pages was checked last, in seconds since 1970 (UTC).
     pub freshness_checked: u64,
@@ -135,6 +137,12 @@ impl State {
     /// A page that is held and sound.
     pub fn page(&self, id: &Id) -> Option<&Governance> {
         self.pages.get(id)?.governance.as_ref()
+    }
+
+    /// The name of a page that is held and sound, or of a light copy.
+    pub fn name_of(&self, id: &Id) -> Option<&Name> {
+        let light = || self.light.copies.get(id).map(|copy| &copy.name);
+        self.page(id).map(|page| page.page().name()).or_else(light)
     }
 
     /// All pages that are held and sound, in the order of their ids.

@@ -201,7 +201,7 @@ impl Updater<'_> {
             return Err(UpdateRefusal::Revoked);
         }
         let served = pages_towards(state, zone).pop();
-        let served = served.filter(|id| state.page(id).is_some_and(|at| at.page().name() == zone));
+        let served = served.filter(|id| state.name_of(id) == Some(zone));
         match served {
             Some(id) if id == credential.page => Ok(()),
             _ if *zone == credential.zone => Err(UpdateRefusal::NotServed(zone.clone())),

@@ -17,6 +17,7 @@ mod excerpt;
 mod fetch;
 mod hash;
 mod node;
+pub(crate) mod partial;
 mod piece;
 mod proof;
 mod subtree;

@@ -17,6 +17,7 @@ use crate::{
     id::Id,
     limits::{BOOK_SAVED_EVERY, INTRODUCTIONS_KEPT, MACHINE_REST},
     network::AskError,
+    node::light::LightCopies,
     sync::{AskFailed, Book, Input, Output, SyncEngine, Want},
     system,
 };
@@ -90,6 +91,11 @@ impl Driver {
                 self.handle(Input::Changed { page });
             }
             Some(Job::Want(lacking, why)) => self.want(lacking, why),
+            Some(Job::Bucket { page, key }) => {
+                self.engine.set_now(moment());
+                self.engine.want_bucket(page, key);
+                self.handle(Input::Wake);
+            }
             Some(Job::Run(run)) => {
                 self.engine.set_now(moment());
                 run(&mut self.engine);
@@ -105,7 +111,8 @@ impl Driver {
         for page in overdue {
             let node = &self.shared.node;
             let is_anchor = node.anchors().values().any(|anchor| *anchor == page);
-            if !is_anchor && !node.retention().is_kept_subpage(&page) {
+            let is_chosen = LightCopies::of(node).choice(&page) == Some(false);
+            if !is_anchor && !is_chosen && !node.retention().is_kept_subpage(&page) {
                 self.handle(Input::Unwant { page });
             }
         }
@@ -140,6 +147,9 @@ impl Driver {
         let beacons =
             page_beacons::beacons_towards(&self.shared.node, &lacking.name, &lacking.page);
         let Lacking { page, name } = lacking;
+        // The user's choice of the whole page lifts the size limit of pages for queries.
+        let is_chosen = LightCopies::of(&self.shared.node).choice(&page) == Some(false);
+        let why = if is_chosen && why == Want::Resolve { Want::Anchor } else { why };
         if why != Want::Resolve {
             self.shared.dht.hurry(page);
         }
@@ -182,7 +192,14 @@ impl Shared {
             }
             Output::Ask { ask, peer, request, answer_bytes_max, patience } => {
                 self.runtime.clone().spawn(async move {
+                    let (tag, sent, asked) =
+                        (request.get(1).copied(), request.len(), system::ticks());
                     let answer = network.ask(&peer, request, answer_bytes_max, patience).await;
+                    if let Ok(response) = &answer {
+                        // benches/light.py counts round trips by this line.
+                        let (received, answered) = (response.len(), system::ticks());
+                        tracing::trace!(%peer, tag, sent, received, asked, answered, "response");
+                    }
                     let answer = answer.map_err(failed);
                     self.queue.push(Input::Answered { ask, answer });
                 });

@@ -8,13 +8,16 @@ use crate::{
     dns::{Fetch, Lacking, fetch::Waiting},
     id::Id,
     limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE, MISS_PATIENCE, PEERS_LOOK_PATIENCE},
-    node::Progress,
+    node::{Progress, light::LightCopies},
     sync::{self, Input, Want},
     system,
 };
 
 impl Fetch for Peers {
     fn is_worth_waiting(&self, lacking: &Lacking) -> bool {
+        if self.shared.view.load().is_light(&lacking.page) {
+            return self.shared.want_bucket(lacking);
+        }
         // A page that is stored under another name is not fetched for this one (P6).
         if self.shared.view.load().page(&lacking.page).is_some() {
             return false;
@@ -27,6 +30,9 @@ impl Fetch for Peers {
     }
 
     fn wait(&self, lacking: Lacking) -> Waiting<'_> {
+        if self.shared.view.load().is_light(&lacking.page) {
+            return Box::pin(async move { self.shared.wait_for_bucket(&lacking).await });
+        }
         let entered = self.shared.missing().enter(&lacking.page, system::ticks());
         Box::pin(async move {
             let Some(mut outcome) = entered else { return false };
@@ -71,6 +77,11 @@ impl Peers {
         while system::ticks() - begun < JOIN_PATIENCE.as_millis() as u64 {
             if shared.node.page(&lacking.page).is_some() {
                 return Ok(self.finish_join(lacking, begun));
+            }
+            let copies = LightCopies::of(&shared.node);
+            if copies.has(&lacking.page) && copies.choice(&lacking.page) == Some(true) {
+                let words = "a light copy is here. Peers send its names when queries need them";
+                return Ok(joining("fetched", words.to_owned()));
             }
             if let Some(why) = shared.facts().given_up.get(&lacking.page) {
                 return Err(why.clone());

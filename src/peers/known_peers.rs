@@ -29,6 +29,7 @@ impl Shared {
         let [seed, ..] = system::random_words();
         let mut engine = SyncEngine::with_book(self.node.key(), seed, self.own_beacon(), known);
         engine.limit_linked_pages(crate::limits::KEPT_SUBPAGE_BYTES_MAX);
+        engine.enable_light_copies();
         engine
     }
 

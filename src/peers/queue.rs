@@ -26,6 +26,11 @@ pub enum Job {
     Changed(Id),
     /// A missing page is wanted.
     Want(Lacking, Want),
+    /// A light copy needs the bucket of this key.
+    Bucket {
+        page: Id,
+        key: Id,
+    },
     /// Runs a closure on the engine.
     Run(Box<dyn FnOnce(&mut SyncEngine) + Send>),
     /// Ends the thread.
@@ -102,6 +107,11 @@ impl Queue {
     /// Requests a missing page.
     pub fn want(&self, lacking: Lacking, why: Want) {
         self.put(self.state(), Job::Want(lacking, why));
+    }
+
+    /// Requests the bucket of a key in a light copy.
+    pub fn want_bucket(&self, page: Id, key: Id) {
+        self.put(self.state(), Job::Bucket { page, key });
     }
 
     /// Runs a closure on the engine. Returns false if too many are waiting.

@@ -39,8 +39,8 @@ const CONTENT: &str = "content";
 const NODE_KEY: &str = "node.key";
 
 /// Settings that a person made here, and what the node has learned.
-const SETTINGS: [&str; 8] =
-    ["anchors", "wishes", "keeps", "announced", "services", "asked", "peers", "dht"];
+const SETTINGS: [&str; 9] =
+    ["anchors", "wishes", "copies", "keeps", "announced", "services", "asked", "peers", "dht"];
 /// What music players have saved.
 const PLAYERS: [&str; 4] = PlayerFile::NAMES;
 /// What the first start of a node makes, and what it learns by itself.

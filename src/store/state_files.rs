@@ -41,6 +41,8 @@ const JOINS: &str = "joins";
 const JOINS_MAGIC: Magic = *b"djdnsjo1";
 
 /// The file of the pages that served the hosts visited through the gateway (W2).
+const COPIES: &str = "copies";
+const COPIES_MAGIC: Magic = *b"djdnsco1";
 const VISITED: &str = "visited";
 const VISITED_MAGIC: Magic = *b"djdnsvi1";
 /// The files in which music players save stars, playlists and the like.
@@ -208,6 +210,15 @@ impl Store {
         self.write_state_file(VISITED, &VISITED_MAGIC, content)
     }
 
+    /// The user's choices between light and whole copies (N12).
+    pub(crate) fn copy_choices(&self) -> Result<Vec<u8>, StoreError> {
+        self.read_state_file(COPIES, &COPIES_MAGIC, "the choices between light and whole copies")
+    }
+
+    pub(crate) fn set_copy_choices(&self, content: &[u8]) -> Result<(), StoreError> {
+        self.write_state_file(COPIES, &COPIES_MAGIC, content)
+    }
+
     /// [`Store::note`] for what music players have saved.
     pub(crate) fn player_file(&self, file: PlayerFile) -> Result<Vec<u8>, StoreError> {
         self.read_state_file(file.name(), &PLAYER_MAGIC, "the data of music players")
@@ -278,6 +289,7 @@ pub fn tidy(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
         PORT,
         BEACON,
         SERVICES,
+        COPIES,
     ]) {
         let new = dir.join(format!("{name}{NEW_SUFFIX}"));
         if disk.exists(&new).map_err(failed("look for", &new))? {

@@ -12,6 +12,8 @@ use super::{
     book::{BeaconOutcome, Book, Source},
     context::{NEVER, PageContext},
     delta_codec::Common,
+    light::light_store,
+    light_copy::{CopyPolicy, LightStore},
     message::{Follow, Hello, News, Notice, Request, Standing},
     page::Page,
     page_lookup::PageLookup,
@@ -147,7 +149,8 @@ impl SyncEngine {
 
     /// Adds all held pages.
     fn count_pages(&mut self, replica: &dyn Replica) {
-        for id in replica.pages() {
+        let light = light_store(&self.manager, replica).map(LightStore::light_pages);
+        for id in replica.pages().into_iter().chain(light.into_iter().flatten()) {
             self.pages.entry(id).or_insert_with(|| Page::new(id));
             self.dirty.insert(id);
         }
@@ -170,7 +173,9 @@ impl SyncEngine {
                 self.want(page, name, beacons, why, replica);
             }
             Input::Unwant { page } => {
-                if self.pages.get(&page).is_some_and(|page| page.context.local.is_none()) {
+                if let Some(light) = self.pages.get_mut(&page).filter(|page| page.light.is_held()) {
+                    light.end_lookup();
+                } else if self.pages.get(&page).is_some_and(|page| page.context.local.is_none()) {
                     self.pages.remove(&page);
                     self.manager.forget_names(&page);
                     self.dirty.remove(&page);
@@ -415,7 +420,9 @@ impl SyncEngine {
     }
 
     fn changed(&mut self, id: Id, replica: &dyn Replica) {
-        if replica.held(&id).is_some() && !self.pages.contains_key(&id) {
+        if !self.pages.contains_key(&id)
+            && (replica.held(&id).is_some() || self.has_light_copy(&id, replica))
+        {
             let mut page = Page::new(id);
             page.context.ask_standings(&mut self.manager);
             self.pages.insert(id, page);
@@ -423,11 +430,31 @@ impl SyncEngine {
         self.dirty.insert(id);
     }
 
+    fn has_light_copy(&self, id: &Id, replica: &dyn Replica) -> bool {
+        light_store(&self.manager, replica).is_some_and(|store| store.light_copy(id).is_some())
+    }
+
+    /// Requests the bucket of a key in a light copy (N12). The next [`Input::Wake`] sends the requests.
+    pub(crate) fn want_bucket(&mut self, id: Id, key: Id) {
+        if let Some(page) = self.pages.get_mut(&id) {
+            page.light.want(key, self.manager.now.ticks);
+            self.dirty.insert(id);
+        }
+    }
+
+    /// Lets pages be light copies (N12), if the replica can store them.
+    pub(crate) fn enable_light_copies(&mut self) {
+        self.manager.has_light_copies = true;
+    }
+
     fn want(&mut self, id: Id, name: Name, beacons: Vec<Beacon>, why: Want, replica: &dyn Replica) {
         for beacon in &beacons {
             self.hear(beacon, How::Page, None);
         }
-        if replica.held(&id).is_some() {
+        let is_light = |store: &dyn LightStore| store.copy_policy(&id) == CopyPolicy::Light;
+        let is_light_enough = self.has_light_copy(&id, replica)
+            && (why != Want::Anchor || replica.light_store().is_some_and(is_light));
+        if replica.held(&id).is_some() || is_light_enough {
             self.changed(id, replica);
             return self.manager.event(Event::Ready { page: id });
         }
@@ -526,7 +553,7 @@ impl SyncEngine {
     fn look(&mut self, id: &Id, replica: &dyn Replica) {
         let Some(page) = self.pages.get_mut(id) else { return };
         page.look(&mut self.manager, replica);
-        let has_wish = page.has_wish();
+        let is_kept = page.has_wish() || page.light.is_held();
         let page = &page.context;
         // From a random one on: peers with small keys are not handed out more often.
         let count = page.peers.len();
@@ -540,7 +567,7 @@ impl SyncEngine {
         if page.look_at <= self.manager.now.ticks {
             self.dirty.insert(*id);
         }
-        if page.local.is_none() && page.lookup.is_none() && !has_wish {
+        if page.local.is_none() && page.lookup.is_none() && !is_kept {
             self.pages.remove(id);
             self.manager.forget_names(id);
             self.handed.set(*id, Vec::new());

@@ -10,6 +10,7 @@ use super::{
     context::{NEVER, PageContext},
     deferred::Deferred,
     fork_search, future_seals,
+    light::{LightSync, NextStep, light_store},
     message::{Above, Follow, Named, News, Notice, OpenAnswer, Parts, Request, Standing},
     peer_manager::PeerManager,
     peer_state::{LocalState, PeerState},
@@ -30,6 +31,7 @@ use crate::{
 /// One page.
 pub struct Page {
     pub context: PageContext,
+    pub light: LightSync,
     catch_up: CatchUp,
     snapshot: SnapshotSync,
     reconciliation: Reconciliation,
@@ -52,6 +54,7 @@ impl Page {
     pub fn new(id: Id) -> Page {
         Page {
             context: PageContext::new(id),
+            light: LightSync::default(),
             catch_up: CatchUp::default(),
             snapshot: SnapshotSync::default(),
             reconciliation: Reconciliation::default(),
@@ -84,7 +87,13 @@ impl Page {
         let held = replica.held(&self.context.id);
         self.refresh(held.as_ref(), manager, None);
         held.iter().for_each(|held| announce::run(held, &mut self.context, manager));
-        if !self.pulls(manager) {
+        let pulls = self.pulls(manager);
+        if let Some(store) =
+            light_store(manager, replica).filter(|_| held.is_none() || self.light.is_held())
+        {
+            self.light.look(pulls, &mut self.context, manager, store);
+        }
+        if !pulls {
             return;
         }
         future_seals::look(&mut self.context, manager);
@@ -156,6 +165,12 @@ impl Page {
         self.reconciliation.stop();
     }
 
+    /// Ends the search for the whole page. Its light copy stays.
+    pub fn end_lookup(&mut self) {
+        self.context.lookup = None;
+        self.snapshot.stop();
+    }
+
     /// Looks for a page that is wanted and not held, and fetches it from the peers that have it.
     fn look_up(&mut self, manager: &mut PeerManager, replica: &dyn Replica) {
         let now = manager.now.ticks;
@@ -180,6 +195,16 @@ impl Page {
         }
         if !self.snapshot.is_active() && !page.peers.is_empty() {
             self.snapshot.begin(0, replica.stashed(&page.id));
+        }
+        if let Some((offer, store)) = self.snapshot.offer().zip(light_store(manager, replica)) {
+            match self.light.decide(&offer, page, manager, store) {
+                NextStep::Continue => {}
+                NextStep::Wait => return,
+                NextStep::Stop => {
+                    self.snapshot.stop();
+                    return page.wake(now);
+                }
+            }
         }
         self.run_snapshot(None, manager, replica);
     }
@@ -353,6 +378,7 @@ impl Page {
         if self.context.peers.remove(peer).is_some() {
             self.meetings = 0;
         }
+        self.light.on_left(peer);
         self.reconciliation.on_left(peer);
         self.catch_up.on_left(peer);
         self.want_list.on_left(peer);
@@ -468,7 +494,7 @@ impl Page {
         Progress {
             height: self.context.standing().map(|ours| ours.height),
             peers: self.besides(manager),
-            is_in_step: self.is_in_step,
+            is_in_step: self.is_in_step || self.light.is_in_step,
             is_snapshot: self.snapshot.is_active(),
             fetched_bytes,
             fetched_thousandths,
@@ -489,6 +515,9 @@ impl Page {
         replica: &dyn Replica,
     ) {
         let page = &mut self.context;
+        if self.light.claims(peer, &Request::Open(asked.clone())) {
+            return self.light.on_open(peer, asked, answer, page, manager);
+        }
         let found = self.reconciliation.on_open(peer, asked, answer, page, manager);
         if !self.want_list.on_found(peer, found, page, replica) {
             self.reconciliation.on_full(peer);
@@ -505,6 +534,11 @@ impl Page {
         replica: &dyn Replica,
     ) {
         let (page, snapshot) = (&mut self.context, &mut self.snapshot);
+        if self.light.claims(peer, request)
+            && let Some(store) = light_store(manager, replica)
+        {
+            return self.light.on_items(peer, request, items, page, manager, store);
+        }
         match request {
             Request::Genesis(_) => snapshot.on_genesis(peer, items, page, manager, replica),
             Request::Chain(above) => {

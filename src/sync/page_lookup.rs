@@ -75,6 +75,11 @@ impl PageLookup {
         }
     }
 
+    /// Whether a query wants the page, and the user has not joined it.
+    pub fn is_on_demand(&self) -> bool {
+        self.is_queried && self.why != Want::Anchor
+    }
+
     /// Whether the time for a search is over.
     pub fn is_over(&self, now: u64) -> bool {
         self.until.is_some_and(|until| until <= now)

@@ -269,7 +269,7 @@ impl SyncEngine {
             Some(lookup) => lookup.beacons.clone(),
             None => replica.beacons(id),
         };
-        if page.context.local.is_some() || page.context.lookup.is_some() {
+        if page.context.local.is_some() || page.context.lookup.is_some() || page.light.is_held() {
             self.manager.named.set_beacons(*id, &beacons);
         }
         let mut tried = 0;

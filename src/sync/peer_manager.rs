@@ -125,6 +125,8 @@ pub struct PeerManager {
     pub gone: Vec<PublicKey>,
     /// The size limit of a page that is wanted only because a page links to it (U1).
     pub linked_bytes_max: Option<u64>,
+    /// Whether pages may be light copies (N12).
+    pub has_light_copies: bool,
 }
 
 impl Charge {
@@ -211,6 +213,7 @@ impl PeerManager {
             orphaned: Vec::new(),
             gone: Vec::new(),
             linked_bytes_max: None,
+            has_light_copies: false,
         }
     }
 

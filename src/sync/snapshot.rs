@@ -13,6 +13,7 @@ use super::{
     fork_search::{ask_evidence, avoid},
     future_seals::postpone,
     in_flight::InFlight,
+    light::Offer,
     message::{Above, At, Part, Parts, Request},
     page_lookup::read_genesis,
     peer_manager::{Charge, PeerManager},
@@ -136,6 +137,14 @@ impl SnapshotSync {
     /// Whether the seal whose state is fetched is known.
     pub fn has_target(&self) -> bool {
         self.download.as_ref().is_some_and(|download| download.target.is_some())
+    }
+
+    /// The seal whose state is fetched, once it is known.
+    pub fn offer(&self) -> Option<Offer<'_>> {
+        let download = self.download.as_ref()?;
+        let (genesis, target) = (download.genesis.as_ref()?, download.target.as_ref()?);
+        let fetched_bytes = download.fetch.as_ref().map_or(0, Fetch::done_bytes);
+        Some(Offer { genesis, proofs: &target.proofs, giver: target.giver, fetched_bytes })
     }
 
     /// Bytes that came, and about how much of the state that is, in thousandths.

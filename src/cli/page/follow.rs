@@ -6,7 +6,7 @@ use clap::Args;
 
 use crate::{
     cli::{args, context::Context, output},
-    client::{FollowOptions, Result, text::short},
+    client::{FollowOptions, FollowSettings, Result, text::short},
     control::{report::Following, request::PageSelector},
     sync::Pace,
 };
@@ -45,6 +45,12 @@ pub struct Follow {
     /// Do not announce the page. This is the default, except for pages that this machine hosts
     #[arg(long, group = "announcing")]
     no_announce: bool,
+    /// Keep only a light copy, which fetches the parts that queries need. Peers learn which parts
+    #[arg(long, group = "copy", conflicts_with = "announce")]
+    light: bool,
+    /// Fetch and keep the whole page, however large it is
+    #[arg(long, group = "copy")]
+    whole: bool,
 }
 
 impl Follow {
@@ -60,14 +66,20 @@ impl Follow {
             max_size: self.max_size,
             max_rate: self.max_rate,
             announce: (self.announce || self.no_announce).then_some(self.announce),
+            light: (self.light || self.whole).then_some(self.light),
         };
-        let following = context.follow_page(&self.page, &options)?.report;
+        let FollowSettings { report: following, copy, .. } =
+            context.follow_page(&self.page, &options)?;
         if context.json {
+            copy.into_iter().for_each(|words| context.note(format!("this node keeps {words}")));
             return output::print_json(&following);
         }
         let name = following.name.as_deref();
         let page =
             name.map_or_else(|| format!("the page {}", short(&following.page_id)), str::to_owned);
+        if let Some(words) = copy {
+            output::print(&format!("{page}: this node keeps {}\n", output::clean(&words)))?;
+        }
         output::print(&format!("{page}: updates {}\n", words(&following)))
     }
 }

@@ -2,7 +2,10 @@
 
 use clap::Args;
 
-use super::follow;
+use super::{
+    follow,
+    light::{self, Listed},
+};
 use crate::{
     cli::{
         anchor, args,
@@ -115,6 +118,9 @@ pub struct Join {
     /// Replace the page that the name comes from now, without asking
     #[arg(long)]
     replace: bool,
+    /// Keep only a light copy, which fetches the parts that queries need. Peers learn which parts
+    #[arg(long)]
+    light: bool,
 }
 
 /// The JSON output of `page join`.
@@ -131,7 +137,17 @@ struct Joined {
 
 impl List {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let pages = context.pages()?.into_iter().map(|page| page.report).collect::<Vec<_>>();
+        let mut pages: Vec<(Name, Listed)> = context
+            .pages()?
+            .into_iter()
+            .map(|page| (page.name, Listed { page: page.report, light: None }))
+            .collect();
+        for copy in context.light_copies()? {
+            let is_after = |name: &Name| name.labels().rev().gt(copy.name.labels().rev());
+            let at = pages.iter().position(|(name, _)| is_after(name)).unwrap_or(pages.len());
+            pages.insert(at, (copy.name, Listed::of(copy.report)));
+        }
+        let pages: Vec<Listed> = pages.into_iter().map(|(_, row)| row).collect();
         if context.json {
             return output::print_json(&pages);
         }
@@ -140,8 +156,11 @@ impl List {
         }
         let mut table =
             Table::new(["NAME", "PAGE", "ENTRIES", "NOT FINAL", "PROPOSALS", "PEOPLE", "REMARKS"]);
-        for page in &pages {
-            let figure = |n: String| number(if page.damaged.is_some() { String::new() } else { n });
+        for row in &pages {
+            let page = &row.page;
+            // A light copy knows none of these numbers.
+            let is_known = page.damaged.is_none() && row.light.is_none();
+            let figure = |n: String| number(if is_known { n } else { String::new() });
             table.row([
                 text(&page.name).painted(Paint::Bold),
                 text(short(&page.page_id)),
@@ -149,7 +168,7 @@ impl List {
                 figure(page.soft_entries.to_string()),
                 figure(page.open_operations.to_string()),
                 figure(page.participants.to_string()),
-                text(sync_status::of(page)).painted(Paint::Notice),
+                text(row.remarks()).painted(Paint::Notice),
             ]);
         }
         let text = table.render(context.style);
@@ -159,7 +178,14 @@ impl List {
 
 impl Show {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let report = context.page(&self.page)?.report;
+        let report = match context.page(&self.page) {
+            Ok(page) => page.report,
+            Err(error @ ClientError::Failed(_)) => {
+                let copy = context.find_light_copies(Some(&self.page))?.pop().ok_or(error)?;
+                return light::show(context, &copy.report);
+            }
+            Err(error) => return Err(error),
+        };
         if context.json {
             return output::print_json(&report);
         }
@@ -339,10 +365,13 @@ impl Verify {
 impl Join {
     pub fn run(self, context: &mut Context) -> Result<()> {
         context.allow_creating();
-        let Join { name, page, replace } = self;
+        let Join { name, page, replace, light } = self;
         check_name(&name)?;
         let page = lookup::meant(context, &page)?.id;
-        let trusted = context.trust_page(&name, page, replace)?;
+        let trusted = match light {
+            true => context.trust_light_copy(&name, page, replace)?,
+            false => context.trust_page(&name, page, replace)?,
+        };
         if context.json {
             let (name, page_id) = (name.to_string(), page.to_string());
             let replaced = trusted.replaced.map(|before| before.to_string());

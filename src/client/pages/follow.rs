@@ -24,6 +24,8 @@ pub struct FollowOptions {
     pub max_rate: Option<u64>,
     /// Whether this node announces in the DHT that it has the page.
     pub announce: Option<bool>,
+    /// True: keep only a light copy, and delete the whole page here. False: fetch the whole page.
+    pub light: Option<bool>,
 }
 
 /// How this machine updates its copy of a page.
@@ -41,6 +43,8 @@ pub struct FollowSettings {
     /// Whether this node announces in the DHT that it has the page.
     pub is_announced: bool,
     pub(crate) report: Following,
+    /// Which copy the node has after [`FollowOptions::light`], as a sentence.
+    pub(crate) copy: Option<String>,
 }
 
 impl Client {
@@ -49,11 +53,12 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine and `page` is not a whole id.
     pub fn follow_page(&mut self, page: &str, options: &FollowOptions) -> Result<FollowSettings> {
-        let FollowOptions { pace, max_size, max_rate, announce } = *options;
+        let FollowOptions { pace, max_size, max_rate, announce, light } = *options;
         let change =
             WishChange { pace, bytes_max: max_size, bytes_per_second_max: max_rate, announce };
         let request = Request::Follow { page: page.to_owned(), change };
         let report = ask!(self, request, Answer::Following(following) => following);
+        let copy = light.map(|is_light| self.change_copy(page, is_light)).transpose()?;
         let pace = match report.pace.as_str() {
             "live" => Pace::Live,
             "paused" => Pace::Paused,
@@ -66,6 +71,7 @@ impl Client {
             max_rate: report.bytes_per_second_max,
             is_announced: report.announced,
             report,
+            copy,
         })
     }
 }

@@ -35,6 +35,22 @@ pub fn explain(api: Api<'_>, name: &Name) -> Explanation {
     }
     let mut way = steps(api, &view, name);
     let page = way.pop();
+    let last = view.walk(name).last().map(|last| last.meta().clone());
+    if let Some(light) = last.filter(|last| view.is_light(&last.id) && has_answer(&answer)) {
+        let has_records = !answer.answer.is_empty() || !answer.authoritative;
+        let status = if has_records { NameStatus::Sealed } else { NameStatus::None }.into();
+        let what =
+            if has_records { "the answer is final" } else { "there are no records for this name" };
+        let mut why = vec![format!(
+            "{what} in the newest seal of {}\n\
+             This is a light copy, which has no open proposals. `djdns page follow {} --whole` fetches them",
+            light.name,
+            typed(&light.name)
+        )];
+        why.extend(answer.errors.iter().map(|error| error.text.to_string()));
+        let (name, rcode) = (name.to_string(), answer.rcode.to_string());
+        return Explanation { name, page, owner: None, status, rcode, why, operations: vec![] };
+    }
     let Some((governance, owner)) = locate(node, &view, name).filter(|_| has_answer(&answer))
     else {
         let why = answer.errors.iter().map(|error| error.text.to_string()).collect();

@@ -7,7 +7,7 @@ use crate::{
         request::{Failure, PageSelector},
     },
     id::Id,
-    node::sentence,
+    node::{light::LightCopies, sentence},
     page::name::Name,
     store::StoreError,
 };
@@ -29,6 +29,7 @@ pub fn forget(api: Api<'_>, selector: &PageSelector, untrust: bool) -> Result<Fo
         )));
     }
     let mut anchors = node.anchors().into_iter();
+    let copies = LightCopies::of(node);
     let known_as = anchors.find(|(_, page)| stored.as_ref().is_ok_and(|id| id == page));
     if untrust && let Some(forgotten) = remove_anchors(api, selector, stored.as_ref().ok())? {
         return Ok(forgotten);
@@ -36,11 +37,13 @@ pub fn forget(api: Api<'_>, selector: &PageSelector, untrust: bool) -> Result<Fo
     let id = stored?;
     let page = node.page(&id);
     let peers = api.peers();
-    let unfinished = page.is_none() && !node.damaged_pages().is_damaged(&id);
+    let light = copies.get(&id);
+    let unfinished = page.is_none() && light.is_none() && !node.damaged_pages().is_damaged(&id);
     if let Some(peers) = peers.filter(|_| page.is_none()) {
         peers.cancel_fetch(&id);
     }
-    let linked = page.as_ref().is_some_and(|page| node.is_linked(page.page()));
+    let linked = page.as_ref().is_some_and(|page| node.is_linked(page.page()))
+        || light.as_ref().is_some_and(|copy| copies.is_linked(copy));
     let damaged = match node.retention().remove_page(&id) {
         // The download was given up in the meantime.
         Err(StoreError::NoSuchPage(_)) if unfinished => None,
@@ -51,6 +54,10 @@ pub fn forget(api: Api<'_>, selector: &PageSelector, untrust: bool) -> Result<Fo
     };
     let trusted = node.anchors().into_iter().find(|(_, anchor)| *anchor == id);
     let trusted = trusted.map(|(name, _)| name);
+    // A page that stays trusted is fetched again as the user chose.
+    if trusted.is_none() {
+        copies.choose(&id, None)?;
+    }
     if let Some(peers) = peers.filter(|_| unfinished || trusted.is_some()) {
         peers.fetch_anchors();
     }
@@ -59,6 +66,7 @@ pub fn forget(api: Api<'_>, selector: &PageSelector, untrust: bool) -> Result<Fo
         page_id: id.to_string(),
         name: page
             .map(|page| page.page().name().clone())
+            .or(light.map(|copy| copy.name))
             .or(damaged.and_then(|damage| damage.name))
             .or(known_as.filter(|_| unfinished).map(|(name, _)| name))
             .map(|name| name.to_string()),
@@ -84,6 +92,9 @@ fn remove_anchors(
     for (name, page) in meant {
         node.set_anchor(&name, None)?;
         node.announcements().stop_announcing(&page)?;
+        if stored.is_none() {
+            LightCopies::of(node).choose(&page, None)?;
+        }
         if let Some(peers) = api.peers() {
             peers.cancel_fetch(&page);
         }

@@ -6,7 +6,7 @@ use crate::{
     control::request::{Answer, Failure, PageSelector},
     id::Id,
     limits::{PEERS_PORT, PRESENCE_BEACON_BYTES_MAX},
-    node::dht_memory::Permission,
+    node::{dht_memory::Permission, light::LightCopies},
     peers::Peers,
 };
 
@@ -53,6 +53,11 @@ pub fn invite(api: Api<'_>, page: &PageSelector) -> Result<Answer, Failure> {
 /// Begins to meet the node that made an invitation.
 pub fn accept(api: Api<'_>, line: &str) -> Result<Answer, Failure> {
     let invitation: Invitation = line.parse().map_err(Failure::refused)?;
+    // Participants need the whole page.
+    let copies = LightCopies::of(api.node);
+    if copies.choice(&invitation.page) == Some(true) {
+        copies.choose(&invitation.page, None)?;
+    }
     let accept = |peers: &Peers| peers.accept_invitation(&invitation, Hints::find(line));
     Ok(Answer::Accepted { is_searching: api.peers().is_some_and(accept) })
 }

@@ -1,21 +1,20 @@
 //! The answer to `djdns resolve`, with the pages that led to it and their proofs.
 
-use super::{Api, attestations, operations::data_text};
+use super::{Api, attestations, light, operations::data_text};
 use crate::{
     control::report::{AnswerRow, ForwardedStep, PageStep, Resolution},
     dns::{
-        Answer, Rcode, Source, Trouble, View,
+        Answer, PageMeta, PageView, Rcode, Source, Trouble, View,
         answer::{ExtendedError, NOT_ASKED, Part},
         follow,
         query_name::QueryName,
         service::Wanted,
     },
     governance::{Governance, operation::Register},
-    id::Id,
     limits::{MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE},
-    node::select::locate,
+    node::{light::LightCopies, select::locate},
     page::{
-        Page, entry_key,
+        entry_key,
         name::{Name, Owner},
         record::RecordType,
     },
@@ -174,22 +173,24 @@ pub fn source(view: &View, page: &Governance, owner: &Owner) -> Owner {
 /// The pages on the way to a name, each with its proof.
 pub fn steps(api: Api<'_>, view: &View, name: &Name) -> Vec<PageStep> {
     let node = api.node;
-    let walked: Vec<Id> = view.walk(name).iter().map(|page| page.meta().id).collect();
-    let pages: Vec<Governance> = walked.iter().filter_map(|id| node.page(id)).collect();
-    let step = |(n, page): (usize, &Governance)| {
-        let above = n.checked_sub(1).and_then(|n| pages.get(n));
-        // The name of the next page, or the name itself.
-        let next = pages.get(n + 1).map_or(name, |below| below.page().name());
-        page_step(api, view, page, above, next)
+    let walked = view.walk(name);
+    let step = |(n, shown): (usize, &&PageView)| {
+        let meta = shown.meta();
+        let proof = proof(api, meta, n.checked_sub(1).map(|n| walked[n].meta()));
+        let next = walked.get(n + 1).map_or(name, |below| &below.meta().name);
+        match node.page(&meta.id) {
+            Some(page) => Some(page_step(api, view, &page, proof, next)),
+            None => Some(light::step(api, &LightCopies::of(node).get(&meta.id)?, &proof)),
+        }
     };
-    pages.iter().enumerate().map(step).collect()
+    walked.iter().enumerate().filter_map(step).collect()
 }
 
 fn page_step(
     api: Api<'_>,
     view: &View,
     governance: &Governance,
-    above: Option<&Governance>,
+    proof: String,
     next: &Name,
 ) -> PageStep {
     let page = governance.page();
@@ -210,21 +211,25 @@ fn page_step(
             Some(Trouble::Forked(height)) => Some(height),
             _ => None,
         },
-        proof: proof(page, above),
+        proof,
         operation,
     }
 }
 
 /// Verifies the link to this page again, and describes the proof (T2, P9).
-fn proof(page: &Page, above: Option<&Governance>) -> String {
+fn proof(api: Api<'_>, page: &PageMeta, above: Option<&PageMeta>) -> String {
     let Some(above) = above else {
         return "anchor: trusted on this machine".to_owned();
     };
-    let Ok(owner) = page.name().relative_to(above.page().name()) else {
+    // The view has only buckets that were verified on arrival.
+    let Some(above) = api.node.page(&above.id) else {
+        return format!("linked by {}, in a verified bucket of its light copy", above.name);
+    };
+    let Ok(owner) = page.name.relative_to(above.page().name()) else {
         return format!("NOT PROVED: {} is not a parent of this page", above.page().name());
     };
     let (sets, is_soft) = above.ratified(&owner);
-    if sets.page_link().map(|link| link.page) != Some(page.id()) {
+    if sets.page_link().map(|link| link.page) != Some(page.id) {
         return format!("NOT PROVED: {} links to another page", above.page().name());
     }
     if is_soft {

@@ -182,6 +182,7 @@ impl Session for NodeSession {
             Request::Name(request) => super::names::handle(api, request)?,
             Request::Review(request) => Answer::Review(super::review::handle(api, request)?),
             Request::Machines(of) => Answer::Machines(super::machines::report(api, &of)?),
+            Request::Light(request) => Answer::Light(super::light::handle(api, request, progress)?),
             Request::OwnPetitions => petitions::own(&node, node.now())?,
             Request::Refuse { refusal } => petitions::refuse(&node, &refusal, node.now())?,
             Request::Inbox { key } => {

@@ -19,7 +19,10 @@ use crate::{
     governance::{Governance, Proposal, State, presence::Presence, statement::Statement},
     id::Id,
     key::{PublicKey, RawKey},
-    node::{Node, damage::Damage, follow_policy, forks, memory::Memory, petitions::inbox},
+    node::{
+        Node, damage::Damage, follow_policy, forks, light::LightCopies, memory::Memory,
+        petitions::inbox,
+    },
     os::platform::Platform,
     page::{genesis::Roster, name::Name},
     peers::{Peers, fetched_words},
@@ -78,8 +81,11 @@ impl Api<'_> {
         let dns: Vec<String> = running.map_or_else(Vec::new, |running| texts(&running.dns));
         let forwarding = running.map(DaemonHandle::forwarding);
         let peers = running.and_then(DaemonHandle::peers).map(Peers::summary);
-        let is_held =
-            |id: &Id| pages.iter().any(|page| page.page().id() == *id) || node.loading.has(id);
+        let is_held = |id: &Id| {
+            pages.iter().any(|page| page.page().id() == *id)
+                || node.loading.has(id)
+                || LightCopies::of(node).has(id)
+        };
         let missing = anchors.iter().find(|(_, id)| !is_held(id));
         let forked = node.fork_tracker().forked();
         let is_damaged = |id: &Id| node.damaged_pages().is_damaged(id);
@@ -115,7 +121,8 @@ impl Api<'_> {
             clock::unconfirmed(node, &current).into_iter().chain(dated).chain(renewable).collect();
         let lost: Vec<String> =
             current.iter().filter_map(|page| lost_nodes::warning(page, &attendance)).collect();
-        let stale: Vec<String> = current.iter().filter_map(|page| stale_page(self, page)).collect();
+        let stale = current.iter().filter_map(|page| stale_page(self, page));
+        let stale: Vec<String> = stale.chain(super::light::stale(self)).collect();
         let is_held_up = |id: &Id| {
             running
                 .and_then(DaemonHandle::peers)

@@ -19,7 +19,7 @@ use crate::{
     },
     id::{Id, Kind},
     key::PublicKey,
-    node::{Node, Progress, log::replay, sentence},
+    node::{Node, Progress, light::LightCopies, log::replay, sentence},
     page::{Page, name::Name, record::RecordType},
     peers::Peers,
     store::Cursor,
@@ -109,7 +109,11 @@ fn peers_to_fetch_from<'n>(
     page: &Id,
 ) -> Result<Option<&'n Peers>, Failure> {
     let node = api.node;
-    let is_absent = node.page(page).is_none() && !node.damaged_pages().is_damaged(page);
+    let copies = LightCopies::of(node);
+    // Joining replaces a light copy by the whole page, unless the user chose the light copy.
+    let is_light = copies.has(page) && copies.choice(page) == Some(true);
+    let is_absent =
+        node.page(page).is_none() && !node.damaged_pages().is_damaged(page) && !is_light;
     match api.daemon.filter(|_| is_absent).map(DaemonHandle::peers) {
         Some(Some(peers)) => Ok(Some(peers)),
         Some(None) => Err(Failure::not_found(format!(

@@ -95,7 +95,12 @@ impl PageView {
         }
         let is_all = start == rest.len();
         let nodes = is_all.then(|| Table::restore(seeds, buckets.into_iter())).flatten();
-        Ok(PageView { meta, nodes: nodes.ok_or(ImageFault::Names)?, asked: Arc::default() })
+        Ok(PageView {
+            meta,
+            nodes: nodes.ok_or(ImageFault::Names)?,
+            asked: Arc::default(),
+            buckets: None,
+        })
     }
 
     /// Number of existing names, without an apex that has no records.

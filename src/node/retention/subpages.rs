@@ -45,8 +45,9 @@ impl Retention<'_> {
                 }
                 Some(_) => {}
                 None => {
-                    let is_stored =
-                        node.loading.has(&link.page) || node.damaged_pages().is_damaged(&link.page);
+                    let is_stored = node.loading.has(&link.page)
+                        || node.state().light.copies.contains_key(&link.page)
+                        || node.damaged_pages().is_damaged(&link.page);
                     if !is_stored && !refused.contains(&link.page) && kept.insert(link.page) {
                         missing.push(link);
                     }

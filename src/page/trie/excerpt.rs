@@ -114,6 +114,51 @@ impl Excerpt {
         narrower.node();
         Excerpt { parts: narrower.parts }
     }
+
+    /// The paths to its leaves, as a sample of the trie. Checks nothing.
+    pub(crate) fn sample(&self) -> Sample {
+        let mut sample = Sample::default();
+        // For each branch above the next part: its children that are still to come, and the siblings down to them.
+        let mut open: Vec<(u32, u64)> = Vec::new();
+        for part in &self.parts {
+            while open.pop_if(|(left, _)| *left == 0).is_some() {}
+            let siblings = open.last_mut().map_or(0, |(left, siblings)| {
+                *left -= 1;
+                *siblings
+            });
+            match part {
+                Part::Hidden(_) => {}
+                Part::Branch(_) if open.len() == DEPTH_MAX => break,
+                Part::Branch(mask) => {
+                    let children = mask.count_ones();
+                    open.push((children, siblings + u64::from(children.saturating_sub(1))));
+                }
+                Part::Leaf(_) => {
+                    sample.siblings += siblings;
+                    sample.paths += 1;
+                }
+            }
+        }
+        sample
+    }
+}
+
+/// The subtrees that branch off some paths from the root to a leaf. Their number shows the size of the trie.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Sample {
+    pub(super) siblings: u64,
+    pub(super) paths: u64,
+}
+
+impl Sample {
+    /// The estimated number of leaves.
+    ///
+    /// Among N random keys, a path has `15 * (log16 N - 0.29)` siblings on average. The standard error of one path is
+    /// half a bit of N.
+    pub fn leaves(self) -> u64 {
+        let sixteenths = (64 * self.siblings / (15 * self.paths.max(1)) + 19).min(16 * 48);
+        (16 + sixteenths % 16) << (sixteenths / 16) >> 4
+    }
 }
 
 struct Narrower<'e> {

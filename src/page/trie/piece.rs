@@ -107,6 +107,11 @@ impl Path {
         self.nibbles().enumerate().all(|(depth, n)| nibble(key, depth) == n)
     }
 
+    /// The first nibble; none for the root.
+    pub(crate) fn first(&self) -> Option<u8> {
+        self.0.first().copied()
+    }
+
     pub(super) fn nibbles(&self) -> impl Iterator<Item = usize> {
         self.0.iter().map(|n| usize::from(*n))
     }

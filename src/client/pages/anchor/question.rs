@@ -32,8 +32,7 @@ pub fn describe(
         None if is_missing => {
             lines.push("The new page has not arrived, so the pages cannot be compared".to_owned());
         }
-        None => lines.push(
-            "The page in use is missing or damaged, so the pages cannot be compared".to_owned(),
+        None => lines.push( "The page in use is missing or damaged, or a page is a light copy, so the pages cannot be compared".to_owned(),
         ),
     }
     lines.join("\n")

@@ -1,0 +1,103 @@
+//! How `page list`, `page show` and `status` present a light copy.
+
+use serde::Serialize;
+
+use super::follow;
+use crate::{
+    cli::{
+        context::Context,
+        output::{self, Paint},
+        table::{Table, text},
+    },
+    client::Result,
+    control::{
+        light::{LightFacts, LightReport},
+        report::PageSummary,
+        shell_word::typed,
+        sync_status,
+    },
+    plural::counted,
+    time::date,
+};
+
+/// A row of `page list`.
+#[derive(Serialize)]
+pub struct Listed {
+    #[serde(flatten)]
+    pub page: PageSummary,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub light: Option<LightFacts>,
+}
+
+impl Listed {
+    pub fn of(report: LightReport) -> Listed {
+        Listed { page: report.summary, light: Some(report.light) }
+    }
+
+    pub fn remarks(&self) -> String {
+        let light = self.light.as_ref().map(|light| match light.whole_thousandths {
+            Some(done) => format!("light copy, whole page being fetched, {} %", done / 10),
+            None => "light copy".to_owned(),
+        });
+        let others = Some(sync_status::of(&self.page)).filter(|words| !words.is_empty());
+        light.into_iter().chain(others).collect::<Vec<_>>().join(", ")
+    }
+}
+
+/// The stored part of a page, such as `2 buckets with 610 of about 10000000 entries`.
+pub fn stored(page: &PageSummary, light: &LightFacts) -> String {
+    let (buckets, entries) = (counted(light.buckets, "bucket"), page.entries);
+    match light.page_entries {
+        Some(all) => format!("{buckets} with {entries} of about {} entries", rounded(all)),
+        None => buckets,
+    }
+}
+
+/// An estimate with two significant digits.
+fn rounded(number: u64) -> u64 {
+    let unit = 10u64.pow(number.max(1).ilog10().saturating_sub(1));
+    number.saturating_add(unit / 2) / unit * unit
+}
+
+/// Prints `page show`.
+pub fn show(context: &Context, report: &LightReport) -> Result<()> {
+    if context.json {
+        return output::print_json(report);
+    }
+    let LightReport { summary: page, light, following } = report;
+    let mut table = Table::new(["", ""]);
+    let mut row =
+        |what: &str, value: String| table.row([text(what).painted(Paint::Dim), text(value)]);
+    row("name", page.name.clone());
+    row("page id", page.page_id.clone());
+    let why = if light.chosen { "as you chose" } else { "because the page is large" };
+    row("copy", format!("light, {why}: peers send the parts that queries need"));
+    row("newest seal", format!("height {}, {}", page.height, date(light.sealed)));
+    row("seal id", light.seal.clone());
+    match &light.stale {
+        Some(why) => row("stale", why.clone()),
+        None if page.height == 0 => row("fresh", "no peer has sent a seal of the page".to_owned()),
+        None => row("fresh", "its signers confirmed the seal within 24 hours".to_owned()),
+    }
+    row("state root", light.state_root.clone());
+    row("stored", format!("{}, {} KiB", stored(page, light), light.bytes.div_ceil(1024)));
+    row("updates", follow::words(following));
+    if let Some(kept) = page.kept {
+        row("kept because", sync_status::kept(kept));
+    }
+    row(
+        "peers",
+        match light.peers {
+            0 => "no connected peer has the page, so only stored names are answered".to_owned(),
+            peers => format!("{} with the whole page", counted(peers, "connected peer")),
+        },
+    );
+    row(
+        "whole page",
+        match light.whole_thousandths {
+            Some(done) => format!("being fetched, {} %", done / 10),
+            None => format!("`djdns page follow {} --whole` fetches it", typed(&page.name)),
+        },
+    );
+    output::print(&table.render(context.style))
+}

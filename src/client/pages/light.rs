@@ -1,0 +1,120 @@
+//! Light copies: pages of which this node fetches only the parts that queries need.
+
+use crate::{
+    client::{
+        Client, ClientError, Result, TrustedPage, ask,
+        pages::{
+            anchor::check_name,
+            summary::{id_of, name_of},
+        },
+        participant,
+    },
+    control::{
+        light::{LightAnswer, LightReport, LightRequest},
+        request::{Answer, Request},
+    },
+    id::Id,
+    page::name::Name,
+};
+
+/// A light copy of a page: its newest seal, and the buckets of names that queries needed.
+///
+/// It answers DNS queries. Voting, proposing and listing its names need the whole page.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct LightCopy {
+    /// The name of the page.
+    pub name: Name,
+    /// The id of the page.
+    pub id: Id,
+    /// The height of its newest seal.
+    pub height: u64,
+    /// The number of stored buckets.
+    pub buckets: usize,
+    /// The number of entries in these buckets.
+    pub entries: usize,
+    /// The estimated number of entries of the whole page, if it is known yet.
+    pub page_entries: Option<u64>,
+    /// Whether its answers may be out of date.
+    pub is_stale: bool,
+    pub(crate) report: LightReport,
+}
+
+impl Client {
+    /// The light copies of this node. [`Client::pages`] lists only whole pages.
+    ///
+    /// # Errors
+    /// When the daemon cannot be reached.
+    pub fn light_copies(&mut self) -> Result<Vec<LightCopy>> {
+        self.find_light_copies(None)
+    }
+
+    /// All light copies, or the copy of one page. A daemon of an earlier version has none.
+    pub(crate) fn find_light_copies(&mut self, page: Option<&str>) -> Result<Vec<LightCopy>> {
+        let request = LightRequest::Report { page: page.map(str::to_owned) };
+        let reports = match self.ask(Request::Light(request)) {
+            Ok(Answer::Light(LightAnswer::Copies(reports))) => reports,
+            Ok(_) => return Err(ClientError::UnexpectedResponse),
+            Err(_) => {
+                self.disconnect();
+                ask!(self, Request::Status, Answer::Status(_) => Vec::new())
+            }
+        };
+        let copy = |report: LightReport| {
+            Ok(LightCopy {
+                name: name_of(&report.summary.name)?,
+                id: id_of(&report.summary.page_id)?,
+                height: report.summary.height,
+                buckets: report.light.buckets,
+                entries: report.summary.entries,
+                page_entries: report.light.page_entries,
+                is_stale: report.summary.stale,
+                report,
+            })
+        };
+        reports.into_iter().map(copy).collect()
+    }
+
+    /// [`Client::trust_page`] with a light copy. A page that is stored whole stays whole.
+    ///
+    /// # Errors
+    /// As [`Client::trust_page`]. Also for the root page, and if the configuration forbids light copies.
+    pub fn trust_light_copy(
+        &mut self,
+        name: &Name,
+        page: Id,
+        replace: bool,
+    ) -> Result<TrustedPage> {
+        self.allow_creating();
+        check_name(name)?;
+        let (before, words) =
+            self.choose_copy(LightRequest::BeforeJoin { name: name.clone(), page })?;
+        if !words.is_empty() {
+            self.note(words);
+        }
+        let trusted = self.trust_page(name, page, replace);
+        if trusted.is_err() {
+            // The first error is the one to report.
+            let _ = self.choose_copy(LightRequest::Restore { page, is_light: before });
+        }
+        trusted
+    }
+
+    /// Changes a page to a light copy, or to the whole page. Returns what the node has now, as a sentence.
+    pub(super) fn change_copy(&mut self, page: &str, is_light: bool) -> Result<String> {
+        if is_light && participant::members(self, page).is_ok_and(|keys| !keys.is_empty()) {
+            return Err(ClientError::refused(format!(
+                "{page} stays whole: you are a participant, and voting needs the whole page"
+            )));
+        }
+        Ok(self.choose_copy(LightRequest::Follow { page: page.to_owned(), is_light })?.1)
+    }
+
+    fn choose_copy(&mut self, request: LightRequest) -> Result<(Option<bool>, String)> {
+        match self.ask(Request::Light(request)) {
+            Ok(Answer::Light(LightAnswer::Chosen { before, words })) => Ok((before, words)),
+            Ok(_) => Err(ClientError::UnexpectedResponse),
+            Err(error) => Err(self.explain_old_daemon(error, "does not know light copies")),
+        }
+    }
+}

@@ -1,0 +1,226 @@
+//! Reports light copies, and changes pages between light and whole (N12).
+
+use super::Api;
+use crate::{
+    control::{
+        light::{LightAnswer, LightFacts, LightReport, LightRequest},
+        report::{PageStep, PageSummary},
+        request::Failure,
+        shell_word::typed,
+    },
+    dns::Lacking,
+    governance::Governance,
+    id::Id,
+    limits::BASIS_POINTS,
+    node::{Progress, follow_policy, light::LightCopies},
+    page::{Page, entry::Entry, name::Name},
+    sync::light_copy::LightCopy,
+};
+
+pub(super) fn handle(
+    api: Api<'_>,
+    request: LightRequest,
+    progress: Progress,
+) -> Result<LightAnswer, Failure> {
+    let copies = LightCopies::of(api.node);
+    let (id, words) = match request {
+        LightRequest::Report { page } => {
+            let all =
+                page.map_or_else(|| copies.all(), |page| Vec::from_iter(copies.select(&page)));
+            return Ok(LightAnswer::Copies(all.iter().map(|copy| report(api, copy)).collect()));
+        }
+        LightRequest::BeforeJoin { name, page } => {
+            check_allowed(api, Some(&name))?;
+            let before = copies.choice(&page);
+            if api.node.page(&page).is_some() {
+                let words = format!(
+                    "{name} is here already, and stays whole\nTo shrink it: `djdns page follow {} --light`",
+                    typed(&name)
+                );
+                return Ok(LightAnswer::Chosen { before, words });
+            }
+            choose_light(api, &page)?;
+            return Ok(LightAnswer::Chosen { before, words: String::new() });
+        }
+        LightRequest::Restore { page, is_light } => {
+            copies.choose(&page, is_light)?;
+            (page, String::new())
+        }
+        LightRequest::Follow { page, is_light } => {
+            let (id, name) = follow_policy::meant(api.node, &page)?;
+            let words = match is_light {
+                true => make_light(api, &id, name.as_ref())?,
+                false => make_whole(api, &id, name, progress)?,
+            };
+            (id, words)
+        }
+    };
+    Ok(LightAnswer::Chosen { before: copies.choice(&id), words })
+}
+
+fn check_allowed(api: Api<'_>, name: Option<&Name>) -> Result<(), Failure> {
+    if LightCopies::of(api.node).is_forbidden() {
+        return Err(Failure::refused(
+            "the configuration forbids light copies\nRemove `light-copies = false` from [peers], or leave out --light",
+        ));
+    }
+    if name.is_some_and(Name::is_root) {
+        return Err(Failure::refused(
+            "the root page cannot be a light copy\nIts peers would learn about queries for names outside all pages",
+        ));
+    }
+    Ok(())
+}
+
+/// Stores the choice, and ends a download of the whole page that would replace a light copy.
+fn choose_light(api: Api<'_>, id: &Id) -> Result<(), Failure> {
+    let copies = LightCopies::of(api.node);
+    copies.choose(id, Some(true))?;
+    if copies.has(id) {
+        api.peers().into_iter().for_each(|peers| peers.cancel_fetch(id));
+        copies.drop_download(id);
+    }
+    Ok(())
+}
+
+fn make_light(api: Api<'_>, id: &Id, name: Option<&Name>) -> Result<String, Failure> {
+    check_allowed(api, name)?;
+    let copies = LightCopies::of(api.node);
+    let Some(whole) = api.node.page(id) else {
+        choose_light(api, id)?;
+        let words =
+            if copies.has(id) { "a light copy" } else { "a light copy, once it is fetched" };
+        return Ok(words.to_owned());
+    };
+    if let Some(why) = reason_to_stay_whole(api, &whole) {
+        return Err(Failure::refused(format!("{} stays whole: {why}", whole.page().name())));
+    }
+    copies.shrink(&whole)?;
+    Ok("a light copy. The whole page is deleted here".to_owned())
+}
+
+fn reason_to_stay_whole(api: Api<'_>, whole: &Governance) -> Option<&'static str> {
+    let (node, id) = (api.node, whole.page().id());
+    let state = node.state();
+    let (is_fetched, is_used) =
+        state.pages.get(&id).map_or((false, false), |page| (page.is_fetched, page.is_used));
+    let has_trouble = state.is_forked(&id) || state.is_in_repair(&id);
+    drop(state);
+    let has_peers = || {
+        let progress = api.peers().and_then(|peers| peers.progress(&id));
+        progress.is_some_and(|it| it.peers.iter().any(|it| it.height >= whole.page().height()))
+    };
+    Some(if whole.page().is_demonstration() {
+        "it is a demonstration page, which peers do not serve"
+    } else if whole.is_named(&node.key()) {
+        "participants chose this node to seal it"
+    } else if is_used || node.name_keys().get(&id).is_some() {
+        "a user of this machine has signed changes or requests for it"
+    } else if !is_fetched {
+        "it was created or imported here\n\
+         If other nodes have it, delete it with `djdns page forget`, and join it again with --light"
+    } else if has_trouble {
+        "it has two histories, or is being repaired\nSee `djdns status`"
+    } else if !has_peers() {
+        "no connected peer has its newest seal, so this may be the only copy\n\
+         Try again while the daemon is connected to a node that has the page"
+    } else {
+        return None;
+    })
+}
+
+fn make_whole(
+    api: Api<'_>,
+    id: &Id,
+    name: Option<Name>,
+    progress: Progress,
+) -> Result<String, Failure> {
+    let copies = LightCopies::of(api.node);
+    let before = copies.choice(id);
+    copies.choose(id, Some(false))?;
+    if api.node.page(id).is_some() {
+        return Ok("the whole page".to_owned());
+    }
+    let Some((name, peers)) = name.filter(|_| copies.has(id)).zip(api.peers()) else {
+        return Ok("the whole page, once it is fetched".to_owned());
+    };
+    match peers.join(&Lacking { page: *id, name }, progress) {
+        Ok(joining) if joining.state == "fetched" => Ok("the whole page".to_owned()),
+        Ok(joining) => Ok(format!(
+            "the whole page, once it is fetched: {}\nThe light copy answers until then",
+            joining.words
+        )),
+        Err(why) => {
+            copies.choose(id, before)?;
+            Err(Failure::refused(format!("the page stays a light copy: {why}")))
+        }
+    }
+}
+
+fn report(api: Api<'_>, copy: &LightCopy) -> LightReport {
+    let (node, id) = (api.node, copy.id());
+    let copies = LightCopies::of(node);
+    let (newest, stale) = (copy.seal.newest, copy.staleness(node.now()));
+    let progress = api.peers().and_then(|peers| peers.progress(&id));
+    let entries = copy.buckets.leaves().iter().filter_map(|(_, it)| Page::entry_of(it));
+    let summary = PageSummary {
+        name: copy.name.to_string(),
+        page_id: id.to_string(),
+        height: newest.height,
+        entries: entries.filter(|entry| Entry::is_deleted(entry) == Some(false)).count(),
+        participants: 0,
+        open_operations: 0,
+        soft_entries: 0,
+        linked: copies.is_linked(copy),
+        forked: None,
+        damaged: None,
+        demonstration: false,
+        stale: stale.is_some(),
+        awaited: None,
+        alongside: None,
+        kept: node.retention().kept(&id),
+    };
+    let light = LightFacts {
+        seal: newest.id.to_string(),
+        sealed: newest.time,
+        state_root: newest.state_root.to_string(),
+        buckets: copy.buckets.iter().len(),
+        bytes: copy.buckets.bytes() as u64,
+        page_entries: copy.names(),
+        chosen: copies.choice(&id) == Some(true),
+        stale: stale.map(|why| why.to_string()),
+        peers: progress.as_ref().map_or(0, |progress| progress.peers.len()),
+        whole_thousandths: progress.filter(|it| it.is_snapshot).map(|it| it.fetched_thousandths),
+    };
+    let following = follow_policy::following(Some(summary.name.clone()), &id, node.wishes.of(&id));
+    LightReport { summary, light, following }
+}
+
+/// A sentence for each light copy whose answers may be out of date.
+pub(super) fn stale(api: Api<'_>) -> Vec<String> {
+    let sentence = |copy: &LightCopy| {
+        let why = copy.staleness(api.node.now())?;
+        Some(format!("the light copy of {} may be out of date: {why}", copy.name))
+    };
+    LightCopies::of(api.node).all().iter().filter_map(sentence).collect()
+}
+
+/// A light copy on the way to a name. Its support is the power that signed its seal.
+pub(super) fn step(api: Api<'_>, copy: &LightCopy, proof: &str) -> PageStep {
+    let stale = copy.staleness(api.node.now());
+    let (_, power) = copy.seal.signed();
+    let share = power * u64::from(BASIS_POINTS) / copy.seal.total.max(1);
+    let strength_bp = if stale.is_none() { share as u16 } else { 0 };
+    PageStep {
+        name: copy.name.to_string(),
+        page_id: copy.id().to_string(),
+        height: copy.seal.newest.height,
+        seal: copy.seal.newest.id.to_string(),
+        strength_bp,
+        coherence_bp: if strength_bp > 0 { BASIS_POINTS } else { 0 },
+        stale: stale.map(|why| why.to_string()),
+        forked: None,
+        proof: format!("light copy, {proof}"),
+        operation: None,
+    }
+}

@@ -1,0 +1,457 @@
+//! Stores and serves the light copies of a node (N12).
+//!
+//! A copy has one file for its seal and one file for each bucket. Peers can supply all of them again. So a change is
+//! served before it is written, and is still served if the disk is full.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Arc, Mutex},
+};
+
+use tokio::sync::Notify;
+
+use super::{
+    Node, State,
+    damage::is_prefix,
+    pages_towards,
+    select::{first_label, link_in},
+    sentence,
+};
+use crate::{
+    beacon::{Beacon, beacons_of, beacons_of_link},
+    control::request::Failure,
+    dns::{PageMeta, PageView, View},
+    governance::Governance,
+    id::Id,
+    limits::{LIGHT_BUCKETS_MAX, LIGHT_BYTES_MAX, WISHES_MAX},
+    mutex::lock,
+    page::{
+        entry::RecordSets,
+        entry_key,
+        name::{Name, Owner},
+        trie::{Trie, partial::Prefix},
+    },
+    store::StoreError,
+    sync::light_copy::{CopyPolicy, LightCopy, LightStore, WILDCARD},
+};
+
+pub(crate) mod state;
+
+/// The part of the light copies that is outside the node's state.
+#[derive(Default)]
+pub(crate) struct LightFiles {
+    /// What is on disk. Lock it before the node's state, never after.
+    saved: Mutex<BTreeMap<Id, Saved>>,
+    /// Notified when a light copy has changed or was removed.
+    pub changed: Notify,
+}
+
+/// The files of one copy.
+#[derive(Default)]
+struct Saved {
+    /// The seal in its main file. None if that file has to be written.
+    seal: Option<Id>,
+    /// The digest of each bucket that has a file.
+    buckets: BTreeMap<Prefix, Id>,
+    /// Whether the last write failed.
+    has_failed: bool,
+}
+
+/// The light copies of a node.
+#[derive(Clone, Copy)]
+pub(crate) struct LightCopies<'a> {
+    node: &'a Node,
+}
+
+impl<'a> LightCopies<'a> {
+    pub(crate) fn of(node: &'a Node) -> LightCopies<'a> {
+        LightCopies { node }
+    }
+
+    /// Reads the choices and the copies at the start, and deletes the files that belong to no copy.
+    pub(super) fn load(&self) -> Result<(), StoreError> {
+        let store = &self.node.store;
+        let choices = match store.copy_choices() {
+            Err(StoreError::NoteDamaged { .. }) => None,
+            text => state::read_choices(&text?),
+        };
+        if choices.is_none() {
+            self.node.notice(
+                "the file `copies` is damaged, so trusted pages are fetched whole\n\
+                 Choose light copies again with `djdns page follow PAGE --light`"
+                    .to_owned(),
+            );
+        }
+        let mut strays: BTreeSet<String> = store.light_files().into_iter().collect();
+        let (mut saved, mut copies) = (lock(&self.node.light.saved), BTreeMap::new());
+        for id in strays.iter().filter_map(|name| Id::from_hex(name)).collect::<Vec<Id>>() {
+            let read = |prefix| store.light_file(&bucket_file(&id, prefix));
+            let copy = store.light_file(&id.to_string());
+            let copy = copy.and_then(|bytes| LightCopy::decode(&bytes, &read));
+            let Some(copy) = copy.filter(|copy| copy.id() == id) else { continue };
+            let buckets = digests(&copy);
+            strays.remove(&id.to_string());
+            buckets.keys().for_each(|prefix| _ = strays.remove(&bucket_file(&id, *prefix)));
+            saved.insert(id, Saved { seal: Some(copy.seal.newest.id), buckets, has_failed: false });
+            copies.insert(id, copy);
+        }
+        // On a read-only disk they stay, and do no harm.
+        let _ = store.remove_light_files(&strays.into_iter().collect::<Vec<_>>());
+        let light = &mut self.node.state().light;
+        (light.copies, light.choices) = (copies, choices.unwrap_or_default());
+        Ok(())
+    }
+
+    pub(crate) fn get(&self, id: &Id) -> Option<LightCopy> {
+        self.node.state().light.copies.get(id).cloned()
+    }
+
+    pub(crate) fn has(&self, id: &Id) -> bool {
+        self.node.state().light.copies.contains_key(id)
+    }
+
+    /// All copies, in the order of their ids.
+    pub(crate) fn all(&self) -> Vec<LightCopy> {
+        self.node.state().light.copies.values().cloned().collect()
+    }
+
+    /// The copy with this name, or whose id starts with these digits. Of several copies it is the linked copy.
+    pub(crate) fn select(&self, selector: &str) -> Option<LightCopy> {
+        let (state, name) = (self.node.state(), Name::parse(selector).ok());
+        let meant = state.light.copies.values().filter(|copy| {
+            Some(&copy.name) == name.as_ref()
+                || is_prefix(&selector.to_owned()) && copy.id().has_hex_prefix(selector)
+        });
+        meant.max_by_key(|copy| is_linked(&state, copy)).cloned()
+    }
+
+    /// Whether the copy's name resolves to it (T2).
+    pub(crate) fn is_linked(&self, copy: &LightCopy) -> bool {
+        is_linked(&self.node.state(), copy)
+    }
+
+    pub(crate) fn is_forbidden(&self) -> bool {
+        self.node.state().light.is_forbidden
+    }
+
+    /// Applies the setting `light-copies`. Forbidding them deletes them. Returns whether the setting has changed.
+    pub(crate) fn allow(&self, is_allowed: bool) -> bool {
+        let was_forbidden =
+            std::mem::replace(&mut self.node.state().light.is_forbidden, !is_allowed);
+        for copy in self.all().iter().filter(|_| !is_allowed) {
+            tracing::info!(page = %copy.name, "removed a light copy: the configuration forbids it");
+            self.remove(&copy.id());
+        }
+        was_forbidden == is_allowed
+    }
+
+    /// What the user chose for a page. True: a light copy.
+    pub(crate) fn choice(&self, id: &Id) -> Option<bool> {
+        self.node.state().light.choices.get(id).copied()
+    }
+
+    /// Stores the user's choice for a page, or removes it.
+    ///
+    /// # Errors
+    /// [`Failure`], with nothing changed.
+    pub(crate) fn choose(&self, id: &Id, is_light: Option<bool>) -> Result<(), Failure> {
+        let light = &mut self.node.state().light;
+        if light.choices.get(id).copied() == is_light {
+            return Ok(());
+        }
+        let mut choices = light.choices.clone();
+        choices.remove(id);
+        choices.extend(is_light.map(|is_light| (*id, is_light)));
+        if choices.len() > WISHES_MAX {
+            return Err(Failure::refused(format!(
+                "{WISHES_MAX} pages already have --light or --whole, which is the limit\n\
+                 Delete a page first with `djdns page forget`"
+            )));
+        }
+        self.node.store.set_copy_choices(&state::write_choices(&choices)).map_err(sentence)?;
+        light.choices = choices;
+        Ok(())
+    }
+
+    /// Replaces a whole page by a light copy at the same seal.
+    ///
+    /// # Errors
+    /// [`Failure`]. The page then stays whole.
+    pub(crate) fn shrink(&self, whole: &Governance) -> Result<(), Failure> {
+        let (page, now) = (whole.page(), self.node.now());
+        let proofs = self.node.state().certificates(whole).above(0);
+        let salt = u64::from_be_bytes(self.node.nonce());
+        let copy = LightCopy::new(page.genesis(), &proofs, salt, now).ok();
+        let Some(mut copy) = copy.filter(|copy| copy.seal.newest.id == page.seal()) else {
+            return Err(Failure::refused(format!(
+                "{} stays whole: this node has no proof of its newest seal\n\
+                 Delete the page with `djdns page forget`, and join it again with --light",
+                page.name()
+            )));
+        };
+        let names = page.state().len() as u64;
+        copy.sampled = Some(names);
+        for owner in needed_owners(&self.node.state(), &copy.name) {
+            let prefix = Prefix::among(&entry_key(&owner), names);
+            Arc::make_mut(&mut copy.buckets).copy(prefix, page.state(), now);
+        }
+        let before = self.choice(&page.id());
+        self.choose(&page.id(), Some(true))?;
+        if let Err(error) = self.node.retention().remove_page(&page.id()) {
+            self.choose(&page.id(), before)?;
+            return Err(sentence(error));
+        }
+        self.add_light_copy(copy);
+        Ok(())
+    }
+
+    /// Deletes the light copy of a page that has arrived whole. The page then stays whole.
+    pub(super) fn replace_by_whole(&self, id: &Id) {
+        if self.choice(id) == Some(true)
+            && let Err(failure) = self.choose(id, None)
+        {
+            tracing::warn!(page = %id.short(), "the choice of a light copy stays: {failure}");
+        }
+        self.remove(id);
+    }
+
+    /// Deletes a copy from memory and disk. Returns whether there was one.
+    pub(crate) fn remove(&self, id: &Id) -> bool {
+        let mut state = self.node.state();
+        if state.light.copies.remove(id).is_none() {
+            return false;
+        }
+        if state.is_shown && self.node.view.load().page(id).is_some_and(PageView::is_light) {
+            self.node.view.store(Arc::new(self.node.view.load().without_page(id)));
+        }
+        self.node.tell_change(id);
+        drop(state);
+        self.node.light.changed.notify_waiters();
+        self.save(id);
+        true
+    }
+
+    /// Deletes an unfinished download of the whole page.
+    pub(crate) fn drop_download(&self, id: &Id) {
+        let mut state = self.node.state();
+        if !has_whole(&state, id)
+            && state.drop_download(id).is_some()
+            && let Err(error) = self.node.store.forget(id)
+        {
+            let why = sentence(error);
+            tracing::warn!(page = %id, "an unfinished download could not be removed: {why}");
+        }
+    }
+
+    /// The beacons of the link to a light copy, and of the whole page that has this link (D6).
+    pub(crate) fn beacons_towards(&self, name: &Name, id: &Id) -> Vec<Beacon> {
+        let state = self.node.state();
+        let above = name.parent().and_then(|above| pages_towards(&state, &above).pop());
+        let Some(above) = above else { return Vec::new() };
+        let whole = state.page(&above).cloned();
+        let link = link_in(&state, &above, name).filter(|link| link.page == *id);
+        drop(state);
+        let verified = &mut self.node.verified();
+        let mut beacons = link.map_or_else(Vec::new, |link| beacons_of_link(&link, verified));
+        beacons.extend(whole.iter().flat_map(|whole| beacons_of(whole, verified)));
+        beacons
+    }
+
+    /// Serves and stores a copy. Removes the least recently used buckets of all copies beyond the limits.
+    fn put(&self, mut copy: LightCopy, is_new: bool) -> bool {
+        let (id, now) = (copy.id(), self.node.now());
+        let mut state = self.node.state();
+        let is_wanted = match is_new {
+            true => !state.light.is_forbidden && !has_whole(&state, &id),
+            false => state.light.copies.contains_key(&id),
+        };
+        if !is_wanted {
+            return false;
+        }
+        for owner in needed_owners(&state, &copy.name) {
+            copy.buckets.use_key(&entry_key(&owner));
+        }
+        Arc::make_mut(&mut copy.buckets).date_uses(now);
+        self.show(&mut state, copy, now);
+        let mut changed = BTreeSet::from([id]);
+        while let Some((mut copy, prefix)) = surplus(&state.light.copies) {
+            Arc::make_mut(&mut copy.buckets).remove(prefix);
+            changed.insert(copy.id());
+            self.show(&mut state, copy, now);
+        }
+        if is_new {
+            self.node.tell_change(&id);
+        }
+        drop(state);
+        self.node.light.changed.notify_waiters();
+        changed.iter().for_each(|id| self.save(id));
+        true
+    }
+
+    fn show(&self, state: &mut State, copy: LightCopy, now: u64) {
+        if state.is_shown {
+            let view = self.node.view.load();
+            let before = state.light.copies.get(&copy.id()).filter(|_| view.is_light(&copy.id()));
+            self.node.view.store(Arc::new(with_copy(&view, before, &copy, now)));
+        }
+        state.light.copies.insert(copy.id(), copy);
+    }
+
+    /// Makes the files of a copy match its state in memory.
+    fn save(&self, id: &Id) {
+        let mut all = lock(&self.node.light.saved);
+        let (copy, saved) = (self.get(id), all.entry(*id).or_default());
+        let written = self.write(id, copy.as_ref(), saved);
+        let had_failed = std::mem::replace(&mut saved.has_failed, written.is_err());
+        if let Err(error) = written
+            && !had_failed
+        {
+            let why = sentence(error);
+            tracing::warn!(page = %id.short(), "a light copy could not be written: {why}");
+        }
+        if copy.is_none() {
+            all.remove(id);
+        }
+    }
+
+    fn write(
+        &self,
+        id: &Id,
+        copy: Option<&LightCopy>,
+        saved: &mut Saved,
+    ) -> Result<(), StoreError> {
+        let store = &self.node.store;
+        let buckets = copy.map(digests).unwrap_or_default();
+        let gone = saved.buckets.keys().filter(|prefix| !buckets.contains_key(prefix));
+        let gone = gone.map(|prefix| bucket_file(id, *prefix));
+        let gone: Vec<String> =
+            copy.is_none().then(|| id.to_string()).into_iter().chain(gone).collect();
+        store.remove_light_files(&gone)?;
+        saved.buckets.retain(|prefix, _| buckets.contains_key(prefix));
+        let Some(copy) = copy else { return Ok(()) };
+        for (prefix, digest) in buckets {
+            if saved.buckets.get(&prefix) != Some(&digest) {
+                saved.seal = None;
+                store.set_light_file(&bucket_file(id, prefix), &copy.encode_bucket(prefix))?;
+                saved.buckets.insert(prefix, digest);
+            }
+        }
+        // The progress of a comparison is not worth a write.
+        let seal = Some(copy.seal.newest.id);
+        if saved.seal != seal || copy.buckets.outdated().next().is_none() {
+            store.set_light_file(&id.to_string(), &copy.encode())?;
+            saved.seal = seal;
+        }
+        Ok(())
+    }
+
+    /// Marks the answers of each copy as fresh or stale (T6).
+    pub(super) fn show_freshness(&self, state: &State, now: u64) {
+        for (id, copy) in state.light.copies.iter().filter(|_| state.is_shown) {
+            let (view, fresh) = (self.node.view.load(), copy.staleness(now).is_none());
+            if view.page(id).is_some_and(|page| page.is_light() && page.meta().fresh != fresh) {
+                self.node.view.store(Arc::new(view.with_fresh(id, fresh)));
+            }
+        }
+    }
+
+    fn add_light_copy(&self, copy: LightCopy) -> bool {
+        self.drop_download(&copy.id());
+        self.put(copy, true)
+    }
+}
+
+impl LightStore for Node {
+    fn light_pages(&self) -> Vec<Id> {
+        self.state().light.copies.keys().copied().collect()
+    }
+
+    fn light_copy(&self, page: &Id) -> Option<LightCopy> {
+        LightCopies::of(self).get(page)
+    }
+
+    fn copy_policy(&self, page: &Id) -> CopyPolicy {
+        let state = self.state();
+        // A damaged page is repaired whole.
+        if has_whole(&state, page) { CopyPolicy::Whole } else { state.light.policy(page) }
+    }
+
+    fn add_light_copy(&self, copy: LightCopy) -> bool {
+        LightCopies::of(self).add_light_copy(copy)
+    }
+
+    fn replace_light_copy(&self, copy: LightCopy) {
+        LightCopies::of(self).put(copy, false);
+    }
+
+    fn show_light_freshness(&self) {
+        LightCopies::of(self).show_freshness(&self.state(), self.now());
+    }
+}
+
+/// The view with the next version of a copy. The view has the version `before`, if any.
+pub(super) fn with_copy(
+    view: &View,
+    before: Option<&LightCopy>,
+    copy: &LightCopy,
+    now: u64,
+) -> View {
+    let (empty, mut entries) = (Trie::default(), Vec::new());
+    let shown = before.map_or(&empty, |before| before.buckets.leaves());
+    shown.diff(copy.buckets.leaves(), &mut |difference| {
+        let entry = |value: Option<&[u8]>| copy.entry(&difference.key, value?);
+        let removed = || entry(difference.left).map(|old| (old.owner, RecordSets::NONE));
+        entries.extend(entry(difference.right).map(|new| (new.owner, new.sets)).or_else(removed));
+    });
+    let meta = PageMeta {
+        name: copy.name.clone(),
+        id: copy.id(),
+        serial: copy.seal.newest.height as u32,
+        fresh: copy.staleness(now).is_none(),
+        absence_ttl: copy.seal.parameters.soft_ttl_max,
+    };
+    view.with_light(meta, copy.buckets.clone(), &entries)
+}
+
+fn is_linked(state: &State, copy: &LightCopy) -> bool {
+    pages_towards(state, &copy.name).last() == Some(&copy.id())
+}
+
+/// Whether a page is stored whole, even if it is damaged or not read yet.
+fn has_whole(state: &State, id: &Id) -> bool {
+    state.pages.get(id).is_some_and(|page| {
+        page.governance.is_some() || page.damage.is_some() || page.repair.is_some()
+    })
+}
+
+/// The owners whose buckets count as used without queries: the wildcard, and the links to stored pages.
+fn needed_owners(state: &State, name: &Name) -> Vec<Owner> {
+    let whole = state.held().map(|(_, page)| page.page().name());
+    let stored = whole.chain(state.light.copies.values().map(|copy| &copy.name));
+    let links = stored.filter_map(|below| first_label(name, below));
+    links.chain(Owner::from_wire(WILDCARD)).collect()
+}
+
+/// The least recently used bucket with its copy, if the copies are over a limit.
+fn surplus(copies: &BTreeMap<Id, LightCopy>) -> Option<(LightCopy, Prefix)> {
+    let count: usize = copies.values().map(|copy| copy.buckets.iter().len()).sum();
+    let bytes: usize = copies.values().map(|copy| copy.buckets.bytes()).sum();
+    if count <= LIGHT_BUCKETS_MAX && bytes <= LIGHT_BYTES_MAX {
+        return None;
+    }
+    let all = copies.values().flat_map(|copy| copy.buckets.iter().map(move |one| (copy, one)));
+    let (copy, (prefix, _)) =
+        all.min_by_key(|(copy, (prefix, bucket))| (copy.buckets.is_queried(prefix), bucket.used))?;
+    Some((copy.clone(), *prefix))
+}
+
+fn digests(copy: &LightCopy) -> BTreeMap<Prefix, Id> {
+    copy.buckets.iter().map(|(prefix, bucket)| (*prefix, bucket.digest)).collect()
+}
+
+fn bucket_file(page: &Id, prefix: Prefix) -> String {
+    format!("{page}.{prefix}")
+}
+
+#[cfg(test)]
+mod tests;

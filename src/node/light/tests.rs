@@ -1,0 +1,380 @@
+//! Tests of light copies, from the requests to peers down to the disk.
+
+use lab::{Lab, Record, hosts, name};
+
+use super::*;
+use crate::{
+    config::peers::Lan,
+    dns::Lacking,
+    governance::chain::ChainProof,
+    limits::{BUCKET_BYTES_MAX, LIGHT_ABOVE_BYTES},
+    node::retention::{USUAL_BOUNDS, policy::Bounds},
+    page::{codec, entry::Rdata, record::RecordType},
+    peers::{Options, Peers, remembered},
+    sync::{Event, Input, Pace, Want, Wish, message::Request},
+    system,
+};
+
+mod answers;
+mod lab;
+
+/// A name of `hosts` whose bucket the node does not have.
+fn unfetched(lab: &Lab) -> (String, String) {
+    let copy = lab.copies().get(&lab.page).unwrap();
+    let is_missing =
+        |n: &u8| copy.sets(&Owner::parse(&format!("n{n}"), &copy.name).unwrap()).is_none();
+    let n = (0..255).find(is_missing).unwrap();
+    (format!("n{n}.ct"), format!("NOERROR {n}"))
+}
+
+fn is_stuck(lab: &Lab, words: &str) -> bool {
+    lab.events.iter().any(|it| matches!(it, Event::Stuck { why, .. } if why.contains(words)))
+}
+
+/// Changes each item of the responses to one kind of request.
+fn forge(is_meant: fn(&Request) -> bool, change: fn(&[u8]) -> Vec<u8>) -> Option<lab::Fault> {
+    Some(Box::new(move |request, answer| {
+        if !is_meant(request) {
+            return Some(answer);
+        }
+        let items = request.read_items(&answer).unwrap().into_iter();
+        Some(codec::encode(&items.map(|it| Rdata(change(&it.0).into())).collect::<Vec<_>>()))
+    }))
+}
+
+fn is_subtrees(request: &Request) -> bool {
+    matches!(request, Request::Subtrees(_))
+}
+
+#[test]
+fn a_name_takes_at_most_four_round_trips() {
+    let mut lab = Lab::with_light_copy(1, hosts(3000));
+    // The seal is outdated by the time of the query.
+    lab.change(0, "other", Some(1));
+    let (asked, expect) = unfetched(&lab);
+    lab.exchanges.clear();
+    assert_eq!(lab.ask(&asked), expect);
+    let rounds: BTreeSet<usize> = lab.exchanges.iter().map(|it| it.round).collect();
+    let bytes: usize = lab.exchanges.iter().map(|it| it.bytes).sum();
+    assert!(rounds.len() <= 4 && bytes < 30_000, "{rounds:?}, {bytes}");
+    let copy = lab.copies().get(&lab.page).unwrap();
+    assert!((2400..3750).contains(&copy.names().unwrap()) && copy.seal.newest.height == 2);
+    assert!(lab.node.page(&lab.page).is_none() && !lab.node.store.has(&lab.page));
+    lab.exchanges.clear();
+    assert!(lab.ask(&asked) == expect && lab.exchanges.is_empty());
+}
+
+#[test]
+fn fetched_names_follow_seals_and_stay_offline() {
+    let mut lab = Lab::with_light_copy(1, hosts(2000));
+    assert_eq!([lab.ask("n1.ct"), lab.ask("n2.ct")], ["NOERROR 1", "NOERROR 2"]);
+    lab.change(0, "n1", Some(101));
+    lab.change(0, "n2", None);
+    lab.exchanges.clear();
+    lab.wait(1);
+    let bytes: usize = lab.exchanges.iter().map(|it| it.bytes).sum();
+    assert!(lab.height() == 3 && bytes < 12_000, "{bytes}");
+    lab.restart();
+    assert_eq!([lab.ask("n1.ct"), lab.ask("n2.ct")], ["NOERROR 101", "NOERROR"]);
+    let (asked, expect) = unfetched(&lab);
+    assert_eq!(lab.ask(&asked), "SERVFAIL");
+    lab.wait(24 * 3600);
+    assert_eq!(lab.ask("n1.ct"), "NOERROR 101 stale");
+    lab.change(0, "n1", Some(102));
+    lab.connect(0);
+    assert_eq!([lab.ask("n1.ct"), lab.ask(&asked)], ["NOERROR 102".to_owned(), expect]);
+}
+
+#[test]
+fn attestations_keep_a_quiet_page_fresh() {
+    let mut lab = Lab::with_light_copy(1, hosts(5));
+    for _ in 0..5 {
+        lab.skip(11 * 3600);
+        lab.wait(160);
+        assert_eq!((lab.ask("n1.ct").as_str(), lab.height()), ("NOERROR 1", 1));
+    }
+    // The peer's own attestations get old.
+    lab.faults[0] = Some(Box::new(|request, answer| {
+        Some(if matches!(request, Request::Statements(_)) { Vec::new() } else { answer })
+    }));
+    lab.skip(24 * 3600);
+    lab.wait(160);
+    assert_eq!(lab.ask("n1.ct"), "NOERROR 1 stale");
+}
+
+#[test]
+fn a_page_that_was_never_sealed_is_sampled() {
+    let mut lab = Lab::new(1, hosts(2000));
+    lab.copies().choose(&lab.page, Some(true)).unwrap();
+    lab.connect(0);
+    lab.want(Want::Anchor);
+    lab.wait(1);
+    assert_eq!((lab.ask("n7.ct").as_str(), lab.height()), ("NOERROR 7", 0));
+    assert!(lab.copies().get(&lab.page).unwrap().buckets.leaves().len() < 1500);
+    lab.host(0, 1);
+    lab.change(0, "n7", Some(70));
+    lab.wait(1);
+    assert_eq!((lab.ask("n7.ct").as_str(), lab.height()), ("NOERROR 70", 2));
+}
+
+/// N12 refuses: a bucket that does not match the seal.
+#[test]
+fn a_peer_that_forges_a_bucket_is_caught() {
+    let mut lab = Lab::with_light_copy(2, hosts(2000));
+    lab.faults[0] = forge(is_subtrees, |piece| {
+        let (last, rest) = piece.split_last().unwrap();
+        [rest, &[last ^ 1]].concat()
+    });
+    let (asked, expect) = unfetched(&lab);
+    assert_eq!((lab.ask(&asked).as_str(), lab.liars()), ("SERVFAIL", vec![0]));
+    // This peer has no seal, but the bucket's subtrees have the same hashes there.
+    lab.connect(1);
+    lab.wait(10);
+    let is_asked = |it: &lab::Exchange| it.peer == 1 && is_subtrees(&it.request);
+    assert!(lab.exchanges.iter().any(is_asked) && lab.liars() == [0]);
+    assert_eq!(lab.ask(&asked), expect);
+}
+
+#[test]
+fn a_peer_that_forges_a_seal_is_caught() {
+    let mut lab = Lab::with_light_copy(1, hosts(5));
+    lab.faults[0] = forge(
+        |request| matches!(request, Request::Chain(_)),
+        |bytes| {
+            let mut proof = ChainProof::decode(bytes).unwrap();
+            proof.seal.state_root = Id::ZERO;
+            proof.encode()
+        },
+    );
+    lab.change(0, "n1", Some(101));
+    lab.wait(1);
+    assert_eq!((lab.height(), lab.liars()), (1, vec![0]));
+    assert_eq!(lab.ask("n1.ct"), "NOERROR 1");
+}
+
+/// N12 refuses: a higher seal by a node that its participant has replaced.
+#[test]
+fn a_replaced_node_cannot_lead_a_light_copy() {
+    let mut lab = Lab::new(2, hosts(5));
+    lab.host(0, 2);
+    lab.change(0, "n1", Some(101));
+    lab.copies().choose(&lab.page, Some(true)).unwrap();
+    lab.connect(0);
+    lab.want(Want::Anchor);
+    // The other peer goes on from the genesis with an earlier presence.
+    lab.host(1, 1);
+    (0..2).for_each(|_| lab.change(1, "n1", Some(66 + lab.node.now() as u8 % 2)));
+    lab.connect(1);
+    assert!(is_stuck(&lab, "two histories"));
+    (2..5).for_each(|n| lab.change(1, &format!("n{n}"), Some(66)));
+    lab.wait(200);
+    assert!(is_stuck(&lab, "too few known signers") && lab.liars().is_empty());
+    assert_eq!((lab.ask("n1.ct").as_str(), lab.height()), ("NOERROR 101", 2));
+    // Nor does its whole page replace the light copy.
+    lab.run(Input::Left { peer: lab.peers[0].key() });
+    lab.copies().choose(&lab.page, Some(false)).unwrap();
+    lab.want(Want::Anchor);
+    lab.wait(700);
+    assert!(lab.node.page(&lab.page).is_none());
+}
+
+#[test]
+fn withheld_changes_make_answers_stale() {
+    let mut lab = Lab::with_light_copy(1, hosts(5));
+    lab.faults[0] = forge(is_subtrees, |_| Vec::new());
+    lab.change(0, "n1", Some(101));
+    lab.exchanges.clear();
+    lab.wait(120);
+    assert!(lab.ask("n1.ct") == "NOERROR 1 stale" && lab.exchanges.len() < 30);
+    lab.restart();
+    assert_eq!(lab.ask("n1.ct"), "NOERROR 1 stale");
+    lab.faults[0] = None;
+    lab.connect(0);
+    assert_eq!(lab.ask("n1.ct"), "NOERROR 101");
+}
+
+#[test]
+fn each_peer_sees_its_own_share_of_the_buckets() {
+    let mut lab = Lab::new(3, hosts(6000));
+    lab.copies().choose(&lab.page, Some(true)).unwrap();
+    (0..3).for_each(|peer| lab.connect(peer));
+    lab.want(Want::Anchor);
+    lab.wait(1);
+    (0..40).for_each(|n| assert_eq!(lab.ask(&format!("n{n}.ct")), format!("NOERROR {n}")));
+    let mut peers: BTreeMap<u8, BTreeSet<usize>> = BTreeMap::new();
+    for exchange in &lab.exchanges {
+        let Request::Subtrees(asked) = &exchange.request else { continue };
+        for nibble in asked.parts.iter().filter_map(|part| part.path.first()) {
+            peers.entry(nibble).or_default().insert(exchange.peer);
+        }
+    }
+    assert!(peers.values().all(|peers| peers.len() == 1), "{peers:?}");
+    assert_eq!(peers.values().collect::<BTreeSet<_>>().len(), 3);
+}
+
+#[test]
+fn a_silent_peer_is_passed_over() {
+    let mut lab = Lab::new(2, hosts(3000));
+    lab.copies().choose(&lab.page, Some(true)).unwrap();
+    (0..2).for_each(|peer| lab.connect(peer));
+    lab.want(Want::Anchor);
+    lab.wait(1);
+    lab.faults[0] = Some(Box::new(|_, _| None));
+    lab.exchanges.clear();
+    for _ in 0..4 {
+        let (asked, expect) = unfetched(&lab);
+        lab.ask(&asked);
+        lab.wait(2);
+        assert_eq!(lab.ask(&asked), expect);
+    }
+    assert!(
+        lab.exchanges.iter().any(|it| it.peer == 0 && is_subtrees(&it.request))
+            && lab.liars().is_empty()
+    );
+}
+
+/// Entries of 60 kB, together just over this many bytes.
+fn large(bytes: u64) -> Vec<Record> {
+    let text = [&[249][..], &[b'x'; 249]].concat().repeat(240);
+    let entries = (0..=bytes / 60_000).map(|n| (format!("t{n}"), RecordType::TXT, text.clone()));
+    entries.chain(hosts(5)).collect()
+}
+
+#[test]
+fn only_large_pages_for_queries_become_light() {
+    let fetched = |lab: &mut Lab, why| {
+        lab.connect(0);
+        lab.want(why);
+        lab.wait(1);
+        assert_eq!(lab.ask("n3.ct"), "NOERROR 3");
+        (lab.copies().has(&lab.page), lab.node.page(&lab.page).is_some())
+    };
+    assert_eq!(fetched(&mut Lab::new(1, hosts(900)), Want::Resolve), (false, true));
+    let mut lab = Lab::new(1, large(LIGHT_ABOVE_BYTES));
+    assert_eq!(fetched(&mut lab, Want::Resolve), (true, false));
+    let buckets = lab.copies().get(&lab.page).unwrap().buckets;
+    assert!(buckets.iter().all(|(_, bucket)| bucket.bytes <= BUCKET_BYTES_MAX));
+    assert!(!lab.node.store.has(&lab.page));
+    assert!(lab.copies().allow(false) && lab.node.store.light_files().is_empty());
+    lab.run(Input::Left { peer: lab.peers[0].key() });
+    assert_eq!(fetched(&mut lab, Want::Resolve), (false, true));
+}
+
+#[test]
+fn a_page_changes_between_light_and_whole() {
+    let mut lab = Lab::with_light_copy(1, hosts(1000));
+    let refusal = lab.node.select(&"ct".to_owned()).err().unwrap().message;
+    assert!(refusal.contains("light copy") && refusal.contains("page follow ct --whole"));
+    lab.change(0, "n1", Some(101));
+    lab.copies().choose(&lab.page, Some(false)).unwrap();
+    lab.want(Want::Anchor);
+    lab.wait(5);
+    let whole = lab.node.page(&lab.page).unwrap();
+    assert!(!lab.copies().has(&lab.page) && lab.node.store.light_files().is_empty());
+    assert_eq!([lab.ask("n1.ct"), lab.ask("x.ct")], ["NOERROR 101", "NXDOMAIN"]);
+    lab.copies().shrink(&whole).unwrap();
+    lab.run(Input::Changed { page: lab.page });
+    assert!(lab.node.page(&lab.page).is_none() && lab.copies().choice(&lab.page) == Some(true));
+    lab.change(0, "n1", Some(102));
+    lab.wait(80);
+    assert_eq!((lab.ask("n1.ct").as_str(), lab.height()), ("NOERROR 102", 3));
+}
+
+#[test]
+fn a_paused_copy_requests_nothing() {
+    let mut lab = Lab::with_light_copy(1, hosts(2000));
+    let wish = Wish { pace: Pace::Paused, bytes_max: None, bytes_per_second_max: None };
+    lab.run(Input::Wish { page: lab.page, wish });
+    lab.change(0, "n1", Some(101));
+    lab.exchanges.clear();
+    lab.wait(300);
+    assert_eq!(lab.ask(&unfetched(&lab).0), "SERVFAIL");
+    assert!(lab.exchanges.iter().all(|it| matches!(it.request, Request::Peers(_))));
+}
+
+#[test]
+fn damaged_files_are_fetched_again() {
+    let mut lab = Lab::with_light_copy(1, hosts(2000));
+    let (asked, expect) = unfetched(&lab);
+    let before = lab.node.store.light_files();
+    lab.ask(&asked);
+    let file = lab.node.store.light_files().into_iter().find(|it| !before.contains(it)).unwrap();
+    lab.node.store.set_light_file(&file, b"no bucket").unwrap();
+    lab.node.store.set_light_file("stray", b"").unwrap();
+    lab.restart();
+    assert_eq!((lab.ask(&asked).as_str(), lab.node.store.light_files()), ("SERVFAIL", before));
+    lab.connect(0);
+    assert_eq!(lab.ask(&asked), expect);
+    lab.node.store.set_light_file(&lab.page.to_string(), b"no copy").unwrap();
+    lab.restart();
+    assert!(!lab.copies().has(&lab.page) && lab.node.store.light_files().is_empty());
+    assert_eq!(lab.copies().choice(&lab.page), Some(true));
+}
+
+#[test]
+fn buckets_and_copies_without_queries_are_removed() {
+    let mut lab = Lab::with_light_copy(1, hosts(3000));
+    let (idle, _) = unfetched(&lab);
+    lab.ask(&idle);
+    let (used, _) = unfetched(&lab);
+    for (n, days) in [(1, 0), (2, 20), (3, 20)] {
+        lab.skip(days * 86_400);
+        lab.ask(&used);
+        lab.change(0, "other", Some(n));
+        lab.wait(80);
+    }
+    assert_eq!(unfetched(&lab).0, idle);
+    assert_eq!(lab.node.store.light_files().len(), 3);
+    let evict =
+        |lab: &Lab| lab.node.retention().evict(Bounds { pages: 0, bytes: 0 }, &BTreeSet::new());
+    lab.node.set_anchor(&name("ct"), None).unwrap();
+    assert_eq!(evict(&lab), []);
+    lab.copies().choose(&lab.page, None).unwrap();
+    assert!(evict(&lab) == [lab.page] && lab.node.store.light_files().is_empty());
+}
+
+#[test]
+fn the_least_recently_used_buckets_are_surplus() {
+    let lab = Lab::with_light_copy(1, hosts(1));
+    let mut copy = lab.copies().get(&lab.page).unwrap();
+    copy.buckets = Arc::default();
+    let prefix = |n: usize| Prefix::of(&Id::hash(&[&(n as u64).to_be_bytes()]), 40);
+    for n in 0..LIGHT_BUCKETS_MAX + 2 {
+        Arc::make_mut(&mut copy.buckets).insert(prefix(n), Vec::new(), n as u64);
+    }
+    lab.node.replace_light_copy(copy);
+    let kept = digests(&lab.copies().get(&lab.page).unwrap());
+    assert!(!kept.contains_key(&prefix(0)) && !kept.contains_key(&prefix(1)));
+    assert_eq!([kept.len(), lab.node.store.light_files().len() - 1], [LIGHT_BUCKETS_MAX; 2]);
+}
+
+#[test]
+fn a_query_waits_for_its_bucket_over_the_network() {
+    let lab = Lab::with_light_copy(1, hosts(2000));
+    let start = |node: &Arc<Node>, contacts| {
+        let socket = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+        socket.set_nonblocking(true).unwrap();
+        let at = socket.local_addr().unwrap().to_string();
+        let options = Options {
+            contacts,
+            lan: Lan::Off,
+            port_mapping: None,
+            asked_max: USUAL_BOUNDS,
+            dht: None,
+        };
+        (Peers::start(node, vec![socket], remembered(node), options).unwrap(), at)
+    };
+    let (giving, at) = start(&lab.peers[0], Vec::new());
+    let (taking, _) = start(&lab.node, vec![at.parse().unwrap()]);
+    let (asked, _) = unfetched(&lab);
+    let lacking = Lacking { page: lab.page, name: name(&asked) };
+    let begun = system::ticks();
+    while !taking.fetch_now(&lacking) {
+        assert!(system::ticks() - begun < 30_000);
+        system::pause(std::time::Duration::from_millis(5));
+    }
+    assert_ne!(unfetched(&lab).0, asked);
+    assert!(!taking.fetch_now(&Lacking { page: lab.page, name: name("n1.other") }));
+    taking.stop();
+    giving.stop();
+}

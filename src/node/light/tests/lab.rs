@@ -1,0 +1,314 @@
+//! A node with a sync engine, and peers that answer it from whole pages, in virtual time.
+
+use std::{
+    net::SocketAddr,
+    path::Path,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+};
+
+use crate::{
+    dns::{Answer, Lacking, answer::Part, query_name::QueryName},
+    governance::{
+        ballot::{Ballot, Choice},
+        operation::{Change, Operation, Register, SetEntry},
+        presence::Presence,
+        statement::{Body, Statement},
+    },
+    id::Id,
+    key::SecretKey,
+    node::{Node, env::Environment, light::LightCopies, log::replay::PageLog},
+    page::{
+        Page, RawPage,
+        entry::RecordSets,
+        entry_key,
+        genesis::{Parameters, RawGenesis},
+        name::{Name, Owner},
+        record::RecordType,
+        roster_rows,
+    },
+    store::fake::{Bytes, FakeDisk, Names, Survival},
+    sync::{
+        self, AskFailed, Event, Handed, Input, Moment, Output, SyncEngine, Want, message::Request,
+    },
+};
+
+const BEGIN: u64 = 1_795_132_800;
+
+/// An owner as text, with the type and data of one record.
+pub type Record = (String, RecordType, Vec<u8>);
+/// Changes the response of a peer. None: the peer is silent.
+pub type Fault = Box<dyn Fn(&Request, Vec<u8>) -> Option<Vec<u8>>>;
+
+pub fn name(text: &str) -> Name {
+    Name::parse(text).unwrap()
+}
+
+fn founder() -> SecretKey {
+    SecretKey::from_seed(&[1; 32])
+}
+
+/// The names `n0`, `n1` and so on, each with an address.
+pub fn hosts(count: u32) -> Vec<Record> {
+    (0..count).map(|n| (format!("n{n}"), RecordType::A, n.to_be_bytes().to_vec())).collect()
+}
+
+fn entry(page: &Name, (owner, rtype, data): Record) -> (Owner, RecordSets) {
+    let owner = Owner::parse(&owner, page).unwrap();
+    let sets = RecordSets::gather([(rtype, 300, data)], &owner, page).unwrap();
+    (owner, sets)
+}
+
+pub fn found(page: &str, records: Vec<Record>) -> (Id, RawPage) {
+    let roster = roster_rows([(founder().public(), 1)]);
+    let genesis = RawGenesis::new(name(page), roster, Parameters::default(), BEGIN, Id::ZERO);
+    let entries = records.into_iter().map(|record| entry(&name(page), record));
+    let (page, raw) = Page::found(genesis, entries).unwrap();
+    (page.id(), raw)
+}
+
+pub fn hold(node: &Node, raw: &RawPage) {
+    node.admit_page(PageLog { raw: raw.clone(), ..PageLog::default() }, &mut |_, _, _| {}).unwrap();
+}
+
+/// A request with its round trip, its peer, and the bytes of request and response.
+pub struct Exchange {
+    pub round: usize,
+    pub peer: usize,
+    pub request: Request,
+    pub bytes: usize,
+}
+
+pub struct Lab {
+    /// Milliseconds since [`BEGIN`].
+    clock: Arc<AtomicU64>,
+    pub page: Id,
+    pub peers: Vec<Arc<Node>>,
+    pub faults: Vec<Option<Fault>>,
+    pub disk: FakeDisk,
+    pub node: Arc<Node>,
+    pub engine: SyncEngine,
+    pub events: Vec<Event>,
+    pub exchanges: Vec<Exchange>,
+    rounds: usize,
+}
+
+fn open(disk: &FakeDisk, number: u8, clock: &Arc<AtomicU64>) -> Arc<Node> {
+    let [time, ticks] = [clock.clone(), clock.clone()];
+    let env = Environment {
+        disk: Arc::new(disk.clone()),
+        milliseconds: Arc::new(move || BEGIN * 1000 + time.load(Ordering::Relaxed)),
+        ticks: Arc::new(move || ticks.load(Ordering::Relaxed)),
+        random: Arc::new(move || [number; 32]),
+        demonstration: false,
+        ends_with_process: false,
+    };
+    let node = Node::open_in(env, Path::new("/data"), "a test", &mut |_, _, _| {}).unwrap();
+    node.view();
+    node
+}
+
+fn engine(node: &Node) -> SyncEngine {
+    let mut engine = SyncEngine::new(node.key(), 1, None);
+    engine.enable_light_copies();
+    engine
+}
+
+impl Lab {
+    /// Peers that have the page `ct`, and a node that trusts it and is not connected yet.
+    pub fn new(peers: u8, records: Vec<Record>) -> Lab {
+        let (clock, disk) = (Arc::default(), FakeDisk::new());
+        let (page, raw) = found("ct", records);
+        let peers: Vec<_> = (0..peers).map(|n| open(&FakeDisk::new(), 20 + n, &clock)).collect();
+        let node = open(&disk, 10, &clock);
+        peers.iter().for_each(|peer| hold(peer, &raw));
+        for one in peers.iter().chain([&node]) {
+            one.set_anchor(&name("ct"), Some(page)).unwrap();
+        }
+        let (faults, engine) = (peers.iter().map(|_| None).collect(), engine(&node));
+        let (events, exchanges) = Default::default();
+        Lab { clock, page, peers, faults, disk, node, engine, events, exchanges, rounds: 0 }
+    }
+
+    /// [`Lab::new`], where the first peer has sealed the page and the node has a light copy from it.
+    pub fn with_light_copy(peers: u8, records: Vec<Record>) -> Lab {
+        let mut lab = Lab::new(peers, records);
+        lab.host(0, 1);
+        lab.copies().choose(&lab.page, Some(true)).unwrap();
+        lab.connect(0);
+        lab.want(Want::Anchor);
+        assert!(lab.copies().has(&lab.page));
+        lab
+    }
+
+    pub fn copies(&self) -> LightCopies<'_> {
+        LightCopies::of(&self.node)
+    }
+
+    pub fn height(&self) -> u64 {
+        self.copies().get(&self.page).unwrap().seal.newest.height
+    }
+
+    /// Starts the node again from its disk, without connections.
+    pub fn restart(&mut self) {
+        self.disk = self.disk.reboot(Survival { bytes: Bytes::Kept, names: Names::Kept });
+        self.node = open(&self.disk, 10, &self.clock);
+        self.engine = engine(&self.node);
+    }
+
+    /// Lets a peer seal the page, by a presence with this sequence number.
+    pub fn host(&mut self, peer: usize, sequence: u64) {
+        let node = vec![self.peers[peer].key().raw()];
+        let presence = Presence { node, ..Presence::new(founder().public().raw(), sequence) };
+        self.seal(
+            peer,
+            &[Statement::sign(&self.page, Body::Presence(presence), &founder()).unwrap()],
+        );
+    }
+
+    fn seal(&mut self, peer: usize, statements: &[Statement]) {
+        let height = |node: &Node| node.page(&self.page).unwrap().page().height();
+        let (node, before) = (&self.peers[peer], height(&self.peers[peer]));
+        node.submit(statements).unwrap();
+        self.clock.fetch_add(61_000, Ordering::Relaxed);
+        node.seal_due();
+        assert_eq!(height(node), before + 1);
+    }
+
+    /// Seals a new address of a name on a peer, or the name's deletion. The node does not run meanwhile.
+    pub fn change(&mut self, peer: usize, owner: &str, last: Option<u8>) {
+        let (page, author) = (self.peers[peer].page(&self.page).unwrap(), founder().public());
+        let record = (owner.to_owned(), RecordType::A, vec![192, 0, 2, last.unwrap_or(0)]);
+        let (owner, sets) = entry(&name("ct"), record);
+        let parent = page.version(&Register::Entry(owner.clone()));
+        let sets = last.map_or_else(Vec::new, |_| sets.into_vec());
+        let change = Change::SetEntry(SetEntry { owner, parent, sets });
+        let (slot, base) = (page.free_slots(&author, 1)[0], page.page().seal());
+        let operation = Operation { author: author.raw(), slot, base, change };
+        let operation =
+            Statement::sign(&self.page, Body::Operation(operation), &founder()).unwrap();
+        let (rows, sequence) = (vec![(operation.id(), Choice::Approve)], self.node.milliseconds());
+        let ballot = Ballot { voter: author.raw(), sequence, rows, reason: String::new() };
+        let ballot = Statement::sign(&self.page, Body::Ballot(ballot), &founder()).unwrap();
+        self.seal(peer, &[operation, ballot]);
+    }
+
+    pub fn connect(&mut self, peer: usize) {
+        let address = SocketAddr::from(([10, peer as u8, 0, 1], 31_415));
+        self.run(Input::Joined { peer: self.peers[peer].key(), address, outbound: true });
+    }
+
+    pub fn want(&mut self, why: Want) {
+        self.run(Input::Want { page: self.page, name: name("ct"), beacons: Vec::new(), why });
+    }
+
+    /// Lets time pass, with the timers of the node.
+    pub fn wait(&mut self, seconds: u64) {
+        let end = self.node.ticks() + seconds * 1000;
+        while self.node.ticks() < end {
+            let next = self.engine.wake_at().unwrap_or(end).clamp(self.node.ticks() + 1, end);
+            self.clock.store(next, Ordering::Relaxed);
+            self.run(Input::Wake);
+        }
+    }
+
+    /// Lets time pass without the node's timers. The peers attest their seals at the end.
+    pub fn skip(&mut self, seconds: u64) {
+        self.clock.fetch_add(seconds * 1000, Ordering::Relaxed);
+        self.peers.iter().for_each(|peer| peer.seal_due());
+    }
+
+    /// Passes an input to the engine, and answers its requests until there are no more.
+    pub fn run(&mut self, input: Input) {
+        let mut outputs = self.handle(input);
+        while !outputs.is_empty() {
+            self.rounds += 1;
+            assert!(self.rounds < 100_000, "the engine does not come to rest");
+            let inputs: Vec<Input> =
+                outputs.into_iter().filter_map(|it| self.execute(it)).collect();
+            outputs = inputs.into_iter().flat_map(|input| self.handle(input)).collect();
+        }
+    }
+
+    fn handle(&mut self, input: Input) -> Vec<Output> {
+        let now = Moment { unix: self.node.now(), ticks: self.node.ticks() };
+        self.engine.handle(now, input, &*self.node)
+    }
+
+    fn execute(&mut self, output: Output) -> Option<Input> {
+        match output {
+            Output::Ask { ask, peer, request: bytes, .. } => {
+                let peer = self.peers.iter().position(|node| node.key() == peer).unwrap();
+                let (from, request) =
+                    (SocketAddr::from(([10, 9, 0, 1], 1)), Request::decode(&bytes).unwrap());
+                let handed = Handed::default();
+                let answer =
+                    sync::answer(&self.node.key(), from, &bytes, &*self.peers[peer], &handed);
+                let answer = match &self.faults[peer] {
+                    Some(fault) => fault(&request, answer.unwrap()),
+                    None => answer,
+                };
+                let bytes = bytes.len() + answer.as_ref().map_or(0, Vec::len);
+                self.exchanges.push(Exchange { round: self.rounds, peer, request, bytes });
+                answer.map(|answer| Input::Answered { ask, answer: Ok(answer) })
+            }
+            Output::Connect { addresses, key } => Some(Input::ConnectFailed {
+                key,
+                addresses,
+                why: AskFailed::Unreachable.to_string(),
+            }),
+            Output::Event(event) => {
+                self.events.push(event);
+                None
+            }
+            Output::Tell { .. } | Output::Close { .. } => None,
+        }
+    }
+
+    /// Fetches the buckets that a query needs, as far as peers send them. Returns the names of these buckets.
+    pub fn fetch(&mut self, asked: &str, rtype: RecordType) -> Vec<String> {
+        let (path, mut fetched) = (QueryName::from(&name(asked)), Vec::new());
+        loop {
+            let view = self.node.view().load_full();
+            let lacking = Answer::look_up(&view, &path, rtype).lacking;
+            let Some(Lacking { page, name: missing }) =
+                lacking.filter(|it| view.is_light(&it.page))
+            else {
+                return fetched;
+            };
+            if fetched.contains(&missing.to_string()) {
+                return fetched;
+            }
+            fetched.push(missing.to_string());
+            let owner = missing.relative_to(&view.page(&page).unwrap().meta().name).unwrap();
+            self.engine.set_now(Moment { unix: self.node.now(), ticks: self.node.ticks() });
+            self.engine.want_bucket(page, entry_key(&owner));
+            self.run(Input::Wake);
+        }
+    }
+
+    /// The response code, the last octet of the address if any, and `stale` if the answer is marked so.
+    pub fn ask(&mut self, asked: &str) -> String {
+        self.fetch(asked, RecordType::A);
+        let view = self.node.view().load_full();
+        let answer = Answer::look_up(&view, &QueryName::from(&name(asked)), RecordType::A);
+        let octet = answer.answer.iter().flat_map(Part::iter).map(|it| it.rdata[3].to_string());
+        let stale = answer.errors.iter().filter(|it| it.is_stale()).map(|_| "stale".to_owned());
+        [answer.rcode.to_string()]
+            .into_iter()
+            .chain(octet)
+            .chain(stale)
+            .collect::<Vec<_>>()
+            .join(" ")
+    }
+
+    /// The peers that were caught lying.
+    pub fn liars(&self) -> Vec<usize> {
+        let lied = |key| {
+            self.events.iter().any(|it| matches!(it, Event::Lied { peer, .. } if *peer == key))
+        };
+        (0..self.peers.len()).filter(|n| lied(self.peers[*n].key())).collect()
+    }
+}

@@ -1,0 +1,99 @@
+//! Lets queries wait for the buckets of light copies (N12).
+
+use std::{collections::BTreeMap, pin::pin, sync::Mutex, time::Duration};
+
+use tokio::{sync::Semaphore, time::timeout};
+
+use super::{Shared, lock};
+use crate::{
+    dns::{Lacking, PageView, View},
+    id::Id,
+    limits::{LIGHT_WANTED_MAX, MISS_HOPE, MISS_PATIENCE, MISS_SOUGHT, MISS_WAITING_MAX},
+    page::entry_key,
+    sync::Pace,
+    system,
+    time::millis,
+};
+
+/// The buckets that queries need.
+pub(super) struct WantedBuckets {
+    /// By page and key.
+    requested: Mutex<BTreeMap<(Id, Id), Requested>>,
+    waiting: Semaphore,
+}
+
+/// When a bucket was first requested from the engine, and when a query requests it again, in ticks.
+struct Requested {
+    first: u64,
+    again_at: u64,
+}
+
+impl Default for WantedBuckets {
+    fn default() -> WantedBuckets {
+        WantedBuckets { requested: Mutex::default(), waiting: Semaphore::new(MISS_WAITING_MAX) }
+    }
+}
+
+/// The key of the entry that a light copy is missing. None if no light copy is missing this name.
+fn missing_key(view: &View, lacking: &Lacking) -> Option<Id> {
+    let page = view.page(&lacking.page)?;
+    let key = entry_key(&lacking.name.relative_to(&page.meta().name).ok()?);
+    is_missing(view, &lacking.page, &key).then_some(key)
+}
+
+fn is_missing(view: &View, page: &Id, key: &Id) -> bool {
+    view.page(page).and_then(PageView::buckets).is_some_and(|buckets| !buckets.covers(key))
+}
+
+impl Shared {
+    /// Requests the bucket of a name. Returns whether it can be expected soon.
+    pub(super) fn want_bucket(&self, lacking: &Lacking) -> bool {
+        let (view, now, page) = (self.view.load(), system::ticks(), lacking.page);
+        let Some(key) = missing_key(&view, lacking) else {
+            // The bucket may have arrived since the query was looked up.
+            let meta = view.page(&page).filter(|page| page.is_light()).map(PageView::meta);
+            return meta.is_some_and(|meta| lacking.name.is_at_or_below(&meta.name));
+        };
+        if self.node.wishes.of(&page).pace == Pace::Paused {
+            return false;
+        }
+        let is_within = |since: u64, span: Duration| now < since + millis(span);
+        let mut requested = lock(&self.buckets.requested);
+        if !requested.get(&(page, key)).is_some_and(|it| is_within(it.first, MISS_SOUGHT)) {
+            requested.retain(|(page, key), it| {
+                is_within(it.first, MISS_SOUGHT) && is_missing(&view, page, key)
+            });
+            if requested.len() >= LIGHT_WANTED_MAX {
+                return false;
+            }
+        }
+        let request = requested.entry((page, key)).or_insert(Requested { first: now, again_at: 0 });
+        // The engine forgets the request if the copy is deleted and fetched again.
+        if request.again_at <= now {
+            request.again_at = now + millis(MISS_PATIENCE);
+            self.queue.want_bucket(page, key);
+        }
+        let is_young = is_within(request.first, MISS_HOPE);
+        drop(requested);
+        let has_peers = self.network().is_some_and(|network| !network.peers().is_empty());
+        is_young && (has_peers || is_within(self.node.opened_at, MISS_HOPE))
+    }
+
+    /// Waits until the bucket of a name is no longer missing. False if that takes too long, or too many queries wait.
+    pub(super) async fn wait_for_bucket(&self, lacking: &Lacking) -> bool {
+        let Ok(_permit) = self.buckets.waiting.try_acquire() else { return false };
+        let Some(key) = missing_key(&self.view.load(), lacking) else { return true };
+        let arrival = async {
+            loop {
+                let mut changed = pin!(self.node.light.changed.notified());
+                changed.as_mut().enable();
+                if !is_missing(&self.view.load(), &lacking.page, &key) {
+                    lock(&self.buckets.requested).remove(&(lacking.page, key));
+                    return;
+                }
+                changed.await;
+            }
+        };
+        timeout(MISS_PATIENCE, arrival).await.is_ok()
+    }
+}

@@ -1,0 +1,54 @@
+//! The files of light copies, in the directory `light` (N12).
+//!
+//! Each file is replaced atomically. Peers can supply its content again, so a damaged file counts as missing.
+
+use super::{
+    Store,
+    atomic_file::{self, Magic},
+    report::{StoreError, failed},
+};
+
+const LIGHT: &str = "light";
+const MAGIC: Magic = *b"djdnslc1";
+
+impl Store {
+    /// The names of all files, including those that a crash left unfinished.
+    pub(crate) fn light_files(&self) -> Vec<String> {
+        self.disk.list(&self.dir.join(LIGHT)).unwrap_or_default()
+    }
+
+    /// The content of a file. None if it is missing, damaged or unreadable.
+    pub(crate) fn light_file(&self, name: &str) -> Option<Vec<u8>> {
+        atomic_file::read(&*self.disk, &self.dir.join(LIGHT).join(name), &MAGIC).ok()?
+    }
+
+    /// Replaces a file durably. The caller writes one file at a time.
+    ///
+    /// # Errors
+    /// A disk error. The old content remains.
+    pub(crate) fn set_light_file(&self, name: &str, content: &[u8]) -> Result<(), StoreError> {
+        self.owner()?;
+        let dir = self.dir.join(LIGHT);
+        if !self.disk.exists(&dir).map_err(failed("look for", &dir))? {
+            self.disk.create_dir(&dir).map_err(failed("create", &dir))?;
+            self.disk.sync_dir(&self.dir).map_err(failed("sync", &self.dir))?;
+        }
+        atomic_file::write(&*self.disk, &dir, name, &MAGIC, content)
+    }
+
+    /// Removes files durably.
+    ///
+    /// # Errors
+    /// A disk error.
+    pub(crate) fn remove_light_files(&self, names: &[String]) -> Result<(), StoreError> {
+        if names.is_empty() {
+            return Ok(());
+        }
+        self.owner()?;
+        let dir = self.dir.join(LIGHT);
+        for name in names {
+            atomic_file::remove_if_there(&*self.disk, &dir.join(name))?;
+        }
+        self.disk.sync_dir(&dir).map_err(failed("sync", &dir))
+    }
+}

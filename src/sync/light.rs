@@ -1,0 +1,652 @@
+//! Fetches the buckets of a light copy, and keeps them current by seals (N12, T5).
+//!
+//! A node does not announce a light copy, so it gets no news of the page and no requests for it. It asks peers for
+//! their standing, for the proof of a newer seal, and for subtrees. The snapshot fetches the genesis and the first
+//! proof, and [`LightSync::decide`] then chooses between the whole page and a light copy.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+use super::{
+    Event, Pace, Replica,
+    context::PageContext,
+    light_copy::{CopyPolicy, LightCopy, LightStore, WILDCARD},
+    message::{Above, Named, OpenAnswer, Part, Parts, Request},
+    page_lookup::PageLookup,
+    peer_manager::{Charge, PeerManager},
+    peer_state::is_due,
+};
+use crate::{
+    governance::{
+        attest::Attestation,
+        chain::ChainProof,
+        light_seal::{LightRefusal, deciding_excerpt},
+    },
+    id::Id,
+    key::PublicKey,
+    limits::*,
+    page::{
+        entry::Rdata,
+        genesis::Genesis,
+        owner_key,
+        trie::{
+            Path, Want,
+            partial::{BucketUpdate, PartialTrie, Prefix},
+        },
+        trie_codec,
+    },
+    time::millis,
+};
+
+/// The store of light copies, if this engine may use it.
+pub fn light_store<'r>(
+    manager: &PeerManager,
+    replica: &'r dyn Replica,
+) -> Option<&'r dyn LightStore> {
+    replica.light_store().filter(|_| manager.has_light_copies)
+}
+
+/// The seal that a snapshot is about to fetch.
+pub struct Offer<'s> {
+    pub genesis: &'s Genesis,
+    /// From the genesis. Empty for a page that was never sealed.
+    pub proofs: &'s [ChainProof],
+    pub giver: PublicKey,
+    /// Bytes of the state that the snapshot has fetched.
+    pub fetched_bytes: u64,
+}
+
+/// What the snapshot does next.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NextStep {
+    Continue,
+    /// The page's size is being sampled.
+    Wait,
+    /// There is a light copy now, or the snapshot has to begin again.
+    Stop,
+}
+
+/// The sync of one page's light copy.
+#[derive(Default)]
+pub struct LightSync {
+    is_held: bool,
+    /// Whether all buckets are current, and no peer reports a newer seal.
+    pub is_in_step: bool,
+    /// The seal whose whole state may be fetched.
+    approved: Option<Id>,
+    trie: Option<PartialTrie>,
+    /// Keys whose buckets are wanted.
+    wanted: BTreeMap<Id, Wanted>,
+    pending: Vec<Pending>,
+    /// Peers that did not send a requested subtree. They are asked for a newer seal.
+    missed: BTreeSet<PublicKey>,
+    /// Peers whose proofs did not start at a known seal. They are asked for the proofs from the genesis.
+    from_genesis: BTreeSet<PublicKey>,
+    /// Whether the next request for subtrees goes together with a request for a newer seal.
+    checks_seal: bool,
+    /// In ticks: until when the seal counts as checked, and when standings and attestations are requested next.
+    checked_until: u64,
+    poll_at: u64,
+    attest_at: u64,
+}
+
+struct Wanted {
+    /// In ticks.
+    until: u64,
+    /// Chosen once, so that a better estimate of the page's size does not restart the fetch.
+    prefix: Option<Prefix>,
+}
+
+/// A request without a response so far.
+struct Pending {
+    peer: PublicKey,
+    request: Request,
+    /// When another peer may be asked for the same data, in ticks.
+    late_at: u64,
+}
+
+impl LightSync {
+    /// Whether the page has a light copy.
+    pub fn is_held(&self) -> bool {
+        self.is_held
+    }
+
+    /// Requests the bucket of a key.
+    pub fn want(&mut self, key: Id, now: u64) {
+        if self.wanted.len() <= LIGHT_WANTED_MAX {
+            let until = now + millis(MISS_SOUGHT);
+            self.wanted.entry(key).or_insert(Wanted { until, prefix: None }).until = until;
+            self.checks_seal |= self.checked_until <= now;
+        }
+    }
+
+    pub fn on_left(&mut self, peer: &PublicKey) {
+        self.missed.remove(peer);
+        self.from_genesis.remove(peer);
+    }
+
+    /// Chooses between the whole page and a light copy, before and while the snapshot fetches the state.
+    pub fn decide(
+        &mut self,
+        offer: &Offer,
+        page: &mut PageContext,
+        manager: &mut PeerManager,
+        store: &dyn LightStore,
+    ) -> NextStep {
+        let seal = offer.proofs.last().map_or(page.id, |proof| proof.seal.id());
+        if let Some(copy) = store.light_copy(&page.id) {
+            // The whole page must not take the names back to an older seal, or to another history (T3).
+            let is_later = || matches!(copy.seal.follow(offer.proofs), Ok(Some(_)));
+            if self.approved != Some(seal) && seal != copy.seal.newest.id && !is_later() {
+                page.back_off(&offer.giver, manager);
+                return NextStep::Stop;
+            }
+            self.approved = Some(seal);
+            return NextStep::Continue;
+        }
+        let is_on_demand = page.lookup.as_ref().is_some_and(PageLookup::is_on_demand);
+        let is_light = match store.copy_policy(&page.id) {
+            _ if offer.genesis.raw().name.is_root() => false,
+            CopyPolicy::Light => true,
+            CopyPolicy::BySize if is_on_demand && offer.fetched_bytes > LIGHT_ABOVE_BYTES => true,
+            CopyPolicy::BySize if is_on_demand && self.approved != Some(seal) => {
+                match self.has_many_names(offer, page, manager) {
+                    Ok(has_many) => has_many,
+                    Err(step) => return step,
+                }
+            }
+            CopyPolicy::BySize | CopyPolicy::Whole => false,
+        };
+        if !is_light {
+            (self.approved, self.trie) = (Some(seal), None);
+            return NextStep::Continue;
+        }
+        let now = manager.now;
+        match LightCopy::new(offer.genesis, offer.proofs, manager.chance(), now.unix) {
+            Err(why) => manager.lied(&offer.giver, why.to_string()),
+            Ok(copy) => {
+                if store.add_light_copy(copy) {
+                    (page.lookup, self.approved, self.is_held) = (None, None, true);
+                    self.checked_until = now.ticks + millis(LIGHT_SEAL_RECENT);
+                    self.poll_at = manager.after(LIGHT_POLL);
+                    self.want(owner_key(WILDCARD), now.ticks);
+                    manager.event(Event::Ready { page: page.id });
+                }
+            }
+        }
+        NextStep::Stop
+    }
+
+    /// Whether the page has too many names to be small. A page that was never sealed has no proof to show that, and
+    /// is sampled.
+    fn has_many_names(
+        &mut self,
+        offer: &Offer,
+        page: &mut PageContext,
+        manager: &mut PeerManager,
+    ) -> Result<bool, NextStep> {
+        if let Some(proof) = offer.proofs.last() {
+            return Ok(deciding_excerpt(proof).sample().leaves() >= LIGHT_ABOVE_NAMES);
+        }
+        // Such a peer has probably sealed the page by now.
+        if let Some(peer) = self.missed.pop_first() {
+            page.ask(&peer, Request::Standings(vec![page.id]), manager);
+            page.back_off(&peer, manager);
+            return Err(NextStep::Stop);
+        }
+        let trie = self.trie_of(offer.genesis.raw().state_root);
+        match trie.sample() {
+            _ if trie.is_dense() => Ok(true),
+            Ok(sample) => Ok(sample.leaves() >= LIGHT_ABOVE_NAMES),
+            Err(want) => {
+                self.ask_parts(vec![want], 0, page, manager);
+                Err(NextStep::Wait)
+            }
+        }
+    }
+
+    fn trie_of(&mut self, root: Id) -> &mut PartialTrie {
+        self.trie.take_if(|trie| trie.root() != root);
+        self.trie.get_or_insert_with(|| PartialTrie::new(root))
+    }
+
+    /// Stores the buckets that are complete, and requests what is missing. `pulls`: changes may be fetched now (N8).
+    pub fn look(
+        &mut self,
+        pulls: bool,
+        page: &mut PageContext,
+        manager: &mut PeerManager,
+        store: &dyn LightStore,
+    ) {
+        let Some(mut copy) = store.light_copy(&page.id) else {
+            if self.is_held {
+                *self = LightSync { pending: std::mem::take(&mut self.pending), ..Self::default() };
+            }
+            return;
+        };
+        self.is_held = true;
+        let now = manager.now;
+        if page.wish.pace != Pace::Paused {
+            self.poll(page, manager);
+            let (wants, is_changed) = self.update_buckets(&mut copy, pulls, now.ticks, now.unix);
+            if is_changed {
+                store.replace_light_copy(copy.clone());
+            }
+            self.checks_seal &= !wants.is_empty();
+            self.ask_seal(&copy, pulls, page, manager);
+            self.ask_parts(wants, copy.salt, page, manager);
+            if pulls {
+                self.ask_attestations(&copy, page, manager);
+            }
+        }
+        self.is_in_step = !page.peers.is_empty()
+            && page.peers.values().all(|state| state.standing.height <= copy.seal.newest.height)
+            && copy.buckets.outdated().next().is_none();
+        store.show_light_freshness();
+        let fresh_seconds = copy.stale_at().0.saturating_sub(now.unix);
+        if fresh_seconds > 0 {
+            page.wake(now.ticks + 1000 * fresh_seconds.min(ATTESTATION_LIFE.as_secs()));
+        }
+    }
+
+    /// Asks some peers for their standing, on a page that is followed live.
+    fn poll(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
+        let (now, is_live) = (manager.now.ticks, page.wish.pace == Pace::Live);
+        if self.poll_at <= now {
+            self.poll_at = manager.after(LIGHT_POLL);
+            self.wanted
+                .entry(owner_key(WILDCARD))
+                .or_insert(Wanted { until: self.poll_at, prefix: None });
+            let (count, first) = (page.peers.len(), manager.pick(page.peers.len()));
+            let peers = page.peers.keys().cycle().skip(first).take(count.min(LIGHT_POLLED_PEERS));
+            for peer in peers.copied().filter(|_| is_live).collect::<Vec<_>>() {
+                page.ask(&peer, Request::Standings(vec![page.id]), manager);
+            }
+            if count == 0 && is_live {
+                page.ask_standings(manager);
+            }
+        }
+        if is_live {
+            page.wake(self.poll_at);
+        }
+    }
+
+    /// Moves complete buckets into the copy. Returns the missing subtrees, and whether the copy has changed.
+    fn update_buckets(
+        &mut self,
+        copy: &mut LightCopy,
+        pulls: bool,
+        ticks: u64,
+        unix: u64,
+    ) -> (Vec<Want>, bool) {
+        self.trie_of(copy.seal.newest.state_root);
+        let LightSync { trie: Some(trie), wanted, .. } = self else { return Default::default() };
+        let mut is_changed = false;
+        wanted.retain(|key, wanted| wanted.until > ticks && !copy.buckets.covers(key));
+        if copy.names().is_none() {
+            match trie.sample() {
+                Ok(sample) => (copy.sampled, is_changed) = (Some(sample.leaves()), true),
+                Err(want) => {
+                    let keys = wanted.keys().filter(|_| trie.is_dense()).take(LIGHT_FETCHED_MAX);
+                    let upper = keys.filter_map(|key| trie.upper_levels(key));
+                    return (upper.chain([want]).collect(), false);
+                }
+            }
+        }
+        let names = copy.names().unwrap_or_default();
+        // Each pass finishes a bucket or is the last one. A finished bucket lets the next bucket begin.
+        loop {
+            let (mut wants, mut is_finished) = (Vec::new(), false);
+            let mut keys: Vec<(u64, Id)> =
+                wanted.iter().map(|(key, it)| (it.until, *key)).collect();
+            keys.sort_unstable();
+            for (_, key) in keys.into_iter().take(LIGHT_FETCHED_MAX) {
+                let Some(one) = wanted.get_mut(&key) else { continue };
+                let prefix = *one.prefix.get_or_insert_with(|| Prefix::among(&key, names));
+                let update = match copy.buckets.covers(&key) {
+                    true => BucketUpdate::Done,
+                    false => Arc::make_mut(&mut copy.buckets).update(prefix, trie, unix),
+                };
+                match update {
+                    BucketUpdate::Missing(missing) => {
+                        wants.extend(missing);
+                        continue;
+                    }
+                    BucketUpdate::TooLarge => one.prefix = prefix.narrowed(&key),
+                    BucketUpdate::Done => one.prefix = None,
+                }
+                if one.prefix.is_none() {
+                    wanted.remove(&key);
+                }
+                is_finished = true;
+            }
+            let outdated = copy.buckets.outdated().filter(|_| pulls).take(LIGHT_COMPARED_MAX);
+            for prefix in outdated.collect::<Vec<_>>() {
+                let buckets = Arc::make_mut(&mut copy.buckets);
+                match buckets.update(prefix, trie, unix) {
+                    BucketUpdate::Missing(missing) => wants.extend(missing),
+                    BucketUpdate::Done => is_finished = true,
+                    BucketUpdate::TooLarge => {
+                        buckets.remove(prefix);
+                        is_finished = true;
+                    }
+                }
+            }
+            let bytes_max = match is_finished {
+                true => Some(LIGHT_UNFINISHED_BYTES_MAX),
+                false => wants.is_empty().then_some(LIGHT_UPPER_BYTES_MAX),
+            };
+            if bytes_max.is_some_and(|max| trie.bytes() > max) {
+                *trie = PartialTrie::new(trie.root());
+            }
+            if !is_finished {
+                return (wants, is_changed);
+            }
+            is_changed = true;
+        }
+    }
+
+    /// Requests the proof of a newer seal: from a peer that reports one, or that may have one.
+    fn ask_seal(
+        &mut self,
+        copy: &LightCopy,
+        pulls: bool,
+        page: &mut PageContext,
+        manager: &mut PeerManager,
+    ) {
+        let (now, held) = (manager.now.ticks, copy.seal.newest.height);
+        if self.in_time(now, page).any(|one| matches!(one.request, Request::Chain(_))) {
+            return;
+        }
+        let is_asked = |peer: &PublicKey| {
+            let mut pending = self.pending.iter();
+            pending.any(|one| one.peer == *peer && matches!(one.request, Request::Chain(_)))
+        };
+        let mut available = page.available(now, |_| true);
+        available.retain(|peer| !is_asked(peer));
+        let is_ahead = |peer: &PublicKey| {
+            self.missed.contains(peer)
+                || self.from_genesis.contains(peer)
+                || pulls && page.peers.get(peer).is_some_and(|it| it.standing.height > held)
+        };
+        let ahead: Vec<PublicKey> = available.iter().copied().filter(is_ahead).collect();
+        let peers = if ahead.is_empty() && self.checks_seal { available } else { ahead };
+        let Some(peer) = manager.best(peers.iter().copied()) else {
+            // Busy peers may become free by responses for other pages, which do not wake this page.
+            if !peers.is_empty() {
+                page.wake(now + millis(LIGHT_RETRY));
+            }
+            return;
+        };
+        let height = if self.from_genesis.contains(&peer) { 0 } else { held };
+        if self.ask(peer, Request::Chain(Above { page: page.id, height }), page, manager) {
+            self.checks_seal = false;
+        }
+    }
+
+    /// The requests that are not late. The page wakes when the next one is late.
+    fn in_time(
+        &self,
+        now: u64,
+        page: &mut PageContext,
+    ) -> impl Iterator<Item = &Pending> + use<'_> {
+        let in_time = self.pending.iter().filter(move |one| one.late_at > now);
+        in_time.clone().for_each(|one| page.wake(one.late_at));
+        in_time
+    }
+
+    fn ask(
+        &mut self,
+        peer: PublicKey,
+        request: Request,
+        page: &mut PageContext,
+        manager: &mut PeerManager,
+    ) -> bool {
+        let late_at = manager.late_at(&peer);
+        let is_sent = page.ask(&peer, request.clone(), manager);
+        if is_sent {
+            self.pending.push(Pending { peer, request, late_at });
+        }
+        page.wake(if is_sent { late_at } else { manager.now.ticks + millis(LIGHT_RETRY) });
+        is_sent
+    }
+
+    /// Requests subtrees. Each sixteenth of the trie has its own order of peers, so that a peer sees only a share of
+    /// the buckets, and always the same share.
+    fn ask_parts(
+        &mut self,
+        wants: Vec<Want>,
+        salt: u64,
+        page: &mut PageContext,
+        manager: &mut PeerManager,
+    ) {
+        let now = manager.now.ticks;
+        let mut parts: BTreeMap<Path, Part> = BTreeMap::new();
+        for Want { path, hash, bytes_max } in wants {
+            let part = parts.entry(path.clone()).or_insert(Part { path, hash, bytes_max });
+            part.bytes_max = part.bytes_max.max(bytes_max).min(page.part_bytes_max());
+        }
+        for one in self.in_time(now, page) {
+            match &one.request {
+                // The seal is probably outdated. Other peers would only learn the prefixes.
+                Request::Chain(_) if self.missed.contains(&one.peer) => return,
+                Request::Subtrees(asked) => parts.retain(|_, part| {
+                    !asked.parts.iter().any(|it| it.hash == part.hash && it.path == part.path)
+                }),
+                _ => {}
+            }
+        }
+        if parts.is_empty() {
+            return;
+        }
+        let is_late = |peer: &PublicKey| {
+            let is_subtrees = |one: &Pending| matches!(one.request, Request::Subtrees(_));
+            self.pending
+                .iter()
+                .any(|one| one.peer == *peer && one.late_at <= now && is_subtrees(one))
+        };
+        let mut peers = page.available(now, |_| true);
+        peers.retain(|peer| !self.missed.contains(peer) && !is_late(peer));
+        let mut by_peer: BTreeMap<PublicKey, Vec<Part>> = BTreeMap::new();
+        let mut chosen: BTreeMap<u8, Option<PublicKey>> = BTreeMap::new();
+        for (path, part) in parts {
+            let nibble = path.first().unwrap_or(16);
+            let rank =
+                |peer: &PublicKey| Id::hash(&[&salt.to_be_bytes(), &[nibble], peer.as_bytes()]);
+            let first = || peers.iter().copied().max_by_key(rank);
+            let Some(peer) = *chosen.entry(nibble).or_insert_with(first) else { return };
+            by_peer.entry(peer).or_default().push(part);
+        }
+        for (peer, parts) in by_peer {
+            for parts in parts.chunks(PARTS_ASKED_MAX) {
+                let request = Request::Subtrees(Parts { page: page.id, parts: parts.to_vec() });
+                if !self.ask(peer, request, page, manager) {
+                    break;
+                }
+            }
+        }
+    }
+
+    /// Requests the ids of a peer's open set, if the seal is about to become stale (T6).
+    fn ask_attestations(
+        &mut self,
+        copy: &LightCopy,
+        page: &mut PageContext,
+        manager: &mut PeerManager,
+    ) {
+        let now = manager.now;
+        let is_due = copy.attested_until < now.unix.saturating_add(LIGHT_ATTEST_AHEAD.as_secs());
+        if !is_due || self.attest_at > now.ticks {
+            return;
+        }
+        let peers = page.available(now.ticks, |state| state.standing.seal == copy.seal.newest.id);
+        let Some(peer) = manager.best(peers) else { return };
+        let Some(hash) = page.peers.get(&peer).map(|state| state.standing.open) else { return };
+        let root = Part { path: Path::ROOT, hash, bytes_max: OPEN_PIECE_BYTES as u32 };
+        if self.ask(peer, Request::Open(Parts { page: page.id, parts: vec![root] }), page, manager)
+        {
+            self.attest_at = manager.after(LIGHT_POLL);
+        }
+    }
+
+    /// Whether a response is for the light copy. Its request has then ended.
+    pub fn claims(&mut self, peer: &PublicKey, request: &Request) -> bool {
+        let at = self.pending.iter().position(|one| one.peer == *peer && one.request == *request);
+        at.map(|at| self.pending.swap_remove(at)).is_some()
+    }
+
+    /// Takes the upper part of an open set, and requests the statements in it. Attestations have no place of their own.
+    pub fn on_open(
+        &mut self,
+        peer: &PublicKey,
+        asked: &Parts,
+        answer: Option<OpenAnswer>,
+        page: &mut PageContext,
+        manager: &mut PeerManager,
+    ) {
+        let Some(answer) = answer else { return page.timed_out(peer, manager) };
+        let (Some(part), Some(Rdata(bytes))) = (asked.parts.first(), answer.parts.first()) else {
+            return;
+        };
+        if bytes.is_empty() {
+            // The open set has changed. The next attempt needs its root.
+            page.ask(peer, Request::Standings(vec![page.id]), manager);
+            return;
+        }
+        let piece = trie_codec::read(bytes, PIECE_SHOWN_BYTES_MAX).map_err(|why| why.to_string());
+        let read =
+            piece.and_then(|it| it.read(&part.path, &part.hash).map_err(|why| why.to_string()));
+        let ids: Vec<Id> = match read {
+            Ok(read) => read.leaves.iter().map(|(id, _)| *id).take(STATEMENTS_IDS_MAX).collect(),
+            Err(why) => return manager.lied(peer, format!("invalid part of the open set: {why}")),
+        };
+        if ids.is_empty()
+            || self.ask(*peer, Request::Statements(Named { page: page.id, ids }), page, manager)
+        {
+            self.attest_at = manager.after(LIGHT_ATTEST_PAUSE);
+        }
+    }
+
+    /// Takes a response that is a list; `items` is none after a failure.
+    pub fn on_items(
+        &mut self,
+        peer: &PublicKey,
+        request: &Request,
+        items: Option<Vec<Rdata>>,
+        page: &mut PageContext,
+        manager: &mut PeerManager,
+        store: &dyn LightStore,
+    ) {
+        let Some(items) = items else {
+            self.missed.remove(peer);
+            return page.timed_out(peer, manager);
+        };
+        match request {
+            Request::Subtrees(parts) => self.on_parts(peer, parts, &items, page, manager),
+            Request::Chain(above) => self.on_chain(peer, *above, &items, page, manager, store),
+            _ => {
+                let Some(mut copy) = store.light_copy(&page.id) else { return };
+                let attestations: Vec<Attestation> =
+                    items.iter().filter_map(|item| Attestation::admit(&item.0).ok()).collect();
+                let until = copy.seal.attested_until(&attestations, manager.now.unix);
+                if until > copy.attested_until {
+                    copy.attested_until = until;
+                    store.replace_light_copy(copy);
+                }
+            }
+        }
+    }
+
+    fn on_parts(
+        &mut self,
+        peer: &PublicKey,
+        asked: &Parts,
+        items: &[Rdata],
+        page: &mut PageContext,
+        manager: &mut PeerManager,
+    ) {
+        let Some(trie) = &mut self.trie else { return };
+        let mut has_come = false;
+        for (n, part) in asked.parts.iter().enumerate() {
+            // Another peer was faster, or the request was for an earlier root.
+            if !trie.lacks(&part.path, &part.hash) {
+                continue;
+            }
+            let Some(Rdata(bytes)) = items.get(n).filter(|item| !item.0.is_empty()) else {
+                self.missed.insert(*peer);
+                continue;
+            };
+            let piece = trie_codec::read(bytes, PIECE_SHOWN_BYTES_MAX).map_err(|it| it.to_string());
+            let taken =
+                piece.and_then(|it| trie.take(&part.path, &it).map_err(|it| it.to_string()));
+            if let Err(why) = taken {
+                return manager
+                    .lied(peer, format!("a part of the page's snapshot is invalid: {why}"));
+            }
+            has_come = true;
+        }
+        if has_come && !self.missed.contains(peer) {
+            page.reward(peer, manager);
+            manager.gave_news(peer);
+        }
+    }
+
+    fn on_chain(
+        &mut self,
+        peer: &PublicKey,
+        above: Above,
+        items: &[Rdata],
+        page: &mut PageContext,
+        manager: &mut PeerManager,
+        store: &dyn LightStore,
+    ) {
+        let Some(mut copy) = store.light_copy(&page.id) else { return };
+        let proofs: Result<Vec<ChainProof>, _> =
+            items.iter().map(|item| ChainProof::decode(&item.0)).collect();
+        let proofs = match proofs {
+            Ok(proofs) => proofs,
+            Err(why) => return manager.lied(peer, format!("invalid certificate proof: {why}")),
+        };
+        let now = manager.now;
+        self.from_genesis.remove(peer);
+        let trouble = match copy.seal.follow(&proofs) {
+            Err(LightRefusal::Chain(_)) if above.height > 0 => {
+                self.from_genesis.insert(*peer);
+                return;
+            }
+            Err(why @ LightRefusal::Chain(_)) => return manager.lied(peer, why.to_string()),
+            Err(why) => Some(format!(
+                "{why}\nThe light copy stays at its seal. `djdns page forget` deletes it, so that it is fetched again"
+            )),
+            Ok(Some(seal)) if !is_due(seal.newest.time, now.unix) => {
+                Some("its newest seal is dated ahead of this machine's clock".to_owned())
+            }
+            Ok(Some(seal)) => {
+                copy.move_to(seal, &proofs, now.unix);
+                store.replace_light_copy(copy);
+                self.missed.clear();
+                self.attest_at = 0;
+                self.checked_until = now.ticks + millis(LIGHT_SEAL_RECENT);
+                page.reward(peer, manager);
+                manager.gave_news(peer);
+                return manager.event(Event::InStep { page: page.id });
+            }
+            Ok(None) => None,
+        };
+        let has_missed = self.missed.remove(peer);
+        let reported = page.peers.get(peer).map_or(0, |state| state.standing.height);
+        let has_withheld = trouble.is_none() && reported > copy.seal.newest.height;
+        if has_withheld {
+            manager.charge(peer, Charge::Withheld);
+        }
+        match has_missed || has_withheld || trouble.is_some() {
+            true => page.back_off(peer, manager),
+            false => self.checked_until = now.ticks + millis(LIGHT_SEAL_RECENT),
+        }
+        if let Some(why) = trouble {
+            manager.event(Event::Stuck { page: page.id, why });
+        }
+    }
+}
