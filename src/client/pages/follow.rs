@@ -54,11 +54,15 @@ impl Client {
     /// If the page is not on this machine and `page` is not a whole id.
     pub fn follow_page(&mut self, page: &str, options: &FollowOptions) -> Result<FollowSettings> {
         let FollowOptions { pace, max_size, max_rate, announce, light } = *options;
+        // A refused light copy must change no setting. The whole page is fetched last, with the new settings.
+        let mut copy = (light == Some(true)).then(|| self.change_copy(page, true)).transpose()?;
         let change =
             WishChange { pace, bytes_max: max_size, bytes_per_second_max: max_rate, announce };
         let request = Request::Follow { page: page.to_owned(), change };
         let report = ask!(self, request, Answer::Following(following) => following);
-        let copy = light.map(|is_light| self.change_copy(page, is_light)).transpose()?;
+        if light == Some(false) {
+            copy = Some(self.change_copy(page, false)?);
+        }
         let pace = match report.pace.as_str() {
             "live" => Pace::Live,
             "paused" => Pace::Paused,
