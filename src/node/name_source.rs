@@ -46,13 +46,16 @@ impl NameSources<'_> {
     /// Whether a new anchor for `name` would hide nothing but demonstration pages.
     pub(crate) fn hides_only_demonstration(&self, current: &Id, name: &Name) -> bool {
         let state = self.node.state();
-        let mut real = state
-            .held()
-            .map(|(_, page)| page.page())
-            .filter(|page| !page.is_demonstration() && page.name().is_at_or_below(name));
-        let is_linked_through_current = real.any(|page| {
-            let path = pages_towards(&state, page.name());
-            path.contains(current) && path.last() == Some(&page.id())
+        let whole = state.held().map(|(_, page)| page.page());
+        let real = whole.filter(|page| !page.is_demonstration());
+        let light = state.light.copies.iter().map(|(id, copy)| (*id, &copy.name));
+        let mut below = real
+            .map(|page| (page.id(), page.name()))
+            .chain(light)
+            .filter(|(_, below)| below.is_at_or_below(name));
+        let is_linked_through_current = below.any(|(id, below)| {
+            let path = pages_towards(&state, below);
+            path.contains(current) && path.last() == Some(&id)
         });
         is_demonstration(current) && !is_linked_through_current
     }
