@@ -12,7 +12,7 @@ const LIGHT: &str = "light";
 const MAGIC: Magic = *b"djdnslc1";
 
 impl Store {
-    /// The names of all files, including those that a crash left unfinished.
+    /// The names of all files, including files that a crash left unfinished.
     pub(crate) fn light_files(&self) -> Vec<String> {
         self.disk.list(&self.dir.join(LIGHT)).unwrap_or_default()
     }

@@ -161,7 +161,7 @@ fn a_replaced_node_cannot_lead_a_light_copy() {
     lab.copies().choose(&lab.page, Some(true)).unwrap();
     lab.connect(0);
     lab.want(Want::Anchor);
-    // The other peer goes on from the genesis with an earlier presence.
+    // The second peer seals a different history from the genesis, with an earlier presence.
     lab.host(1, 1);
     (0..2).for_each(|_| lab.change(1, "n1", Some(66 + lab.node.now() as u8 % 2)));
     lab.connect(1);
