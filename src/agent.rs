@@ -100,6 +100,13 @@ impl Agents {
         changes
     }
 
+    /// Whether a task is unfinished, or its result has not arrived.
+    pub(crate) fn has_work(&self) -> bool {
+        self.has_open_tasks()
+            || self.jobs.values().any(|job| !job.state.is_final())
+            || !self.wanted_results().is_empty()
+    }
+
     /// Whether a task still needs a content as its input or result.
     fn needs(&self, content: &Id) -> bool {
         let of_asked = self.asked.values().flat_map(|it| it.input.iter().chain(&it.result));

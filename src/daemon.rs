@@ -28,7 +28,7 @@ use crate::{
     },
     dns::{Cookies, Encrypted, Listeners, Places, Service, Upstream, updates::UpdateService},
     http::Dyndns,
-    limits::DNS_CERTIFICATE_LOOK,
+    limits::{DNS_CERTIFICATE_LOOK, SEAL_LOOK_INTERVAL},
     network::{NetworkError, relay::RelayLimits},
     store::{disk::RealDisk, signature_times::SignatureTimes},
     sync::Book,
@@ -510,11 +510,16 @@ fn reload(config: &LiveConfig) -> String {
     result
 }
 
-/// Seals due pages at the beginning of each second, so that all nodes of a page begin together.
+/// Seals due pages at the beginning of each second, so that all nodes of a page begin together. It skips the seconds
+/// in which nothing is due and nothing has changed.
 fn seal_when_due(node: &Node) {
     loop {
-        node.seal_due();
-        system::pause(Duration::from_millis(1000 - node.milliseconds() % 1000));
+        let next = node.sealer().run_due().saturating_mul(1000);
+        let rest = Duration::from_millis(next.saturating_sub(node.milliseconds()));
+        // The clock may have been set back meanwhile.
+        if node.alarm.wait(rest.min(SEAL_LOOK_INTERVAL)) || rest.is_zero() {
+            system::pause(Duration::from_millis(1000 - node.milliseconds() % 1000));
+        }
     }
 }
 

@@ -14,6 +14,7 @@ use std::{
 
 use arc_swap::ArcSwap;
 
+use alarm::{Alarm, StateGuard};
 use anchors::Anchors;
 use env::Environment;
 use follow_policy::FollowPolicies;
@@ -43,6 +44,7 @@ use crate::{
 pub(crate) mod add_page;
 pub(crate) mod addresses;
 pub mod agents;
+mod alarm;
 pub(crate) mod anchors;
 mod announced;
 mod append_seal;
@@ -128,6 +130,8 @@ pub struct Node {
     /// Not freed where the node lives as long as its process: a million names take a second. The
     /// store is dropped, so that its index is flushed.
     state: Mutex<ManuallyDrop<State>>,
+    /// Wakes the thread that seals.
+    pub(crate) alarm: Alarm,
     /// The served view. Replaced only while `state` is locked, so that no change of it is lost.
     pub(crate) view: ManuallyDrop<Arc<ArcSwap<View>>>,
     /// The daemon's handle, only for released functions that take no daemon (`daemon::attached`).
@@ -320,6 +324,7 @@ impl Node {
             env,
             memory_max,
             state: Mutex::new(ManuallyDrop::new(state)),
+            alarm: Alarm::default(),
             view: ManuallyDrop::new(Arc::new(ArcSwap::from_pointee(View::new()))),
             attached: OnceLock::new(),
             inboxes: Inboxes::default(),
@@ -464,9 +469,9 @@ impl Node {
         &self.data_dir
     }
 
-    pub(crate) fn state(&self) -> MutexGuard<'_, ManuallyDrop<State>> {
+    pub(crate) fn state(&self) -> StateGuard<'_> {
         // A panic while the state was locked leaves it whole: values are replaced, never edited.
-        lock(&self.state)
+        StateGuard::lock(&self.state, &self.alarm)
     }
 
     /// Adds a message for the operator.
@@ -559,7 +564,7 @@ impl Node {
 impl Drop for Node {
     fn drop(&mut self) {
         if !self.env.ends_with_process {
-            drop(mem::take(&mut **self.state()));
+            drop(mem::take(&mut *self.state()));
             self.view.store(Arc::new(View::new()));
         }
     }

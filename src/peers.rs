@@ -146,6 +146,8 @@ struct Shared {
     reported: Reported,
     /// Wakes the check whether all pages fit.
     page_added: Notify,
+    /// Wakes the upkeep of relaying.
+    peer_joined: Notify,
     changed_pages: petition_delivery::ChangedPages,
     subpages: subpages::SubpageFetcher,
 }
@@ -217,6 +219,7 @@ impl Peers {
             duplicates: Mutex::default(),
             reported: Reported::default(),
             page_added: Notify::new(),
+            peer_joined: Notify::new(),
             changed_pages: petition_delivery::ChangedPages::default(),
             subpages: subpages::SubpageFetcher::default(),
         });
@@ -330,6 +333,11 @@ impl Shared {
 
     fn network(&self) -> Option<&Network> {
         self.network.get()
+    }
+
+    /// Whether no peer is connected.
+    fn is_alone(&self) -> bool {
+        self.network().is_none_or(|network| network.peers().is_empty())
     }
 
     fn missing(&self) -> MutexGuard<'_, MissingPages> {

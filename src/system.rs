@@ -30,6 +30,12 @@ pub fn ticks() -> u64 {
     since_first_use().as_millis() as u64
 }
 
+/// The time until [`ticks`] is a multiple of `interval`. Periodic tasks that pause so long wake the process together.
+pub(crate) fn until_next(interval: Duration) -> Duration {
+    let interval = interval.as_millis() as u64;
+    Duration::from_millis(interval - ticks() % interval)
+}
+
 /// Microseconds on the same clock.
 pub fn microseconds() -> u64 {
     since_first_use().as_micros() as u64

@@ -191,6 +191,20 @@ impl Agents {
         round.errands
     }
 
+    /// The first time after `now` at which [`Agents::due`] may return another request although nothing has changed.
+    pub(crate) fn next_due(&self, now: u64) -> u64 {
+        let mut next = if self.is_waiting() { now + 1 } else { u64::MAX };
+        let mut note = |time: u64| next = if time > now { next.min(time) } else { next };
+        self.retries.times().for_each(&mut note);
+        self.pauses.values().chain(self.card_pauses.values()).for_each(|until| note(*until));
+        for relay in self.relays.values() {
+            for pause in [MAIL_FETCHED_EVERY, MAIL_FETCHED_FULL, MAIL_FETCHED_FORMER] {
+                note(relay.fetched + pause.as_secs());
+            }
+        }
+        next
+    }
+
     /// Whether a node can get a request now.
     fn is_free(&self, host: &PublicKey, round: &Round) -> bool {
         host != round.node && !round.busy.contains(host) && self.retries.is_due(host, round.now)

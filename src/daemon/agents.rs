@@ -76,9 +76,9 @@ pub(super) fn start(
                     }
                     begin_jobs(&node, &peers, &launcher, &jobs);
                     fetch_results(&node, &peers, &results);
-                    MAIL_LOOKED_EVERY
+                    node.agent_host().work_pause()
                 }
-                false => MAIL_LOOKED_SELDOM,
+                false => IDLE_LOOK_INTERVAL,
             };
             let woken = async { timeout(pause, node.agents.work.notified()).await };
             let _ = runtime.block_on(woken);

@@ -302,6 +302,9 @@ impl LiveConfig {
             }
             watch::run(watch, |change| {
                 if change.slept {
+                    // These sleep until a time of day, by a timer that has stood still.
+                    self.node.alarm.raise();
+                    self.node.agents.wake();
                     self.renew_dated();
                 }
                 let mut state = self.state();

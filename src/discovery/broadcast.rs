@@ -1,7 +1,7 @@
 //! Discovery by UDP broadcast on a well-known port (D2).
 //!
 //! [`talk`] decides when to send; this file owns the sockets. IPv6 has no broadcast, so a link-local multicast group is
-//! used there. The interfaces are listed again at intervals, so that the node follows changes of the network.
+//! used there. The interfaces are listed again when the system reports a change, and at long intervals.
 
 pub mod packet;
 mod talk;
@@ -16,7 +16,7 @@ use socket2::{Domain, Protocol, Socket, Type};
 use tokio::{net::UdpSocket, sync::watch, task::AbortHandle, time};
 
 use self::talk::Talk;
-use super::{DiscoveryError, Options, Sighting, SightingCallback, interfaces};
+use super::{DiscoveryError, NetworkChanges, Options, Sighting, SightingCallback, interfaces};
 use crate::{
     beacon::Beacon,
     limits::*,
@@ -93,6 +93,8 @@ impl Drop for Broadcast {
 impl Driver {
     async fn run(mut self, mut changed: watch::Receiver<Beacon>) {
         let (mut four, mut six) = (buffer(), buffer());
+        let network = NetworkChanges::subscribe();
+        let mut network_changed = Box::pin(network.next());
         loop {
             let ticks = (self.ticks)();
             self.look(ticks);
@@ -107,17 +109,23 @@ impl Driver {
                     Some(beacon) => self.talk.restart(Some(beacon), ticks),
                     None => return,
                 },
+                // It is not begun again for each datagram, because it takes a moment to settle.
+                () = &mut network_changed => {
+                    network_changed.set(network.next());
+                    self.looks_at = 0;
+                }
                 () = time::sleep(Duration::from_millis(wake)) => {}
             }
         }
     }
 
-    /// Lists the interfaces at intervals, and starts over in a new network.
+    /// Lists the interfaces if that is due, and starts over in a new network.
     fn look(&mut self, ticks: u64) {
         if ticks < self.looks_at {
             return;
         }
-        self.looks_at = ticks + LAN_LOOK_INTERVAL.as_millis() as u64;
+        // Other periodic tasks wake at the same time.
+        self.looks_at = (ticks + 1).next_multiple_of(LAN_INTERFACES_INTERVAL.as_millis() as u64);
         let (broadcasts, indices) = (interfaces::broadcasts(), interfaces::multicast_indices());
         let new = |index: &&u32| !self.indices.contains(index);
         for index in indices.iter().filter(new) {

@@ -2,31 +2,35 @@
 //!
 //! The signed beacon is in the TXT record, split into strings `b0=`, `b1=`, … of up to 255 octets (RFC 6763 section
 //! 6.1). The `mdns-sd` crate does multicast DNS in its own thread. Its cache has no limit, so this file measures the
-//! cache, and pauses multicast DNS while a machine floods the network.
+//! cache when the process grows, and pauses multicast DNS while a machine floods the network.
 
 use std::{
     net::{IpAddr, SocketAddr, SocketAddrV6},
     sync::{Arc, Condvar, Mutex, PoisonError},
     thread,
+    time::Duration,
 };
 
 use mdns_sd::{
     Receiver, RecvTimeoutError, ResolvedService, ScopedIp, ServiceDaemon, ServiceEvent,
     ServiceInfo, TxtProperty,
 };
+use tokio::{runtime::Handle, task::AbortHandle, time::sleep};
 
 use super::{
-    DiscoveryError, Options, Sighting, SightingCallback,
+    DiscoveryError, NetworkChanges, Options, Sighting, SightingCallback,
     intake::{Intake, Taken},
     interfaces::lan_port,
 };
-use crate::{beacon::Beacon, limits::*, mutex::lock, sync::How};
+use crate::{beacon::Beacon, limits::*, mutex::lock, os::process, sync::How};
 
 const SERVICE: &str = "_djdns._udp.local.";
 
 /// The running announcement and browser, stopped when dropped.
 pub struct Lan {
     shared: Arc<Shared>,
+    /// The task that reports changes of the network. None outside of a runtime.
+    following: Option<AbortHandle>,
 }
 
 /// The state that both threads share.
@@ -57,6 +61,40 @@ enum Ended {
     Flooded,
 }
 
+/// Decides when the responder's cache is measured. Times are in milliseconds.
+struct CacheSchedule {
+    looks_at: u64,
+    /// When it is measured at the latest.
+    measures_at: u64,
+    /// Its records at the last measurement.
+    count: i64,
+    /// The least resident memory of the process since then.
+    memory: u64,
+}
+
+impl CacheSchedule {
+    fn new(now: u64) -> CacheSchedule {
+        let first = now + LAN_LOOK_INTERVAL.as_millis() as u64;
+        CacheSchedule { looks_at: first, measures_at: first, count: 0, memory: 0 }
+    }
+
+    /// Whether to measure at this look. `memory`: the resident bytes of the process, if they are known.
+    fn is_due(&mut self, now: u64, memory: Option<u64>) -> bool {
+        let has_grown = memory.is_none_or(|bytes| bytes >= self.memory + LAN_MEMORY_GROWTH);
+        let (is_due, memory) = (has_grown || now >= self.measures_at, memory.unwrap_or(0));
+        self.memory = if is_due { memory } else { memory.min(self.memory) };
+        self.looks_at = now + LAN_CALM_LOOK_INTERVAL.as_millis() as u64;
+        is_due
+    }
+
+    fn measured(&mut self, now: u64, count: i64) {
+        let is_growing = count > std::mem::replace(&mut self.count, count);
+        let pause = if is_growing { LAN_LOOK_INTERVAL } else { LAN_MEASURED_EVERY };
+        self.measures_at = now + pause.as_millis() as u64;
+        self.looks_at = self.looks_at.min(self.measures_at);
+    }
+}
+
 impl Lan {
     /// Announces this node, and starts a thread that browses for other nodes.
     ///
@@ -72,7 +110,12 @@ impl Lan {
         let browser = Browser { shared: shared.clone(), intake, now, ticks, found };
         let thread = thread::Builder::new().name("dns-sd".to_owned());
         let spawned = thread.spawn(move || browser.run(events));
-        let lan = Lan { shared };
+        let following = Handle::try_current().ok().map(|runtime| {
+            runtime
+                .spawn(follow_network(shared.clone(), NetworkChanges::subscribe()))
+                .abort_handle()
+        });
+        let lan = Lan { shared, following };
         match spawned {
             Ok(_) => Ok(lan),
             Err(error) => Err(mdns_sd::Error::Msg(error.to_string()).into()),
@@ -96,6 +139,7 @@ impl Lan {
 
 impl Drop for Lan {
     fn drop(&mut self) {
+        self.following.iter().for_each(AbortHandle::abort);
         let mut state = lock(&self.shared.state);
         state.stopped = true;
         self.shared.stopping.notify_all();
@@ -138,10 +182,10 @@ impl Browser {
 
     /// Handles events until discovery is stopped, or the network is flooded.
     fn browse(&mut self, events: &Receiver<ServiceEvent>) -> Ended {
-        let wait = LAN_LOOK_INTERVAL.as_millis() as u64;
-        let mut looks_at = (self.ticks)() + wait;
+        let mut schedule = CacheSchedule::new((self.ticks)());
         loop {
-            match events.recv_timeout(LAN_LOOK_INTERVAL) {
+            let rest = Duration::from_millis(schedule.looks_at.saturating_sub((self.ticks)()));
+            match events.recv_timeout(rest) {
                 Ok(ServiceEvent::ServiceResolved(service)) => self.hear(&service),
                 Ok(_) | Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) if lock(&self.shared.state).stopped => {
@@ -150,14 +194,16 @@ impl Browser {
                 // The responder gave up, because events were not handled in time.
                 Err(RecvTimeoutError::Disconnected) => return Ended::Flooded,
             }
-            if (self.ticks)() >= looks_at {
-                looks_at = (self.ticks)() + wait;
+            let ticks = (self.ticks)();
+            if ticks >= schedule.looks_at && schedule.is_due(ticks, process::resident_bytes()) {
                 let daemon = lock(&self.shared.state).daemon.clone();
                 let Some(daemon) = daemon else { return Ended::Stopped };
-                if cached(&daemon).is_none_or(|count| count > LAN_CACHED_RECORDS_MAX) {
+                let Some(count) = cached(&daemon).filter(|count| *count <= LAN_CACHED_RECORDS_MAX)
+                else {
                     let stopped = lock(&self.shared.state).stopped;
                     return if stopped { Ended::Stopped } else { Ended::Flooded };
-                }
+                };
+                schedule.measured((self.ticks)(), count);
             }
         }
     }
@@ -176,11 +222,27 @@ impl Browser {
     }
 }
 
+/// Makes the responder list the interfaces after each change. It has no call for that, only an interval in seconds.
+async fn follow_network(shared: Arc<Shared>, changes: NetworkChanges) {
+    let list_every = |seconds: u32| {
+        if let Some(daemon) = &lock(&shared.state).daemon {
+            let _ = daemon.set_ip_check_interval(seconds);
+        }
+    };
+    loop {
+        changes.next().await;
+        list_every(1);
+        // Setting the interval starts it again, so the responder has to list them before.
+        sleep(Duration::from_millis(1500)).await;
+        list_every(LAN_INTERFACES_INTERVAL.as_secs() as u32);
+    }
+}
+
 /// Starts multicast DNS, announces this node, and browses for other nodes.
 fn open(beacon: &Beacon) -> Result<(ServiceDaemon, Receiver<ServiceEvent>), mdns_sd::Error> {
     let info = info(beacon)?;
     let daemon = ServiceDaemon::new()?;
-    let every = LAN_LOOK_INTERVAL.as_secs() as u32;
+    let every = LAN_INTERFACES_INTERVAL.as_secs() as u32;
     let events = daemon
         .set_ip_check_interval(every)
         .and_then(|()| daemon.register(info))
@@ -252,6 +314,26 @@ fn cached(daemon: &ServiceDaemon) -> Option<i64> {
 mod tests {
     use super::*;
     use crate::key::SecretKey;
+
+    #[test]
+    fn the_cache_is_measured_when_memory_grows() {
+        let mut schedule = CacheSchedule::new(0);
+        let mut measure_until = |seconds: u64, memory: Option<u64>, count: i64| {
+            let mut times = Vec::new();
+            while schedule.looks_at <= seconds * 1000 {
+                let now = schedule.looks_at;
+                if schedule.is_due(now, memory) {
+                    schedule.measured(now, count);
+                    times.push(now / 1000);
+                }
+            }
+            times
+        };
+        assert_eq!(measure_until(100, Some(9 << 20), 6), [2, 4, 64]);
+        assert!(measure_until(104, Some(8 << 20), 6).is_empty());
+        assert_eq!(measure_until(120, Some(9 << 20), 3000), [108, 110]);
+        assert_eq!(measure_until(126, None, 3000), [122, 126]);
+    }
 
     /// The goodbye of a name removes the addresses of its host. With one host name for two ports, every fourth node
     /// whose port changed was not found again.

@@ -38,6 +38,11 @@ impl Retries {
         self.0.get(host).filter(is_current).map_or(now, |retry| retry.next)
     }
 
+    /// When each host that was asked may be asked again.
+    pub(crate) fn times(&self) -> impl Iterator<Item = u64> {
+        self.0.values().map(|retry| retry.next)
+    }
+
     /// Whether a host was asked and has not answered since.
     pub fn is_silent(&self, host: &PublicKey) -> bool {
         self.0.get(host).is_some_and(|retry| !retry.has_answered)

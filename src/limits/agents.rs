@@ -70,13 +70,13 @@ pub(crate) const MAIL_FORMER_HOSTS_MAX: usize = 16;
 pub const MAIL_ANSWER_PATIENCE: Duration = Duration::from_secs(10);
 /// Nodes that are asked at a time (choice).
 pub const MAIL_HOSTS_AT_ONCE: usize = 8;
-/// The least and the greatest interval at which a node looks for messages to send (choice).
+/// The least and the greatest interval at which a node looks for messages to send, while any are waiting (choice).
 pub const MAIL_LOOKED_LEAST: Duration = Duration::from_millis(10);
 pub const MAIL_LOOKED_EVERY: Duration = Duration::from_secs(1);
 
 /// Interval at which keys and cards are looked after (choice: the nodes of a page change seldom).
 pub const CARDS_LOOKED_EVERY: Duration = Duration::from_secs(30);
-/// The same for a node without agents, which may get some (choice).
+/// The greatest interval at which a node without waiting messages looks for any (choice: rows expire by the minute).
 pub const MAIL_LOOKED_SELDOM: Duration = Duration::from_secs(60);
 
 /// Tasks of others that wait at a node, and those of one agent (choice).

@@ -36,6 +36,9 @@ pub const JOBS_LOOKS_MAX: usize = 128;
 pub const PEERS_LOOK_PATIENCE: Duration = Duration::from_secs(2);
 /// The longest pause of the engine without an event (choice: it then checks for overdue work).
 pub const MACHINE_REST: Duration = Duration::from_secs(5);
+/// The longest pause of background work that has nothing to do, and is notified of new work (choice: a missed notification
+/// does not last).
+pub(crate) const IDLE_LOOK_INTERVAL: Duration = Duration::from_secs(300);
 /// Recently discovered nodes, for short beacons (choice: those of a large office).
 pub const SIGHTINGS_MAX: usize = 256;
 /// Pages with a remembered reason why they are missing or not in sync (choice).
@@ -349,8 +352,16 @@ pub const LAN_SPEAK_GAP: Duration = Duration::from_millis(400);
 pub const LAN_ANSWER_SPREAD: Duration = Duration::from_millis(5);
 /// The greatest sum of these delays (choice: two nodes find each other within two seconds).
 pub const LAN_ANSWER_SPREAD_MAX: Duration = Duration::from_millis(500);
-/// Interval at which a node checks for a change of networks (choice).
+/// Interval at which the cache of multicast DNS is measured while it grows (choice).
 pub const LAN_LOOK_INTERVAL: Duration = Duration::from_secs(2);
+/// Otherwise only the memory of the process is read, at this interval (choice: that takes one wake-up instead of three).
+pub(crate) const LAN_CALM_LOOK_INTERVAL: Duration = Duration::from_secs(4);
+/// The cache is measured when the memory has grown by so many bytes (choice: a small part of a full cache).
+pub(crate) const LAN_MEMORY_GROWTH: u64 = 256 * 1024;
+/// The longest time without a measurement (choice: a flood may fill free memory of the process).
+pub(crate) const LAN_MEASURED_EVERY: Duration = Duration::from_secs(60);
+/// Interval at which the interfaces are listed although the system has reported no change (choice: as for the beacon).
+pub(crate) const LAN_INTERFACES_INTERVAL: Duration = Duration::from_secs(30);
 /// Pause after an error of a socket (choice: a lasting one takes no processor time).
 pub const LAN_ERROR_PAUSE: Duration = Duration::from_millis(100);
 /// Nodes of the local network that are remembered, for each discovery method (choice: a large

@@ -10,6 +10,7 @@ use std::{
         Mutex,
         atomic::{AtomicU64, Ordering},
     },
+    time::Duration,
 };
 
 use tokio::sync::Notify;
@@ -25,7 +26,10 @@ use crate::{
     governance::Governance,
     id::Id,
     key::PublicKey,
-    limits::{CARDS_LOOKED_EVERY, MAIL_HOSTS_OF_PAGE},
+    limits::{
+        CARDS_LOOKED_EVERY, IDLE_LOOK_INTERVAL, MAIL_HOSTS_OF_PAGE, MAIL_LOOKED_EVERY,
+        MAIL_LOOKED_SELDOM,
+    },
     mutex::lock,
     page::{name::Owner, rdata::AgentEntry},
     store::{Record, StoreError, content::Pin, mail::MailLog},
@@ -47,6 +51,14 @@ pub struct AgentRoom {
     pub mail: Notify,
     /// Notified when there may be a task to work on.
     pub work: Notify,
+}
+
+impl AgentRoom {
+    /// Makes the work on messages and on tasks look for what is due.
+    pub(crate) fn wake(&self) {
+        self.mail.notify_one();
+        self.work.notify_one();
+    }
 }
 
 struct Opened {
@@ -94,8 +106,7 @@ impl AgentHost<'_> {
         let changes = after.take_changes();
         if !changes.is_empty() {
             self.store_agents(&after, log, &changes)?;
-            self.room.mail.notify_one();
-            self.room.work.notify_one();
+            self.room.wake();
         }
         *agents = after;
         if log.is_mostly_old() || changes.contains(&Change::Erase) {
@@ -223,6 +234,26 @@ impl AgentHost<'_> {
         }
     }
 
+    /// The time until [`AgentHost::look_after_agents`] or a task is due, unless `work` is notified before.
+    pub(crate) fn work_pause(&self) -> Duration {
+        let opened = lock(&self.room.opened);
+        if opened.as_ref().is_none_or(|opened| opened.agents.has_work()) {
+            return MAIL_LOOKED_EVERY;
+        }
+        let passed = self.node.now().abs_diff(self.room.refreshed.load(Ordering::Relaxed));
+        CARDS_LOOKED_EVERY.saturating_sub(Duration::from_secs(passed)).max(MAIL_LOOKED_EVERY)
+    }
+
+    /// The time until a request may be due that was not due at `checked`, unless `mail` is notified before.
+    pub(crate) fn mail_pause(&self, checked: u64) -> Duration {
+        if !self.has_agents() {
+            return IDLE_LOOK_INTERVAL;
+        }
+        let next = lock(&self.room.opened).as_ref().map_or(0, |it| it.agents.next_due(checked));
+        let pause = Duration::from_secs(next.saturating_sub(self.node.now()));
+        pause.clamp(MAIL_LOOKED_EVERY, MAIL_LOOKED_SELDOM)
+    }
+
     /// Renews the keys and cards of the node's agents.
     ///
     /// # Errors
@@ -258,7 +289,13 @@ impl AgentHost<'_> {
                 .entry(entry.agent)
                 .or_insert_with(|| of_page.iter().take(HINTS_MAX).cloned().collect());
         }
-        self.with_agents(|agents| agents.set_page_hosts(&self.node.key(), hosts))
+        let has_hosts = !hosts.is_empty();
+        self.with_agents(|agents| agents.set_page_hosts(&self.node.key(), hosts))?;
+        // A new host gets cards and messages, although no stored row has changed.
+        if has_hosts {
+            self.room.mail.notify_one();
+        }
+        Ok(())
     }
 
     /// The nodes that host a page, those with the most power first. The demonstration never leaves a machine.

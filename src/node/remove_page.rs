@@ -1,12 +1,10 @@
 //! Removes a page: its log, its petitions, its state and its view.
 
-use std::{
-    mem::ManuallyDrop,
-    sync::{Arc, MutexGuard},
-};
+use std::sync::Arc;
 
 use super::{
     State,
+    alarm::StateGuard,
     damage::{self, Damage},
     light::LightCopies,
     retention::Retention,
@@ -33,7 +31,7 @@ impl Retention<'_> {
     /// [`Retention::remove_page`] for a caller that holds the state.
     pub(crate) fn remove_page_locked(
         &self,
-        mut state: MutexGuard<'_, ManuallyDrop<State>>,
+        mut state: StateGuard<'_>,
         id: &Id,
     ) -> Result<Option<Damage>, StoreError> {
         let gone = self.node.store.forget(id);

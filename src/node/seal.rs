@@ -28,28 +28,45 @@ impl Node {
 
     /// Seals every page that is due, and attests the newest seals (T6).
     pub fn seal_due(&self) {
-        let now = self.now();
+        self.sealer().run_due();
+    }
+}
+
+impl Sealer<'_> {
+    /// [`Node::seal_due`]. Returns when it has to run again, in seconds since 1970 (UTC), unless the node's alarm is raised
+    /// before.
+    pub(crate) fn run_due(&self) -> u64 {
+        let (node, now) = (self.node, self.node.now());
         // A jump of the clock counts from when it is noticed.
-        self.clock().steady_for();
-        let mut state = self.state();
-        self.carried_votes().store_all_carried(&mut state, self.ticks());
-        self.activity().store_all_heard(&mut state);
+        node.clock().steady_for();
+        let mut state = node.state();
+        let (ticks, checked) = (node.ticks(), state.freshness_checked);
+        let has_paused = state.pages.values().any(|page| page.carried_pause > ticks);
+        node.carried_votes().store_all_carried(&mut state, ticks);
+        node.activity().store_all_heard(&mut state);
         // Seals were scheduled by the clock as it was before.
-        if self.clock().seal_clock().take_moved() {
+        if node.clock().seal_clock().take_moved() {
             let scheduled = state.pages.values_mut().filter_map(|page| page.next_seal.as_mut());
             scheduled.for_each(|at| *at = 0);
         }
         let due = state.pages.iter().filter(|(_, page)| page.next_seal.is_some_and(|at| at <= now));
         let due: Vec<Id> = due.map(|(id, _)| *id).collect();
-        for page in due {
-            self.sealer().seal_in(&mut state, &page, now);
+        for page in &due {
+            self.seal_in(&mut state, page, now);
         }
-        self.freshness().keep_all_fresh(&mut state, now);
-        self.clock().save(&state);
+        node.freshness().keep_all_fresh(&mut state, now);
+        node.clock().save(&state);
+        // The state is locked, so only this call has changed it since it was read.
+        node.alarm.clear();
+        // The next call stores what this call has changed.
+        let has_worked = !due.is_empty() || state.freshness_checked != checked;
+        if has_worked || has_paused || node.clock().has_news() {
+            return now.saturating_add(1);
+        }
+        let freshness = checked.saturating_add(FRESHNESS_LOOK_INTERVAL.as_secs());
+        state.pages.values().filter_map(|page| page.next_seal).fold(freshness, u64::min)
     }
-}
 
-impl Sealer<'_> {
     /// Seals a page if that is due and this node can, and sets when to try again. Returns whether
     /// it was sealed.
     pub(crate) fn seal_in(&self, state: &mut State, id: &Id, now: u64) -> bool {
@@ -178,6 +195,8 @@ impl Sealer<'_> {
 
 #[cfg(test)]
 mod tests {
+    use std::{sync::atomic::Ordering, time::Duration};
+
     use super::*;
     use crate::{
         governance::{
@@ -185,9 +204,31 @@ mod tests {
             statement::{Body, Statement},
         },
         key::SecretKey,
-        node::freshness::tests::{BEGIN, at, home, person},
+        node::freshness::tests::{BEGIN, at, home, host, person},
         store::Vote,
     };
+
+    #[test]
+    fn an_idle_node_rests_until_a_change() {
+        let (node, page, clock) = home();
+        let is_raised = || node.alarm.wait(Duration::ZERO);
+        let run = |time| {
+            clock.store(time, Ordering::Relaxed);
+            let next = node.sealer().run_due();
+            assert!(next > time && !is_raised());
+            next
+        };
+        host(&node, &page, &node.key());
+        assert!(is_raised());
+        let times = std::iter::successors(Some(BEGIN), |time| Some(run(*time)));
+        let runs = times.take_while(|time| *time < BEGIN + 3600).count();
+        assert!(runs <= 250, "{runs} runs in an hour");
+        assert_eq!(node.page(&page).unwrap().page().height(), 1);
+        drop((node.pages(), node.anchors(), node.view()));
+        assert!(!is_raised(), "reading changes nothing");
+        node.clock().confirm().unwrap();
+        assert!(is_raised());
+    }
 
     /// S5: the message goes once participants name another node.
     #[test]

@@ -156,11 +156,19 @@ impl SealClock {
         std::mem::take(&mut self.has_moved)
     }
 
+    /// Whether [`SealClock::take_moved`] or [`SealClock::take_unsaved`] would report a change.
+    pub fn has_news(&self) -> bool {
+        self.has_moved || self.is_changed && !self.is_empty()
+    }
+
+    fn is_empty(&self) -> bool {
+        self.lag.is_none() && self.page_lags.is_empty()
+    }
+
     /// The bytes to store, if that is due. Pages that are not held are forgotten.
     pub fn take_unsaved(&mut self, is_held: impl Fn(&Id) -> bool) -> Option<Vec<u8>> {
         let is_old = self.wall.abs_diff(self.saved) >= SEAL_CLOCK_SAVED_EVERY.as_secs();
-        let is_empty = self.lag.is_none() && self.page_lags.is_empty();
-        if is_empty || !self.is_changed && !is_old {
+        if self.is_empty() || !self.is_changed && !is_old {
             return None;
         }
         self.page_lags.retain(|page, _| is_held(page));

@@ -102,8 +102,14 @@ impl<'a> NodeClock<'a> {
     /// The seal clock, advanced to the present.
     pub(super) fn seal_clock(&self) -> MutexGuard<'a, SealClock> {
         let mut clock = lock(&self.state.seal_clock);
+        self.node.alarm.raise();
         clock.advance(self.node.now(), self.node.ticks() / 1000);
         clock
+    }
+
+    /// Whether the seal clock has a change that is not stored, or that seals are not scheduled by.
+    pub(super) fn has_news(&self) -> bool {
+        lock(&self.state.seal_clock).has_news()
     }
 
     /// The seconds by which a page's seal clock is behind the machine's clock.

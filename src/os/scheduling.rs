@@ -1,7 +1,7 @@
-//! Processors, time slices and priorities of threads.
+//! Processors, time slices, priorities and timer slack of threads.
 //!
-//! These settings reduce DNS latency while the rest of the process is busy. If the kernel refuses them, responses are only
-//! slower.
+//! These settings reduce DNS latency while the rest of the process is busy, and wake-ups while it is idle. If the kernel
+//! refuses them, responses are only slower and wake-ups more frequent.
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
 mod linux;
@@ -9,6 +9,6 @@ mod linux;
 mod portable;
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub(crate) use self::linux::{claim_processor, lower_priority};
+pub(crate) use self::linux::{TimerSlack, claim_processor, lower_priority};
 #[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
-pub(crate) use self::portable::{claim_processor, lower_priority};
+pub(crate) use self::portable::{TimerSlack, claim_processor, lower_priority};

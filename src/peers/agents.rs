@@ -35,7 +35,7 @@ impl Shared {
     pub(super) async fn exchange_mail(self: Arc<Self>) {
         let mut tasks = HostTasks::new(MAIL_HOSTS_AT_ONCE);
         loop {
-            let (looking, busy) = (self.clone(), tasks.busy());
+            let (looking, busy, checked) = (self.clone(), tasks.busy(), self.node.now());
             let due = spawn_blocking(move || looking.mail_due(&busy)).await.unwrap_or_default();
             let mut by_host: BTreeMap<PublicKey, Vec<Errand>> = BTreeMap::new();
             for errand in due {
@@ -46,11 +46,7 @@ impl Shared {
             }
             // Many changes at once are one look.
             tokio::time::sleep(MAIL_LOOKED_LEAST).await;
-            let pause = if self.node.agent_host().has_agents() {
-                MAIL_LOOKED_EVERY
-            } else {
-                MAIL_LOOKED_SELDOM
-            };
+            let pause = self.node.agent_host().mail_pause(checked);
             let woken = timeout(pause, self.node.agents.mail.notified());
             tokio::select! {
                 _ = woken => {}

@@ -40,6 +40,7 @@ impl ConnectionHandler for PeerConnections {
         let discovery = &self.0.transfers.counts.discovery;
         let passed = system::ticks().saturating_sub(self.0.node.opened_at).max(1);
         self.0.transfers.copies.notify_one();
+        self.0.peer_joined.notify_one();
         self.0.introductions.note_joined();
         self.0.outside.wake();
         self.0.dht.wake();

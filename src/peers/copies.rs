@@ -71,13 +71,16 @@ impl Shared {
     pub(super) async fn keep_copies(self: Arc<Self>) {
         let mut known: BTreeMap<Id, Known> = BTreeMap::new();
         loop {
-            let keeps = self.node.library().keeps().unwrap_or_default();
+            let keeps = self.node.library().keeps();
+            let is_idle = keeps.as_ref().is_ok_and(BTreeMap::is_empty);
+            let keeps = keeps.unwrap_or_default();
             known.retain(|page, _| keeps.contains_key(page));
             for (page, keep) in keeps {
                 self.keep_page(page, keep, known.entry(page).or_default()).await;
             }
             // A new peer may have copies, or need some.
-            let _ = timeout(CONTENT_COPIES_EVERY, self.transfers.copies.notified()).await;
+            let pause = if is_idle { IDLE_LOOK_INTERVAL } else { CONTENT_COPIES_EVERY };
+            let _ = timeout(pause, self.transfers.copies.notified()).await;
             sleep(CONTENT_COPIES_REST).await;
         }
     }

@@ -15,7 +15,7 @@ use super::{Shared, known_peers::remembered, moment, page_beacons, queue::Job};
 use crate::{
     dns::Lacking,
     id::Id,
-    limits::{BOOK_SAVED_EVERY, INTRODUCTIONS_KEPT, MACHINE_REST},
+    limits::{BOOK_SAVED_EVERY, IDLE_LOOK_INTERVAL, INTRODUCTIONS_KEPT, MACHINE_REST},
     network::AskError,
     node::light::LightCopies,
     sync::{AskFailed, Book, Input, Output, SyncEngine, Want},
@@ -41,6 +41,8 @@ struct Driver {
     engine: SyncEngine,
     /// When the known peers were saved last, in ticks.
     saved: u64,
+    /// Whether the engine has done nothing since.
+    is_saved: bool,
     /// The hash of what was saved.
     written: Option<Id>,
 }
@@ -49,7 +51,13 @@ impl Driver {
     fn new(shared: &Arc<Shared>, known: Book) -> Driver {
         let engine = shared.new_engine(known);
         shared.handed.store(Arc::new(engine.handed()));
-        Driver { engine, shared: shared.clone(), saved: system::ticks(), written: None }
+        Driver {
+            engine,
+            shared: shared.clone(),
+            saved: system::ticks(),
+            is_saved: false,
+            written: None,
+        }
     }
 
     fn run(&mut self) {
@@ -74,12 +82,13 @@ impl Driver {
         let now = system::ticks();
         let missing = self.shared.missing().next();
         let due = [self.engine.wake_at(), missing].into_iter().flatten().min();
-        let until_due =
-            due.map_or(MACHINE_REST, |due| Duration::from_millis(due.saturating_sub(now)));
-        until_due.min(MACHINE_REST)
+        let is_idle = self.is_saved && self.shared.is_alone();
+        let rest = if is_idle { IDLE_LOOK_INTERVAL } else { MACHINE_REST };
+        due.map_or(rest, |due| Duration::from_millis(due.saturating_sub(now))).min(rest)
     }
 
     fn work(&mut self, job: Option<Job>) {
+        self.is_saved = false;
         match job {
             Some(Job::Input(input)) => self.handle(input),
             Some(Job::Changed(page)) => {
@@ -157,7 +166,7 @@ impl Driver {
     }
 
     fn save(&mut self) {
-        self.saved = system::ticks();
+        (self.saved, self.is_saved) = (system::ticks(), true);
         self.written = self.shared.save_book(&self.engine, self.written);
     }
 

@@ -122,7 +122,7 @@ impl Shared {
                 () = port_mapping::changed(&mut router) => self.public_address.due.notify_one(),
                 () = network.changes.next() => {}
                 () = self.beacon_due.notified() => {}
-                () = sleep(BEACON_LOOKED_EVERY) => {}
+                () = sleep(system::until_next(BEACON_LOOKED_EVERY)) => {}
             }
             // The timer stands still while the machine sleeps, and the router's lease does not.
             let has_slept =
@@ -228,6 +228,8 @@ impl Shared {
             discovery.set_beacon(beacon.clone());
         }
         self.queue.run(move |engine| engine.set_beacon(beacon));
+        // The cards of agents name the beacon.
+        self.node.agents.mail.notify_one();
         // The machine may be in another network.
         self.dht.wake();
         self.outside.wake();

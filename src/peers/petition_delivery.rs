@@ -31,6 +31,7 @@ use crate::{
         outbox::{self, Delivery},
     },
     sync::{Input, Known, outbox::Errand},
+    system,
 };
 
 /// All requests that are due for one host.
@@ -164,7 +165,7 @@ impl Shared {
     fn until_due(&self) -> Duration {
         let now = self.node.now();
         let due = outbox::next(&self.node, now).map(|due| due.saturating_sub(now));
-        let due = due.map_or(PETITIONS_LOOKED_EVERY, Duration::from_secs);
+        let due = due.map_or(system::until_next(PETITIONS_LOOKED_EVERY), Duration::from_secs);
         due.clamp(PETITIONS_REST, PETITIONS_LOOKED_EVERY)
     }
 

@@ -9,7 +9,10 @@ use std::{
     time::Duration,
 };
 
-use tokio::{task::spawn_blocking, time::sleep};
+use tokio::{
+    task::spawn_blocking,
+    time::{sleep, timeout},
+};
 
 use super::{Peers, Shared, lock};
 use crate::{
@@ -89,7 +92,11 @@ impl Shared {
                 upgrades
             });
             upgrades = step.await.unwrap_or_default();
+            let was_alone = self.is_alone();
             sleep(RELAY_REFRESHED_EVERY).await;
+            if was_alone && self.is_alone() {
+                let _ = timeout(IDLE_LOOK_INTERVAL, self.peer_joined.notified()).await;
+            }
         }
     }
 

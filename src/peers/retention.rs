@@ -5,14 +5,14 @@
 use std::sync::Arc;
 
 use super::{Shared, lock};
-use crate::{limits::EVICTION_LOOKED_EVERY, node::retention::policy::Bounds};
+use crate::{limits::EVICTION_LOOKED_EVERY, node::retention::policy::Bounds, system};
 
 impl Shared {
     /// Checks the limits at intervals, and after each new page.
     pub(crate) async fn limit_pages(self: Arc<Self>, bounds: Bounds) {
         loop {
             let added = self.page_added.notified();
-            let _ = tokio::time::timeout(EVICTION_LOOKED_EVERY, added).await;
+            let _ = tokio::time::timeout(system::until_next(EVICTION_LOOKED_EVERY), added).await;
             let again = self.clone();
             // Removing pages waits for the disk.
             let _ = tokio::task::spawn_blocking(move || again.evict(bounds)).await;

@@ -16,6 +16,7 @@ use super::log::Spot;
 use super::report::LogFault;
 use crate::id::Id;
 
+mod flusher;
 mod in_memory;
 mod on_disk;
 

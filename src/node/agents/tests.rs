@@ -212,6 +212,28 @@ fn a_message_waits_for_its_receiver() {
     assert_eq!(world.texts(1, &ann), ["an answer"]);
 }
 
+#[test]
+fn an_idle_agent_knows_when_a_request_is_due() {
+    let mut world = World::new([1, 2, 3]);
+    world.agent(1, &[2, 3], None);
+    world.off.insert(key(3));
+    let (mut due, mut looks, mut requests) = (0, 0, 0);
+    for _ in 0..600 {
+        let now = world.now + 1;
+        let errands = world.node(1).clone().due(&key(1), &[], &mut |_, _, _| None, now);
+        assert!(errands.is_empty() || now >= due, "a request at {now} before {due}");
+        requests += usize::from(!errands.is_empty());
+        world.run(1);
+        if now >= due {
+            // The daemon also looks when requests have ended.
+            due = if errands.is_empty() { world.node(1).next_due(now) } else { now + 1 };
+            looks += 1;
+        }
+    }
+    assert!(requests >= 10 && looks <= 100, "{requests} requests in {looks} looks");
+    assert!(!world.node(1).has_work());
+}
+
 /// A1 accepts: a card and a message from before the clock was set back.
 #[test]
 fn agents_recover_from_a_clock_that_was_ahead() {

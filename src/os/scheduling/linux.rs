@@ -1,10 +1,12 @@
-//! Pins threads to processors, and sets their time slices and nice values.
+//! Pins threads to processors, and sets their time slices, nice values and timer slack.
 
-use std::io;
+use std::{fs, io, num::NonZeroU64, time::Duration};
 
 use rustix::{
     process::{getpriority_process, setpriority_process},
-    thread::{CpuSet, sched_getaffinity, sched_setaffinity},
+    thread::{
+        CpuSet, current_timer_slack, sched_getaffinity, sched_setaffinity, set_current_timer_slack,
+    },
 };
 
 use crate::limits::{DNS_WORKER_TURN, NICE_OF_IMPORTS};
@@ -19,6 +21,39 @@ pub(crate) fn claim_processor(n: usize) {
 pub(crate) fn lower_priority() -> io::Result<()> {
     // On Linux this affects the calling thread only.
     Ok(setpriority_process(None, NICE_OF_IMPORTS)?)
+}
+
+/// Lets the timeouts of the calling thread end late, until this is dropped. Threads that it starts meanwhile keep that
+/// slack for good (PR_SET_TIMERSLACK in prctl(2)). Notifications wake a thread without delay.
+pub(crate) struct TimerSlack {
+    before: Option<NonZeroU64>,
+}
+
+impl TimerSlack {
+    pub(crate) fn set(slack: Duration) -> TimerSlack {
+        let before = current_timer_slack().ok().and_then(NonZeroU64::new);
+        let nanoseconds = slack.as_nanos() as u64;
+        // With 32 bits, prctl(2) takes four seconds at most.
+        if before.is_some() && set_current_timer_slack(NonZeroU64::new(nanoseconds)).is_err() {
+            let _ = write_timer_slack(nanoseconds);
+        }
+        TimerSlack { before }
+    }
+}
+
+impl Drop for TimerSlack {
+    fn drop(&mut self) {
+        if self.before.is_some() {
+            let _ = set_current_timer_slack(self.before);
+        }
+    }
+}
+
+/// Sets the timer slack of the calling thread through procfs, where the file is not in the `task` directory.
+fn write_timer_slack(nanoseconds: u64) -> io::Result<()> {
+    let task = fs::read_link("/proc/thread-self")?;
+    let id = task.file_name().ok_or(io::ErrorKind::NotFound)?;
+    fs::write(format!("/proc/{}/timerslack_ns", id.display()), nanoseconds.to_string())
 }
 
 /// Pins the thread, so that its data stays in that processor's cache.
@@ -93,10 +128,22 @@ mod tests {
         one.join().unwrap();
     }
 
+    #[test]
+    fn only_new_threads_keep_the_timer_slack() {
+        let own = || current_timer_slack().unwrap();
+        let before = own();
+        let slack = TimerSlack::set(Duration::from_secs(1));
+        let inherited = std::thread::spawn(own).join().unwrap();
+        write_timer_slack(2_000_000_000).unwrap();
+        let written = own();
+        drop(slack);
+        assert_eq!([inherited, written, own()], [1_000_000_000, 2_000_000_000, before]);
+    }
+
     /// The time slice of the calling thread in nanoseconds; `None` where the kernel has no such setting.
     #[expect(unsafe_code, reason = "no library has sched_getattr(2)")]
     fn turn() -> Option<u128> {
-        let release = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap();
+        let release = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap();
         let mut numbers = release.split('.').map_while(|part| part.parse::<u32>().ok());
         let kernel = (numbers.next().unwrap(), numbers.next().unwrap());
         let size = size_of::<Attributes>() as u32;

@@ -1,6 +1,15 @@
 //! Priorities of threads: quality-of-service classes on macOS, priority levels on Windows. POSIX has none for single threads.
 
-use std::io;
+use std::{io, time::Duration};
+
+/// These systems have no timer slack that new threads inherit, so this has no effect.
+pub(crate) struct TimerSlack;
+
+impl TimerSlack {
+    pub(crate) fn set(_: Duration) -> TimerSlack {
+        TimerSlack
+    }
+}
 
 /// Gives the calling thread precedence over the other threads. The system chooses its processor.
 pub(crate) fn claim_processor(_: usize) {

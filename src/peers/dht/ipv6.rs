@@ -55,7 +55,8 @@ impl Shared {
                     (None, _) => {}
                 }
             }
-            let pause = if is_seeking { DHT_SEARCH_PAUSE } else { DOORBELL_POLL };
+            let pause =
+                if is_seeking { DHT_SEARCH_PAUSE } else { system::until_next(DOORBELL_POLL) };
             let _ = timeout(pause, self.dht.wake_ipv6.notified()).await;
         }
     }

@@ -1,6 +1,10 @@
 //! The index as a sled database.
 //!
 //! sled 0.34.7 panics on some kinds of damage. Such a panic becomes an [`IndexFault`].
+//!
+//! Its first read or write of the file starts seven threads that never end, and that wake every second to look for work.
+//! They are also notified of work, so these timeouts have no purpose. Every call that may start such threads runs with a
+//! long timer slack, which the threads inherit.
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -9,14 +13,15 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use std::{fs, io};
 
-use super::{Age, IndexFault};
+use super::{Age, IndexFault, flusher::Flusher};
 use crate::id::Id;
-use crate::os::file_system;
+use crate::os::{file_system, scheduling::TimerSlack};
 use crate::store::frame::LogPosition;
 use crate::store::log::Spot;
 
 /// An open database.
 pub struct OnDisk {
+    flusher: Flusher,
     /// Keeps the database open as long as its trees.
     _db: sled::Db,
     /// `record id | page id` -> location. The page id is in the key, because two pages can have the same
@@ -33,8 +38,13 @@ const FORMAT: &[u8] = b"djdns index 1";
 const FORMAT_KEY: &[u8] = b"format";
 /// sled's page cache in bytes. Its default is 1 GiB, but lookups are rare here.
 const CACHE_BYTES: u64 = 32 * 1024 * 1024;
-/// How often sled flushes its writes, in ms. Lost writes are added again from the logs.
-const FLUSH_MS: u64 = 2000;
+/// The time from a write to its flush. Lost writes are added again from the logs.
+const FLUSH_DELAY: Duration = Duration::from_secs(2);
+/// The interval of sled's own flushing thread in ms, without its slack. That thread is needed only because it also compacts the
+/// file. Closing the database may have to wait for half an interval.
+const COMPACT_MS: u64 = 2000;
+/// How late the timeouts of sled's threads may end.
+const TIMER_SLACK: Duration = Duration::from_secs(120);
 /// So many additions are written immediately, because a command exits before the first flush. Later additions wait for the
 /// flush, which saves a daemon two writes for each change.
 const DIRECT_ADDITIONS: u64 = 64;
@@ -46,14 +56,31 @@ const LOCK_PAUSE: Duration = Duration::from_millis(10);
 /// directory, so it can only be an instance whose threads are shutting down.
 fn open_unlocked(config: &sled::Config) -> sled::Result<sled::Db> {
     for _ in 0..LOCK_TRIES {
-        match config.open() {
+        match with_slack(|| config.open()) {
             Err(sled::Error::Io(error)) if error.to_string().contains("acquire lock") => {
                 std::thread::park_timeout(LOCK_PAUSE);
             }
             opened => return opened,
         }
     }
-    config.open()
+    with_slack(|| config.open())
+}
+
+fn with_slack<T>(call: impl FnOnce() -> T) -> T {
+    let _slack = TimerSlack::set(TIMER_SLACK);
+    call()
+}
+
+/// Starts the thread that makes writes durable.
+fn start_flusher(db: &sled::Db, dir: &Path) -> io::Result<Flusher> {
+    let (db, file) = (db.clone(), dir.join("db"));
+    let flush = move || {
+        // sled keeps an error, and returns it from the next call.
+        let _ = guarded(|| with_slack(|| db.flush()));
+        // On Linux, `flush` syncs neither the length of the file nor the disk's cache.
+        let _ = fs::File::options().write(true).open(&file).and_then(|file| file.sync_all());
+    };
+    Flusher::start(FLUSH_DELAY, Box::new(flush))
 }
 
 impl OnDisk {
@@ -66,8 +93,10 @@ impl OnDisk {
             let config = sled::Config::default()
                 .path(dir)
                 .cache_capacity(CACHE_BYTES)
-                .flush_every_ms(Some(FLUSH_MS));
+                .flush_every_ms(Some(COMPACT_MS));
             let db = open_unlocked(&config)?;
+            let flusher = start_flusher(&db, dir)?;
+            let _slack = TimerSlack::set(TIMER_SLACK);
             let (spots, places) = (db.open_tree("spots")?, db.open_tree("places")?);
             let age = match db.get(FORMAT_KEY)? {
                 Some(format) if format == FORMAT => Age::Old,
@@ -77,10 +106,11 @@ impl OnDisk {
                 }
                 None => {
                     db.insert(FORMAT_KEY, FORMAT)?;
+                    flusher.written();
                     Age::New
                 }
             };
-            Ok((OnDisk { _db: db, spots, places, additions: AtomicU64::new(0) }, age))
+            Ok((OnDisk { flusher, _db: db, spots, places, additions: AtomicU64::new(0) }, age))
         })
     }
 
@@ -112,7 +142,7 @@ impl OnDisk {
         spots: &[(Id, Spot)],
         end: &LogPosition,
     ) -> Result<(), IndexFault> {
-        guarded(|| {
+        self.write(&|| {
             for (id, spot) in spots {
                 self.spots.insert(spot_key(id, page), &encode_spot(spot)[..])?;
             }
@@ -165,7 +195,7 @@ impl OnDisk {
 
     /// Removes a page. This scans the whole index, which is acceptable because removals are rare.
     pub fn forget(&self, page: &Id) -> Result<(), IndexFault> {
-        guarded(|| {
+        self.write(&|| {
             // Removed first: after a crash in between, the page is indexed again from its start.
             self.places.remove(page.as_bytes())?;
             for row in &self.spots {
@@ -176,6 +206,13 @@ impl OnDisk {
             }
             Ok(())
         })
+    }
+
+    /// Runs a call that writes, and schedules the flush.
+    fn write(&self, call: &dyn Fn() -> sled::Result<()>) -> Result<(), IndexFault> {
+        let written = guarded(|| with_slack(call));
+        self.flusher.written();
+        written
     }
 }
 
