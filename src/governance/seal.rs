@@ -15,7 +15,7 @@ use super::{
     statement::{Statement, StatementRefusal},
 };
 use crate::{
-    id::{Id, Kind},
+    id::{self, Id, Kind},
     key::{KeyRefusal, PublicKey, RawKey, SecretKey, Signature},
     limits::{BASIS_POINTS, SEAL_BYTES_MAX},
     page::{
@@ -196,6 +196,14 @@ impl SealRecord {
 /// not take part.
 type JoinedBy<'a> = dyn Fn(&PublicKey) -> Option<Option<Id>> + 'a;
 
+/// Returns the node in a participant's sealed presence. It is called in the order of the roster.
+pub(super) type SealedNode<'a> = &'a mut dyn FnMut(&PublicKey) -> Option<RawKey>;
+
+/// The node that a presence names.
+pub(super) fn node_in(presence: &Statement) -> Option<RawKey> {
+    presence.as_presence()?.node.first().copied()
+}
+
 /// The nodes that may sign for each participant at one height (S2).
 pub struct Seats<'a> {
     joined_by: Box<JoinedBy<'a>>,
@@ -261,6 +269,14 @@ impl Certificate {
         seats
     }
 
+    /// [`Certificate::seats`] of a certificate that was checked. It does not decompress each key again.
+    pub(super) fn checked_seats(&self) -> Vec<PublicKey> {
+        let seats = self.commits.iter().flat_map(|commit| &commit.seats);
+        let mut seats: Vec<PublicKey> = seats.copied().map(PublicKey::admitted_before).collect();
+        seats.sort_unstable();
+        seats
+    }
+
     /// Whether a commit leaves out its seats.
     pub fn is_short(&self) -> bool {
         self.commits.iter().any(|commit| commit.seats.is_empty())
@@ -281,18 +297,36 @@ impl Certificate {
         let enclosed: BTreeMap<PublicKey, Statement> =
             enclosed.map(|presence| (presence.author(), presence)).collect();
         let mut whole = self.clone();
-        for (participant, _) in page.roster().iter() {
-            let presence = enclosed.get(participant).cloned().or_else(|| sealed(participant));
-            let node = presence.as_ref().and_then(|found| found.as_presence()?.node.first());
-            let Some(node) = node else { continue };
-            if let Ok(at) = self.commits.binary_search_by(|commit| commit.node.cmp(node))
-                && self.commits[at].seats.is_empty()
-            {
-                whole.commits[at].seats.push(participant.raw());
-            }
-        }
+        self.visit_unlisted(
+            page,
+            &enclosed,
+            &mut |key| node_in(&sealed(key)?),
+            &mut |at, _, key| {
+                whole.commits[at].seats.push(key.raw());
+            },
+        );
         whole.commits.iter_mut().for_each(|commit| commit.seats.sort_unstable());
         Cow::Owned(whole)
+    }
+
+    /// Visits the seats that commits leave out: the index of the commit, the position in the roster, and the participant.
+    fn visit_unlisted(
+        &self,
+        page: &Page,
+        enclosed: &BTreeMap<PublicKey, Statement>,
+        sealed_node: SealedNode,
+        visit: &mut dyn FnMut(usize, usize, &PublicKey),
+    ) {
+        for (position, (participant, _)) in page.roster().iter().enumerate() {
+            let node = enclosed.get(participant).map_or_else(|| sealed_node(participant), node_in);
+            let Some(node) = node else { continue };
+            let order = |commit: &Commit| id::compare(&commit.node.0, &node.0);
+            if let Ok(at) = self.commits.binary_search_by(order)
+                && self.commits[at].seats.is_empty()
+            {
+                visit(at, position, participant);
+            }
+        }
     }
 
     /// The certificate without the seats that [`Certificate::with_seats`] finds again, if it lists more than
@@ -332,17 +366,70 @@ impl Certificate {
         page: &Page,
         sealed: &dyn Fn(&PublicKey) -> Option<Statement>,
     ) -> Result<BTreeSet<PublicKey>, CertificateRefusal> {
+        let has_signed =
+            self.signed_seats(seal, page, sealed, &mut |key| node_in(&sealed(key)?))?;
+        let seats = page.roster().iter().zip(has_signed);
+        Ok(seats.filter_map(|((key, _), has_signed)| has_signed.then_some(*key)).collect())
+    }
+
+    /// [`Certificate::check`], which returns for each row of the roster whether it has signed.
+    ///
+    /// It accepts and refuses as [`Certificate::signers`] does after [`Certificate::with_seats`]. But the roster's keys were
+    /// checked before, and a seat that was found by its presence is known to be held by the node.
+    pub(super) fn signed_seats(
+        &self,
+        seal: &Seal,
+        page: &Page,
+        sealed: &dyn Fn(&PublicKey) -> Option<Statement>,
+        sealed_node: SealedNode,
+    ) -> Result<Vec<bool>, CertificateRefusal> {
         let roster = page.roster();
         let joined_by = |key: &PublicKey| page.seat(key).map(|seat| seat.joined_by);
         let seats = Seats::new(joined_by, sealed).enclose(&seal.page, &self.presences)?;
-        let signers = self.with_seats(page, sealed).signers(seal, &seats)?;
-        let signed = signers.iter().filter_map(|key| roster.power(key)).map(u64::from).sum();
+        if !self.commits.is_sorted_by(|a, b| a.node < b.node) {
+            return Err(CertificateRefusal::NotSorted);
+        }
+        let mut unlisted = vec![Vec::new(); self.commits.len()];
+        if self.is_short() {
+            self.visit_unlisted(page, &seats.enclosed, sealed_node, &mut |at, position, _| {
+                unlisted[at].push(position);
+            });
+        }
+        let vote = seal.vote(self.round, Step::Precommit);
+        let mut has_signed = vec![false; roster.len()];
+        let mut count = |position: usize| {
+            let is_twice = std::mem::replace(&mut has_signed[position], true);
+            let twice = is_twice.then(|| roster.iter().nth(position)).flatten();
+            twice.map_or(Ok(()), |(key, _)| Err(CertificateRefusal::SeatTwice(*key)))
+        };
+        for (commit, unlisted) in self.commits.iter().zip(unlisted) {
+            let node = PublicKey::admit(commit.node)?;
+            let is_empty = commit.seats.is_empty() && unlisted.is_empty();
+            if is_empty || !commit.seats.is_sorted_by(|a, b| a < b) {
+                return Err(CertificateRefusal::NotSorted);
+            }
+            unlisted.into_iter().try_for_each(&mut count)?;
+            for seat in &commit.seats {
+                let participant = PublicKey::admitted_before(*seat);
+                let Some(position) = roster.position(&participant) else {
+                    return Err(CertificateRefusal::NoSeat(PublicKey::admit(*seat)?));
+                };
+                if !seats.holds(&node, &participant) {
+                    return Err(CertificateRefusal::OtherNode { node, participant });
+                }
+                count(position)?;
+            }
+            node.verify(Kind::Vote, &seal.page, &vote, &commit.signature)
+                .map_err(|_| CertificateRefusal::Signature(node))?;
+        }
+        let signers = roster.iter().zip(&has_signed).filter(|(_, has_signed)| **has_signed);
+        let signed = signers.map(|((_, power), _)| u64::from(power)).sum();
         let total = roster.total();
         let quorum = quorum(page.parameters().track2_bp, total);
         if signed < quorum {
             return Err(CertificateRefusal::NoQuorum { signed, quorum, total });
         }
-        Ok(signers)
+        Ok(has_signed)
     }
 
     /// The participants whose seats signed, each through a node that may sign for it. Does not

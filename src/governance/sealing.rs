@@ -12,7 +12,7 @@ use std::{
 use super::{
     covered::Cover,
     operation::{Change, Register},
-    seal::{Certificate, CertificateRefusal, Contents, Seal, SealRecord},
+    seal::{Certificate, CertificateRefusal, Contents, Seal, SealRecord, node_in},
     *,
 };
 use crate::{page::Changes, time::date};
@@ -377,10 +377,22 @@ impl Governance {
         find: Lookup,
     ) -> Result<(Governance, Vec<Owner>), SealRefusal> {
         self.check_place(&record.seal)?;
-        let sealed = |key: &PublicKey| self.sealed_presence(key).cloned();
-        record.certificate.check(&record.seal, &self.page, &sealed)?;
+        self.check_certificate(record)?;
         let proposal = self.judge(&record.seal, &record.contents, find, None)?;
         Ok(self.sealed(&proposal, find))
+    }
+
+    /// [`Certificate::check`] for the seal above this page.
+    pub(crate) fn check_certificate(&self, record: &SealRecord) -> Result<(), CertificateRefusal> {
+        let sealed = |key: &PublicKey| self.sealed_presence(key).cloned();
+        // The presences are in the order of the roster, so none has to be searched for.
+        let mut presences = self.sealed_presences.iter().peekable();
+        let mut sealed_node = |participant: &PublicKey| {
+            while presences.next_if(|(key, _)| *key < participant).is_some() {}
+            node_in(presences.next_if(|(key, _)| *key == participant)?.1)
+        };
+        let SealRecord { seal, certificate, .. } = record;
+        certificate.signed_seats(seal, &self.page, &sealed, &mut sealed_node).map(drop)
     }
 
     /// The page under a committed proposal. `find` returns the statements that it lists.

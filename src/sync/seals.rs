@@ -10,7 +10,6 @@ use crate::{
         statement::Statement,
     },
     id::{Id, Kind},
-    key::PublicKey,
     page::entry::Rdata,
 };
 
@@ -39,9 +38,7 @@ pub fn check(record: &SealRecord, page: &Governance) -> Result<(), String> {
             "the list of proposals and votes does not match the hash in the seal".to_owned()
         );
     }
-    let sealed = |key: &PublicKey| page.sealed_presence(key).cloned();
-    let checked = record.certificate.check(&record.seal, page.page(), &sealed);
-    checked.map(drop).map_err(|why| why.to_string())
+    page.check_certificate(record).map_err(|why| why.to_string())
 }
 
 /// The ids of all statements that a seal lists.

@@ -91,7 +91,7 @@ impl CertificateChain {
     /// under the seal of `record`. Checks nothing.
     #[must_use]
     pub fn climbed(&self, record: &SealRecord, below: &Page, page: &Page) -> CertificateChain {
-        let signers = record.certificate.seats();
+        let signers = record.certificate.checked_seats();
         let mut rungs = self.rungs.clone();
         let mut between = vec![self.here.clone()];
         let mut foot = None;
@@ -227,7 +227,7 @@ impl Rung {
 
     fn proof(&self) -> &ChainProof {
         self.proof.get_or_init(|| {
-            let signers = self.certificate.seats();
+            let signers = self.certificate.checked_seats();
             let keys = signers.iter().map(participant_key).chain([parameters_key()]);
             let below = self.below.iter().map(|(seal, page)| (seal.clone(), page.roll(&signers)));
             ChainProof {

@@ -206,3 +206,53 @@ fn the_quorum_is_exact_to_one_unit_of_power() {
         assert_eq!(refused, (!is_enough).then_some(few));
     }
 }
+
+/// The check of released versions, which decompresses each key and reads its seat from the state.
+fn released_check(
+    page: &Governance,
+    seal: &Seal,
+    certificate: &Certificate,
+) -> Result<std::collections::BTreeSet<PublicKey>, CertificateRefusal> {
+    let sealed = |key: &PublicKey| page.sealed_presence(key).cloned();
+    let joined_by = |key: &PublicKey| page.page().seat(key).map(|seat| seat.joined_by);
+    let seats = Seats::new(joined_by, &sealed).enclose(&seal.page, &certificate.presences)?;
+    let signers = certificate.with_seats(page.page(), &sealed).signers(seal, &seats)?;
+    match signers.len() as u64 {
+        signed @ ..4 => Err(NoQuorum { signed, quorum: 4, total: 5 }),
+        _ => Ok(signers),
+    }
+}
+
+/// S1: all versions agree on every certificate of two nodes, and on the reason of a refusal.
+#[test]
+fn certificates_are_judged_as_by_released_nodes() {
+    // One seat has no sealed presence.
+    let (mut page, _) = sealed(&hosted(5, 4), 100);
+    let newer = [moved(&page, 0, &other()), moved(&page, 1, &node()), moved(&page, 4, &other())];
+    page.admit(&newer[2]).unwrap();
+    let proposal = page.propose(200).unwrap();
+    let seal = &proposal.seal;
+    let commits = |node: &SecretKey| {
+        let lists: [&[u8]; 8] =
+            [&[], &[0], &[4], &[0, 4], &[1, 2, 3], &[0, 1, 2, 3], &[1, 1], &[2, 7]];
+        let mut commits = lists.map(|who| commit(seal, node, who)).to_vec();
+        let short = commits[0].clone();
+        commits.push(Commit { seats: vec![RawKey([0; 32])], ..short.clone() });
+        commits.push(Commit { signature: seal.sign(node, 1, Step::Precommit), ..short });
+        commits.into_iter().map(Some).chain([None]).collect::<Vec<_>>()
+    };
+    let (ones, others) = (commits(&node()), commits(&other()));
+    let mut verdicts = std::collections::HashSet::new();
+    for enclosed in [&newer[..0], &newer[..1], &newer[2..], &newer[..]] {
+        for pair in ones.iter().flat_map(|one| others.iter().map(move |other| [one, other])) {
+            let certificate = certificate(pair.into_iter().flatten().cloned().collect(), enclosed);
+            let expect = released_check(&page, seal, &certificate);
+            let sealed = |key: &PublicKey| page.sealed_presence(key).cloned();
+            assert_eq!(certificate.check(seal, page.page(), &sealed), expect);
+            let expect = expect.map(drop);
+            assert_eq!(page.check_certificate(&proposal.certified(certificate)), expect);
+            verdicts.insert(expect.as_ref().err().map(std::mem::discriminant));
+        }
+    }
+    assert_eq!(verdicts.len(), 8, "acceptance, and seven kinds of refusal");
+}
