@@ -28,7 +28,7 @@ use crate::{
     },
     dns::{Cookies, Encrypted, Listeners, Places, Service, Upstream, updates::UpdateService},
     http::Dyndns,
-    limits::{DNS_CERTIFICATE_LOOK, SEAL_LOOK_INTERVAL},
+    limits::{CHECKPOINT_INTERVAL, DNS_CERTIFICATE_LOOK, SEAL_LOOK_INTERVAL},
     network::{NetworkError, relay::RelayLimits},
     store::{disk::RealDisk, signature_times::SignatureTimes},
     sync::Book,
@@ -355,8 +355,8 @@ fn signature_times(node: &Node) -> anyhow::Result<SignatureTimes> {
 
 /// Loads the logs of pages that are served from their images.
 ///
-/// Then it starts the peers and writes missing images. It runs at low priority, so that queries are
-/// answered first.
+/// Then it starts the peers, writes missing images, and renews checkpoints at intervals. It runs at low priority, so that
+/// queries are answered first.
 fn load_in_background(
     node: &Arc<Node>,
     daemon: &DaemonHandle,
@@ -381,7 +381,12 @@ fn load_in_background(
         }
     }
     server::step_back();
+    let mut sizes = node.loader().log_sizes();
     node.keep_images();
+    loop {
+        system::pause(CHECKPOINT_INTERVAL);
+        node.loader().renew_checkpoints(&mut sizes);
+    }
 }
 
 /// Adds a certificate to the encrypted listeners, if there are any.

@@ -28,6 +28,7 @@ pub mod attest;
 pub mod attestations;
 pub mod ballot;
 pub mod chain;
+pub(crate) mod checkpoint;
 pub(crate) mod covered;
 pub mod envelope;
 mod evidence;

@@ -634,6 +634,22 @@ pub const IMAGE_WRITE_BYTES: usize = MIB;
 /// (choice).
 pub const IMAGE_SPARES: u64 = 64 * MIB as u64;
 
+// The checkpoint of a page.
+/// The least number of statements and seals that a new checkpoint has to save the next start from replaying (choice: fewer
+/// take some hundredths of a second).
+pub(crate) const CHECKPOINT_RECORDS_MIN: usize = 1000;
+/// One record more is needed for so many leaves of the state (choice: writing them takes as long as replaying it).
+pub(crate) const CHECKPOINT_LEAVES_PER_RECORD: usize = 32;
+/// Bytes of a checkpoint, which is built in memory (choice: some two million names).
+pub(crate) const CHECKPOINT_BYTES_MAX: u64 = 256 * MIB as u64;
+/// Interval at which a daemon renews checkpoints (choice: an hour of seals is replayed in a moment).
+pub(crate) const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(3600);
+/// Bytes by which a log has to grow before that is tried (choice: about [`CHECKPOINT_RECORDS_MIN`] records).
+pub(crate) const CHECKPOINT_GROWTH_BYTES: u64 = 256 * KIB as u64;
+/// Leaves of a page whose checkpoint a daemon renews (choice: the page is in memory twice meanwhile). A larger page gets a new
+/// checkpoint at the start.
+pub(crate) const CHECKPOINT_RENEWED_LEAVES_MAX: usize = 100_000;
+
 const _: () = {
     assert!(BATCH_BYTES_MAX + MIB <= NETWORK_ANSWER_BYTES_MAX);
     assert!(MISS_SOUGHT_MAX < MISS_REMEMBERED_MAX);

@@ -20,6 +20,7 @@ use env::Environment;
 use follow_policy::FollowPolicies;
 use key::UnfitKey;
 use load::Loading;
+use log::read_ahead::{Checkpoints, ReadAhead};
 use petitions::{inbox::Inboxes, outbox::Outboxes};
 use publish::{built, with_entries, with_page};
 use retention::last_queried::LastQueried;
@@ -167,6 +168,8 @@ pub struct Node {
     pub(crate) services: services::SharedServices,
     /// Pages that are answered from an image while their log is not read yet.
     pub(crate) loading: Loading,
+    /// Checkpoints that were read at the start, until their pages are loaded.
+    checkpoints: Mutex<Checkpoints>,
     /// When each page that was fetched for queries was queried last.
     last_queried: Mutex<LastQueried>,
     /// Verified beacons of pages. Lock nothing else while this is locked.
@@ -261,7 +264,12 @@ impl Node {
     ) -> anyhow::Result<Arc<Node>> {
         let disk = env.disk.clone();
         let mut images = BTreeMap::new();
+        let mut read_ahead = ReadAhead::new(disk.clone(), data_dir);
         let mut tell = |at: store::Progress| {
+            // Only a long log reports progress. With a memory limit, the pages are read one by one.
+            if memory_max.is_none() {
+                read_ahead.begin(at.page);
+            }
             progress("checking logs", at.done_bytes, at.total_bytes);
         };
         let (store, notices) = match opening {
@@ -346,6 +354,7 @@ impl Node {
             agents: agents::AgentRoom::default(),
             services,
             loading,
+            checkpoints: Mutex::new(read_ahead.finish()),
             last_queried: Mutex::new(last_queried),
             verified: Mutex::default(),
             log_lookups: Mutex::default(),

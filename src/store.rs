@@ -6,6 +6,7 @@
 //! pages/<page id>/log.damaged-N  a damaged log that was replaced
 //! pages/<page id>/inbox petitions to the page, one small file each; not part of the page
 //! pages/<page id>/image snapshot of the state that the log leads to; can be rebuilt
+//! pages/<page id>/checkpoint  result of replaying the first part of the log; can be rebuilt
 //! pages/<page id>/carried, heard  votes on the next seal, and last attestations; may be lost
 //! anchors               a few bytes of the caller, replaced atomically
 //! peers, wishes         the same for data that may be lost (see [`StateFile`])
@@ -20,6 +21,7 @@ mod anchors;
 mod atomic_file;
 pub mod backup;
 mod backward;
+mod checkpoint;
 pub mod content;
 pub mod disk;
 mod extents;

@@ -10,12 +10,13 @@ use super::{statement::Body, *};
 
 /// Statements that are kept beside the evidence itself.
 #[derive(Clone, Default)]
+#[cfg_attr(test, derive(Debug, PartialEq))]
 pub(super) struct Apart {
     /// The last statements of each author that were refused by the rules of order: at most
     /// [`UNCOUNTED_MAX`].
-    uncounted: OrdMap<PublicKey, Vec<Statement>>,
+    pub(super) uncounted: OrdMap<PublicKey, Vec<Statement>>,
     /// The one of them that became evidence with the statement admitted last.
-    joined: Option<Statement>,
+    pub(super) joined: Option<Statement>,
 }
 
 impl Governance {

@@ -12,7 +12,10 @@ use crate::{
     id::{Id, Kind},
     key::PublicKey,
     limits::{CLOSED_KEPT_MAX, OPERATION_LIFE, USED_SLOTS_KEPT_MAX},
-    page::{Head, Page},
+    page::{
+        Head, Page,
+        codec::fields::{Reader, Writer},
+    },
 };
 
 /// How an operation ended (G10).
@@ -47,6 +50,7 @@ pub struct Ended {
 
 /// The past of a page, as far as it still matters.
 #[derive(Clone, Debug, Default)]
+#[cfg_attr(test, derive(PartialEq))]
 pub struct Past {
     /// The newest seal, and those that an operation may still be based on.
     seals: OrdMap<Id, Head>,
@@ -230,6 +234,110 @@ impl Past {
     /// Ended operations and batches, newest first.
     pub fn closed(&self) -> impl Iterator<Item = (&Id, Ended)> {
         self.order.iter().rev().filter_map(|id| Some((id, self.ended(id)?)))
+    }
+}
+
+impl Past {
+    /// Writes the past into a checkpoint.
+    pub(super) fn write(&self, to: &mut Writer) {
+        let Past { seals, by_time: _, joined, slots_until, used: _, used_order, closed, order } =
+            self;
+        to.count(seals.len());
+        for head in seals.values() {
+            to.number(head.height);
+            to.id(&head.seal);
+            to.number(head.time);
+        }
+        to.count(joined.len());
+        for (key, time) in joined {
+            to.key(key);
+            to.number(*time);
+        }
+        to.count(slots_until.len());
+        for (until, max) in slots_until {
+            to.number(*until);
+            to.number((*max).into());
+        }
+        to.count(used_order.len());
+        for (base, author, kind, slot) in used_order {
+            to.id(base);
+            to.key(author);
+            to.byte(*kind as u8);
+            to.number((*slot).into());
+        }
+        to.count(order.len());
+        for (id, ended) in order.iter().filter_map(|id| closed.get_key_value(id)) {
+            to.id(id);
+            ended.write(to);
+        }
+    }
+
+    /// Reads what [`Past::write`] wrote.
+    pub(super) fn read(from: &mut Reader) -> Option<Past> {
+        let mut past = Past::default();
+        for _ in 0..from.number()? {
+            let head = Head { height: from.number()?, seal: from.id()?, time: from.number()? };
+            past.seals.insert(head.seal, head);
+            past.by_time.insert((head.time, head.seal));
+        }
+        for _ in 0..from.number()? {
+            past.note_joined(from.key()?, from.number()?);
+        }
+        for _ in 0..from.number()? {
+            past.note_slots(from.number()?, from.small_number()?);
+        }
+        for _ in 0..from.number()? {
+            let (base, author, kind) = (from.id()?, from.key()?, Kind::from_tag(from.byte()?)?);
+            past.note_used(base, author, kind, from.small_number()?);
+        }
+        for _ in 0..from.number()? {
+            past.note(from.id()?, Ended::read(from)?);
+        }
+        Some(past)
+    }
+}
+
+impl Ended {
+    fn write(&self, to: &mut Writer) {
+        let (tag, height, by) = match &self.outcome {
+            Outcome::Sealed(height) => (0, height, None),
+            Outcome::Superseded { height, by } => (1, height, Some(by)),
+            Outcome::Expired(height) => (2, height, None),
+            Outcome::AuthorGone(height) => (3, height, None),
+            Outcome::Impossible(height) => (4, height, None),
+        };
+        to.byte(tag);
+        to.number(*height);
+        to.optional_id(by);
+        to.flag(self.author.is_some());
+        self.author.iter().for_each(|author| to.key(author));
+        to.flag(self.tally.is_some());
+        if let Some(Tally { approve, reject, total, approvers }) = self.tally {
+            for sum in [approve, reject, total] {
+                to.number(sum as u64);
+                to.number((sum >> 64) as u64);
+            }
+            to.number(approvers.into());
+        }
+    }
+
+    fn read(from: &mut Reader) -> Option<Ended> {
+        let outcome = match (from.byte()?, from.number()?, from.optional_id()?) {
+            (0, height, None) => Outcome::Sealed(height),
+            (1, height, Some(by)) => Outcome::Superseded { height, by },
+            (2, height, None) => Outcome::Expired(height),
+            (3, height, None) => Outcome::AuthorGone(height),
+            (4, height, None) => Outcome::Impossible(height),
+            _ => return None,
+        };
+        let author = if from.flag()? { Some(from.key()?) } else { None };
+        if !from.flag()? {
+            return Some(Ended { outcome, author, tally: None });
+        }
+        let mut sum = || Some(u128::from(from.number()?) | u128::from(from.number()?) << 64);
+        let (approve, reject, total) = (sum()?, sum()?, sum()?);
+        let tally = Some(Tally { approve, reject, total, approvers: from.small_number()? });
+        Some(Ended { outcome, author, tally })
     }
 }
 

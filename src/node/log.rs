@@ -1,8 +1,10 @@
 //! The log of a page: appended to, replayed, and continued from a snapshot.
 
 pub(crate) mod append;
+pub(crate) mod checkpoint;
 pub(crate) mod lookups;
 mod past;
+pub(crate) mod read_ahead;
 pub(crate) mod repair;
 pub mod replay;
 pub(crate) mod rewrite;

@@ -83,7 +83,7 @@ pub(crate) fn for_page_log(page_log: &PageLog) -> u64 {
         + downloads.map(for_download).sum::<u64>()
 }
 
-fn for_page(page: &Page) -> u64 {
+pub(super) fn for_page(page: &Page) -> u64 {
     let participants = page.roster().len() as u64;
     for_leaves(page.state().len(), page.state().bytes()) + participants * MEMORY_PER_PARTICIPANT
 }

@@ -1,11 +1,12 @@
 //! Reads every page from its log at the start, and installs the demonstration.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use super::{
     Node, Progress,
     install_snapshot::PartialState,
     log::{
+        checkpoint::Checkpoint,
         repair::Repair,
         replay::{self, Origin, PageLog, Reopened, WholeRefusal},
     },
@@ -16,8 +17,10 @@ use crate::{
     demo,
     governance::{Governance, attestations::Attestations, forks::Forks},
     id::Id,
+    limits::{CHECKPOINT_BYTES_MAX, CHECKPOINT_GROWTH_BYTES, CHECKPOINT_RENEWED_LEAVES_MAX},
+    mutex::lock,
     page::{Founding, bundle, genesis::Genesis, name::Name},
-    store::{Cursor, Record, StoreError},
+    store::{Cursor, Mark, Record, StoreError},
 };
 
 /// Why a page cannot be read from its log.
@@ -54,6 +57,10 @@ struct Defects {
 }
 
 impl Defects {
+    fn is_empty(&self) -> bool {
+        self.repair.is_none() && !self.gaps.has_gaps()
+    }
+
     fn take(&mut self, record: &Record) {
         match record.kind {
             replay::REPAIR => Repair::read(&mut self.repair, &record.bytes),
@@ -135,8 +142,8 @@ impl Loader<'_> {
     }
 
     fn load_sound(&self, id: &Id, progress: Progress) -> Result<(), Reopening> {
-        let mut defects = Defects::default();
-        let found = self.reopen(id, &mut defects, progress)?;
+        let budget = Memory::of(self.node, &self.node.state()).budget(Some(id));
+        let (found, defects) = self.reopen(id, budget, progress)?;
         if !matches!(found, LogContents::TooLarge(_)) {
             let mut state = self.node.state();
             let page = state.of(id);
@@ -167,50 +174,155 @@ impl Loader<'_> {
         Ok(())
     }
 
+    /// Replays a log, from its checkpoint if there is a usable one, and writes a new checkpoint if that is due.
     fn reopen(
         &self,
         id: &Id,
-        defects: &mut Defects,
+        budget: Option<Budget>,
         progress: Progress,
-    ) -> Result<LogContents, Reopening> {
-        let mut page_log = PageLog { founding: Some(Founding::default()), ..PageLog::default() };
-        let budget = Memory::of(self.node, &self.node.state()).budget(Some(id));
+    ) -> Result<(LogContents, Defects), Reopening> {
+        let store = &self.node.store;
         let free = budget.map_or(u64::MAX, Budget::free);
-        let mut needed = memory::for_log(self.node.store.bytes(id).unwrap_or(0));
-        if needed <= free {
-            (page_log, _) = self.read_into(page_log, id, Cursor::START, &mut |record| {
-                if budget.is_some() && needed <= free {
-                    needed += memory::for_record(record);
-                }
-                if needed <= free {
-                    defects.take(record);
-                }
-                needed <= free
+        let free = free.checked_sub(memory::for_log(store.bytes(id).unwrap_or(0)));
+        // The file is in memory beside the page that it is read into or made from.
+        let bytes_max = CHECKPOINT_BYTES_MAX.min(free.unwrap_or(0) / 4);
+        let mut resume = || {
+            let (mut free, read) = (free?, lock(&self.node.checkpoints).remove(id));
+            let after = read.or_else(|| {
+                let (mark, bytes) = store.checkpoint(id, bytes_max)?;
+                free -= bytes.len() as u64;
+                Some((mark, Checkpoint::decode(&bytes, &mut free)?))
             })?;
+            let found = self.replay(id, Some(after), budget, free, bytes_max, progress);
+            found.ok().filter(|(found, defects)| {
+                matches!(found, LogContents::Page { .. }) && defects.is_empty()
+            })
+        };
+        if let Some(found) = resume() {
+            return Ok(found);
         }
+        if let Some(budget) = budget.filter(|_| free.is_none()) {
+            return Ok((LogContents::TooLarge(budget.exceeded()), Defects::default()));
+        }
+        // It is ignored at each start if it cannot be removed.
+        let _ = store.remove_checkpoint(id);
+        self.replay(id, None, budget, free.unwrap_or(0), bytes_max, progress)
+    }
+
+    /// Replays the records after a checkpoint, or all. Their states may take `free` bytes of the budget.
+    fn replay(
+        &self,
+        id: &Id,
+        after: Option<(Mark, Checkpoint)>,
+        budget: Option<Budget>,
+        free: u64,
+        bytes_max: u64,
+        progress: Progress,
+    ) -> Result<(LogContents, Defects), Reopening> {
+        let mut page_log = PageLog { founding: Some(Founding::default()), ..PageLog::default() };
+        let (mut defects, mut fork_records) = (Defects::default(), Vec::new());
+        let (mut mark, mut earlier, mut last_seal) = (None, None, None);
+        if let Some((at, checkpoint)) = after {
+            defects.gaps = GapFinder::after(&checkpoint.replayed.reopened.page);
+            (page_log.origin, fork_records) = (checkpoint.origin, checkpoint.forks);
+            for record in &fork_records {
+                page_log.take(record.kind, record.bytes.clone())?;
+            }
+            (mark, earlier, last_seal) =
+                (Some(at), Some(checkpoint.replayed), checkpoint.last_seal);
+        }
+        let (mut needed, mut fault) = (0, None);
+        let end = self.node.store.read_after(id, mark.as_ref(), &mut |record| {
+            if budget.is_some() && needed <= free {
+                needed += memory::for_record(&record);
+            }
+            if needed > free {
+                return;
+            }
+            defects.take(&record);
+            if [replay::FORK, replay::DECISION].contains(&record.kind) {
+                fork_records.push(record.clone());
+            }
+            if let Err(found) = page_log.take(record.kind, record.bytes) {
+                fault.get_or_insert(found);
+            }
+        })?;
+        fault.map_or(Ok(()), Err)?;
         if let Some(budget) = budget.filter(|_| needed > free) {
-            return Ok(LogContents::TooLarge(budget.exceeded()));
+            return Ok((LogContents::TooLarge(budget.exceeded()), defects));
         }
         let forks = Arc::new(std::mem::take(&mut page_log.forks));
+        let is_settled = defects.is_empty() && page_log.download.is_empty();
         let leaves = std::mem::take(&mut page_log.download).into_trie();
-        let reopened = match replay::reopen_taking(&mut page_log, progress) {
-            Err(WholeRefusal::Unfinished) => {
-                return Ok(LogContents::Download(PartialState {
-                    genesis: Some(page_log.raw.genesis),
-                    leaves,
-                    ..PartialState::default()
-                }));
-            }
-            reopened => Box::new(reopened?),
+        let replayed = match earlier {
+            Some(earlier) => earlier.resume(&page_log, progress),
+            None => replay::replay_taking(&mut page_log, progress),
         };
-        let found = reopened.page.page().id();
+        let replayed = match replayed {
+            Err(WholeRefusal::Unfinished) => {
+                let genesis = Some(page_log.raw.genesis);
+                let partial = PartialState { genesis, leaves, ..PartialState::default() };
+                return Ok((LogContents::Download(partial), defects));
+            }
+            replayed => replayed?,
+        };
+        let found = replayed.reopened.page.page().id();
         if found != *id {
             return Err(Reopening::OtherPage(found));
         }
+        let last_seal = page_log.last_seal().map(<[u8]>::to_vec).or(last_seal);
+        let (count, origin) = (page_log.said.len(), page_log.origin.clone());
+        drop(page_log);
+        let checkpoint = Checkpoint { replayed, origin, forks: fork_records, last_seal };
+        if is_settled && checkpoint.is_due(count) && !self.node.store.is_read_only() {
+            self.write_checkpoint(id, &end, &checkpoint, bytes_max);
+        }
+        let Checkpoint { replayed, origin, last_seal, .. } = checkpoint;
+        let reopened = Box::new(replayed.reopened);
         let partial = PartialState { leaves, ..PartialState::default() };
         let partial = Some(partial).filter(|partial| !partial.leaves.is_empty());
-        let attestations = reopened.certified(&page_log);
-        Ok(LogContents::Page { forks, reopened, partial, attestations, origin: page_log.origin })
+        let attestations = reopened.certified_by(last_seal.as_deref());
+        Ok((LogContents::Page { forks, reopened, partial, attestations, origin }, defects))
+    }
+
+    fn write_checkpoint(&self, id: &Id, end: &Mark, checkpoint: &Checkpoint, bytes_max: u64) {
+        let memory = memory::for_page(checkpoint.replayed.reopened.page.page());
+        let Some(content) = checkpoint.encode(memory, bytes_max) else {
+            return tracing::debug!(page = %id, "the page is not suited for a checkpoint");
+        };
+        if let Err(error) = self.node.store.set_checkpoint(id, end, &content) {
+            let error = anyhow::Error::from(error);
+            tracing::info!(page = %id, "the page's checkpoint could not be written, so the next start takes longer: {error:#}");
+        }
+    }
+
+    /// The bytes of the log of each page that is held.
+    pub(crate) fn log_sizes(&self) -> BTreeMap<Id, u64> {
+        let ids: Vec<Id> = self.node.state().held().map(|(id, _)| *id).collect();
+        ids.into_iter().filter_map(|id| Some((id, self.node.store.bytes(&id)?))).collect()
+    }
+
+    /// Renews the checkpoints of the logs that have grown enough since they had these sizes, and notes their new sizes. The
+    /// node is not locked while a log is replayed.
+    pub(crate) fn renew_checkpoints(&self, sizes: &mut BTreeMap<Id, u64>) {
+        let before = std::mem::replace(sizes, self.log_sizes());
+        for (id, size) in sizes {
+            let before = before.get(id).copied().unwrap_or(0);
+            if size.abs_diff(before) < CHECKPOINT_GROWTH_BYTES {
+                *size = before;
+                continue;
+            }
+            let state = self.node.state();
+            let leaves = state.page(id).map(|page| page.page().state().len());
+            let budget = Memory::of(self.node, &state).budget(None);
+            drop(state);
+            if leaves.is_some_and(|leaves| leaves <= CHECKPOINT_RENEWED_LEAVES_MAX)
+                && let Err(error) = self.reopen(id, budget, &mut |_, _, _| {})
+            {
+                // The log may have been replaced or removed meanwhile.
+                tracing::debug!(page = %id, "the page's checkpoint was not renewed: {error}");
+            }
+        }
     }
 
     /// Shows a replayed page, and keeps its certificates and window.
@@ -238,22 +350,9 @@ impl Loader<'_> {
     /// # Errors
     /// [`Reopening`] when the log cannot be read, or has an invalid record.
     pub(crate) fn read_from(&self, id: &Id, from: Cursor) -> Result<(PageLog, Cursor), Reopening> {
-        self.read_into(PageLog::default(), id, from, &mut |_| true)
-    }
-
-    /// Reads the records that `accepts` returns true for.
-    fn read_into(
-        &self,
-        mut page_log: PageLog,
-        id: &Id,
-        from: Cursor,
-        accepts: &mut dyn FnMut(&Record) -> bool,
-    ) -> Result<(PageLog, Cursor), Reopening> {
-        let mut fault = None;
+        let (mut page_log, mut fault) = (PageLog::default(), None);
         let end = self.node.store.read(id, from, &mut |record| {
-            if accepts(&record)
-                && let Err(found) = page_log.take(record.kind, record.bytes)
-            {
+            if let Err(found) = page_log.take(record.kind, record.bytes) {
                 fault.get_or_insert(found);
             }
         })?;

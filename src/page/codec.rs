@@ -4,6 +4,7 @@
 //! scan of the raw bytes first refuses every second encoding and names it, and only then serde
 //! reads. The decoded value must encode to the same bytes again.
 
+pub(crate) mod fields;
 pub(crate) mod reader;
 
 use std::io;

@@ -19,7 +19,7 @@ use sha2::{Digest, Sha256};
 
 use super::{
     IMAGE, LOG, Store,
-    atomic_file::{NEW_SUFFIX, remove_if_there},
+    atomic_file::{Magic, NEW_SUFFIX, remove_if_there},
     disk::{Access, Disk, DiskFile},
     frame::{DIGEST_BYTES, LogPosition},
     report::{StoreError, failed},
@@ -30,12 +30,12 @@ use crate::{
     mutex::lock,
 };
 
-const MAGIC: [u8; 8] = *b"djdnsim1";
+const MAGIC: Magic = *b"djdnsim1";
 const HEAD_BYTES: usize = MAGIC.len() + 32 + 8 + 8 + DIGEST_BYTES;
 
 /// Identifies a state of a page's log. Every change leads to a new one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Mark(LogPosition);
+pub struct Mark(pub(super) LogPosition);
 
 impl Store {
     /// The current state of a page's log.
@@ -49,7 +49,7 @@ impl Store {
     /// The log state that the image of a page belongs to, if there is an image.
     pub fn image_mark(&self, page: &Id) -> Option<Mark> {
         let file = self.disk.open(&self.page_dir(page).join(IMAGE), Access::Read).ok()?;
-        read_mark(&*file, page).map(Mark)
+        read_mark(&*file, &MAGIC, page).map(Mark)
     }
 
     /// Replaces the image of a page with `content`, unless there is one for this log state. At the next
@@ -62,7 +62,7 @@ impl Store {
         &self,
         page: &Id,
         mark: &Mark,
-        content: impl Iterator<Item = &'c [u8]>,
+        mut content: impl Iterator<Item = &'c [u8]>,
     ) -> Result<(), StoreError> {
         let owner = self.owner()?;
         let _one_at_a_time = lock(&owner.images);
@@ -70,17 +70,7 @@ impl Store {
         if self.image_mark(page) == Some(*mark) {
             return Ok(());
         }
-        let dir = self.page_dir(page);
-        let (path, new) = (dir.join(IMAGE), new_path(&dir));
-        let written = write(&*self.disk, &new, page, &mark.0, content).and_then(|()| {
-            self.disk.rename(&new, &path).map_err(failed("replace", &path))?;
-            self.disk.sync_dir(&dir).map_err(failed("sync", &dir))
-        });
-        if written.is_err() {
-            // Frees the space on a full disk.
-            let _ = self.disk.remove(&new);
-        }
-        written
+        replace(&*self.disk, &self.page_dir(page), IMAGE, head(&MAGIC, page, &mark.0), &mut content)
     }
 
     /// Removes the image of a page, if there is one.
@@ -115,7 +105,7 @@ pub fn of_log(
         known.is_none_or(|known| known.offset <= place.offset)
             && ends_at(disk, &dir.join(LOG), place)
     };
-    let Some(end) = read_mark(&*file, page).filter(fits) else {
+    let Some(end) = read_mark(&*file, &MAGIC, page).filter(fits) else {
         tracing::debug!(%page, "the page's startup cache does not match its log, and is ignored");
         return None;
     };
@@ -143,24 +133,44 @@ pub fn remove(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
 /// # Errors
 /// A disk error.
 pub fn tidy(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
-    remove_if_there(disk, &new_path(dir))
+    remove_if_there(disk, &new_path(dir, IMAGE))
 }
 
-fn new_path(dir: &Path) -> PathBuf {
-    dir.join(format!("{IMAGE}{NEW_SUFFIX}"))
+pub(super) fn new_path(dir: &Path, name: &str) -> PathBuf {
+    dir.join(format!("{name}{NEW_SUFFIX}"))
 }
 
-fn head(page: &Id, place: &LogPosition) -> Vec<u8> {
+/// Replaces a file of this format atomically.
+pub(super) fn replace(
+    disk: &dyn Disk,
+    dir: &Path,
+    name: &str,
+    head: Vec<u8>,
+    content: &mut dyn Iterator<Item = &[u8]>,
+) -> Result<(), StoreError> {
+    let (path, new) = (dir.join(name), new_path(dir, name));
+    let written = write(disk, &new, head, content).and_then(|()| {
+        disk.rename(&new, &path).map_err(failed("replace", &path))?;
+        disk.sync_dir(dir).map_err(failed("sync", dir))
+    });
+    if written.is_err() {
+        // Frees the space on a full disk.
+        let _ = disk.remove(&new);
+    }
+    written
+}
+
+pub(super) fn head(magic: &Magic, page: &Id, place: &LogPosition) -> Vec<u8> {
     let LogPosition { offset, sequence, digest } = place;
     let numbers = [*offset, *sequence].map(u64::to_le_bytes);
-    [&MAGIC, &page.as_bytes()[..], numbers.as_flattened(), digest].concat()
+    [magic, &page.as_bytes()[..], numbers.as_flattened(), digest].concat()
 }
 
 /// Reads the end of the log that the image belongs to.
-fn read_mark(file: &dyn DiskFile, page: &Id) -> Option<LogPosition> {
+pub(super) fn read_mark(file: &dyn DiskFile, magic: &Magic, page: &Id) -> Option<LogPosition> {
     let mut bytes = [0; HEAD_BYTES];
     let count = file.read_at(0, &mut bytes).ok()?;
-    let mut rest = bytes.get(..count)?.strip_prefix(&MAGIC)?.strip_prefix(page.as_bytes())?;
+    let mut rest = bytes.get(..count)?.strip_prefix(magic)?.strip_prefix(page.as_bytes())?;
     let mut number = || {
         let (number, after) = rest.split_first_chunk()?;
         rest = after;
@@ -171,7 +181,7 @@ fn read_mark(file: &dyn DiskFile, page: &Id) -> Option<LogPosition> {
 }
 
 /// Reads the content, or returns `None` if it is damaged.
-fn read(file: &dyn DiskFile) -> io::Result<Option<Bytes>> {
+pub(super) fn read(file: &dyn DiskFile) -> io::Result<Option<Bytes>> {
     let length = file.length()?;
     let Some(length) = usize::try_from(length).ok().filter(|length| *length <= IMAGE_BYTES_MAX)
     else {
@@ -200,17 +210,16 @@ fn ends_at(disk: &dyn Disk, log: &Path, place: &LogPosition) -> bool {
     found.is_ok_and(|found| found == (place.offset, DIGEST_BYTES)) && digest == place.digest
 }
 
-fn write<'c>(
+fn write(
     disk: &dyn Disk,
     new: &Path,
-    page: &Id,
-    place: &LogPosition,
-    content: impl Iterator<Item = &'c [u8]>,
+    head: Vec<u8>,
+    content: &mut dyn Iterator<Item = &[u8]>,
 ) -> Result<(), StoreError> {
     let io = failed("write to", new);
     let file = disk.open(new, Access::Create).map_err(failed("create", new))?;
     let (mut hash, mut offset) = (Sha256::new(), 0);
-    let mut piece = head(page, place);
+    let mut piece = head;
     let mut flush = |piece: &mut Vec<u8>, hash: Option<&mut Sha256>| {
         hash.into_iter().for_each(|hash| hash.update(&piece));
         let end = offset + piece.len();

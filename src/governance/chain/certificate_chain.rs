@@ -21,6 +21,10 @@ use crate::{
     limits::{LADDER_OPEN_RUNGS, LADDER_ORDERS_MAX, LADDER_RUNGS_MAX},
     page::{
         Page, Roll, Seat,
+        codec::{
+            self,
+            fields::{Reader, Writer},
+        },
         genesis::{Parameters, Roster},
         parameters_key, participant_key,
         trie::Excerpt,
@@ -198,6 +202,64 @@ impl CertificateChain {
     }
 }
 
+impl CertificateChain {
+    /// The newest seal; none at the genesis.
+    pub(crate) fn newest_seal(&self) -> Option<&Seal> {
+        self.newest.as_ref()
+    }
+
+    /// Writes the rungs into a checkpoint.
+    pub(crate) fn write(&self, to: &mut Writer) {
+        to.count(self.rungs.len());
+        for rung in &self.rungs {
+            let Foot { height, excerpt, shown } = &rung.foot;
+            to.bytes(&codec::encode(rung.proof()));
+            to.number(*height);
+            to.bytes(&codec::encode(&**excerpt));
+            to.flag(shown.is_some());
+            if let Some(shown) = shown {
+                to.count(shown.len());
+                shown.iter().for_each(|key| to.key(key));
+            }
+            to.flag(rung.between.is_some());
+            if let Some(between) = &rung.between {
+                to.count(between.len());
+                between.iter().for_each(|steady| steady.write(to));
+            }
+        }
+    }
+
+    /// Reads the rungs that [`CertificateChain::write`] wrote for this page and its newest seal.
+    pub(crate) fn read(page: &Page, newest: Seal, from: &mut Reader) -> Option<CertificateChain> {
+        let mut rungs = Vector::new();
+        for _ in 0..from.number()? {
+            let proof: ChainProof = codec::decode(from.bytes()?, usize::MAX).ok()?;
+            let height = from.number()?;
+            let excerpt = Arc::new(codec::decode(from.bytes()?, usize::MAX).ok()?);
+            let (mut shown, mut between) = (None, None);
+            if from.flag()? {
+                let keys: Option<BTreeSet<_>> = (0..from.number()?).map(|_| from.key()).collect();
+                shown = Some(Arc::new(keys?));
+            }
+            if from.flag()? {
+                let all: Option<Vec<_>> = (0..from.number()?).map(|_| Steady::read(from)).collect();
+                between = Some(all?);
+            }
+            let (seal, certificate) = (proof.seal.clone(), proof.certificate.clone());
+            let (foot, proof) = (Foot { height, excerpt, shown }, OnceLock::from(proof));
+            rungs.push_back(Arc::new(Rung {
+                seal,
+                certificate,
+                foot,
+                below: None,
+                between,
+                proof,
+            }));
+        }
+        Some(CertificateChain { rungs, here: Steady::of(page), newest: Some(newest) })
+    }
+}
+
 /// Adds a rung on top. Lower rungs keep only their proofs, not the data that could make them
 /// unnecessary.
 fn push(rungs: &mut Vector<Arc<Rung>>, rung: Rung) {
@@ -296,6 +358,25 @@ impl Steady {
         let power = roster.iter().map(|(key, power)| (*key, (power, None))).collect();
         let quorum = quorum(genesis.raw().parameters.track2_bp, roster.total());
         Steady { power, quorum, version: Some(Id::ZERO) }
+    }
+
+    fn write(&self, to: &mut Writer) {
+        to.number(self.quorum);
+        to.optional_id(self.version.as_ref());
+        to.count(self.power.len());
+        for (key, (power, joined_by)) in &self.power {
+            to.key(key);
+            to.number((*power).into());
+            to.optional_id(joined_by.as_ref());
+        }
+    }
+
+    fn read(from: &mut Reader) -> Option<Steady> {
+        let (quorum, version, mut power) = (from.number()?, from.optional_id()?, OrdMap::new());
+        for _ in 0..from.number()? {
+            power.insert(from.key()?, (from.small_number()?, from.optional_id()?));
+        }
+        Some(Steady { power, quorum, version })
     }
 
     /// The participants of this page, one seal after those of `self`.

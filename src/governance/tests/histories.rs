@@ -9,8 +9,12 @@ use proptest::{strategy::ValueTree, test_runner::TestRunner};
 
 use super::{sealing::node, *};
 use crate::{
-    governance::{history::Outcome, presence::Presence, seal::SealRecord},
+    governance::{
+        chain::certificate_chain::CertificateChain, history::Outcome, presence::Presence,
+        seal::SealRecord,
+    },
     key::RawKey,
+    page::codec::fields::{Reader, Writer},
 };
 
 mod jumps;
@@ -458,6 +462,16 @@ fn told_late(history: &History, salt: u64) -> Governance {
     page
 }
 
+fn check_checkpoint(page: &Governance) {
+    let mut written = Writer::default();
+    page.write_checkpoint(&mut written).expect("its open statements lead to the same page");
+    let mut from = Reader(&written.0);
+    let read = Governance::read_checkpoint(page.page().clone(), &mut from).unwrap();
+    assert!(from.0.is_empty() && page.counts_like(&read));
+    assert_eq!((&page.past, &page.apart), (&read.past, &read.apart));
+    assert_eq!((&page.newest_ballot, &page.evidence), (&read.newest_ballot, &read.evidence));
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
@@ -517,6 +531,38 @@ proptest! {
         offer(&mut alice, history.said.iter().rev());
         prop_assert_eq!(sealed_picture(&alice), sealed_picture(&late));
         prop_assert_eq!(open_picture(&alice, &late), open_picture(&late, &alice));
+    }
+
+    /// A page that is read from a checkpoint equals the written page in every field, and so do its certificates.
+    #[test]
+    fn a_checkpoint_restores_the_page_exactly(
+        deeds in prop::collection::vec(deed(), 1..60),
+        is_honest in any::<bool>(),
+    ) {
+        let mut history = History::new(is_honest);
+        deeds.iter().for_each(|deed| history.act(deed));
+        let (mut page, find) = (founded(), |id: &Id| history.find(id));
+        let mut chains = [(); 2].map(|()| CertificateChain::new(page.page()));
+        for event in &history.events {
+            let record = match event {
+                Event::Said(statement) => {
+                    drop(page.admit(statement));
+                    continue;
+                }
+                Event::Sealed(record) => record,
+            };
+            check_checkpoint(&page);
+            let above = page.reopen_seal(record, &find).unwrap().0;
+            chains = chains.map(|chain| chain.climbed(record, page.page(), above.page()));
+            page = above;
+            check_checkpoint(&page);
+            let mut written = Writer::default();
+            chains[1].write(&mut written);
+            let from = &mut Reader(&written.0);
+            chains[1] = CertificateChain::read(page.page(), record.seal.clone(), from).unwrap();
+            prop_assert_eq!(chains[0].above(0), chains[1].above(0));
+        }
+        check_checkpoint(&page);
     }
 
     /// S2, S8: after any history the participants recover a page by naming a node.

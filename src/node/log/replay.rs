@@ -26,7 +26,10 @@ use crate::{
     node::Progress,
     page::{
         Founding, Page, PageRefusal, RawPage, bundle,
-        codec::{self, CodecRefusal},
+        codec::{
+            self, CodecRefusal,
+            fields::{Reader, Writer},
+        },
         entry::Rdata,
         trie::Trie,
     },
@@ -115,6 +118,17 @@ impl Origin {
         self.is_used |= cause == Some(Cause::Submitted);
         self.is_carried |= cause == Some(Cause::Carried);
         self.began_fetched.get_or_insert(cause == Some(Cause::Fetched));
+    }
+
+    pub(super) fn write(&self, to: &mut Writer) {
+        let Origin { began_fetched, is_carried, is_used } = *self;
+        let flags = [began_fetched.is_some(), began_fetched == Some(true), is_carried, is_used];
+        flags.into_iter().for_each(|flag| to.flag(flag));
+    }
+
+    pub(super) fn read(from: &mut Reader) -> Option<Origin> {
+        let began_fetched = from.flag()?.then_some(from.flag()?);
+        Some(Origin { began_fetched, is_carried: from.flag()?, is_used: from.flag()? })
     }
 
     /// Whether it came from peers, and was never imported.
@@ -302,12 +316,24 @@ impl PageLog {
         progress: Progress,
         watch: Watch,
     ) -> Result<Governance, WholeRefusal> {
-        let (known, seen, uncounted) = (KnownKeys::default(), HashMap::new(), Vec::new());
+        // The first snapshot is the page's first state already.
+        let founded = usize::from(page.page().height() > 0);
+        Ok(self.replay_from((page, Unsealed::new()), founded, check, progress, watch)?.0)
+    }
+
+    /// [`PageLog::replay_watched`] that continues an earlier replay, and skips `founded` snapshots.
+    fn replay_from(
+        &self,
+        (page, seen): (Governance, Unsealed),
+        founded: usize,
+        check: Check,
+        progress: Progress,
+        watch: Watch,
+    ) -> Result<(Governance, Unsealed), WholeRefusal> {
+        let (known, uncounted) = (KnownKeys::default(), Vec::new());
         let mut replay = Replay { page, known, check, seen, uncounted, covered: BTreeMap::new() };
         let total = self.said.len() as u64;
         let mut from = 0;
-        // The first snapshot is the page's first state already.
-        let founded = usize::from(replay.page.page().height() > 0);
         let jumps = self.jumps.iter().skip(founded).map(|jump| (jump.at, Some(jump)));
         for (to, jump) in jumps.chain([(self.said.len(), None)]) {
             for part in self.said[from..to].chunks(REPLAY_PART) {
@@ -322,8 +348,13 @@ impl PageLog {
         }
         match replay.uncounted.into_iter().next() {
             Some((id, refusal)) => Err(WholeRefusal::NotAdmitted(id, refusal)),
-            None => Ok(replay.page),
+            None => Ok((replay.page, replay.seen)),
         }
+    }
+
+    /// The record of the last seal.
+    pub(crate) fn last_seal(&self) -> Option<&[u8]> {
+        self.said.iter().rev().find(|(kind, _)| *kind == Kind::Seal).map(|(_, bytes)| &bytes[..])
     }
 
     /// The number of seals.
@@ -361,12 +392,14 @@ impl PageLog {
     }
 }
 
+/// Statements of a log that its next seals may list.
+type Unsealed = HashMap<Id, Statement>;
+
 struct Replay {
     page: Governance,
     known: KnownKeys,
     check: Check,
-    /// Statements that the next seals may list.
-    seen: HashMap<Id, Statement>,
+    seen: Unsealed,
     /// Statements that did not count when they came. A seal made elsewhere may list one all the
     /// same, as a ballot that its voter withdrew later. Any other one is a fault of the page.
     uncounted: Vec<(Id, Refusal)>,
@@ -506,13 +539,64 @@ pub struct Reopened {
     pub window: Option<Window>,
 }
 
+/// A replay that can continue with later records of its log.
+pub(crate) struct Replayed {
+    pub reopened: Reopened,
+    pub(super) unsealed: Unsealed,
+}
+
+impl Replayed {
+    /// Continues with the next records, which were verified before.
+    ///
+    /// # Errors
+    /// The first [`WholeRefusal`].
+    pub fn resume(self, rest: &PageLog, progress: Progress) -> Result<Replayed, WholeRefusal> {
+        self.continued(rest, 0, Check::Trusted, progress, &mut |_| Ok(()))
+    }
+
+    fn continued(
+        self,
+        page_log: &PageLog,
+        founded: usize,
+        check: Check,
+        progress: Progress,
+        watch: Watch,
+    ) -> Result<Replayed, WholeRefusal> {
+        let Replayed {
+            reopened: Reopened { page, ladder: mut certificates, mut window },
+            unsealed,
+        } = self;
+        let mut climb = |step: Step| {
+            match &step {
+                Step::Sealed(below, record, page) => {
+                    let record = below.with_seats(record);
+                    certificates = certificates.climbed(&record, below.page(), page.page());
+                }
+                Step::Jumped(own, snapshot, page) => {
+                    let jumped = certificates.jumped(own.page(), &snapshot.proofs, page.page());
+                    certificates = jumped.map_err(Box::new)?;
+                    window = Some(snapshot.window.clone());
+                }
+            }
+            watch(step)
+        };
+        let (page, unsealed) =
+            page_log.replay_from((page, unsealed), founded, check, progress, &mut climb)?;
+        Ok(Replayed { reopened: Reopened { page, ladder: certificates, window }, unsealed })
+    }
+}
+
 impl Reopened {
     /// The attestations in the newest seal's certificate (T6). Others are requested from peers
     /// again.
     pub fn certified(&self, page_log: &PageLog) -> Attestations {
+        self.certified_by(page_log.last_seal())
+    }
+
+    /// [`Reopened::certified`] with the last seal record of the log.
+    pub(crate) fn certified_by(&self, last_seal: Option<&[u8]>) -> Attestations {
         let mut attestations = Attestations::default();
-        let newest = page_log.said.iter().rev().find(|(kind, _)| *kind == Kind::Seal);
-        let newest = newest.and_then(|(_, bytes)| SealRecord::decode(bytes).ok());
+        let newest = last_seal.and_then(|bytes| SealRecord::decode(bytes).ok());
         let height = self.page.page().height();
         let shown = self.ladder.newest().filter(|proof| proof.seal.height == height);
         match (newest.filter(|record| record.seal.height == height), shown) {
@@ -543,7 +627,7 @@ pub fn reopen_watched(
     progress: Progress,
     watch: Watch,
 ) -> Result<Reopened, WholeRefusal> {
-    reopened(page_log, page_log.start(check, progress)?, check, progress, watch)
+    Ok(replayed(page_log, page_log.start(check, progress)?, check, progress, watch)?.reopened)
 }
 
 /// [`reopen`] that consumes the founding entries, so that a large page is not in memory twice.
@@ -551,42 +635,41 @@ pub fn reopen_watched(
 /// # Errors
 /// As [`reopen`].
 pub fn reopen_taking(page_log: &mut PageLog, progress: Progress) -> Result<Reopened, WholeRefusal> {
-    let founding = page_log.founding.take().filter(|founding| !founding.is_empty());
-    let Some(founding) = founding else { return reopen(page_log, progress) };
-    let page = Governance::new(Page::reopen_founding(&page_log.raw.genesis, founding)?);
-    let start = Start { page, snapshot: None };
-    reopened(page_log, start, Check::Trusted, progress, &mut |_| Ok(()))
+    Ok(replay_taking(page_log, progress)?.reopened)
+}
+
+/// [`reopen_taking`] that can be resumed.
+pub(crate) fn replay_taking(
+    page_log: &mut PageLog,
+    progress: Progress,
+) -> Result<Replayed, WholeRefusal> {
+    let start = match page_log.founding.take().filter(|founding| !founding.is_empty()) {
+        Some(founding) => {
+            let page = Governance::new(Page::reopen_founding(&page_log.raw.genesis, founding)?);
+            Start { page, snapshot: None }
+        }
+        None => page_log.start(Check::Trusted, progress)?,
+    };
+    replayed(page_log, start, Check::Trusted, progress, &mut |_| Ok(()))
 }
 
 /// Replays everything after the first state of a page.
-fn reopened(
+fn replayed(
     page_log: &PageLog,
     Start { page, snapshot }: Start,
     check: Check,
     progress: Progress,
     watch: Watch,
-) -> Result<Reopened, WholeRefusal> {
+) -> Result<Replayed, WholeRefusal> {
     let genesis = page.page().genesis();
-    let mut certificates = match &snapshot {
+    let ladder = match &snapshot {
         Some(snapshot) => CertificateChain::of_snapshot(genesis, &snapshot.proofs, page.page()),
         None => CertificateChain::new(page.page()),
     };
-    let mut window = snapshot.map(|snapshot| snapshot.window);
-    let page = page_log.replay_watched(page, check, progress, &mut |step| {
-        match &step {
-            Step::Sealed(below, record, page) => {
-                let record = below.with_seats(record);
-                certificates = certificates.climbed(&record, below.page(), page.page());
-            }
-            Step::Jumped(own, snapshot, page) => {
-                let jumped = certificates.jumped(own.page(), &snapshot.proofs, page.page());
-                certificates = jumped.map_err(Box::new)?;
-                window = Some(snapshot.window.clone());
-            }
-        }
-        watch(step)
-    })?;
-    Ok(Reopened { page, ladder: certificates, window })
+    let founded = usize::from(page.page().height() > 0);
+    let reopened = Reopened { page, ladder, window: snapshot.map(|snapshot| snapshot.window) };
+    let first = Replayed { reopened, unsealed: Unsealed::new() };
+    first.continued(page_log, founded, check, progress, watch)
 }
 
 impl Note {

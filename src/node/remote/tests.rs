@@ -354,6 +354,7 @@ fn a_listener_is_told_of_every_change() {
     assert_eq!(heard.load(Ordering::Relaxed), 1, "nothing was new");
 }
 
+mod checkpoints;
 mod clocks;
 mod covered;
 mod evicted;

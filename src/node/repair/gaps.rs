@@ -9,7 +9,7 @@ use std::{
 };
 
 use crate::{
-    governance::statement::Statement,
+    governance::{Governance, statement::Statement},
     id::{Id, Kind},
     limits::DUE_PER_PEER_MAX,
     node::{
@@ -29,6 +29,17 @@ pub(crate) struct GapFinder {
 }
 
 impl GapFinder {
+    /// Continues after a checkpoint of this page. A seal may also list a ballot from before that does not count any more, so a
+    /// gap is certain only if the whole log was read.
+    pub fn after(page: &Governance) -> GapFinder {
+        let seen = page.open_statements().iter().map(Statement::id).collect();
+        GapFinder { seen, gaps: BTreeSet::new() }
+    }
+
+    pub fn has_gaps(&self) -> bool {
+        !self.gaps.is_empty()
+    }
+
     /// Takes the next record of the log.
     pub fn take(&mut self, record: &Record) {
         if matches!(Kind::from_tag(record.kind), Some(Kind::Ballot | Kind::Batch)) {

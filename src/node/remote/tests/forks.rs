@@ -398,7 +398,7 @@ fn an_impossible_choice_is_explained() {
 }
 
 /// A snapshot of a page as this node holds it.
-fn snapshot(from: &Home, id: &Id) -> Snapshot {
+pub(super) fn snapshot(from: &Home, id: &Id) -> Snapshot {
     let page = from.page(id);
     Snapshot {
         genesis: page.page().genesis().encode(),

@@ -1,0 +1,124 @@
+//! Writes what a page knows besides its sealed state, and reads it back, so that a start need not replay every seal.
+//!
+//! The past and the evidence are written as they are. Tallies and indexes are not written: the open statements are admitted
+//! again. The writer tries that, and writes nothing if the result differs in any way.
+
+use super::*;
+use crate::page::codec::fields::{Reader, Writer};
+
+impl Governance {
+    /// The open statements, in an order in which they are admitted.
+    pub(crate) fn open_statements(&self) -> Vec<Statement> {
+        let operations = self.operations.values().map(|proposal| &proposal.statement);
+        let ballots = self.ballots();
+        let all = self.presences.values().chain(operations).chain(self.batches.values());
+        all.chain(ballots.values()).cloned().collect()
+    }
+
+    /// Writes everything but the sealed page. Returns `None` if it could not be read back exactly.
+    pub(crate) fn write_checkpoint(&self, to: &mut Writer) -> Option<()> {
+        let open = self.open_statements();
+        if !self.counts_like(&Governance::with_open(self.page.clone(), &self.past, &open)) {
+            return None;
+        }
+        self.past.write(to);
+        write_statements(to, &mut open.iter());
+        write_statements(to, &mut self.newest_ballot.values());
+        write_statements(to, &mut self.evidence.values().flat_map(|(one, other)| [one, other]));
+        write_statements(to, &mut self.apart.uncounted.values().flatten());
+        write_statements(to, &mut self.apart.joined.iter());
+        Some(())
+    }
+
+    /// Reads what [`Governance::write_checkpoint`] wrote for this sealed page.
+    pub(crate) fn read_checkpoint(page: Page, from: &mut Reader) -> Option<Governance> {
+        let past = Past::read(from)?;
+        let mut page = Governance::with_open(page, &past, &read_statements(from)?);
+        for ballot in read_statements(from)? {
+            page.newest_ballot.insert(ballot.author(), ballot);
+        }
+        for [one, other] in read_statements(from)?.as_chunks().0 {
+            page.evidence.insert(one.author(), (one.clone(), other.clone()));
+        }
+        for statement in read_statements(from)? {
+            page.apart.uncounted.entry(statement.author()).or_default().push(statement);
+        }
+        page.apart.joined = read_statements(from)?.pop();
+        Some(page)
+    }
+
+    /// A page with exactly this past and these open statements, without newest ballots and evidence.
+    fn with_open(page: Page, past: &Past, open: &[Statement]) -> Governance {
+        let mut page = Governance::with_past(page, past.clone());
+        page.waits_are_bounded = false;
+        open.iter().for_each(|statement| drop(page.take(statement)));
+        page.walk_all(page.registers.keys().cloned().collect());
+        Governance {
+            past: past.clone(),
+            waits_are_bounded: true,
+            newest_ballot: OrdMap::new(),
+            evidence: OrdMap::new(),
+            apart: Apart::default(),
+            ..page
+        }
+    }
+
+    /// Whether both agree in all that a checkpoint does not contain.
+    pub(super) fn counts_like(&self, other: &Governance) -> bool {
+        // A new field has to be written or compared.
+        let Governance {
+            page: _,
+            past: _,
+            newest_ballot: _,
+            evidence: _,
+            apart: _,
+            operations,
+            by_base,
+            slots,
+            registers,
+            batches,
+            batches_of,
+            rows,
+            waiting,
+            waits_are_bounded,
+            sealed_presences,
+            presences,
+            seating,
+            ends,
+            lending,
+        } = self;
+        let is_waiting = |(_, count): &(&PublicKey, &usize)| **count > 0;
+        operations.iter().eq(&other.operations)
+            && by_base.iter().eq(&other.by_base)
+            && slots.iter().eq(&other.slots)
+            && registers.iter().eq(&other.registers)
+            && batches.iter().eq(&other.batches)
+            && batches_of.iter().eq(&other.batches_of)
+            && rows.iter().eq(&other.rows)
+            && waiting.iter().filter(is_waiting).eq(other.waiting.iter().filter(is_waiting))
+            && *waits_are_bounded == other.waits_are_bounded
+            && sealed_presences.iter().eq(&other.sealed_presences)
+            && presences.iter().eq(&other.presences)
+            && *seating == other.seating
+            && ends.iter().eq(&other.ends)
+            && *lending == other.lending
+    }
+}
+
+/// Writes a list of statements.
+pub(crate) fn write_statements(to: &mut Writer, statements: &mut dyn Iterator<Item = &Statement>) {
+    for statement in statements {
+        to.flag(true);
+        to.bytes(statement.bytes());
+    }
+    to.flag(false);
+}
+
+/// Reads a list of statements whose signatures were checked before they were written.
+pub(crate) fn read_statements(from: &mut Reader) -> Option<Vec<Statement>> {
+    let mut statements = Vec::new();
+    while from.flag()? {
+        statements.push(Statement::reopen(from.bytes()?).ok()?);
+    }
+    Some(statements)
+}

@@ -1,0 +1,116 @@
+//! Checkpoints: the result of replaying a log up to some position, from which a start continues.
+//!
+//! A checkpoint is only ever made from a replay of the log, never from the pages in memory. It is trusted as far as the log is:
+//! a checksum proves it unchanged, and its state has to give the root that its newest seal names. The checksums of the whole log
+//! are still verified at each start. Any doubt about a checkpoint leads to a replay of the whole log.
+
+use std::sync::Arc;
+
+use super::replay::{Origin, Reopened, Replayed};
+use crate::{
+    governance::{
+        Governance,
+        chain::certificate_chain::CertificateChain,
+        checkpoint::{read_statements, write_statements},
+        seal::Seal,
+        snapshot::Window,
+    },
+    id::Id,
+    limits::*,
+    page::{
+        Page,
+        codec::{
+            self,
+            fields::{Reader, Writer},
+        },
+        genesis::Genesis,
+        trie,
+    },
+    store::Record,
+};
+
+/// Another version may count differently, so it replays the log once. Raise the number when the format or a rule changes
+/// between releases.
+const FORMAT: &str = concat!(env!("CARGO_PKG_VERSION"), " 1");
+
+/// What the records of a log lead to.
+pub(crate) struct Checkpoint {
+    pub replayed: Replayed,
+    pub origin: Origin,
+    /// The log's evidence of forks and decisions about them.
+    pub forks: Vec<Record>,
+    /// The log's last seal record. It has none if its seals came as a snapshot.
+    pub last_seal: Option<Vec<u8>>,
+}
+
+impl Checkpoint {
+    /// Whether it is worth writing after a replay of so many statements and seals.
+    pub fn is_due(&self, replayed: usize) -> bool {
+        let page = &self.replayed.reopened.page;
+        let least =
+            CHECKPOINT_RECORDS_MIN + page.page().state().len() / CHECKPOINT_LEAVES_PER_RECORD;
+        // Open statements are admitted again when it is written, and when it is read.
+        replayed >= least && replayed >= least + 2 * page.open_statements().len()
+    }
+
+    /// The content of its file, for a state that needs this much memory. None at height 0, if it exceeds `bytes_max`, or if it
+    /// could not be read back exactly.
+    pub fn encode(&self, memory: u64, bytes_max: u64) -> Option<Vec<u8>> {
+        let Replayed { reopened: Reopened { page, ladder, window }, unsealed } = &self.replayed;
+        let state = page.page().state();
+        let seal = ladder.newest_seal().filter(|seal| seal.head() == page.page().head())?;
+        let leaf_bytes = (size_of::<Id>() + size_of::<u64>()) as u64;
+        if state.bytes() as u64 + state.len() as u64 * leaf_bytes > bytes_max {
+            return None;
+        }
+        let mut to = Writer::default();
+        to.bytes(FORMAT.as_bytes());
+        to.number(memory);
+        to.bytes(&page.page().genesis().encode());
+        to.bytes(&codec::encode(seal));
+        to.count(state.len());
+        for (key, value) in state.iter() {
+            to.id(key);
+            to.bytes(value);
+        }
+        page.write_checkpoint(&mut to)?;
+        ladder.write(&mut to);
+        to.bytes(&window.as_ref().map(Window::encode).unwrap_or_default());
+        write_statements(&mut to, &mut unsealed.values());
+        self.origin.write(&mut to);
+        to.count(self.forks.len());
+        for record in &self.forks {
+            to.byte(record.kind);
+            to.bytes(&record.bytes);
+        }
+        to.bytes(self.last_seal.as_deref().unwrap_or_default());
+        (to.0.len() as u64 <= bytes_max).then_some(to.0)
+    }
+
+    /// Reads what [`Checkpoint::encode`] wrote, and takes the memory of its state from `free`. None if that is too little, or
+    /// if the content is not valid for this version.
+    pub fn decode(bytes: &[u8], free: &mut u64) -> Option<Checkpoint> {
+        let from = &mut Reader(bytes);
+        from.bytes().filter(|format| *format == FORMAT.as_bytes())?;
+        *free = free.checked_sub(from.number()?)?;
+        let genesis = Arc::new(Genesis::decode(from.bytes()?).ok()?);
+        let seal: Seal = codec::decode(from.bytes()?, SEAL_BYTES_MAX).ok()?;
+        let mut leaves = trie::Builder::default();
+        for _ in 0..from.number()? {
+            leaves.push(from.id()?, &[from.bytes()?]);
+        }
+        let page = Page::at_known_seal(genesis, seal.head(), &seal.state_root, leaves.finish());
+        let page = Governance::read_checkpoint(page.ok()?, from)?;
+        let ladder = CertificateChain::read(page.page(), seal, from)?;
+        let window = Some(from.bytes()?).filter(|bytes| !bytes.is_empty());
+        let window = window.map(Window::decode).transpose().ok()?;
+        let unsealed = read_statements(from)?.into_iter().map(|it| (it.id(), it)).collect();
+        let replayed = Replayed { reopened: Reopened { page, ladder, window }, unsealed };
+        let (origin, mut forks) = (Origin::read(from)?, Vec::new());
+        for _ in 0..from.number()? {
+            forks.push(Record::unnamed(from.byte()?, from.bytes()?.to_vec()));
+        }
+        let last_seal = Some(from.bytes()?.to_vec()).filter(|bytes| !bytes.is_empty());
+        from.0.is_empty().then_some(Checkpoint { replayed, origin, forks, last_seal })
+    }
+}

@@ -1,0 +1,81 @@
+//! The checkpoint of a page: the result of replaying its log up to some position.
+//!
+//! The file has the format of an [image](super::image), with the magic "djdnscp1". Unlike an image, it stays valid while the log
+//! grows. The chain digest at its position covers all bytes before it, so it fits no other log. It may be removed at any time.
+
+use bytes::Bytes;
+
+use super::{
+    Mark, Record, Store,
+    atomic_file::{Magic, remove_if_there},
+    disk::Access,
+    image, read_records,
+    report::{FaultKind, StoreError},
+    scan::CHUNK_STREAM,
+};
+use crate::{id::Id, limits::IMAGE_WRITE_BYTES, mutex::lock};
+
+const CHECKPOINT: &str = "checkpoint";
+const MAGIC: Magic = *b"djdnscp1";
+
+impl Store {
+    /// The position and the content of a page's checkpoint. None if it is missing, damaged or larger than `bytes_max`.
+    pub(crate) fn checkpoint(&self, page: &Id, bytes_max: u64) -> Option<(Mark, Bytes)> {
+        let path = self.page_dir(page).join(CHECKPOINT);
+        self.disk.exists(&path).ok().filter(|exists| *exists)?;
+        let file = self.disk.open(&path, Access::Read).ok()?;
+        file.length().ok().filter(|length| *length <= bytes_max)?;
+        let mark = image::read_mark(&*file, &MAGIC, page)?;
+        Some((Mark(mark), image::read(&*file).ok()??))
+    }
+
+    /// Replaces the checkpoint of a page atomically.
+    ///
+    /// # Errors
+    /// As for [`Store::set_image`]. The old checkpoint remains.
+    pub(crate) fn set_checkpoint(
+        &self,
+        page: &Id,
+        mark: &Mark,
+        content: &[u8],
+    ) -> Result<(), StoreError> {
+        let owner = self.owner()?;
+        let _one_at_a_time = lock(&owner.images);
+        owner.page(page)?;
+        let (head, mut parts) =
+            (image::head(&MAGIC, page, &mark.0), content.chunks(IMAGE_WRITE_BYTES));
+        image::replace(&*self.disk, &self.page_dir(page), CHECKPOINT, head, &mut parts)
+    }
+
+    /// Removes the checkpoint of a page, and what an interrupted write has left. The removal is not synced.
+    ///
+    /// # Errors
+    /// A disk error.
+    pub(crate) fn remove_checkpoint(&self, page: &Id) -> Result<(), StoreError> {
+        let _one_at_a_time = lock(&self.owner()?.images);
+        let dir = self.page_dir(page);
+        remove_if_there(&*self.disk, &dir.join(CHECKPOINT))?;
+        remove_if_there(&*self.disk, &image::new_path(&dir, CHECKPOINT))
+    }
+
+    /// [`Store::read`] from the start or after a checkpoint. Returns the position for the next checkpoint.
+    ///
+    /// # Errors
+    /// As for [`Store::read`], also if `after` is no position of this log.
+    pub(crate) fn read_after(
+        &self,
+        page: &Id,
+        after: Option<&Mark>,
+        visit: &mut dyn FnMut(Record),
+    ) -> Result<Mark, StoreError> {
+        let mut scan = self.scan(page, CHUNK_STREAM)?;
+        if let Some(Mark(after)) = after {
+            scan.seek(after.offset)?;
+            if scan.place().digest != after.digest {
+                return Err(scan.fault(FaultKind::Content).into());
+            }
+        }
+        read_records(&mut scan, |_, record| visit(record))?;
+        Ok(Mark(scan.place()))
+    }
+}
