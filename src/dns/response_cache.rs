@@ -16,11 +16,13 @@ use super::{
     source::Source,
     wire,
 };
-use crate::limits::{DNS_REPLIES_HELD, DNS_REPLIES_PER_WORKER, DNS_REPLY_BYTES_MAX};
+use crate::limits::{
+    DNS_REPLIES_AT_FIRST, DNS_REPLIES_HELD, DNS_REPLIES_PER_WORKER, DNS_REPLY_BYTES_MAX,
+};
 
 /// Responses of the last seconds.
 pub struct ResponseCache {
-    /// Places in pairs: a query can be in either place of its pair.
+    /// Places in pairs: a query can be in either place of its pair. Their number is a power of two, and grows with demand.
     places: Box<[Option<CachedResponse>]>,
     hasher: RandomState,
     /// The resolver's epoch. All responses are dropped when it changes.
@@ -51,7 +53,7 @@ struct Key {
 impl ResponseCache {
     /// An empty cache.
     pub fn new() -> ResponseCache {
-        let places = (0..DNS_REPLIES_PER_WORKER).map(|_| None).collect();
+        let places = (0..DNS_REPLIES_AT_FIRST).map(|_| None).collect();
         ResponseCache { places, hasher: RandomState::default(), epoch: 0 }
     }
 
@@ -71,7 +73,7 @@ impl ResponseCache {
         room: &mut Room,
     ) -> Option<Written> {
         let key = Key::of(usual)?;
-        let pair = self.pair(&key);
+        let pair = self.pair(key.bytes());
         let mut held = self.places[pair..pair + 2].iter().flatten();
         let held = held.find(|held| *held.key == *key.bytes() && now < held.until)?;
         let cookie = usual.opt.as_ref().and_then(|opt| opt.given());
@@ -93,7 +95,10 @@ impl ResponseCache {
         let ttl = u64::from(wire::smallest_ttl(wire));
         let is_whole = wire.get(2).is_some_and(|flags| flags & TC == 0) && ttl > 1;
         let Some(key) = Key::of(usual).filter(|_| has_question && is_whole) else { return };
-        let pair = self.pair(&key);
+        while self.places.len() < DNS_REPLIES_PER_WORKER && self.is_crowded(&key, now) {
+            self.grow();
+        }
+        let pair = self.pair(key.bytes());
         let [one, other] = &mut self.places[pair..pair + 2] else { return };
         let Some((wire, options)) = without_cookie(wire, usual) else { return };
         let Some(ttls) = wire::ttls(&wire) else { return };
@@ -116,8 +121,25 @@ impl ResponseCache {
         *if is_first { one } else { other } = Some(held);
     }
 
-    fn pair(&self, key: &Key) -> usize {
-        2 * (self.hasher.hash_one(key.bytes()) as usize % (self.places.len() / 2))
+    /// Whether storing this key would replace the valid response of another query.
+    fn is_crowded(&self, key: &Key, now: u64) -> bool {
+        let pair = self.pair(key.bytes());
+        let is_other = |held: &CachedResponse| now < held.until && *held.key != *key.bytes();
+        self.places[pair..pair + 2].iter().all(|place| place.as_ref().is_some_and(is_other))
+    }
+
+    /// Doubles the places. Each pair is divided into two pairs, so no response is lost.
+    fn grow(&mut self) {
+        let places = (0..2 * self.places.len()).map(|_| None).collect();
+        for held in std::mem::replace(&mut self.places, places).into_iter().flatten() {
+            let pair = self.pair(&held.key);
+            let at = pair + usize::from(self.places[pair].is_some());
+            self.places[at] = Some(held);
+        }
+    }
+
+    fn pair(&self, key: &[u8]) -> usize {
+        2 * (self.hasher.hash_one(key) as usize % (self.places.len() / 2))
     }
 }
 
@@ -319,6 +341,20 @@ mod tests {
         // The next response replaces the one that has been stored longest.
         keep(&mut replies, &asked, &reply(&asked), 2);
         assert!(find(&replies, &asked, 3).is_some());
+    }
+
+    #[test]
+    fn the_cache_grows_only_for_valid_responses() {
+        let asked = |n: u64| query(format!("\x07{n:07}\0").as_bytes(), RD_ONLY, &[]);
+        let mut replies = ResponseCache::new();
+        for n in 0..2000 {
+            keep(&mut replies, &asked(n), &reply(&asked(n)), n * SECOND);
+        }
+        assert_eq!(replies.places.len(), DNS_REPLIES_AT_FIRST);
+        let now = 2000 * SECOND;
+        (0..2000).for_each(|n| keep(&mut replies, &asked(n), &reply(&asked(n)), now));
+        let found = (0..2000).filter(|n| find(&replies, &asked(*n), now).is_some()).count();
+        assert!(found > 1950 && replies.places.len() <= DNS_REPLIES_PER_WORKER, "{found}");
     }
 
     /// An OPT with this payload size and these options.

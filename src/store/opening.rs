@@ -50,7 +50,8 @@ pub(super) fn open(
     let pages = dir.join(PAGES);
     make_dirs(&*disk, &pages)?;
     let index_dir = disk.on_host(&dir.join(INDEX));
-    let mut opening = Opening { disk: &*disk, pages, notices: Vec::new(), reason: None };
+    let mut opening =
+        Opening { disk: &*disk, pages, notices: Vec::new(), reason: None, empty: None };
     optional(unless_busy(anchors::tidy(&*disk, dir)))?;
     optional(unless_busy(state_files::tidy(&*disk, dir)))?;
     let names = opening.tidy()?;
@@ -97,6 +98,8 @@ struct Opening<'a> {
     notices: Vec<Notice>,
     /// Why the index has to be rebuilt, if it has to.
     reason: Option<String>,
+    /// The index, if it has just been created. Closing and creating it again would keep 7 MB more in memory.
+    empty: Option<Index>,
 }
 
 impl Opening<'_> {
@@ -128,7 +131,10 @@ impl Opening<'_> {
         opened: Result<(Index, Age), IndexFault>,
     ) -> (Option<Index>, BTreeMap<Id, LogPosition>) {
         match opened.and_then(|(index, age)| Ok((index.places()?, index, age))) {
-            Ok((_, _, Age::New)) => self.reason = Some("it was missing".to_owned()),
+            Ok((_, index, Age::New)) => {
+                self.reason = Some("it was missing".to_owned());
+                self.empty = Some(index);
+            }
             Ok((known, index, Age::Old)) => return (Some(index), known),
             Err(fault) => self.reason = Some(fault.to_string()),
         }
@@ -186,8 +192,13 @@ impl Opening<'_> {
         dir: Option<&Path>,
         found: &BTreeMap<Id, Page>,
     ) -> Result<Index, IndexFault> {
-        Index::delete(dir)?;
-        let (index, _) = Index::open(dir)?;
+        let index = match self.empty.take() {
+            Some(index) => index,
+            None => {
+                Index::delete(dir)?;
+                Index::open(dir)?.0
+            }
+        };
         self.catch_up(&index, &BTreeMap::new(), found)?;
         Ok(index)
     }
