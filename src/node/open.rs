@@ -223,7 +223,10 @@ impl Loader<'_> {
         let (mut defects, mut fork_records) = (Defects::default(), Vec::new());
         let (mut mark, mut earlier, mut last_seal) = (None, None, None);
         if let Some((at, checkpoint)) = after {
-            defects.gaps = GapFinder::after(&checkpoint.replayed.reopened.page);
+            let page = &checkpoint.replayed.reopened.page;
+            defects.gaps = GapFinder::after(page);
+            // Snapshots after the checkpoint are verified against the genesis.
+            page_log.raw.genesis = page.page().genesis().encode();
             (page_log.origin, fork_records) = (checkpoint.origin, checkpoint.forks);
             for record in &fork_records {
                 page_log.take(record.kind, record.bytes.clone())?;
