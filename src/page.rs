@@ -511,7 +511,11 @@ impl Roll {
     /// # Errors
     /// The first [`RollRefusal`] found.
     pub fn read(excerpt: &Excerpt, state_root: &Id) -> Result<Roll, RollRefusal> {
-        let mut leaves = excerpt.read(state_root)?;
+        Roll::of_leaves(excerpt.read(state_root)?)
+    }
+
+    /// Reads participants and parameters from verified leaves of a state.
+    pub(crate) fn of_leaves(mut leaves: BTreeMap<Id, &[u8]>) -> Result<Roll, RollRefusal> {
         let parameters = leaves.remove(&parameters_key()).ok_or(RollRefusal::NoParameters)?;
         let RawParameters { values: parameters, total, version } =
             read_leaf(Leaf::Parameters, parameters)?;

@@ -10,6 +10,7 @@ use super::{
 };
 use crate::{
     control::{
+        light::{LightAnswer, LightReport, LightRequest},
         report::{Kept, PageSummary},
         request::{Answer, Failure, Request},
         sync_status,
@@ -87,28 +88,35 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
         pages.iter().filter(is_meant).partition(|page| is_own(page));
     let (demonstration, fetched): (Vec<_>, Vec<_>) =
         rest.into_iter().partition(|page| page.demonstration);
+    let copies = match console.source.ask(Request::Light(LightRequest::Report { page: None })) {
+        Ok(Answer::Light(LightAnswer::Copies(copies))) => copies,
+        // The daemon has an earlier version.
+        _ => Vec::new(),
+    };
+    let light: Vec<&LightReport> = copies.iter().filter(|copy| is_meant(&&copy.summary)).collect();
     let begin = html! {
         a .button href="found" { (icon(Icon::Plus)) "Found a club" }
         a .button .secondary href="join" { "Join a club" }
     };
-    let has_own = pages.iter().any(is_own);
+    let has_own = pages.iter().chain(copies.iter().map(|copy| &copy.summary)).any(is_own);
     let lead = html! { "A page holds the names of one club." };
     let main = html! {
         (ui::page_header("Pages", lead, html! { @if has_own && console.keys.is_some() { (begin) } }))
-        @if pages.len() > ROWS_WITHOUT_SEARCH || !find.is_empty() {
+        @if pages.len() + copies.len() > ROWS_WITHOUT_SEARCH || !find.is_empty() {
             form .find role="search" {
                 (ui::field("Find a page", html! { input type="search" name="find" value=(find); }, "", ""))
                 button .secondary { "Find" }
             }
         }
         @if console.keys.is_some() { (offered(console)) }
-        @if !find.is_empty() && own.len() + fetched.len() + demonstration.len() == 0 {
+        @if !find.is_empty() && own.len() + fetched.len() + light.len() + demonstration.len() == 0 {
             (ui::empty(Icon::Search, "No page matches", "", html! { a .button .secondary href="pages" { "Show all pages" } }))
         } @else if !has_own && find.is_empty() {
             div .card { (ui::empty(Icon::Page, "You have no page yet", "Found a club with your friends, or join with an invitation.", begin)) }
         }
         (group(console, "Your pages", &own))
         (group(console, "Fetched for queries", &fetched))
+        (light_group(&light))
         (group(console, "Demonstration", &demonstration))
         (command(&["page", "list"]))
     };
@@ -130,6 +138,30 @@ fn group(console: &mut Console<'_>, title: &str, pages: &[&PageSummary]) -> Mark
         @if pages.len() > ROWS_SHOWN { p .dim { "The first " (ROWS_SHOWN) " of " (number(pages.len())) ". Search for the other pages." } }
     };
     ui::card(title, html! {}, body)
+}
+
+/// A card with the light copies. They have no views of their own, which would need the whole page.
+fn light_group(copies: &[&LightReport]) -> Markup {
+    if copies.is_empty() {
+        return html! {};
+    }
+    let row = |page: &PageSummary| {
+        let remarks = sync_status::of(page);
+        let tile = match page.forked {
+            Some(_) => ui::tile(Icon::Error, Tone::Bad),
+            None => ui::tile(Icon::Page, Tone::Dim),
+        };
+        let details = html! {
+            "light copy: peers send the parts that queries need"
+            @if !remarks.is_empty() { " · " (plain(&remarks)) }
+        };
+        ui::row(tile, html! { (plain(title(page))) }, details, html! {})
+    };
+    let body = html! {
+        ul .rows { @for copy in copies.iter().take(ROWS_SHOWN) { (row(&copy.summary)) } }
+        @if copies.len() > ROWS_SHOWN { p .dim { "The first " (ROWS_SHOWN) " of " (number(copies.len())) ". Search for the other pages." } }
+    };
+    ui::card("Light copies", html! {}, body)
 }
 
 fn row(page: &PageSummary, founding: Option<String>) -> Markup {

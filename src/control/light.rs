@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::report::{Following, PageSummary};
-use crate::{id::Id, page::name::Name};
+use crate::{id::Id, key::RawKey, page::name::Name};
 
 /// A request about light copies. Pages are named as in other requests.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -16,12 +16,15 @@ pub enum LightRequest {
     Restore { page: Id, is_light: Option<bool> },
     /// Changes a page to a light copy, or to the whole page.
     Follow { page: String, is_light: bool },
+    /// Reports the user's public keys. Pages in which they take part are fetched whole.
+    OwnKeys { keys: Vec<RawKey> },
 }
 
 /// The response to a [`LightRequest`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum LightAnswer {
     Copies(Vec<LightReport>),
+    KeysStored,
     Chosen {
         /// The earlier choice. True: a light copy.
         before: Option<bool>,

@@ -1,10 +1,14 @@
 //! The newest seal of a light copy, and how a later seal is verified without the roster (N12, T1, T3, T6).
 //!
-//! A light copy knows only the participants that signed its seal. So it checks each proof by the proof's own excerpt,
-//! from the genesis or from a seal that it has verified. That alone would trust participants who have left long ago.
-//! Therefore the signers of the next seal must also overlap with the signers of the held seal.
+//! A state cannot list its participants, so a light copy knows only the founders and the signers of seals that it has
+//! seen. It checks each proof by the proof's own excerpt, from the genesis or from a seal that it has verified. That
+//! alone would trust participants who have left long ago. Therefore the next seal must also have a quorum at the held
+//! seal, as for a whole copy. Only seats that the light copy does not know are taken to have signed.
 
-use std::{cmp::Reverse, collections::BTreeMap};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use serde::{Deserialize, Serialize};
 
@@ -17,10 +21,11 @@ use super::{
 use crate::{
     id::Id,
     key::{PublicKey, RawKey},
-    limits::ATTESTATION_LIFE,
+    limits::{ATTESTATION_LIFE, LIGHT_SEATS_MAX, SEALS_REPLAYED_MAX},
     page::{
         Head, Roll, Seat,
         genesis::{Genesis, Parameters},
+        parameters_key, participant_key,
         trie::Excerpt,
     },
 };
@@ -35,16 +40,25 @@ pub struct Checkpoint {
     pub state_root: Id,
 }
 
-/// A seat that signed a seal.
+/// A participant under one seal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Signer {
+struct KnownSeat {
     key: RawKey,
-    node: RawKey,
     power: u32,
     /// The operation that added the participant; none for a founder.
     joined_by: Vec<Id>,
     /// The sequence number of its sealed presence, if it has one.
     sequence: Vec<u64>,
+}
+
+/// The known part of the roster under one seal.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct KnownRoster {
+    quorum: u64,
+    /// The power of all participants, known or not.
+    total: u64,
+    /// Sorted by key.
+    seats: Vec<KnownSeat>,
 }
 
 /// The newest seal of a light copy.
@@ -54,11 +68,18 @@ pub struct LightSeal {
     /// The seal from which `newest` was proved. The next proof usually starts there too.
     foot: Checkpoint,
     genesis: Checkpoint,
-    /// The parameters and the total power under which the seal was decided.
+    /// The parameters under which the seal was decided.
     pub parameters: Parameters,
-    pub total: u64,
-    /// Sorted by key.
-    signers: Vec<Signer>,
+    /// The seats that signed, under the seal below.
+    signers: KnownRoster,
+    /// The node that signed for each of these seats.
+    nodes: Vec<RawKey>,
+    /// The seats of `signers` and `others` under the seal itself, once they were fetched. At most one item.
+    fetched: Vec<KnownRoster>,
+    /// Founders and signers of earlier seals, who may still be participants. The most recent signers come first.
+    others: Vec<RawKey>,
+    /// Heights and ids of the newest seals of this history, as far as they were seen. Sorted.
+    history: Vec<(u64, Id)>,
 }
 
 /// Why proofs do not lead to a later seal.
@@ -67,8 +88,12 @@ pub enum LightRefusal {
     /// The peer's fault, if the proofs were requested from the genesis.
     #[error("invalid certificates: {0}")]
     Chain(Box<ChainRefusal>),
+    /// The other history may have been signed by nodes that were replaced long ago.
     #[error("a peer has another seal at height {0}, so the page has two histories")]
     OtherHistory(u64),
+    /// The seats that decided the held seal have also signed the other history (T4).
+    #[error("the page is forked at height {0}")]
+    Forked(u64),
     #[error(
         "a peer's seal at height {height} has too few known signers: they hold {signed} power, and {needed} is needed"
     )]
@@ -98,17 +123,77 @@ pub fn deciding_excerpt(proof: &ChainProof) -> &Excerpt {
     proof.below.first().map_or(&proof.known, |(_, excerpt)| excerpt)
 }
 
+impl KnownSeat {
+    fn of(key: &PublicKey, seat: &Seat) -> KnownSeat {
+        let presence = seat.presence.as_deref().and_then(|bytes| Statement::reopen(bytes).ok());
+        let sequence = presence.as_ref().and_then(Statement::as_presence).map(|it| it.sequence);
+        KnownSeat {
+            key: key.raw(),
+            power: seat.power,
+            joined_by: seat.joined_by.into_iter().collect(),
+            sequence: sequence.into_iter().collect(),
+        }
+    }
+}
+
+impl KnownRoster {
+    fn of(roll: &Roll) -> KnownRoster {
+        let mut seats: Vec<KnownSeat> =
+            roll.seats.iter().map(|(key, seat)| KnownSeat::of(key, seat)).collect();
+        seats.sort_unstable_by_key(|seat| seat.key);
+        let quorum = quorum(roll.parameters.track2_bp, roll.total);
+        KnownRoster { quorum, total: roll.total, seats }
+    }
+
+    fn power(&self) -> u64 {
+        self.seats.iter().map(|seat| u64::from(seat.power)).sum()
+    }
+
+    fn seat(&self, key: &RawKey) -> Option<&KnownSeat> {
+        self.seats.binary_search_by_key(key, |seat| seat.key).ok().map(|at| &self.seats[at])
+    }
+
+    /// Checks that the signers of another seal have a quorum here (T1), if all unknown seats are among them.
+    fn check(&self, signers: &KnownRoster, height: u64) -> Result<(), LightRefusal> {
+        let has_signed = |seat: &&KnownSeat| {
+            signers.seat(&seat.key).is_some_and(|signer| {
+                signer.joined_by == seat.joined_by && signer.sequence >= seat.sequence
+            })
+        };
+        let signed = self.seats.iter().filter(has_signed).map(|seat| u64::from(seat.power)).sum();
+        let unknown = self.total.saturating_sub(self.power());
+        let needed = self.quorum.saturating_sub(unknown);
+        if signed < needed {
+            return Err(LightRefusal::TooFewKnown { height, signed, needed });
+        }
+        Ok(())
+    }
+}
+
+/// The heights and ids of a proof's seal, and of the seals below it that follow from its hash.
+fn history_in(proof: &ChainProof) -> Vec<(u64, Id)> {
+    let previous = |seal: &Seal| (seal.height.saturating_sub(1), seal.previous);
+    let below = proof.below.first().map(|(seal, _)| previous(seal));
+    below.into_iter().chain([previous(&proof.seal), (proof.seal.height, proof.seal.id())]).collect()
+}
+
 impl LightSeal {
     /// The page as it was founded.
     pub fn genesis(genesis: &Genesis) -> LightSeal {
         let start = Checkpoint::of(&Known::genesis(genesis));
+        let (parameters, total) = (genesis.raw().parameters.clone(), genesis.roster().total());
+        let quorum = quorum(parameters.track2_bp, total);
+        let founders = genesis.roster().iter().map(|(key, _)| key.raw());
         LightSeal {
             newest: start,
             foot: start,
             genesis: start,
-            parameters: genesis.raw().parameters.clone(),
-            total: genesis.roster().total(),
-            signers: Vec::new(),
+            parameters,
+            signers: KnownRoster { quorum, total, seats: Vec::new() },
+            nodes: Vec::new(),
+            fetched: Vec::new(),
+            others: founders.take(LIGHT_SEATS_MAX).collect(),
+            history: Vec::new(),
         }
     }
 
@@ -116,9 +201,32 @@ impl LightSeal {
         self.genesis.id
     }
 
-    /// The number of seats that signed, and their power.
-    pub fn signed(&self) -> (usize, u64) {
-        (self.signers.len(), self.signers.iter().map(|signer| u64::from(signer.power)).sum())
+    /// The power that signed, and the total power.
+    pub fn signed(&self) -> (u64, u64) {
+        (self.signers.power(), self.signers.total)
+    }
+
+    /// Whether this history has another seal at that height.
+    pub fn contradicts(&self, height: u64, seal: &Id) -> bool {
+        self.history.iter().any(|(at, id)| *at == height && id != seal)
+    }
+
+    /// The keys of the leaves that [`LightSeal::with_seats`] needs. Empty if there is nothing to fetch.
+    pub fn missing_seats(&self) -> Vec<Id> {
+        let signers = &self.signers.seats;
+        if self.newest.height == 0 || !self.fetched.is_empty() || signers.len() > LIGHT_SEATS_MAX {
+            return Vec::new();
+        }
+        let keys = signers.iter().map(|seat| &seat.key).chain(&self.others).take(LIGHT_SEATS_MAX);
+        let leaves = keys.map(|key| participant_key(&PublicKey::admitted_before(*key)));
+        leaves.chain([parameters_key()]).collect()
+    }
+
+    /// The seal with the seats in these verified leaves of its own state. None if the state is malformed.
+    pub fn with_seats(&self, leaves: BTreeMap<Id, &[u8]>) -> Option<LightSeal> {
+        let roster = KnownRoster::of(&Roll::of_leaves(leaves).ok()?);
+        let others = self.others.iter().copied().filter(|key| roster.seat(key).is_some()).collect();
+        Some(LightSeal { fetched: vec![roster], others, ..self.clone() })
     }
 
     /// Verifies a ladder of proofs. Returns its last seal, if that is higher than this seal.
@@ -132,13 +240,19 @@ impl LightSeal {
             way.push(proof.check(&way[way.len() - 1])?);
         }
         let held = self.newest;
-        let below = proofs.iter().flat_map(|proof| proof.below.first()).map(|(seal, _)| seal);
-        let contradicts = |seal: &Seal| {
-            seal.height == held.height && seal.id() != held.id
-                || seal.height.checked_sub(1) == Some(held.height) && seal.previous != held.id
-        };
-        if proofs.iter().map(|proof| &proof.seal).chain(below).any(contradicts) {
-            return Err(LightRefusal::OtherHistory(held.height));
+        let mut other_history = None;
+        for (proof, foot) in proofs.iter().zip(&way) {
+            let mut shown = history_in(proof).into_iter();
+            let Some((height, _)) = shown.find(|(at, id)| self.contradicts(*at, id)) else {
+                continue;
+            };
+            if self.signers.check(&self.at(proof, foot)?.signers, height).is_ok() {
+                return Err(LightRefusal::Forked(height));
+            }
+            other_history.get_or_insert(height);
+        }
+        if let Some(height) = other_history {
+            return Err(LightRefusal::OtherHistory(height));
         }
         let Some(next) = proofs.iter().position(|proof| proof.seal.height > held.height) else {
             return Ok(None);
@@ -146,11 +260,12 @@ impl LightSeal {
         let seal = self.at(&proofs[next], &way[next])?;
         // In these two cases the proof has shown the participants of the held seal themselves.
         if way[next].head.seal != held.id && proofs[next].seal.previous != held.id {
-            self.check_overlap(&seal)?;
+            let known = self.fetched.first().unwrap_or(&self.signers);
+            known.check(&seal.signers, seal.newest.height)?;
         }
         match proofs.len() - 1 {
             last if last == next => Ok(Some(seal)),
-            last => Ok(Some(self.at(&proofs[last], &way[last])?)),
+            last => Ok(Some(seal.at(&proofs[last], &way[last])?)),
         }
     }
 
@@ -172,45 +287,24 @@ impl LightSeal {
         let commits = proof.certificate.commits.iter();
         let nodes: BTreeMap<&RawKey, RawKey> =
             commits.flat_map(|commit| commit.seats.iter().map(|key| (key, commit.node))).collect();
-        let signer = |(key, seat): (&PublicKey, &Seat)| {
-            let presence = seat.presence.as_deref().and_then(|bytes| Statement::reopen(bytes).ok());
-            let sequence = presence.as_ref().and_then(Statement::as_presence).map(|it| it.sequence);
-            Some(Signer {
-                key: key.raw(),
-                node: *nodes.get(&key.raw())?,
-                power: seat.power,
-                joined_by: seat.joined_by.into_iter().collect(),
-                sequence: sequence.into_iter().collect(),
-            })
-        };
-        let mut signers: Vec<Signer> = roll.seats.iter().filter_map(signer).collect();
-        signers.sort_unstable_by_key(|signer| signer.key);
+        let mut signers = KnownRoster::of(&roll);
+        signers.seats.retain(|seat| nodes.contains_key(&seat.key));
+        let earlier = self.signers.seats.iter().map(|seat| &seat.key).chain(&self.others);
+        let others = earlier.filter(|key| !nodes.contains_key(key)).take(LIGHT_SEATS_MAX);
+        let history: BTreeSet<(u64, Id)> =
+            self.history.iter().copied().chain(history_in(proof)).collect();
+        let forgotten = history.len().saturating_sub(SEALS_REPLAYED_MAX);
         Ok(LightSeal {
             newest: Checkpoint::of(&Known::seal(&proof.seal)),
             foot: Checkpoint::of(foot),
             genesis: self.genesis,
             parameters: roll.parameters,
-            total: roll.total,
+            nodes: signers.seats.iter().filter_map(|seat| nodes.get(&seat.key).copied()).collect(),
             signers,
+            fetched: Vec::new(),
+            others: others.copied().collect(),
+            history: history.into_iter().skip(forgotten).collect(),
         })
-    }
-
-    /// Checks that the seats that signed both seals hold as much power as any two quorums have in common (S2).
-    fn check_overlap(&self, later: &LightSeal) -> Result<(), LightRefusal> {
-        let signs_again = |signer: &&Signer| {
-            let at = later.signers.binary_search_by_key(&signer.key, |other| other.key);
-            at.is_ok_and(|at| {
-                let again = &later.signers[at];
-                again.joined_by == signer.joined_by && again.sequence >= signer.sequence
-            })
-        };
-        let signed = self.signers.iter().filter(signs_again).map(|it| u64::from(it.power)).sum();
-        let quorum = quorum(self.parameters.track2_bp, self.total);
-        let needed = (2 * quorum).saturating_sub(self.total).max(1);
-        if signed < needed {
-            return Err(LightRefusal::TooFewKnown { height: later.newest.height, signed, needed });
-        }
-        Ok(())
     }
 
     /// Until when the seal is fresh by its commits and by these attestations of the nodes that signed it, in seconds
@@ -228,17 +322,46 @@ impl LightSeal {
                 *time = attestation.time().max(*time);
             }
         }
-        let seats = self.signers.iter();
+        let seats = self.signers.seats.iter().zip(&self.nodes);
         let mut times: Vec<(Reverse<u64>, u32)> = seats
-            .filter_map(|seat| Some((Reverse(*newest.get(&seat.node)?), seat.power)))
+            .filter_map(|(seat, node)| Some((Reverse(*newest.get(node)?), seat.power)))
             .collect();
         times.sort_unstable();
-        let (needed, mut power) = (quorum(self.parameters.track1_bp, self.total), 0);
+        let (needed, mut power) = (quorum(self.parameters.track1_bp, self.signers.total), 0);
         let reached = times.into_iter().find(|(_, more)| {
             power += u64::from(*more);
             power >= needed
         });
         let time = reached.map_or(0, |(Reverse(time), _)| time).max(self.newest.time);
         time.saturating_add(ATTESTATION_LIFE.as_secs())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// These seats of ten, each with the power 1 and a presence with this sequence number.
+    fn roster(keys: std::ops::Range<u8>, sequence: u64) -> KnownRoster {
+        let seat = |n| KnownSeat {
+            key: RawKey([n; 32]),
+            power: 1,
+            joined_by: Vec::new(),
+            sequence: vec![sequence],
+        };
+        KnownRoster { quorum: 7, total: 10, seats: keys.map(seat).collect() }
+    }
+
+    /// N12 refuses: a seal that cannot have a quorum at the held seal.
+    #[test]
+    fn only_unknown_seats_lower_the_quorum() {
+        let is_followed = |known, signers| roster(known, 2).check(&roster(signers, 2), 9).is_ok();
+        assert!(is_followed(0..10, 3..10) && !is_followed(0..10, 4..20));
+        assert!(is_followed(0..9, 3..10) && !is_followed(0..9, 4..20));
+        assert!(is_followed(0..7, 3..10) && !is_followed(0..7, 4..20));
+        assert!(roster(0..10, 2).check(&roster(0..10, 1), 9).is_err());
+        let mut rejoined = roster(0..7, 2);
+        rejoined.seats[0].joined_by.push(Id::ZERO);
+        assert!(roster(0..10, 2).check(&rejoined, 9).is_err());
     }
 }

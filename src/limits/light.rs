@@ -44,3 +44,11 @@ pub(crate) const LIGHT_ATTEST_AHEAD: Duration = Duration::from_secs(12 * 3600);
 pub(crate) const LIGHT_ATTEST_PAUSE: Duration = Duration::from_secs(3600);
 /// The pause after a request for which the peer had no capacity (choice: about a round trip).
 pub(crate) const LIGHT_RETRY: Duration = Duration::from_millis(200);
+/// Participants whose seats are fetched under a seal (choice: at some 3 KB each, less than a megabyte).
+pub(crate) const LIGHT_SEATS_MAX: usize = 256;
+/// The age of a seal at which these seats are fetched (choice: two checks, so a page that seals every minute never pays).
+pub(crate) const LIGHT_SEATS_AFTER: Duration = Duration::from_secs(120);
+/// Public keys of this machine's users that are looked up in light copies (choice: each costs a bucket in each copy).
+pub(crate) const LIGHT_OWN_KEYS_MAX: usize = 16;
+/// The pause before a participant's page is fetched whole again after a failure (choice: it is usually too large).
+pub(crate) const LIGHT_WHOLE_RETRY: Duration = Duration::from_secs(24 * 3600);

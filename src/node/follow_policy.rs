@@ -142,9 +142,11 @@ pub fn follow(node: &Node, selector: &str, change: &WishChange) -> Result<Follow
         node.wishes.set(&node.store, &id, wish)?;
     }
     if let Some(yes) = change.announce {
-        if yes && LightCopies::of(node).has(&id) {
+        let copies = LightCopies::of(node);
+        // The DHT gets the announcement when the whole page has arrived.
+        if yes && copies.has(&id) && copies.choice(&id) != Some(false) {
             return Err(Failure::refused(
-                "a light copy serves no peers, so it is never announced\nFetch the whole page first, with --whole",
+                "a light copy serves no peers, so it is never announced\nAdd --whole to fetch and announce the whole page",
             ));
         }
         if yes && node.page(&id).is_some_and(|page| page.page().is_demonstration()) {

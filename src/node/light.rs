@@ -20,15 +20,17 @@ use super::{
 use crate::{
     beacon::{Beacon, beacons_of, beacons_of_link},
     control::request::Failure,
-    dns::{PageMeta, PageView, View},
+    dns::{PageMeta, PageView, Trouble, View},
     governance::Governance,
     id::Id,
-    limits::{LIGHT_BUCKETS_MAX, LIGHT_BYTES_MAX, WISHES_MAX},
+    key::{PublicKey, RawKey},
+    limits::{LIGHT_BUCKETS_MAX, LIGHT_BYTES_MAX, LIGHT_OWN_KEYS_MAX, WISHES_MAX},
     mutex::lock,
     page::{
         entry::RecordSets,
         entry_key,
         name::{Name, Owner},
+        participant_key,
         trie::{Trie, partial::Prefix},
     },
     store::StoreError,
@@ -36,6 +38,9 @@ use crate::{
 };
 
 pub(crate) mod state;
+
+/// The file with the public keys of this machine's users, 32 bytes each.
+const OWN_KEYS: &str = "users";
 
 /// The part of the light copies that is outside the node's state.
 #[derive(Default)]
@@ -95,11 +100,37 @@ impl<'a> LightCopies<'a> {
             saved.insert(id, Saved { seal: Some(copy.seal.newest.id), buckets, has_failed: false });
             copies.insert(id, copy);
         }
-        // On a read-only disk they stay, and do no harm.
+        strays.remove(OWN_KEYS);
+        let keys = store.light_file(OWN_KEYS).unwrap_or_default();
+        let keys = keys.as_chunks().0.iter().filter_map(|key| PublicKey::admit(RawKey(*key)).ok());
+        // On a read-only disk the files stay, and do no harm.
         let _ = store.remove_light_files(&strays.into_iter().collect::<Vec<_>>());
         let light = &mut self.node.state().light;
         (light.copies, light.choices) = (copies, choices.unwrap_or_default());
+        light.own_keys = keys.collect();
         Ok(())
+    }
+
+    /// Stores the public keys of a user. Pages in which these keys take part are fetched whole.
+    ///
+    /// # Errors
+    /// A disk error. The keys then count until the next start.
+    pub(crate) fn add_own_keys(&self, keys: &[RawKey]) -> Result<(), Failure> {
+        let keys = keys.iter().take(LIGHT_OWN_KEYS_MAX);
+        let keys: Vec<PublicKey> = keys.filter_map(|key| PublicKey::admit(*key).ok()).collect();
+        let _saved = lock(&self.node.light.saved);
+        let mut state = self.node.state();
+        if keys.iter().all(|key| state.light.own_keys.contains(key)) {
+            return Ok(());
+        }
+        let own = &mut state.light.own_keys;
+        own.retain(|key| !keys.contains(key));
+        own.extend(keys);
+        own.drain(..own.len().saturating_sub(LIGHT_OWN_KEYS_MAX));
+        let bytes: Vec<u8> = own.iter().flat_map(|key| *key.as_bytes()).collect();
+        state.light.copies.keys().for_each(|id| self.node.tell_change(id));
+        drop(state);
+        self.node.store.set_light_file(OWN_KEYS, &bytes).map_err(sentence)
     }
 
     pub(crate) fn get(&self, id: &Id) -> Option<LightCopy> {
@@ -218,11 +249,13 @@ impl<'a> LightCopies<'a> {
     /// Deletes a copy from memory and disk. Returns whether there was one.
     pub(crate) fn remove(&self, id: &Id) -> bool {
         let mut state = self.node.state();
-        if state.light.copies.remove(id).is_none() {
-            return false;
-        }
+        let Some(copy) = state.light.copies.remove(id) else { return false };
         if state.is_shown && self.node.view.load().page(id).is_some_and(PageView::is_light) {
             self.node.view.store(Arc::new(self.node.view.load().without_page(id)));
+        } else if state.is_shown && copy.forked.is_some() {
+            // The whole page has arrived, and finds the fork by itself.
+            self.node.view.store(Arc::new(self.node.view.load().without_trouble(id)));
+            self.node.fork_tracker().show_trouble(&state, id);
         }
         self.node.tell_change(id);
         drop(state);
@@ -270,6 +303,9 @@ impl<'a> LightCopies<'a> {
         }
         for owner in needed_owners(&state, &copy.name) {
             copy.buckets.use_key(&entry_key(&owner));
+        }
+        for key in &state.light.own_keys {
+            copy.buckets.use_key(&participant_key(key));
         }
         Arc::make_mut(&mut copy.buckets).date_uses(now);
         self.show(&mut state, copy, now);
@@ -338,7 +374,7 @@ impl<'a> LightCopies<'a> {
         }
         // The progress of a comparison is not worth a write.
         let seal = Some(copy.seal.newest.id);
-        if saved.seal != seal || copy.buckets.outdated().next().is_none() {
+        if saved.seal != seal || copy.forked.is_some() || copy.buckets.outdated().next().is_none() {
             store.set_light_file(&id.to_string(), &copy.encode())?;
             saved.seal = seal;
         }
@@ -376,6 +412,10 @@ impl LightStore for Node {
         if has_whole(&state, page) { CopyPolicy::Whole } else { state.light.policy(page) }
     }
 
+    fn own_keys(&self) -> Vec<PublicKey> {
+        self.state().light.own_keys.clone()
+    }
+
     fn add_light_copy(&self, copy: LightCopy) -> bool {
         LightCopies::of(self).add_light_copy(copy)
     }
@@ -410,7 +450,11 @@ pub(super) fn with_copy(
         fresh: copy.staleness(now).is_none(),
         absence_ttl: copy.seal.parameters.soft_ttl_max,
     };
-    view.with_light(meta, copy.buckets.clone(), &entries)
+    let view = view.with_light(meta, copy.buckets.clone(), &entries);
+    match copy.forked {
+        Some(height) => view.with_trouble(&copy.id(), Trouble::Forked(height)),
+        None => view,
+    }
 }
 
 fn is_linked(state: &State, copy: &LightCopy) -> bool {

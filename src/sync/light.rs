@@ -40,6 +40,8 @@ use crate::{
     time::millis,
 };
 
+mod participants;
+
 /// The store of light copies, if this engine may use it.
 pub fn light_store<'r>(
     manager: &PeerManager,
@@ -90,6 +92,12 @@ pub struct LightSync {
     checked_until: u64,
     poll_at: u64,
     attest_at: u64,
+    /// The leaves of participants under the newest seal, while they are being fetched. None for an absent leaf.
+    seats: Option<BTreeMap<Id, Option<Vec<u8>>>>,
+    /// The number of the user's keys that were looked up since the last poll.
+    own_keys_checked: usize,
+    /// When the whole page may be fetched for a participant, in ticks.
+    whole_at: u64,
 }
 
 struct Wanted {
@@ -208,7 +216,9 @@ impl LightSync {
     }
 
     fn trie_of(&mut self, root: Id) -> &mut PartialTrie {
-        self.trie.take_if(|trie| trie.root() != root);
+        if self.trie.take_if(|trie| trie.root() != root).is_some() {
+            self.seats.iter_mut().for_each(BTreeMap::clear);
+        }
         self.trie.get_or_insert_with(|| PartialTrie::new(root))
     }
 
@@ -229,15 +239,25 @@ impl LightSync {
         self.is_held = true;
         let now = manager.now;
         if page.wish.pace != Pace::Paused {
-            self.poll(page, manager);
-            let (wants, is_changed) = self.update_buckets(&mut copy, pulls, now.ticks, now.unix);
+            self.poll(&copy, page, manager);
+            let (mut wants, mut is_changed) =
+                self.update_buckets(&mut copy, pulls, now.ticks, now.unix);
+            let follows = pulls && copy.forked.is_none();
+            // Queries come first.
+            if follows && wants.is_empty() {
+                match self.update_seats(&mut copy, page) {
+                    Ok(has_seats) => is_changed |= has_seats,
+                    Err(missing) => wants = missing,
+                }
+                self.look_for_user(&copy, page, manager, store);
+            }
             if is_changed {
                 store.replace_light_copy(copy.clone());
             }
             self.checks_seal &= !wants.is_empty();
-            self.ask_seal(&copy, pulls, page, manager);
+            self.ask_seal(&copy, follows, page, manager);
             self.ask_parts(wants, copy.salt, page, manager);
-            if pulls {
+            if follows {
                 self.ask_attestations(&copy, page, manager);
             }
         }
@@ -252,10 +272,15 @@ impl LightSync {
     }
 
     /// Asks some peers for their standing, on a page that is followed live.
-    fn poll(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
+    fn poll(&mut self, copy: &LightCopy, page: &mut PageContext, manager: &mut PeerManager) {
         let (now, is_live) = (manager.now.ticks, page.wish.pace == Pace::Live);
         if self.poll_at <= now {
             self.poll_at = manager.after(LIGHT_POLL);
+            self.own_keys_checked = 0;
+            let age = manager.now.unix.saturating_sub(copy.seal.newest.time);
+            if age >= LIGHT_SEATS_AFTER.as_secs() {
+                self.seats.get_or_insert_default();
+            }
             self.wanted
                 .entry(owner_key(WILDCARD))
                 .or_insert(Wanted { until: self.poll_at, prefix: None });
@@ -348,7 +373,8 @@ impl LightSync {
         }
     }
 
-    /// Requests the proof of a newer seal: from a peer that reports one, or that may have one.
+    /// Requests the proof of a newer seal: from a peer that reports one, or that may have one. Also requests the proof
+    /// of each reported seal that contradicts this history (T4).
     fn ask_seal(
         &mut self,
         copy: &LightCopy,
@@ -357,6 +383,14 @@ impl LightSync {
         manager: &mut PeerManager,
     ) {
         let (now, held) = (manager.now.ticks, copy.seal.newest.height);
+        for (peer, state) in page.peers.iter_mut().filter(|_| pulls) {
+            let seal = state.standing.seal;
+            if copy.seal.contradicts(state.standing.height, &seal)
+                && state.evidence.replace(seal) != Some(seal)
+            {
+                self.from_genesis.insert(*peer);
+            }
+        }
         if self.in_time(now, page).any(|one| matches!(one.request, Request::Chain(_))) {
             return;
         }
@@ -611,7 +645,13 @@ impl LightSync {
         };
         let now = manager.now;
         self.from_genesis.remove(peer);
-        let trouble = match copy.seal.follow(&proofs) {
+        let followed = if copy.forked.is_some() { Ok(None) } else { copy.seal.follow(&proofs) };
+        let trouble = match followed {
+            Err(LightRefusal::Forked(height)) => {
+                copy.forked = Some(height);
+                store.replace_light_copy(copy);
+                return manager.event(Event::Forked { page: page.id });
+            }
             Err(LightRefusal::Chain(_)) if above.height > 0 => {
                 self.from_genesis.insert(*peer);
                 return;
@@ -627,7 +667,7 @@ impl LightSync {
                 copy.move_to(seal, &proofs, now.unix);
                 store.replace_light_copy(copy);
                 self.missed.clear();
-                self.attest_at = 0;
+                (self.attest_at, self.seats) = (0, None);
                 self.checked_until = now.ticks + millis(LIGHT_SEAL_RECENT);
                 page.reward(peer, manager);
                 manager.gave_news(peer);
@@ -637,7 +677,8 @@ impl LightSync {
         };
         let has_missed = self.missed.remove(peer);
         let reported = page.peers.get(peer).map_or(0, |state| state.standing.height);
-        let has_withheld = trouble.is_none() && reported > copy.seal.newest.height;
+        let has_withheld =
+            trouble.is_none() && copy.forked.is_none() && reported > copy.seal.newest.height;
         if has_withheld {
             manager.charge(peer, Charge::Withheld);
         }

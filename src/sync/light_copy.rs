@@ -10,6 +10,7 @@ use crate::{
         light_seal::{LightRefusal, LightSeal, deciding_excerpt},
     },
     id::Id,
+    key::PublicKey,
     limits::{ASKED_IDLE, LIGHT_BEHIND},
     page::{
         Page, codec,
@@ -38,6 +39,8 @@ pub struct LightCopy {
     pub attested_until: u64,
     /// Since when buckets are outdated, if any are.
     pub outdated_since: u64,
+    /// The height at which the page has two valid seals. The copy then follows no seal (T4).
+    pub forked: Option<u64>,
 }
 
 /// Why the answers of a light copy may be out of date.
@@ -47,6 +50,8 @@ pub enum Staleness {
     Unattested,
     #[error("the changes of its newest seal have not arrived")]
     Outdated,
+    #[error("the page is forked at height {0}, so no further seal is followed")]
+    Forked(u64),
 }
 
 /// Which copy of a page a node fetches.
@@ -65,6 +70,9 @@ pub trait LightStore {
     fn light_copy(&self, page: &Id) -> Option<LightCopy>;
 
     fn copy_policy(&self, page: &Id) -> CopyPolicy;
+
+    /// The public identity keys of this machine's users.
+    fn own_keys(&self) -> Vec<PublicKey>;
 
     /// Stores and serves a new light copy, and deletes an unfinished download of the page. False if the page has
     /// arrived whole in the meantime, or light copies were forbidden.
@@ -86,6 +94,7 @@ struct StoredCopy {
     salt: u64,
     attested_until: u64,
     outdated_since: u64,
+    forked: Vec<u64>,
     /// Prefix, digest, time of the last use, and whether it is current.
     buckets: Vec<(Prefix, Id, u64, bool)>,
 }
@@ -109,6 +118,7 @@ impl LightCopy {
             salt,
             attested_until: u64::MAX,
             outdated_since: 0,
+            forked: None,
         };
         if let Some(seal) = copy.seal.follow(proofs)? {
             copy.move_to(seal, proofs, now);
@@ -148,6 +158,9 @@ impl LightCopy {
 
     /// When the answers become stale, in seconds since 1970 (UTC), and why.
     pub fn stale_at(&self) -> (u64, Staleness) {
+        if let Some(height) = self.forked {
+            return (0, Staleness::Forked(height));
+        }
         let outdated = self.outdated_since.saturating_add(LIGHT_BEHIND.as_secs());
         match self.buckets.outdated().next() {
             Some(_) if outdated < self.attested_until => (outdated, Staleness::Outdated),
@@ -184,6 +197,7 @@ impl LightCopy {
             salt: self.salt,
             attested_until: self.attested_until,
             outdated_since: self.outdated_since,
+            forked: self.forked.into_iter().collect(),
             buckets: buckets.map(|(at, it)| (*at, it.digest, it.used, it.is_current)).collect(),
         })
     }
@@ -215,6 +229,7 @@ impl LightCopy {
             salt: stored.salt,
             attested_until: stored.attested_until,
             outdated_since: stored.outdated_since,
+            forked: stored.forked.first().copied(),
         })
     }
 }

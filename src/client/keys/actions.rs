@@ -131,7 +131,12 @@ impl Client {
             }
             key = key.encrypt(&phrase, &system::random(), &system::random());
         }
-        ring.add(name, key).map(Identity::of)
+        let stored = ring.add(name, key)?;
+        let mut daemon = Client::new(self.options().clone());
+        if daemon.daemon_runs().unwrap_or(false) {
+            daemon.report_own_keys();
+        }
+        Ok(Identity::of(stored))
     }
 
     /// Returns the text of a key file, including the secret. An encrypted key stays encrypted.

@@ -112,6 +112,7 @@ impl NewAnchor<'_> {
     /// The node's refusal; and when the page would replace another page, and the user did not agree.
     pub fn trust(&self, client: &mut Client) -> Result<TrustedPage> {
         dht_entry::permit(client, Some(self.page), false);
+        client.report_own_keys();
         let Some(comparison) = self.compare(client)? else {
             let joining = self.join(client)?;
             return Ok(TrustedPage {

@@ -56,12 +56,19 @@ impl Client {
         let FollowOptions { pace, max_size, max_rate, announce, light } = *options;
         // A refused light copy must change no setting. The whole page is fetched last, with the new settings.
         let mut copy = (light == Some(true)).then(|| self.change_copy(page, true)).transpose()?;
+        // The node announces a light copy only after it was told to fetch the whole page.
+        let announces_last = light == Some(false) && announce == Some(true);
+        let announce = announce.filter(|_| !announces_last);
         let change =
             WishChange { pace, bytes_max: max_size, bytes_per_second_max: max_rate, announce };
-        let request = Request::Follow { page: page.to_owned(), change };
-        let report = ask!(self, request, Answer::Following(following) => following);
+        let follow = |change| Request::Follow { page: page.to_owned(), change };
+        let mut report = ask!(self, follow(change), Answer::Following(following) => following);
         if light == Some(false) {
             copy = Some(self.change_copy(page, false)?);
+        }
+        if announces_last {
+            let change = WishChange { announce: Some(true), ..WishChange::default() };
+            report = ask!(self, follow(change), Answer::Following(following) => following);
         }
         let pace = match report.pace.as_str() {
             "live" => Pace::Live,

@@ -2,7 +2,8 @@
 
 use crate::{
     client::{
-        Client, ClientError, Result, TrustedPage, ask,
+        Client, ClientError, ErrorKind, Result, TrustedPage, ask,
+        keys::ring::Keyring,
         pages::{
             anchor::check_name,
             summary::{id_of, name_of},
@@ -60,6 +61,9 @@ impl Client {
                 ask!(self, Request::Status, Answer::Status(_) => Vec::new())
             }
         };
+        if !reports.is_empty() {
+            self.report_own_keys();
+        }
         let copy = |report: LightReport| {
             Ok(LightCopy {
                 name: name_of(&report.summary.name)?,
@@ -73,6 +77,21 @@ impl Client {
             })
         };
         reports.into_iter().map(copy).collect()
+    }
+
+    /// Sends the user's public keys to the node, so that it fetches the user's pages whole (N12). A failure does not
+    /// concern the running command, and a later command sends the keys again.
+    pub(crate) fn report_own_keys(&mut self) {
+        let (own, _) = Keyring::open(self).and_then(|ring| ring.all()).unwrap_or_default();
+        let keys: Vec<_> = own.iter().map(|key| key.file.public().raw()).collect();
+        if keys.is_empty() {
+            return;
+        }
+        // A daemon of an earlier version closes the connection.
+        let answer = self.ask(Request::Light(LightRequest::OwnKeys { keys }));
+        if answer.is_err_and(|error| error.kind() == ErrorKind::Unreachable) {
+            self.disconnect();
+        }
     }
 
     /// [`Client::trust_page`] with a light copy. A page that is stored whole stays whole.

@@ -42,6 +42,9 @@ pub(super) fn handle(
             choose_light(api, &page)?;
             return Ok(LightAnswer::Chosen { before, words: String::new() });
         }
+        LightRequest::OwnKeys { keys } => {
+            return copies.add_own_keys(&keys).map(|()| LightAnswer::KeysStored);
+        }
         LightRequest::Restore { page, is_light } => {
             copies.choose(&page, is_light)?;
             (page, String::new())
@@ -172,7 +175,7 @@ fn report(api: Api<'_>, copy: &LightCopy) -> LightReport {
         open_operations: 0,
         soft_entries: 0,
         linked: copies.is_linked(copy),
-        forked: None,
+        forked: copy.forked,
         damaged: None,
         demonstration: false,
         stale: stale.is_some(),
@@ -200,7 +203,14 @@ fn report(api: Api<'_>, copy: &LightCopy) -> LightReport {
 pub(super) fn stale(api: Api<'_>) -> Vec<String> {
     let sentence = |copy: &LightCopy| {
         let why = copy.staleness(api.node.now())?;
-        Some(format!("the light copy of {} may be out of date: {why}", copy.name))
+        let mut words = format!("the light copy of {} may be out of date: {why}", copy.name);
+        if copy.forked.is_some() {
+            let name = typed(&copy.name);
+            words += &format!(
+                "\nFetch the whole page with `djdns page follow {name} --whole`, then select a seal with `djdns page choose`"
+            );
+        }
+        Some(words)
     };
     LightCopies::of(api.node).all().iter().filter_map(sentence).collect()
 }
@@ -208,8 +218,8 @@ pub(super) fn stale(api: Api<'_>) -> Vec<String> {
 /// A light copy on the way to a name. Its support is the power that signed its seal.
 pub(super) fn step(api: Api<'_>, copy: &LightCopy, proof: &str) -> PageStep {
     let stale = copy.staleness(api.node.now());
-    let (_, power) = copy.seal.signed();
-    let share = power * u64::from(BASIS_POINTS) / copy.seal.total.max(1);
+    let (power, total) = copy.seal.signed();
+    let share = power * u64::from(BASIS_POINTS) / total.max(1);
     let strength_bp = if stale.is_none() { share as u16 } else { 0 };
     PageStep {
         name: copy.name.to_string(),
@@ -219,7 +229,7 @@ pub(super) fn step(api: Api<'_>, copy: &LightCopy, proof: &str) -> PageStep {
         strength_bp,
         coherence_bp: if strength_bp > 0 { BASIS_POINTS } else { 0 },
         stale: stale.map(|why| why.to_string()),
-        forked: None,
+        forked: copy.forked,
         proof: format!("light copy, {proof}"),
         operation: None,
     }

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::{Call, Effect, Kind, Parameter, Tool, optional, required};
 use crate::{
     client::{
-        Change, ClientError, Id, Name, NewRecord, Page, Proposal, RecordType, Result,
+        Change, ClientError, Id, LightCopy, Name, NewRecord, Page, Proposal, RecordType, Result,
         pages::export, parse, review::Reviews, signing::Acquaintances,
     },
     control::sentence::Reader,
@@ -37,7 +37,7 @@ pub const TOOLS: &[Tool] = &[
     },
     Tool {
         name: "list_pages",
-        description: "List the pages on this machine.",
+        description: "List the pages on this machine. Names in a light copy resolve, but its page cannot be read or changed.",
         effect: Effect::Reads,
         parameters: &[optional("offset", Kind::Number(u32::MAX as u64), "Skip this many pages")],
         run: list_pages,
@@ -148,14 +148,27 @@ fn summary(page: &Page) -> Value {
         "resolves": page.is_linked,
         "may_be_outdated": page.is_stale,
         "is_demonstration": page.is_demonstration,
+        "is_light_copy": false,
+    })
+}
+
+/// A light copy cannot count its names, participants and proposals.
+fn light_summary(copy: &LightCopy) -> Value {
+    json!({
+        "name": copy.name.to_string(),
+        "id": copy.id.to_string(),
+        "resolves": copy.report.summary.linked,
+        "may_be_outdated": copy.is_stale,
+        "is_demonstration": false,
+        "is_light_copy": true,
     })
 }
 
 fn list_pages(call: &mut Call) -> Result<Value> {
-    let pages = call.client.pages()?;
-    let shown: Vec<Value> =
-        pages.iter().skip(call.offset()).take(MCP_ROWS_MAX).map(summary).collect();
-    Ok(json!({ "pages": shown, "total": pages.len() }))
+    let (pages, copies) = (call.client.pages()?, call.client.light_copies()?);
+    let all = pages.iter().map(summary).chain(copies.iter().map(light_summary));
+    let shown: Vec<Value> = all.skip(call.offset()).take(MCP_ROWS_MAX).collect();
+    Ok(json!({ "pages": shown, "total": pages.len() + copies.len() }))
 }
 
 fn read_page(call: &mut Call) -> Result<Value> {

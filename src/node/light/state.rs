@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use crate::{
     id::Id,
+    key::PublicKey,
     sync::light_copy::{CopyPolicy, LightCopy},
 };
 
@@ -17,6 +18,8 @@ pub(crate) struct LightState {
     pub choices: BTreeMap<Id, bool>,
     /// Whether the configuration forbids light copies.
     pub is_forbidden: bool,
+    /// The public identity keys of this machine's users, as clients have reported them. The keys reported last come last.
+    pub own_keys: Vec<PublicKey>,
 }
 
 impl LightState {

@@ -1,12 +1,13 @@
 //! Tests of light copies, from the requests to peers down to the disk.
 
-use lab::{Lab, Record, hosts, name};
+use lab::{Lab, Record, founder, hosts, name};
 
 use super::*;
 use crate::{
     config::peers::Lan,
     dns::Lacking,
     governance::chain::ChainProof,
+    key::SecretKey,
     limits::{BUCKET_BYTES_MAX, LIGHT_ABOVE_BYTES},
     node::retention::{USUAL_BOUNDS, policy::Bounds},
     page::{codec, entry::Rdata, record::RecordType},
@@ -170,12 +171,93 @@ fn a_replaced_node_cannot_lead_a_light_copy() {
     lab.wait(200);
     assert!(is_stuck(&lab, "too few known signers") && lab.liars().is_empty());
     assert_eq!((lab.ask("n1.ct").as_str(), lab.height()), ("NOERROR 101", 2));
+    assert_eq!(lab.copies().get(&lab.page).unwrap().forked, None);
     // Nor does its whole page replace the light copy.
     lab.run(Input::Left { peer: lab.peers[0].key() });
     lab.copies().choose(&lab.page, Some(false)).unwrap();
     lab.want(Want::Anchor);
     lab.wait(700);
     assert!(lab.node.page(&lab.page).is_none());
+}
+
+/// N12 refuses: a higher seal by a node that the held seal itself has replaced.
+#[test]
+fn seats_are_known_as_of_the_held_seal() {
+    let mut lab = Lab::with_light_copy(2, hosts(2000));
+    lab.host(0, 2);
+    lab.wait(300);
+    let seal = lab.copies().get(&lab.page).unwrap().seal;
+    assert!(seal.newest.height == 2 && seal.missing_seats().is_empty());
+    lab.restart();
+    lab.host(1, 1);
+    (1..5).for_each(|n| lab.change(1, &format!("n{n}"), Some(66)));
+    lab.connect(1);
+    assert!(is_stuck(&lab, "too few known signers") && lab.height() == 2);
+    (1..4).for_each(|n| lab.change(0, &format!("n{n}"), Some(101)));
+    lab.run(Input::Left { peer: lab.peers[1].key() });
+    lab.connect(0);
+    assert_eq!((lab.ask("n1.ct").as_str(), lab.height()), ("NOERROR 101", 5));
+}
+
+/// N12 refuses: any further seal after two valid seals of one height.
+#[test]
+fn a_light_copy_stops_at_a_fork() {
+    // The other history is lower than the held seal, as high, or higher.
+    for (own, other) in [(1, 0), (0, 0), (0, 1)] {
+        let mut lab = Lab::with_light_copy(2, hosts(5));
+        lab.host(1, 1);
+        (0..own).for_each(|_| lab.change(0, "n2", Some(102)));
+        lab.wait(80);
+        if own > 0 {
+            // Only the second seal of the other history shows a sealed presence that is as new as the held presence.
+            lab.change(1, "n2", Some(66));
+            lab.change(0, "n3", Some(103));
+            lab.wait(80);
+        }
+        (0..other).for_each(|_| lab.change(1, "n1", Some(66)));
+        let height = lab.height();
+        lab.connect(1);
+        lab.change(0, "n1", Some(101));
+        lab.wait(200);
+        let trouble = |lab: &Lab| lab.node.view().load().trouble(&lab.page);
+        assert_eq!((trouble(&lab), lab.height()), (Some(Trouble::Forked(1)), height));
+        assert!(lab.liars().is_empty());
+        lab.restart();
+        lab.connect(0);
+        assert_eq!((trouble(&lab), lab.height()), (Some(Trouble::Forked(1)), height));
+        assert_eq!(lab.ask("n1.ct"), "NOERROR 1 stale");
+        // The whole page replaces the light copy, and has seen only one history so far.
+        lab.copies().choose(&lab.page, Some(false)).unwrap();
+        lab.want(Want::Anchor);
+        lab.wait(5);
+        assert_eq!((trouble(&lab), lab.ask("n1.ct").as_str()), (None, "NOERROR 101"));
+    }
+}
+
+#[test]
+fn a_page_of_a_local_participant_becomes_whole() {
+    for is_signed in [false, true] {
+        let mut lab = Lab::new(1, hosts(2000));
+        if is_signed {
+            lab.host(0, 1);
+        }
+        let is_whole_with = |lab: &mut Lab, choice, key: &SecretKey| {
+            lab.copies().add_own_keys(&[key.public().raw()]).unwrap();
+            lab.copies().choose(&lab.page, choice).unwrap();
+            lab.restart();
+            lab.connect(0);
+            lab.want(Want::Resolve);
+            lab.wait(5);
+            assert_eq!(lab.ask("n7.ct"), "NOERROR 7");
+            assert_ne!(lab.copies().has(&lab.page), lab.node.page(&lab.page).is_some());
+            lab.node.page(&lab.page).is_some()
+        };
+        let stranger = SecretKey::from_seed(&[2; 32]);
+        assert!(!is_whole_with(&mut lab, Some(true), &stranger));
+        assert!(!is_whole_with(&mut lab, None, &stranger));
+        assert!(!is_whole_with(&mut lab, Some(true), &founder()));
+        assert!(is_whole_with(&mut lab, None, &stranger));
+    }
 }
 
 #[test]

@@ -174,6 +174,18 @@ impl PartialTrie {
         Some(Want { path: path.clone(), hash: *hash, bytes_max: TWO_LEVELS })
     }
 
+    /// The value of a key, or none if the key is absent.
+    ///
+    /// # Errors
+    /// The next level towards the key, which has to be requested.
+    pub fn leaf(&self, key: &Id) -> Result<Option<&[u8]>, Want> {
+        let mut paths = (0..=super::DEPTH_MAX).map(|depth| Path::of(key, depth));
+        match paths.find_map(|path| self.hidden.get_key_value(&path)) {
+            Some((path, hash)) => Err(Want { path: path.clone(), hash: *hash, bytes_max: 0 }),
+            None => Ok(self.leaves.get(key).map(Vec::as_slice)),
+        }
+    }
+
     fn hidden_below<'t>(&'t self, above: &'t Path) -> impl Iterator<Item = (&'t Path, &'t Id)> {
         let is_below = |path: &Path| path.nibbles().take(above.len()).eq(above.nibbles());
         self.hidden.range(above..).take_while(move |(path, _)| is_below(path))

@@ -46,7 +46,7 @@ pub fn name(text: &str) -> Name {
     Name::parse(text).unwrap()
 }
 
-fn founder() -> SecretKey {
+pub fn founder() -> SecretKey {
     SecretKey::from_seed(&[1; 32])
 }
 

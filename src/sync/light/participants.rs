@@ -1,0 +1,104 @@
+//! Looks up participants in a light copy: the seats that verify the next seal, and the seats of this machine's users (N12).
+
+use std::sync::Arc;
+
+use super::{LightSync, Wanted};
+use crate::{
+    governance::statement::Statement,
+    id::Id,
+    key::PublicKey,
+    limits::{LIGHT_FETCHED_MAX, LIGHT_WHOLE_RETRY, MISS_SOUGHT},
+    page::{Page, participant_key, trie},
+    sync::{
+        Want,
+        context::PageContext,
+        light_copy::{CopyPolicy, LightCopy, LightStore},
+        page_lookup::PageLookup,
+        peer_manager::PeerManager,
+    },
+    time::millis,
+};
+
+impl LightSync {
+    /// Fetches the known seats under the newest seal, if that is due. Returns whether the copy has changed.
+    ///
+    /// # Errors
+    /// The subtrees to request.
+    pub(super) fn update_seats(
+        &mut self,
+        copy: &mut LightCopy,
+        page: &PageContext,
+    ) -> Result<bool, Vec<trie::Want>> {
+        let LightSync { trie: Some(trie), seats: Some(seats), .. } = self else { return Ok(false) };
+        // Peers serve only the state of their newest seal.
+        if !page.peers.values().any(|state| state.standing.seal == copy.seal.newest.id) {
+            return Ok(false);
+        }
+        let (mut keys, mut wants) = (copy.seal.missing_seats(), Vec::new());
+        keys.retain(|key| !seats.contains_key(key));
+        for key in keys {
+            match trie.leaf(&key) {
+                Ok(value) => _ = seats.insert(key, value.map(<[u8]>::to_vec)),
+                Err(want) => wants.push(want),
+            }
+            if wants.len() == LIGHT_FETCHED_MAX {
+                break;
+            }
+        }
+        if !wants.is_empty() {
+            return Err(wants);
+        }
+        let leaves = seats.iter().filter_map(|(key, value)| Some((*key, value.as_deref()?)));
+        let seal = copy.seal.with_seats(leaves.collect());
+        self.seats = None;
+        let Some(seal) = seal else { return Ok(false) };
+        copy.seal = Arc::new(seal);
+        Ok(true)
+    }
+
+    /// Fetches the buckets of the user's keys, one at a time. Fetches the whole page if a key is a participant, unless
+    /// the user chose the light copy.
+    pub(super) fn look_for_user(
+        &mut self,
+        copy: &LightCopy,
+        page: &mut PageContext,
+        manager: &mut PeerManager,
+        store: &dyn LightStore,
+    ) {
+        let now = manager.now.ticks;
+        if page.lookup.is_some()
+            || page.peers.is_empty()
+            || self.whole_at > now
+            || store.copy_policy(&page.id) != CopyPolicy::BySize
+        {
+            return;
+        }
+        let keys = store.own_keys();
+        let reason = |key: &PublicKey| {
+            let seat = copy.buckets.leaves().get(&participant_key(key))?;
+            // Anyone can list any key. Only the user's signature lifts the size limit of pages for queries.
+            Some(if is_signed(seat, key, &page.id) { Want::Anchor } else { Want::Resolve })
+        };
+        if let Some(why) = keys.iter().filter_map(reason).max() {
+            self.whole_at = manager.after(LIGHT_WHOLE_RETRY);
+            page.lookup = Some(PageLookup::new(copy.name.clone(), why, Vec::new(), manager));
+            return;
+        }
+        // New keys may have moved the other keys in the list. The next poll starts again from the first key.
+        while self.wanted.is_empty()
+            && let Some(key) = keys.get(self.own_keys_checked).map(participant_key)
+        {
+            self.own_keys_checked += 1;
+            if !copy.buckets.covers(&key) {
+                self.wanted.insert(key, Wanted { until: now + millis(MISS_SOUGHT), prefix: None });
+                page.wake(now);
+            }
+        }
+    }
+}
+
+/// Whether the leaf of a seat has a presence that the key has signed for this page.
+fn is_signed(seat: &[u8], key: &PublicKey, page: &Id) -> bool {
+    let presence = Page::presence_in(seat).and_then(|bytes| Statement::admit(&bytes).ok());
+    presence.is_some_and(|presence| presence.author() == *key && presence.page() == *page)
+}
