@@ -18,6 +18,7 @@ use djdns::{
 mod crowded;
 mod hostile;
 mod joining;
+mod light;
 mod messages;
 mod replacing;
 mod reports;

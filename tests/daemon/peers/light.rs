@@ -1,0 +1,54 @@
+//! Light copies between two daemons (N12).
+
+use super::{Node, ZONE};
+
+/// N12 accepts: a light copy that follows seals, answers offline, and becomes whole.
+#[test]
+fn a_light_copy_answers_follows_and_becomes_whole() {
+    let mut one = Node::start(&[]);
+    let page = one.founds_with("club", ZONE, &["--param", "seal_interval=1"]);
+    for who in ["demo:alice", "demo:bob"] {
+        one.types(&["host", "club", "--as", who]);
+    }
+    one.says(&["page", "show", "club"], "height 1, ");
+    let mut two = Node::start(&[&one.reached_at]);
+    two.types(&["page", "join", "club", &page, "--light"]);
+    two.answers("www.club.", "192.0.2.80");
+    assert!(two.types(&["page", "list"]).contains("light copy"));
+    one.changes("club", &["set", "www", "A", "192.0.2.81"]);
+    one.says(&["page", "show", "club"], "height 2, ");
+    // A new interval begins with a check for seals. The next check of a live copy is a minute away.
+    two.types(&["page", "follow", "club", "--every", "1h"]);
+    two.answers("www.club.", "192.0.2.81");
+    assert_eq!(two.seal_of("club"), one.seal_of("club"));
+    one.end();
+    two.answers("www.club.", "192.0.2.81");
+    two.end();
+    two.run(&[]);
+    two.answers("www.club.", "192.0.2.81");
+    let said = two.try_types(&["page", "follow", "club", "--announce"]).expect_err("it is light");
+    assert!(said.contains("Add --whole"), "{said}");
+    one.run(&[&two.reached_at]);
+    two.says(&["status"], "in sync with 1 peer");
+    let said = two.types(&["page", "follow", "club", "--whole", "--announce", "--live"]);
+    assert!(said.contains("keeps the whole page\n") && said.contains("announced"), "{said}");
+    assert!(!two.types(&["page", "list"]).contains("light copy"));
+    assert!(two.types(&["page", "export", "club"]).contains("192.0.2.81"));
+}
+
+/// T2 refuses: an anchor that hides a light copy below the demonstration, without `--replace`.
+#[test]
+fn an_anchor_hides_no_light_copy_by_mistake() {
+    let one = Node::start(&[]);
+    let page = one.founds("club.ff.ct", ZONE);
+    let two = Node::start(&[&one.reached_at]);
+    two.types(&["page", "follow", &page, "--light"]);
+    let link = two.proposes("ff.ct", &["link", "club", &page]);
+    two.types(&["vote", "ff.ct", &link[..8], "--approve", "--as", "demo:bob"]);
+    two.answers("www.club.ff.ct.", "192.0.2.80");
+    assert!(two.types(&["page", "list"]).contains("light copy"));
+    let rival = one.types(&["page", "create", "ct", "--participant", "demo:alice", "-q"]);
+    let said = two.try_types(&["page", "join", "ct", rival.trim()]).expect_err("it is refused");
+    assert!(said.contains("add --replace"), "{said}");
+    two.answers("www.club.ff.ct.", "192.0.2.80");
+}
