@@ -143,7 +143,7 @@ impl Loader<'_> {
 
     fn load_sound(&self, id: &Id, progress: Progress) -> Result<(), Reopening> {
         let budget = Memory::of(self.node, &self.node.state()).budget(Some(id));
-        let (found, defects) = self.reopen(id, budget, progress)?;
+        let (found, defects) = self.reopen(id, budget, false, progress)?;
         if !matches!(found, LogContents::TooLarge(_)) {
             let mut state = self.node.state();
             let page = state.of(id);
@@ -179,6 +179,7 @@ impl Loader<'_> {
         &self,
         id: &Id,
         budget: Option<Budget>,
+        is_renewal: bool,
         progress: Progress,
     ) -> Result<(LogContents, Defects), Reopening> {
         let store = &self.node.store;
@@ -201,7 +202,8 @@ impl Loader<'_> {
         if let Some(found) = resume() {
             return Ok(found);
         }
-        if let Some(budget) = budget.filter(|_| free.is_none()) {
+        // A checkpoint that does not fit beside the running page may fit at the next start, so it stays.
+        if let Some(budget) = budget.filter(|_| free.is_none() || is_renewal) {
             return Ok((LogContents::TooLarge(budget.exceeded()), Defects::default()));
         }
         // It is ignored at each start if it cannot be removed.
@@ -320,7 +322,7 @@ impl Loader<'_> {
             let budget = Memory::of(self.node, &state).budget(None);
             drop(state);
             if leaves.is_some_and(|leaves| leaves <= CHECKPOINT_RENEWED_LEAVES_MAX)
-                && let Err(error) = self.reopen(id, budget, &mut |_, _, _| {})
+                && let Err(error) = self.reopen(id, budget, true, &mut |_, _, _| {})
             {
                 // The log may have been replaced or removed meanwhile.
                 tracing::debug!(page = %id, "the page's checkpoint was not renewed: {error}");

@@ -17,7 +17,6 @@ use tokio::{
 use super::{Peers, Shared, lock};
 use crate::{
     beacon::Beacon,
-    governance::Governance,
     id::Id,
     key::PublicKey,
     limits::*,
@@ -108,8 +107,9 @@ impl Shared {
             let page = held.page();
             !page.is_demonstration() && (trusted.contains(&page.id()) || held.is_named(&me))
         });
-        let is_own =
-            move |key: &PublicKey| pages.iter().any(|page: &Governance| page.is_named(key));
+        // A node without peers keeps this for minutes, which must not keep a removed page in memory.
+        let seatings: Vec<_> = pages.iter().map(|page| page.seating().clone()).collect();
+        let is_own = move |key: &PublicKey| seatings.iter().any(|seating| seating.names(key));
         self.network().inspect(|network| network.set_own_nodes(Arc::new(is_own)));
     }
 

@@ -457,6 +457,8 @@ fn inbox(node: &Node, user: User, agent: Option<&str>, all: bool) -> Result<Agen
     };
     node.agent_host().with_agents(|agents| {
         agents.hurry();
+        // The task that fetches messages waits for this lock, and so sees the new times.
+        node.agents.mail.notify_one();
         let mut rows: Vec<Arc<Received>> =
             own.iter().flat_map(|agent| agents.inbox(agent, all)).collect();
         rows.sort_by_key(|row| row.order());
