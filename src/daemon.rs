@@ -28,7 +28,7 @@ use crate::{
     },
     dns::{Cookies, Encrypted, Listeners, Places, Service, Upstream, updates::UpdateService},
     http::Dyndns,
-    limits::{CHECKPOINT_INTERVAL, DNS_CERTIFICATE_LOOK, SEAL_LOOK_INTERVAL},
+    limits::{CHECKPOINT_INTERVAL, DNS_CERTIFICATE_LOOK, SEAL_LOOK_INTERVAL, START_SETTLED},
     network::{NetworkError, relay::RelayLimits},
     store::{disk::RealDisk, signature_times::SignatureTimes},
     sync::Book,
@@ -99,7 +99,7 @@ use systemd::notify;
 use crate::{
     node::{Node, retention, updater::queue::UpdateQueue},
     os::{
-        control_socket, open_files,
+        control_socket, open_files, program_pages,
         signals::{Hangup, Request, Signals},
     },
     peers::{self, Peers, handle::PeersHandle},
@@ -355,8 +355,8 @@ fn signature_times(node: &Node) -> anyhow::Result<SignatureTimes> {
 
 /// Loads the logs of pages that are served from their images.
 ///
-/// Then it starts the peers, writes missing images, and renews checkpoints at intervals. It runs at low priority, so that
-/// queries are answered first.
+/// Then it starts the peers, writes missing images, and at intervals renews checkpoints and unmaps unused code. It runs at low
+/// priority, so that queries are answered first.
 fn load_in_background(
     node: &Arc<Node>,
     daemon: &DaemonHandle,
@@ -383,7 +383,9 @@ fn load_in_background(
     server::step_back();
     let mut sizes = node.loader().log_sizes();
     node.keep_images();
+    system::pause(START_SETTLED);
     loop {
+        program_pages::unmap();
         system::pause(CHECKPOINT_INTERVAL);
         node.loader().renew_checkpoints(&mut sizes);
     }
