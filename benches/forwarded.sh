@@ -5,9 +5,9 @@
 #     ROUNDS=7 SECONDS_EACH=10 benches/forwarded.sh
 #
 # djdns and Unbound forward to the same NSD with 10,000 names. First, each is asked once for all names to fill
-# its cache. Then dnsperf asks at random, with 200 unanswered queries. Every other round uses EDNS. Finally,
-# each round asks once for 7,000 new names, 20 at a time. `bench.lan.` is in no page and is not a special
-# name.
+# its cache. Then dnsperf asks at random, with 200 unanswered queries. Every other round uses EDNS. dnsperf is
+# slower than djdns, so the load generator of benches/answers.sh asks as well (`peak`). Finally, each round asks
+# once for 7,000 new names, 20 at a time. `bench.` is in no page and is not a special name.
 #
 # The server has one core and everything else another. Everything uses loopback, high ports and a temporary
 # directory. Needs nsd, unbound and dnsperf (Debian packages of the same names).
@@ -23,28 +23,29 @@ new=7000
 
 need nsd unbound dnsperf taskset awk
 need_djdns
+need_answers
 make_scratch
 
 # TTLs of a day, so that nothing expires during the measurement.
 {
-    printf 'bench.lan. 86400 SOA ns.bench.lan. host.bench.lan. 1 3600 600 86400 60\n'
-    printf 'bench.lan. 86400 NS ns.bench.lan.\nns.bench.lan. 86400 A 127.0.0.1\n'
+    printf 'bench. 86400 SOA ns.bench. host.bench. 1 3600 600 86400 3600\n'
+    printf 'bench. 86400 NS ns.bench.\nns.bench. 86400 A 127.0.0.1\n'
     awk -v names="$names" 'BEGIN {
         for (i = 1; i <= names; i++)
-            printf "n%07d.bench.lan. 86400 A 10.%d.%d.%d\n", i, int(i / 65536), int(i / 256) % 256, i % 256
+            printf "n%07d.bench. 86400 A 10.%d.%d.%d\n", i, int(i / 65536), int(i / 256) % 256, i % 256
     }'
     awk -v names="$((new * rounds))" 'BEGIN {
-        for (i = 0; i < names; i++) printf "new%07d.bench.lan. 86400 A 192.0.2.%d\n", i, i % 256
+        for (i = 0; i < names; i++) printf "new%07d.bench. 86400 A 192.0.2.%d\n", i, i % 256
     }'
 } > "$scratch/zone"
 awk -v names="$names" 'BEGIN {
     srand(1)
-    for (i = 1; i <= 10 * names; i++) printf "n%07d.bench.lan A\n", 1 + int(rand() * names)
+    for (i = 1; i <= 10 * names; i++) printf "n%07d.bench A\n", 1 + int(rand() * names)
 }' > "$scratch/queries"
-awk -v names="$names" 'BEGIN { for (i = 1; i <= names; i++) printf "n%07d.bench.lan A\n", i }' \
+awk -v names="$names" 'BEGIN { for (i = 1; i <= names; i++) printf "n%07d.bench A\n", i }' \
     > "$scratch/every"
 
-write_nsd "$port" bench.lan. 'database: ""'
+write_nsd "$port" bench. 'database: ""'
 
 # Unbound's defaults, except for one thread, no validation (djdns does not validate either) and a sufficient
 # cache.
@@ -76,7 +77,7 @@ warm() {
 # Names that are used only in round $1.
 new_names() {
     awk -v from="$((($1 - 1) * new))" -v count="$new" \
-        'BEGIN { for (i = from; i < from + count; i++) printf "new%07d.bench.lan A\n", i }'
+        'BEGIN { for (i = from; i < from + count; i++) printf "new%07d.bench A\n", i }'
 }
 
 # Prints answers per second. Fails if answers are missing or wrong.
@@ -94,15 +95,24 @@ measure() {
 start_on "$client_core" "$scratch/nsd.log" nsd -d -c "$scratch/nsd.conf"
 start_on "$server_core" "$scratch/unbound.log" unbound -d -c "$scratch/unbound.conf"
 serve_on "$server_core" "$scratch" serve --listen off --http off --dns "127.0.0.1:$((port + 2))" --upstream "127.0.0.1:$port"
+
+# Prints answers per second at the port $1 with the own load generator, for $2 seconds. One name in ten is absent.
+peak() {
+    local said
+    said=$(taskset -c "$client_core" "$answers" peak "127.0.0.1:$1" "$names" "$2")
+    awk '{ if ($2 > $4 / 1000 || $3 > 0) exit 1; print $1 }' <<< "$said" || fail "answers are missing or wrong: $said"
+}
+# The absent names are cached too.
+awk -v names="$names" 'BEGIN { for (i = 1; i <= names; i++) printf "x%07d.bench A\n", i }' >> "$scratch/every"
 warm "$((port + 1))"
 warm "$((port + 2))"
 
-# Measures both servers with one kind of query. $1 is its name.
+# Measures both servers with one kind of query. $1 is its name, and $2 the function that measures.
 compare() {
-    local kind=$1 unbound ours
-    shift
-    unbound=$(measure "$((port + 1))" "$@")
-    ours=$(measure "$((port + 2))" "$@")
+    local kind=$1 how=$2 unbound ours
+    shift 2
+    unbound=$("$how" "$((port + 1))" "$@")
+    ours=$("$how" "$((port + 2))" "$@")
     echo "$unbound" >> "$scratch/$kind.unbound"
     echo "$ours" >> "$scratch/$kind.djdns"
     awk -v ours="$ours" -v unbound="$unbound" 'BEGIN { print ours / unbound }' >> "$scratch/$kind.ratios"
@@ -113,11 +123,12 @@ echo "$names names, $rounds rounds of $each s, $(unbound -V | head -n 1)"
 for ((round = 1; round <= rounds; round++)); do
     edns=()
     [ $((round % 2)) -eq 0 ] || edns=(-e)
-    compare cached "$scratch/queries" -l "$each" -q 200 "${edns[@]}"
+    compare cached measure "$scratch/queries" -l "$each" -q 200 "${edns[@]}"
+    compare peak peak "$each"
     new_names "$round" > "$scratch/new"
-    compare new "$scratch/new" -n 1 -q 20 -t 2
+    compare new measure "$scratch/new" -n 1 -q 20 -t 2
 done
-for kind in cached new; do
+for kind in cached peak new; do
     printf '%s, medians: unbound %.0f/s, djdns %.0f/s; djdns / unbound (more is better) %.2f\n' "$kind" \
         "$(median < "$scratch/$kind.unbound")" "$(median < "$scratch/$kind.djdns")" "$(median < "$scratch/$kind.ratios")"
 done

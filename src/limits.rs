@@ -472,8 +472,6 @@ pub const DNS_UDP_QUERY_BYTES_MAX: usize = 2048;
 pub const DNS_REPLIES_HELD: Duration = Duration::from_secs(10);
 /// Such answers kept by a worker (choice: more names than a busy house asks for in that time; at most 16 MB).
 pub const DNS_REPLIES_PER_WORKER: usize = 32 * 1024;
-/// Places for them at the start (choice: 18 kB, where all of them take 2.4 MB for each processor).
-pub(crate) const DNS_REPLIES_AT_FIRST: usize = 256;
 /// Bytes of such an answer; longer ones are written each time (choice: most have under 200).
 pub const DNS_REPLY_BYTES_MAX: usize = 512;
 /// Threads that answer over UDP; one for each processor, if that is less (choice).

@@ -5,7 +5,11 @@
 //! asked again, so that expiring records are refreshed in time. Each worker has its own cache, which needs no lock. The
 //! time, in microseconds, is an argument.
 
-use std::hash::BuildHasher;
+use std::{
+    borrow::Borrow,
+    collections::HashSet,
+    hash::{Hash, Hasher},
+};
 
 use foldhash::quality::RandomState;
 
@@ -16,27 +20,26 @@ use super::{
     source::Source,
     wire,
 };
-use crate::limits::{
-    DNS_REPLIES_AT_FIRST, DNS_REPLIES_HELD, DNS_REPLIES_PER_WORKER, DNS_REPLY_BYTES_MAX,
-};
+use crate::limits::{DNS_REPLIES_HELD, DNS_REPLIES_PER_WORKER, DNS_REPLY_BYTES_MAX};
 
 /// Responses of the last seconds.
 pub struct ResponseCache {
-    /// Places in pairs: a query can be in either place of its pair. Their number is a power of two, and grows with demand.
-    places: Box<[Option<CachedResponse>]>,
-    hasher: RandomState,
+    held: HashSet<CachedResponse, RandomState>,
+    /// Expired responses are not removed again before this time.
+    next_sweep: u64,
     /// The resolver's epoch. All responses are dropped when it changes.
     epoch: u64,
 }
 
+/// Compared and hashed by its key.
 struct CachedResponse {
-    key: Box<[u8]>,
-    /// The whole message without its cookie.
-    wire: Box<[u8]>,
-    /// Offset of the OPT's options, or the end of a message without OPT.
-    options: usize,
-    /// Offsets of the TTLs.
-    ttls: Box<[u16]>,
+    /// The key, the whole message without its cookie, and the offsets of its TTLs as pairs of octets. One allocation is one
+    /// miss of the processor's cache.
+    bytes: Box<[u8]>,
+    key_len: u16,
+    wire_len: u16,
+    /// Offset of the OPT's options in the message, or the end of a message without OPT.
+    options: u16,
     since: u64,
     until: u64,
 }
@@ -53,14 +56,13 @@ struct Key {
 impl ResponseCache {
     /// An empty cache.
     pub fn new() -> ResponseCache {
-        let places = (0..DNS_REPLIES_AT_FIRST).map(|_| None).collect();
-        ResponseCache { places, hasher: RandomState::default(), epoch: 0 }
+        ResponseCache { held: HashSet::default(), next_sweep: 0, epoch: 0 }
     }
 
     /// Drops all responses if the epoch has changed.
     pub fn set_epoch(&mut self, epoch: u64) {
         if self.epoch != epoch {
-            self.places.fill_with(|| None);
+            self.held.clear();
             self.epoch = epoch;
         }
     }
@@ -73,11 +75,9 @@ impl ResponseCache {
         room: &mut Room,
     ) -> Option<Written> {
         let key = Key::of(usual)?;
-        let pair = self.pair(key.bytes());
-        let mut held = self.places[pair..pair + 2].iter().flatten();
-        let held = held.find(|held| *held.key == *key.bytes() && now < held.until)?;
+        let held = self.held.get(key.bytes()).filter(|held| now < held.until)?;
         let cookie = usual.opt.as_ref().and_then(|opt| opt.given());
-        let len = held.wire.len() + cookie.map_or(0, |cookie| cookie.len());
+        let len = held.wire().len() + cookie.map_or(0, |cookie| cookie.len());
         if len > usual.limit() {
             return None;
         }
@@ -85,7 +85,7 @@ impl ResponseCache {
         held.age(now, room);
         room[..2].copy_from_slice(&usual.header[..2]);
         room[HEADER..HEADER + usual.raw.len()].copy_from_slice(usual.raw);
-        let rcode = Rcode(u16::from(held.wire[3] & 0x0f));
+        let rcode = Rcode(u16::from(held.wire()[3] & 0x0f));
         Some(Written { len, rcode, source: Source::Cache })
     }
 
@@ -95,63 +95,79 @@ impl ResponseCache {
         let ttl = u64::from(wire::smallest_ttl(wire));
         let is_whole = wire.get(2).is_some_and(|flags| flags & TC == 0) && ttl > 1;
         let Some(key) = Key::of(usual).filter(|_| has_question && is_whole) else { return };
-        while self.places.len() < DNS_REPLIES_PER_WORKER && self.is_crowded(&key, now) {
-            self.grow();
-        }
-        let pair = self.pair(key.bytes());
-        let [one, other] = &mut self.places[pair..pair + 2] else { return };
         let Some((wire, options)) = without_cookie(wire, usual) else { return };
         let Some(ttls) = wire::ttls(&wire) else { return };
         if wire.len() > DNS_REPLY_BYTES_MAX {
             return;
         }
-        let until = |place: &Option<CachedResponse>| place.as_ref().map_or(0, |held| held.until);
-        let is_same = |place: &Option<CachedResponse>| {
-            place.as_ref().is_some_and(|held| *held.key == *key.bytes())
-        };
-        let is_first = is_same(one) || !is_same(other) && until(one) <= until(other);
-        let held = CachedResponse {
-            key: key.bytes().into(),
-            wire,
-            options,
-            ttls,
+        if !self.held.contains(key.bytes()) && !self.can_add(now) {
+            return;
+        }
+        let mut bytes = Vec::with_capacity(key.len + wire.len() + 2 * ttls.len());
+        bytes.extend(key.bytes());
+        bytes.extend(&wire);
+        bytes.extend(ttls.iter().flat_map(|at| at.to_ne_bytes()));
+        self.held.replace(CachedResponse {
+            bytes: bytes.into(),
+            key_len: key.len as u16,
+            wire_len: wire.len() as u16,
+            options: options as u16,
             since: now,
             until: now + SECOND * (ttl / 10).clamp(1, DNS_REPLIES_HELD.as_secs()),
-        };
-        *if is_first { one } else { other } = Some(held);
+        });
     }
 
-    /// Whether storing this key would replace the valid response of another query.
-    fn is_crowded(&self, key: &Key, now: u64) -> bool {
-        let pair = self.pair(key.bytes());
-        let is_other = |held: &CachedResponse| now < held.until && *held.key != *key.bytes();
-        self.places[pair..pair + 2].iter().all(|place| place.as_ref().is_some_and(is_other))
-    }
-
-    /// Doubles the places. Each pair is divided into two pairs, so no response is lost.
-    fn grow(&mut self) {
-        let places = (0..2 * self.places.len()).map(|_| None).collect();
-        for held in std::mem::replace(&mut self.places, places).into_iter().flatten() {
-            let pair = self.pair(&held.key);
-            let at = pair + usize::from(self.places[pair].is_some());
-            self.places[at] = Some(held);
+    /// Whether another response may be stored. Before the set grows, expired responses are removed, at most once a second.
+    fn can_add(&mut self, now: u64) -> bool {
+        let is_full = self.held.len() >= self.held.capacity().min(DNS_REPLIES_PER_WORKER);
+        if is_full && now >= self.next_sweep {
+            self.held.retain(|held| now < held.until);
+            self.next_sweep = now + SECOND;
         }
-    }
-
-    fn pair(&self, key: &[u8]) -> usize {
-        2 * (self.hasher.hash_one(key) as usize % (self.places.len() / 2))
+        self.held.len() < DNS_REPLIES_PER_WORKER
     }
 }
 
+impl Borrow<[u8]> for CachedResponse {
+    fn borrow(&self) -> &[u8] {
+        self.key()
+    }
+}
+
+impl Hash for CachedResponse {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.key().hash(state);
+    }
+}
+
+impl PartialEq for CachedResponse {
+    fn eq(&self, other: &CachedResponse) -> bool {
+        self.key() == other.key()
+    }
+}
+
+impl Eq for CachedResponse {}
+
 impl CachedResponse {
+    #[inline]
+    fn key(&self) -> &[u8] {
+        &self.bytes[..self.key_len.into()]
+    }
+
+    #[inline]
+    fn wire(&self) -> &[u8] {
+        &self.bytes[self.key_len.into()..][..self.wire_len.into()]
+    }
+
     /// Subtracts the seconds since the response was written from its TTLs.
     fn age(&self, now: u64, room: &mut Room) {
         let age = (now.saturating_sub(self.since) / SECOND) as u32;
         if age == 0 {
             return;
         }
-        for at in &self.ttls {
-            if let Some(ttl) = room[usize::from(*at)..].first_chunk_mut::<4>() {
+        let (offsets, _) = self.bytes[usize::from(self.key_len + self.wire_len)..].as_chunks();
+        for at in offsets {
+            if let Some(ttl) = room[u16::from_ne_bytes(*at).into()..].first_chunk_mut::<4>() {
                 *ttl = u32::from_be_bytes(*ttl).saturating_sub(age).to_be_bytes();
             }
         }
@@ -159,7 +175,7 @@ impl CachedResponse {
 
     /// Copies the message with this cookie into `room`, which has the right length.
     fn copy_to(&self, room: &mut [u8], cookie: Option<&CookieOption>) {
-        let (head, options) = self.wire.split_at(self.options);
+        let (head, options) = self.wire().split_at(self.options.into());
         let (start, rest) = room.split_at_mut(head.len());
         start.copy_from_slice(head);
         let rest = match cookie {
@@ -338,7 +354,6 @@ mod tests {
         long.resize(513, 0);
         keep(&mut replies, &asked, &long, 0);
         assert_eq!(find(&replies, &asked, 1), None);
-        // The next response replaces the one that has been stored longest.
         keep(&mut replies, &asked, &reply(&asked), 2);
         assert!(find(&replies, &asked, 3).is_some());
     }
@@ -350,11 +365,13 @@ mod tests {
         for n in 0..2000 {
             keep(&mut replies, &asked(n), &reply(&asked(n)), n * SECOND);
         }
-        assert_eq!(replies.places.len(), DNS_REPLIES_AT_FIRST);
-        let now = 2000 * SECOND;
-        (0..2000).for_each(|n| keep(&mut replies, &asked(n), &reply(&asked(n)), now));
-        let found = (0..2000).filter(|n| find(&replies, &asked(*n), now).is_some()).count();
-        assert!(found > 1950 && replies.places.len() <= DNS_REPLIES_PER_WORKER, "{found}");
+        assert!(replies.held.capacity() < 16);
+        let (now, all) = (2000 * SECOND, DNS_REPLIES_PER_WORKER as u64);
+        (0..=all).for_each(|n| keep(&mut replies, &asked(n), &reply(&asked(n)), now));
+        assert!((0..all).all(|n| find(&replies, &asked(n), now).is_some()));
+        assert_eq!(find(&replies, &asked(all), now), None);
+        keep(&mut replies, &asked(all), &reply(&asked(all)), now + SECOND);
+        assert_eq!(replies.held.len(), 1);
     }
 
     /// An OPT with this payload size and these options.
