@@ -380,7 +380,10 @@ impl Shared {
 
     async fn fetch_piece(self: Arc<Self>, transfer: &Arc<Transfer>, ask: Ask, begun: u64) {
         let wait = self.transfers.download_wait(CONTENT_PIECE_BYTES as u64, system::ticks());
-        sleep(Duration::from_millis(wait)).await;
+        // Even a sleep without length lasts until the timer's next millisecond.
+        if wait > 0 {
+            sleep(Duration::from_millis(wait)).await;
+        }
         let request = Request::Piece(PieceOf {
             root: transfer.track.root,
             piece: ask.piece,
