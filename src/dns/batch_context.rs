@@ -35,6 +35,7 @@ pub(super) struct BatchContext<'s> {
     /// Set by the first cookie of the batch.
     moment: Option<Moment<'s>>,
     tally: Tally,
+    took_general_way: bool,
     replies: &'s mut ResponseCache,
     /// Permits for queries that are forwarded.
     waiting: &'s Arc<Semaphore>,
@@ -50,6 +51,7 @@ enum NotNow {
 
 impl<'s> BatchContext<'s> {
     /// Prepares for answering a batch of queries from the current view.
+    #[inline]
     pub(super) fn new(
         service: &'s Service,
         replies: &'s mut ResponseCache,
@@ -66,6 +68,7 @@ impl<'s> BatchContext<'s> {
             arrival: service.arrival(),
             moment: None,
             tally: Tally::default(),
+            took_general_way: false,
             replies,
             waiting,
             shutdown,
@@ -80,10 +83,10 @@ impl<'s> BatchContext<'s> {
         later: &mut Later<'_>,
     ) {
         let view = self.service.0.views.load();
-        let (mut group, mut datagrams) = (Group::new(&view), batch.split());
+        let (mut group, mut datagrams) = (Group::new(&view), batch.split().peekable());
         // The first query goes alone, and finds the page that the other queries are likely in.
         let mut size = 1;
-        loop {
+        while datagrams.peek().is_some() {
             let mut taken = [const { None }; Group::NAMES];
             let mut usuals = [const { None }; Group::NAMES];
             let mut count = 0;
@@ -97,13 +100,12 @@ impl<'s> BatchContext<'s> {
                 taken[count] = Some(datagram);
                 count += 1;
             }
-            if count == 0 {
-                return;
-            }
             for (n, usual) in usuals[..count].iter().enumerate() {
                 usual.iter().for_each(|usual| group.begin(n, usual.path));
             }
-            group.load();
+            if size > 1 {
+                group.load();
+            }
             for n in 0..count {
                 let Some(datagram) = &mut taken[n] else { continue };
                 let Some(from) = datagram.source() else { continue };
@@ -159,24 +161,30 @@ impl<'s> BatchContext<'s> {
         Ok(len)
     }
 
-    /// Counts the answers of the batch.
-    pub(super) fn finish(self) {
-        if let Some(outside) = &self.service.0.outside {
-            outside.note_given(self.tally.from(Source::Cache));
+    /// Counts the answers of the batch. Returns whether a query took the general way, which may start tasks.
+    #[inline]
+    pub(super) fn finish(self) -> bool {
+        let cached = self.tally.from(Source::Cache);
+        if cached > 0
+            && let Some(outside) = &self.service.0.outside
+        {
+            outside.note_given(cached);
         }
         if let Some(observer) = &self.service.0.observer {
             observer.answered_together(self.tally, self.arrival);
         }
+        self.took_general_way
     }
 
     /// Answers a query the general way. Returns the length of the answer and where it comes from.
     #[inline(never)]
     fn begin(
-        &self,
+        &mut self,
         message: &[u8],
         from: SocketAddr,
         room: &mut Room,
     ) -> Result<(usize, Source), NotNow> {
+        self.took_general_way = true;
         let client = Client { address: from.ip(), transport: Transport::Udp };
         let (answer, source) = match self.service.begin(message, client, Via::Datagram(from.port()))
         {

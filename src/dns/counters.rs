@@ -61,8 +61,9 @@ impl Tally {
     }
 
     /// Number of answers from this source.
+    #[inline]
     pub fn from(&self, source: Source) -> u64 {
-        self.0.iter().map(|counts| counts[source as usize]).sum()
+        self.0[0][source as usize] + self.0[1][source as usize]
     }
 }
 
@@ -131,10 +132,15 @@ impl Counters {
     }
 
     /// Counts the answers of one batch, each of which took at most `took`.
+    #[inline]
     pub fn answered_together(&self, tally: Tally, took: Duration) {
-        for (rcode, counts) in [Rcode::NOERROR, Rcode::NXDOMAIN].into_iter().zip(tally.0) {
-            for (source, count) in Source::ALL.into_iter().zip(counts).filter(|(_, n)| *n > 0) {
-                self.count(Transport::Udp, rcode, source, took, count);
+        for source in Source::ALL {
+            let [found, absent] = [tally.0[0][source as usize], tally.0[1][source as usize]];
+            if found > 0 {
+                self.count(Transport::Udp, Rcode::NOERROR, source, took, found);
+            }
+            if absent > 0 {
+                self.count(Transport::Udp, Rcode::NXDOMAIN, source, took, absent);
             }
         }
     }

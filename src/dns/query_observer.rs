@@ -50,11 +50,13 @@ impl QueryObserver {
     }
 
     /// Whether the query log is on.
+    #[inline]
     pub fn is_logging(&self) -> bool {
         self.is_logging.load(Ordering::Relaxed)
     }
 
     /// The current time, taken when a query arrives.
+    #[inline]
     pub(super) fn arrival(&self) -> u64 {
         (self.clock)()
     }
@@ -99,6 +101,7 @@ impl QueryObserver {
     }
 
     /// Counts the answers of a UDP batch that arrived at `arrival`.
+    #[inline]
     pub(super) fn answered_together(&self, tally: Tally, arrival: u64) {
         let took = Duration::from_micros((self.clock)().saturating_sub(arrival));
         self.counters.answered_together(tally, took);

@@ -6,6 +6,9 @@
 //! therefore does not increase the memory of this process: excess queries stay in the kernel's buffers, or are
 //! dropped there.
 //!
+//! While a worker has no tasks, it waits for its sockets itself. After a pause the processor's caches are cold, and
+//! the way through the runtime would then be a fifth of a query's cost.
+//!
 //! On other systems an address has one socket and so one worker, and a batch takes a system call for each datagram.
 
 use std::{
@@ -23,7 +26,7 @@ use futures_util::FutureExt;
 use tokio::{
     io::Interest,
     net,
-    runtime::{self, Runtime},
+    runtime::{self, Handle, RuntimeMetrics},
     sync::{Semaphore, mpsc, watch},
     task::yield_now,
     time::sleep,
@@ -40,7 +43,10 @@ use super::{
 };
 use crate::{
     limits::{DNS_UDP_BATCH, DNS_WORKERS_MAX},
-    os::scheduling,
+    os::{
+        scheduling,
+        waker::{self, Waiter, Waker},
+    },
 };
 
 /// Number of workers: one for each processor that this process may use.
@@ -61,6 +67,8 @@ pub(super) struct WorkerContext {
 pub(super) struct Workers {
     /// The workers stop immediately when this is dropped.
     end: Option<watch::Sender<()>>,
+    /// Dropping these hands the workers that wait for their sockets back to their runtimes.
+    wakers: Vec<Waker>,
     /// Closed when all workers have sent their last answer.
     ended: mpsc::Receiver<()>,
     threads: Vec<JoinHandle<()>>,
@@ -76,13 +84,16 @@ impl Workers {
         context: &WorkerContext,
     ) -> io::Result<Workers> {
         let ((end, ending), (alive, ended)) = (watch::channel(()), mpsc::channel(1));
-        let mut workers = Workers { end: Some(end), ended, threads: Vec::new() };
+        let mut workers =
+            Workers { end: Some(end), wakers: Vec::new(), ended, threads: Vec::new() };
         for (n, sockets) in sockets.into_iter().enumerate() {
             let runtime = runtime::Builder::new_current_thread()
                 .enable_all()
                 .event_interval(EVENT_INTERVAL)
                 .build()?;
-            let sockets = register(&runtime, sockets)?;
+            let sockets = sockets.into_iter().map(Source::new).collect::<io::Result<_>>()?;
+            let (waker, waiter) = waker::pair()?;
+            workers.wakers.push(waker);
             let (context, alive, mut ending) = (context.clone(), alive.clone(), ending.clone());
             let thread = thread::Builder::new().name(format!("dns-udp-{n}"));
             workers.threads.push(thread.spawn(move || {
@@ -90,7 +101,7 @@ impl Workers {
                 let worker = Worker { context };
                 runtime.block_on(async {
                     tokio::select! {
-                        () = worker.answer(sockets) => {}
+                        () = worker.answer(sockets, waiter) => {}
                         _ = ending.changed() => {}
                     }
                 });
@@ -100,8 +111,9 @@ impl Workers {
         Ok(workers)
     }
 
-    /// Returns when the shutdown has begun and all answers are sent.
+    /// Returns when all answers are sent. The shutdown must have begun.
     pub(super) async fn ended(&mut self) {
+        self.wakers.clear();
         // Nothing is ever sent.
         let _ = self.ended.recv().await;
     }
@@ -110,6 +122,7 @@ impl Workers {
 impl Drop for Workers {
     fn drop(&mut self) {
         self.end = None;
+        self.wakers.clear();
         for thread in self.threads.drain(..) {
             let _ = thread.join();
         }
@@ -124,22 +137,23 @@ struct Source {
     socket: Arc<UdpSocket>,
     /// The same socket, while the runtime waits for its datagrams.
     waiting: Option<net::UdpSocket>,
-    /// The same socket, while it is too busy for that: for a socket in an epoll, the kernel takes a lock and calls the
-    /// epoll after each answer that it has sent, which is a twentieth of the time per answer.
+    /// The same socket, while it is too busy for that or the worker has no tasks: for a socket in an epoll, the kernel
+    /// takes a lock and calls the epoll after each answer that it has sent, which is a twentieth of the time per answer.
     busy: Option<UdpSocket>,
 }
 
-/// Hands the sockets to a runtime.
-fn register(runtime: &Runtime, sockets: Vec<UdpSocket>) -> io::Result<Vec<Source>> {
-    let _runtime = runtime.enter();
-    let register = |socket: UdpSocket| {
-        let waiting = net::UdpSocket::from_std(socket.try_clone()?)?;
-        Ok(Source { socket: Arc::new(socket), waiting: Some(waiting), busy: None })
-    };
-    sockets.into_iter().map(register).collect()
-}
-
 impl Source {
+    fn new(socket: UdpSocket) -> io::Result<Source> {
+        Ok(Source { busy: Some(socket.try_clone()?), socket: Arc::new(socket), waiting: None })
+    }
+
+    /// Takes the socket from the runtime.
+    fn stop_waiting(&mut self) {
+        if let Some(waiting) = self.waiting.take() {
+            self.busy = waiting.into_std().ok();
+        }
+    }
+
     /// Hands a busy socket back to the runtime.
     async fn wait_again(&mut self) {
         while self.waiting.is_none() {
@@ -164,6 +178,8 @@ struct Buffers {
     batch: Batch,
     paths: Box<Paths>,
     replies: ResponseCache,
+    /// Whether the last batch may have started a task.
+    may_have_task: bool,
 }
 
 /// Each query that waits holds a clone.
@@ -171,14 +187,26 @@ type Alive = mpsc::Sender<()>;
 
 impl Worker {
     /// Answers queries until the server shuts down, and then finishes the pending queries.
-    async fn answer(self, mut sources: Vec<Source>) {
+    async fn answer(self, mut sources: Vec<Source>, waiter: Waiter) {
         let (alive, mut answered) = mpsc::channel(1);
         let paths = Box::new([QueryName::ROOT; _]);
-        let mut buffers = Buffers { batch: Batch::new(), paths, replies: ResponseCache::new() };
+        let mut buffers = Buffers {
+            batch: Batch::new(),
+            paths,
+            replies: ResponseCache::new(),
+            may_have_task: false,
+        };
         let mut shutdown = self.context.shutdown.clone();
         let mut stop = std::pin::pin!(shutdown.begun());
+        let (runtime, mut waiter) = (Handle::current().metrics(), Some(waiter));
         let mut next = 0;
         loop {
+            if runtime.num_alive_tasks() == 0 {
+                waiter.take_if(|waiter| {
+                    sources.iter_mut().for_each(Source::stop_waiting);
+                    !self.answer_until_task(&sources, waiter, &runtime, &mut buffers, &alive)
+                });
+            }
             let at = tokio::select! {
                 biased;
                 at = poll_fn(|context| poll_ready(&sources, next, context)) => at,
@@ -202,19 +230,48 @@ impl Worker {
         let _ = answered.recv().await;
     }
 
+    /// Blocks the runtime and answers queries, until a query starts a task. Returns false if the waiter was stopped instead.
+    #[inline(never)]
+    fn answer_until_task(
+        &self,
+        sources: &[Source],
+        waiter: &Waiter,
+        runtime: &RuntimeMetrics,
+        buffers: &mut Buffers,
+        alive: &Alive,
+    ) -> bool {
+        let mut set = waiter.with(&mut sources.iter().map(|source| &*source.socket));
+        let mut most = FEW;
+        while set.wait() {
+            for (n, source) in sources.iter().enumerate() {
+                if !set.is_ready(n) {
+                    continue;
+                }
+                for _ in 0..TURN {
+                    let Ok(received) = self.answer_batch(&source.socket, most, buffers, alive)
+                    else {
+                        break;
+                    };
+                    if buffers.may_have_task && runtime.num_alive_tasks() > 0 {
+                        return true;
+                    }
+                    let is_drained = received < most;
+                    most = (received * FEW).clamp(FEW, DNS_UDP_BATCH);
+                    if is_drained {
+                        break;
+                    }
+                }
+            }
+        }
+        false
+    }
+
     /// Answers a limited number of batches from one socket. Returns whether it may have more.
     fn turn(&self, source: &mut Source, buffers: &mut Buffers, alive: &Alive) -> bool {
-        let Source { socket, waiting, busy } = source;
-        let mut answer_batch = || {
-            let received = receive(socket, &mut buffers.batch)?;
-            // A panic in one query must not stop the worker.
-            if catch_unwind(AssertUnwindSafe(|| self.answer_all(socket, buffers, alive))).is_err() {
-                tracing::error!("a UDP query was not answered because of a bug in djdns");
-            }
-            io::Result::Ok(received)
-        };
+        let socket = source.socket.clone();
+        let mut answer_batch = || self.answer_batch(&socket, DNS_UDP_BATCH, buffers, alive);
         let have_tasks = || alive.strong_count() > 1;
-        if let Some(ready) = waiting {
+        if let Some(ready) = &source.waiting {
             // The runtime waits for new datagrams after `WouldBlock`, the only error here.
             let many = ready.try_io(Interest::READABLE, || {
                 let mut total = 0;
@@ -233,7 +290,7 @@ impl Worker {
             if many.is_err() {
                 return false;
             }
-            *busy = waiting.take().and_then(|waiting| waiting.into_std().ok());
+            source.stop_waiting();
         }
         for round in 1..=TURN {
             match answer_batch() {
@@ -247,10 +304,27 @@ impl Worker {
         true
     }
 
+    /// Receives at most `most` datagrams, answers them, and returns their number.
+    fn answer_batch(
+        &self,
+        socket: &Arc<UdpSocket>,
+        most: usize,
+        buffers: &mut Buffers,
+        alive: &Alive,
+    ) -> io::Result<usize> {
+        let received = receive(socket, &mut buffers.batch, most)?;
+        // A panic in one query must not stop the worker.
+        if catch_unwind(AssertUnwindSafe(|| self.answer_all(socket, buffers, alive))).is_err() {
+            tracing::error!("a UDP query was not answered because of a bug in djdns");
+            buffers.may_have_task = true;
+        }
+        Ok(received)
+    }
+
     fn answer_all(
         &self,
         socket: &Arc<UdpSocket>,
-        Buffers { batch, paths, replies }: &mut Buffers,
+        Buffers { batch, paths, replies, may_have_task }: &mut Buffers,
         alive: &Alive,
     ) {
         let WorkerContext { service, waiting, shutdown } = &self.context;
@@ -258,7 +332,7 @@ impl Worker {
         batch_context.answer_all(batch, paths, &mut |answering, path| {
             answer_later(answering, path, socket.clone(), alive.clone());
         });
-        batch_context.finish();
+        *may_have_task = batch_context.finish();
         let lost = batch.send_on(socket);
         if lost > 0 {
             tracing::debug!(lost, "could not send some responses");
@@ -294,9 +368,9 @@ fn poll_ready(sources: &[Source], next: usize, context: &mut Context<'_>) -> Pol
 ///
 /// # Errors
 /// `WouldBlock`, when there is none.
-fn receive(socket: &UdpSocket, batch: &mut Batch) -> io::Result<usize> {
+fn receive(socket: &UdpSocket, batch: &mut Batch, most: usize) -> io::Result<usize> {
     for _ in 0..ROUNDS {
-        match batch.receive_on(socket) {
+        match batch.receive_on(socket, most) {
             Err(error) if error.kind() != io::ErrorKind::WouldBlock => {
                 // An ICMP error of an earlier answer. The next call returns the datagrams.
                 tracing::debug!(%error, "could not receive a datagram");
@@ -310,6 +384,10 @@ fn receive(socket: &UdpSocket, batch: &mut Batch) -> io::Result<usize> {
 /// Number of datagrams in a row that makes a socket count as busy (choice: a runtime takes a socket back in the
 /// time of some ten calls of an epoll).
 const MANY: usize = 16;
+
+/// Buffers that are prepared for a batch, per datagram of the last batch (choice: a burst gets full batches after two calls,
+/// and a single query touches little memory).
+const FEW: usize = 4;
 
 /// The pause before a retry when the system is short of buffers or descriptors.
 const RETRY_PAUSE: Duration = Duration::from_millis(1);

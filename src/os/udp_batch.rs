@@ -43,7 +43,7 @@ mod tests {
         let last = UdpSocket::bind((socket.local_addr().unwrap().ip(), 0)).unwrap();
         last.send_to(b"x", last.local_addr().unwrap()).unwrap();
         last.recv(&mut [0]).unwrap();
-        batch.receive_on(socket).unwrap()
+        batch.receive_on(socket, DNS_UDP_BATCH).unwrap()
     }
 
     #[test]
@@ -72,7 +72,7 @@ mod tests {
             }
             other.set_nonblocking(true).unwrap();
             assert_eq!(other.recv(&mut received).unwrap_err().kind(), io::ErrorKind::WouldBlock);
-            let nothing = batch.receive_on(&server).unwrap_err();
+            let nothing = batch.receive_on(&server, 1).unwrap_err();
             assert_eq!(nothing.kind(), io::ErrorKind::WouldBlock);
             assert_eq!(batch.send_on(&server), 0);
         }

@@ -1,4 +1,4 @@
-//! Lets a thread wait for a UDP socket and for another thread at the same time.
+//! Lets a thread wait for UDP sockets and for another thread at the same time.
 
 #[cfg(unix)]
 mod unix;
@@ -25,5 +25,18 @@ mod tests {
         assert!(waiter.wait(&socket, None));
         drop(waker);
         assert!(!waiter.wait(&socket, None));
+    }
+
+    #[test]
+    fn a_set_tells_which_sockets_have_datagrams() {
+        let sockets = [(); 2].map(|()| UdpSocket::bind("127.0.0.1:0").unwrap());
+        let (waker, waiter) = pair().unwrap();
+        let mut set = waiter.with(&mut sockets.iter());
+        sockets[0].send_to(b"x", sockets[1].local_addr().unwrap()).unwrap();
+        assert!(set.wait());
+        assert_eq!([set.is_ready(0), set.is_ready(1)], [false, true]);
+        sockets[1].recv(&mut [0]).unwrap();
+        drop(waker);
+        assert!(!set.wait());
     }
 }

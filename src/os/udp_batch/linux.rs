@@ -4,16 +4,19 @@
 //! one lookup. A batch allocates its buffers once. Each answer reuses the address that the kernel wrote for
 //! the query. On `0.0.0.0` and `[::]` it also leaves from the address that was queried, as clients require.
 //!
+//! A single query finds the processor's caches cold, and each call into another part of the program then costs more than
+//! its work. So the loops use indices: builds without link-time optimisation do not inline nested `zip`s.
+//!
 //! No library offers these calls
 //! without copying addresses and building new lists for each batch. Every pointer that the kernel gets leads
 //! into a slot of the batch, and is made right before the call that uses it.
 #![expect(unsafe_code, reason = "recvmmsg and sendmmsg take lists of pointers")]
 
 use std::{
-    io,
+    io, iter,
     mem::zeroed,
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV6, UdpSocket},
-    os::fd::{AsFd, AsRawFd, BorrowedFd},
+    os::fd::{AsRawFd, BorrowedFd, RawFd},
     ptr,
 };
 
@@ -116,24 +119,36 @@ impl Batch {
     /// # Errors
     /// The errors of recvmmsg(2), including [`io::ErrorKind::WouldBlock`] when there is no datagram.
     pub fn receive(&mut self, socket: BorrowedFd<'_>) -> io::Result<usize> {
+        self.fill(socket.as_raw_fd(), DNS_UDP_BATCH)
+    }
+
+    /// [`Batch::receive`] for at most `most` datagrams, with a portable argument.
+    #[inline]
+    pub(crate) fn receive_on(&mut self, socket: &UdpSocket, most: usize) -> io::Result<usize> {
+        self.fill(socket.as_raw_fd(), most)
+    }
+
+    #[inline]
+    fn fill(&mut self, socket: RawFd, most: usize) -> io::Result<usize> {
         self.received = 0;
-        let kept = self.slots.iter_mut().zip(&mut self.queries).zip(&mut self.controls);
-        for (((slot, query), control), (part, header)) in
-            kept.zip(self.parts.iter_mut().zip(&mut self.headers))
-        {
-            *part = part_of(&mut query[..DNS_UDP_QUERY_BYTES_MAX]);
-            header.msg_hdr = message(&mut slot.from, ADDRESS_BYTES, part);
-            attach(&mut header.msg_hdr, control, size_of::<Control>() as u32);
+        for n in 0..most {
+            let (part, header) = (&mut self.parts[n], &mut self.headers[n]);
+            *part = part_of(&mut self.queries[n][..DNS_UDP_QUERY_BYTES_MAX]);
+            header.msg_hdr = message(&mut self.slots[n].from, ADDRESS_BYTES, part);
+            attach(&mut header.msg_hdr, &mut self.controls[n], size_of::<Control>() as u32);
         }
-        let (list, len) = (self.headers.as_mut_ptr(), self.headers.len() as libc::c_uint);
+        let (list, len) = (self.headers.as_mut_ptr(), most as libc::c_uint);
+        let no_timeout = ptr::null_mut::<libc::c_void>();
+        // The C library's recvmmsg would also enable and disable the cancellation of the thread.
         // SAFETY: each of the `len` headers leads to an address, a control and one part, with correct lengths, in a slot
-        // of its own. This call has the only reference to them.
+        // of its own. Its padding is zero. This call has the only reference to them.
         let count = unsafe {
-            libc::recvmmsg(socket.as_raw_fd(), list, len, libc::MSG_DONTWAIT as _, ptr::null_mut())
+            libc::syscall(libc::SYS_recvmmsg, socket, list, len, libc::MSG_DONTWAIT, no_timeout)
         };
         let count = usize::try_from(count).map_err(|_| io::Error::last_os_error())?;
-        let slots = self.slots.iter_mut().zip(&mut self.controls);
-        for ((slot, control), header) in slots.zip(&self.headers).take(count) {
+        for n in 0..count {
+            let (slot, control) = (&mut self.slots[n], &mut self.controls[n]);
+            let header = &self.headers[n];
             slot.control_len =
                 if header.msg_hdr.msg_controllen == 0 { 0 } else { control.reverse() };
             slot.from_len = header.msg_hdr.msg_namelen;
@@ -144,16 +159,10 @@ impl Batch {
         Ok(count)
     }
 
-    /// [`Batch::receive`] with a portable argument.
-    #[inline]
-    pub(crate) fn receive_on(&mut self, socket: &UdpSocket) -> io::Result<usize> {
-        self.receive(socket.as_fd())
-    }
-
     /// [`Batch::send`] with a portable argument.
     #[inline]
     pub(crate) fn send_on(&mut self, socket: &UdpSocket) -> usize {
-        self.send(socket.as_fd())
+        self.flush(socket.as_raw_fd())
     }
 
     /// A received datagram, the buffer for its answer, and its source address.
@@ -164,14 +173,19 @@ impl Batch {
     }
 
     /// The received datagrams, and the buffers for their answers.
+    #[inline]
     pub(crate) fn split(&mut self) -> impl Iterator<Item = Datagram<'_>> {
-        let buffers = self.queries.iter().zip(&mut self.answers);
-        let slots = self.slots[..self.received].iter_mut().zip(&self.controls);
-        slots.zip(buffers).map(|((slot, control), (query, room))| Datagram {
-            query: &query[..slot.query_len],
-            room,
-            slot,
-            control,
+        let (queries, controls) = (&self.queries, &self.controls);
+        let mut slots = self.slots[..self.received].iter_mut().enumerate();
+        let mut answers = self.answers.iter_mut();
+        iter::from_fn(move || {
+            let ((n, slot), room) = (slots.next()?, answers.next()?);
+            Some(Datagram {
+                query: &queries[n][..slot.query_len],
+                room,
+                slot,
+                control: &controls[n],
+            })
         })
     }
 
@@ -184,15 +198,20 @@ impl Batch {
     /// Sends each answer to the source of its query. Returns how many could not be sent; when the socket's
     /// send buffer is full, that includes all remaining ones.
     pub fn send(&mut self, socket: BorrowedFd<'_>) -> usize {
-        let all = self.slots[..self.received].iter_mut().zip(&mut self.answers);
-        let answered = all.zip(&mut self.controls).filter(|((slot, _), _)| slot.answer_len > 0);
+        self.flush(socket.as_raw_fd())
+    }
+
+    #[inline]
+    fn flush(&mut self, socket: RawFd) -> usize {
         let mut total = 0;
-        for (((slot, answer), control), (part, header)) in
-            answered.zip(self.parts.iter_mut().zip(&mut self.headers))
-        {
-            *part = part_of(&mut answer[..slot.answer_len]);
+        for (n, slot) in self.slots[..self.received].iter_mut().enumerate() {
+            if slot.answer_len == 0 {
+                continue;
+            }
+            let (part, header) = (&mut self.parts[total], &mut self.headers[total]);
+            *part = part_of(&mut self.answers[n][..slot.answer_len]);
             header.msg_hdr = message(&mut slot.from, slot.from_len, part);
-            attach(&mut header.msg_hdr, control, slot.control_len);
+            attach(&mut header.msg_hdr, &mut self.controls[n], slot.control_len);
             total += 1;
         }
         let (mut done, mut lost) = (0, 0);
@@ -202,9 +221,8 @@ impl Batch {
             // On 64 bits, musl's sendmmsg makes one system call for each datagram.
             // SAFETY: each of the `len` headers was made above, and leads to the address, control and part of
             // a slot of its own, with correct lengths. Its padding is zero, as the kernel requires.
-            let sent = unsafe {
-                libc::syscall(libc::SYS_sendmmsg, socket.as_raw_fd(), list, len, libc::MSG_DONTWAIT)
-            };
+            let sent =
+                unsafe { libc::syscall(libc::SYS_sendmmsg, socket, list, len, libc::MSG_DONTWAIT) };
             match usize::try_from(sent) {
                 Ok(sent) if sent > 0 => done += sent,
                 // The first one failed: an ICMP error of an earlier answer, or a source that cannot be
@@ -302,11 +320,13 @@ impl Address {
     }
 }
 
+#[inline]
 fn part_of(bytes: &mut [u8]) -> libc::iovec {
     libc::iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: bytes.len() }
 }
 
 /// A message header with one part and an address of at most `len` octets.
+#[inline]
 fn message(from: &mut Address, len: libc::socklen_t, part: &mut libc::iovec) -> libc::msghdr {
     // SAFETY: all zeros is a valid value: numbers and null pointers.
     let mut header: libc::msghdr = unsafe { zeroed() };
@@ -318,6 +338,7 @@ fn message(from: &mut Address, len: libc::socklen_t, part: &mut libc::iovec) -> 
 }
 
 /// Adds a control message of `len` octets to a header. With 0 the kernel ignores it.
+#[inline]
 fn attach(header: &mut libc::msghdr, control: &mut Control, len: u32) {
     header.msg_control = ptr::from_mut(control).cast();
     header.msg_controllen = len as _;

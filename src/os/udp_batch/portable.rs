@@ -57,18 +57,18 @@ impl Batch {
     /// # Errors
     /// The system's error if no datagram was received, which is [`io::ErrorKind::WouldBlock`] when none is waiting.
     pub fn receive(&mut self, socket: Borrowed<'_>) -> io::Result<usize> {
-        self.fill(&SockRef::from(&socket))
+        self.fill(&SockRef::from(&socket), DNS_UDP_BATCH)
     }
 
-    /// [`Batch::receive`] with a portable argument.
-    pub(crate) fn receive_on(&mut self, socket: &UdpSocket) -> io::Result<usize> {
-        self.fill(&SockRef::from(socket))
+    /// [`Batch::receive`] for at most `most` datagrams, with a portable argument.
+    pub(crate) fn receive_on(&mut self, socket: &UdpSocket, most: usize) -> io::Result<usize> {
+        self.fill(&SockRef::from(socket), most)
     }
 
-    fn fill(&mut self, socket: &Socket) -> io::Result<usize> {
+    fn fill(&mut self, socket: &Socket, most: usize) -> io::Result<usize> {
         self.slots.clear();
         let mut errors = 0;
-        while let Some((query, _)) = self.buffers.get_mut(self.slots.len()) {
+        while let Some((query, _)) = self.buffers[..most].get_mut(self.slots.len()) {
             match udp::try_receive(socket, query) {
                 Ok((query_len, to, from)) => {
                     self.slots.push(Slot {

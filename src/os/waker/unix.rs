@@ -7,13 +7,19 @@ use std::{
     time::Duration,
 };
 
-use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::{
+    event::{PollFd, PollFlags, Timespec, poll},
+    io::Errno,
+};
 
 /// Wakes the thread that has the [`Waiter`]. Dropping it tells that thread to stop.
 pub(crate) struct Waker(UnixStream);
 
 /// The side that waits.
 pub(crate) struct Waiter(UnixStream);
+
+/// A [`Waiter`], followed by the sockets that it waits for.
+pub(crate) struct SocketSet<'s>(Vec<PollFd<'s>>);
 
 /// Creates both sides.
 pub(crate) fn pair() -> io::Result<(Waker, Waiter)> {
@@ -39,5 +45,28 @@ impl Waiter {
         let _ = poll(&mut ready, timeout.as_ref());
         let is_woken = !ready[1].revents().is_empty();
         !(is_woken && matches!(self.0.read(&mut [0; 2048]), Ok(0)))
+    }
+
+    /// Prepares for waiting for several sockets.
+    pub fn with<'s>(&'s self, sockets: &mut dyn Iterator<Item = &'s UdpSocket>) -> SocketSet<'s> {
+        let mut polled = vec![PollFd::new(&self.0, PollFlags::IN)];
+        polled.extend(sockets.map(|socket| PollFd::new(socket, PollFlags::IN)));
+        SocketSet(polled)
+    }
+}
+
+impl SocketSet<'_> {
+    /// Waits for a datagram, and may return earlier. Returns false after a wake-up, after the [`Waker`] is dropped, and if the
+    /// system cannot wait.
+    #[inline]
+    pub fn wait(&mut self) -> bool {
+        matches!(poll(&mut self.0, None), Ok(_) | Err(Errno::INTR))
+            && self.0[0].revents().is_empty()
+    }
+
+    /// Whether the last wait found a datagram or an error at the socket with this index.
+    #[inline]
+    pub fn is_ready(&self, index: usize) -> bool {
+        !self.0[index + 1].revents().is_empty()
     }
 }
