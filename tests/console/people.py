@@ -64,6 +64,13 @@ POINT = """
     }
     return null;
 """
+# Whether the pressed mouse button is on the target. The target may still move away before the button is released.
+PRESSED = """
+    window.isReleasedElsewhere = false;
+    const isOnTarget = event => [target, ...target.labels ?? []].some(e => e.contains(event.target));
+    addEventListener("mouseup", event => { window.isReleasedElsewhere = !isOnTarget(event) }, {capture: true, once: true});
+    return target.matches(":active");
+"""
 IS_IDLE = "return document.readyState === 'complete' && !document.querySelector('[aria-busy=true]')"
 
 
@@ -195,9 +202,13 @@ class Person:
             # An update may move the element, and Chromium drops input until it has painted a new page.
             point = self.point_at(name, near, selector)
             mouse("mousePressed", point)
-            is_hit = self.js(FIND + "return target.matches(':active')", selector, name, near)
+            is_hit = self.js(FIND + PRESSED, selector, name, near)
             mouse("mouseReleased", point if is_hit else {"x": 0, "y": 0})
-            return is_hit
+            try:
+                return is_hit and not self.js("return window.isReleasedElsewhere === true")
+            except browsers.BrowserError:
+                # The click has replaced the page.
+                return is_hit
 
         lab.wait_for(hits, f"{self.name}'s click on {name!r}")
 
