@@ -5,8 +5,8 @@
 #     ROUNDS=7 SECONDS_EACH=10 benches/forwarded.sh
 #
 # djdns and Unbound forward to the same NSD with 10,000 names. First, each is asked once for all names to fill
-# its cache. Then dnsperf asks at random, with 200 unanswered queries. Every other round uses EDNS. dnsperf is
-# slower than djdns, so the load generator of benches/answers.sh asks as well (`peak`). Finally, each round asks
+# its cache. Then dnsperf asks at random, with 200 unanswered queries. Every other round uses EDNS. dnsperf can
+# be slower than djdns, so the load generator of benches/answers.sh asks as well (`peak`). Finally, each round asks
 # once for 7,000 new names, 20 at a time. `bench.` is in no page and is not a special name.
 #
 # The server has one core and everything else another. Everything uses loopback, high ports and a temporary
