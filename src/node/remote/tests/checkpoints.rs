@@ -91,7 +91,7 @@ fn a_checkpoint_keeps_votes_forks_and_snapshots() {
     clock.fetch_add(61, Ordering::Relaxed);
     home.node.submit(&[ballot(id, &key(2), home.node.milliseconds(), said[0].id())]).unwrap();
     assert_eq!(check_start(&home, id), 2);
-    // The twin seals something else at that height, and goes on.
+    // The twin signs a different seal at that height, and continues sealing.
     grow(&twin, id, 1);
     let evidence = SealRecord::decode(&twin.sealed(id).record).unwrap();
     assert_eq!(home.node.forks(id, &twin.node.key(), vec![evidence]), [Verdict::New]);
