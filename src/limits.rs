@@ -634,6 +634,10 @@ pub const IMAGE_WRITE_BYTES: usize = MIB;
 /// (choice).
 pub const IMAGE_SPARES: u64 = 64 * MIB as u64;
 
+/// Bytes of a log that an opening has to hash before it records how far the log is verified (choice: they take about as long as
+/// writing that file).
+pub(crate) const LOG_VERIFIED_GROWTH_BYTES: u64 = MIB as u64;
+
 // The checkpoint of a page.
 /// The least number of statements and seals that a new checkpoint has to save the next start from replaying (choice: fewer
 /// take some hundredths of a second).

@@ -13,6 +13,7 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
+use bytes::Bytes;
 
 use alarm::{Alarm, StateGuard};
 use anchors::Anchors;
@@ -38,7 +39,7 @@ use crate::{
     limits::PAGES_MEMORY_MAX,
     mutex::lock,
     page::name::Owner,
-    store::{self, Notice, Record, Store, StoreError},
+    store::{Notice, Record, Store, StoreError},
     system,
 };
 
@@ -264,21 +265,21 @@ impl Node {
     ) -> anyhow::Result<Arc<Node>> {
         let disk = env.disk.clone();
         let mut images = BTreeMap::new();
-        let mut read_ahead = ReadAhead::new(disk.clone(), data_dir);
-        let mut tell = |at: store::Progress| {
-            // Only a long log reports progress. With a memory limit, the pages are read one by one.
-            if memory_max.is_none() {
-                read_ahead.begin(at.page);
-            }
-            progress("checking logs", at.done_bytes, at.total_bytes);
-        };
-        let (store, notices) = match opening {
-            Opening::Whole => Store::open(disk, data_dir, holder, &mut tell)?,
-            Opening::ByImages => {
-                let mut takes = |page: &Id, octets| load::take(&mut images, page, &octets);
-                Store::open_by_images(disk, data_dir, holder, &mut takes, &mut tell)?
-            }
-        };
+        let (by_images, mut read_ahead) = (matches!(opening, Opening::ByImages), None);
+        let mut takes = |page: &Id, octets: Bytes| load::take(&mut images, page, &octets);
+        let (store, notices) = Store::open_with(
+            disk.clone(),
+            data_dir,
+            holder,
+            if by_images { Some(&mut takes) } else { None },
+            &mut || {
+                // With a memory limit, the pages are read one by one.
+                if memory_max.is_none() {
+                    read_ahead = ReadAhead::begin(disk.clone(), data_dir, by_images);
+                }
+            },
+            &mut |at| progress("checking logs", at.done_bytes, at.total_bytes),
+        )?;
         let cut = notices.iter().filter_map(|notice| match notice {
             Notice::TornTail { page, .. } => Some((*page, notice.to_string())),
             _ => None,
@@ -354,7 +355,7 @@ impl Node {
             agents: agents::AgentRoom::default(),
             services,
             loading,
-            checkpoints: Mutex::new(read_ahead.finish()),
+            checkpoints: Mutex::new(read_ahead.map(ReadAhead::finish).unwrap_or_default()),
             last_queried: Mutex::new(last_queried),
             verified: Mutex::default(),
             log_lookups: Mutex::default(),

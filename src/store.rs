@@ -7,6 +7,7 @@
 //! pages/<page id>/inbox petitions to the page, one small file each; not part of the page
 //! pages/<page id>/image snapshot of the state that the log leads to; can be rebuilt
 //! pages/<page id>/checkpoint  result of replaying the first part of the log; can be rebuilt
+//! pages/<page id>/verified  how far a long log has been verified, with a CRC; can be rebuilt
 //! pages/<page id>/carried, heard  votes on the next seal, and last attestations; may be lost
 //! anchors               a few bytes of the caller, replaced atomically
 //! peers, wishes         the same for data that may be lost (see [`StateFile`])
@@ -44,6 +45,7 @@ mod scan;
 pub(crate) mod signature_times;
 pub(crate) mod sites;
 mod state_files;
+mod verified;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -184,7 +186,7 @@ impl Store {
         holder: &str,
         progress: &mut dyn FnMut(Progress),
     ) -> Result<(Store, Vec<Notice>), StoreError> {
-        opening::open(disk, dir, holder, None, progress)
+        opening::open(disk, dir, holder, None, &mut || {}, progress)
     }
 
     /// Opens a data directory like [`Store::open`], but uses images to skip the logs of their pages.
@@ -201,7 +203,19 @@ impl Store {
         takes: &mut dyn FnMut(&Id, Bytes) -> bool,
         progress: &mut dyn FnMut(Progress),
     ) -> Result<(Store, Vec<Notice>), StoreError> {
-        opening::open(disk, dir, holder, Some(takes), progress)
+        opening::open(disk, dir, holder, Some(takes), &mut || {}, progress)
+    }
+
+    /// [`Store::open`], or [`Store::open_by_images`] with `takes`. Calls `locked` when it has the lock, before it reads any page.
+    pub(crate) fn open_with(
+        disk: Arc<dyn Disk>,
+        dir: &Path,
+        holder: &str,
+        takes: Option<opening::Takes>,
+        locked: &mut dyn FnMut(),
+        progress: &mut dyn FnMut(Progress),
+    ) -> Result<(Store, Vec<Notice>), StoreError> {
+        opening::open(disk, dir, holder, takes, locked, progress)
     }
 
     /// Reads and checks a log that [`Store::open_by_images`] has skipped. Does nothing for other pages.

@@ -19,10 +19,14 @@ const CHECKPOINT: &str = "checkpoint";
 const MAGIC: Magic = *b"djdnscp1";
 
 impl Store {
+    /// Whether a page has a checkpoint file.
+    pub(crate) fn has_checkpoint(&self, page: &Id) -> bool {
+        self.disk.exists(&self.page_dir(page).join(CHECKPOINT)).unwrap_or(false)
+    }
+
     /// The position and the content of a page's checkpoint. None if it is missing, damaged or larger than `bytes_max`.
     pub(crate) fn checkpoint(&self, page: &Id, bytes_max: u64) -> Option<(Mark, Bytes)> {
-        let path = self.page_dir(page).join(CHECKPOINT);
-        self.disk.exists(&path).ok().filter(|exists| *exists)?;
+        let path = self.has_checkpoint(page).then(|| self.page_dir(page).join(CHECKPOINT))?;
         let file = self.disk.open(&path, Access::Read).ok()?;
         file.length().ok().filter(|length| *length <= bytes_max)?;
         let mark = image::read_mark(&*file, &MAGIC, page)?;

@@ -1,7 +1,7 @@
 //! The write-ahead log of a page.
 //!
-//! Opening checks every frame. A frame is written only after the previous one was synced, and is acknowledged
-//! only after its own fsync.
+//! Opening checks every frame, unless a CRC shows that it is unchanged since an earlier opening. A frame is written only after
+//! the previous one was synced, and is acknowledged only after its own fsync.
 
 use std::path::{Path, PathBuf};
 
@@ -12,6 +12,7 @@ use super::{
     frame::{self, FileHead, FrameBuilder, LogPosition, Records},
     report::{FaultKind, LogFault, StoreError, failed},
     scan::{CHUNK_STREAM, Scan, Step},
+    verified::Verified,
 };
 use crate::{
     id::Id,
@@ -34,6 +35,10 @@ pub struct Opened {
     pub torn_bytes: u64,
     /// Whether the position in question is a position of this log.
     pub passes: bool,
+    /// The log up to its end.
+    pub verified: Verified,
+    /// How much of that no earlier opening had verified.
+    pub hashed_bytes: u64,
 }
 
 /// The location of a record in a log.
@@ -46,7 +51,7 @@ pub struct Spot {
 }
 
 impl Log {
-    /// Opens the log and checks every frame. It repairs nothing, see [`Log::cut`].
+    /// Opens the log and checks every frame, except in `earlier` if that is unchanged. It repairs nothing, see [`Log::cut`].
     ///
     /// # Errors
     /// The first fault.
@@ -55,12 +60,27 @@ impl Log {
         path: &Path,
         page: &Id,
         known: Option<LogPosition>,
+        earlier: Verified,
         progress: &mut dyn FnMut(Progress),
     ) -> Result<(Log, Opened), LogFault> {
         let mut scan = Scan::open(disk, path, page, CHUNK_STREAM)?;
         let (total, mut reported) = (scan.length(), 0);
         let mut passes = known.is_none_or(|known| known == scan.place());
+        let mut tell =
+            |done_bytes| progress(Progress { page: *page, done_bytes, total_bytes: total });
+        let mut verified = Verified::default();
+        verified.extend(&scan.head().encode(), 0);
+        if earlier.bytes > verified.bytes && scan.begins_with(&earlier, &mut tell)? {
+            if let Some(known) = known.filter(|known| known.offset <= earlier.bytes) {
+                scan.seek(known.offset)?;
+                passes |= scan.place().digest == known.digest;
+            }
+            scan.skip(&earlier)?;
+            (verified, reported) = (earlier, earlier.bytes);
+        }
+        let skipped = verified.bytes;
         while let Step::Frame { offset, frame } = scan.step()? {
+            verified.extend(frame, 1);
             if Records::of(frame).any(|record| record.is_err()) {
                 let sequence = scan.place().sequence - 1;
                 let path = path.to_owned();
@@ -69,12 +89,13 @@ impl Log {
             passes |= known == Some(scan.place());
             if scan.place().offset >= reported + CHUNK_STREAM as u64 {
                 reported = scan.place().offset;
-                progress(Progress { page: *page, done_bytes: reported, total_bytes: total });
+                tell(reported);
             }
         }
         let end = scan.place();
         let log = Log { path: path.to_owned(), head: scan.head(), end, poisoned: false };
-        Ok((log, Opened { torn_bytes: total - end.offset, passes }))
+        let (torn_bytes, hashed_bytes) = (total - end.offset, end.offset - skipped);
+        Ok((log, Opened { torn_bytes, passes, verified, hashed_bytes }))
     }
 
     /// Writes a new log to `path` in frames of moderate size, and syncs it once at the end. Returns the

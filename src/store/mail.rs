@@ -11,6 +11,7 @@ use super::{
     read_records,
     report::{StoreError, failed},
     scan::CHUNK_STREAM,
+    verified::Verified,
 };
 use crate::id::Id;
 
@@ -80,7 +81,8 @@ impl Store {
         }
         let mut scan = Scan::open(&*self.disk, &path, &mail_id(), CHUNK_STREAM)?;
         read_records(&mut scan, |_, record| visit(record))?;
-        let (log, opened) = Log::open(&*self.disk, &path, &mail_id(), None, &mut |_| {})?;
+        let (log, opened) =
+            Log::open(&*self.disk, &path, &mail_id(), None, Verified::default(), &mut |_| {})?;
         if opened.torn_bytes > 0 {
             super::read_only::optional(log.cut(&*self.disk))?;
         }

@@ -22,14 +22,15 @@ use super::{
     report::{FaultKind, LogFault, Notice, StoreError, failed},
     scan::{CHUNK_STREAM, Scan, Step},
     state_files,
+    verified::Verified,
 };
-use crate::id::Id;
+use crate::{id::Id, limits::LOG_VERIFIED_GROWTH_BYTES};
 
 /// Index entries that are added in one batch during a rebuild (choice: a few hundred KiB).
 const REBUILD_SPOTS: usize = 10_000;
 
 /// Returns whether the image of a page can be used.
-type Takes<'a> = &'a mut dyn FnMut(&Id, Bytes) -> bool;
+pub(crate) type Takes<'a> = &'a mut dyn FnMut(&Id, Bytes) -> bool;
 
 /// Implements [`Store::open`].
 pub(super) fn open(
@@ -37,6 +38,7 @@ pub(super) fn open(
     dir: &Path,
     holder: &str,
     mut takes: Option<Takes>,
+    locked: &mut dyn FnMut(),
     progress: &mut dyn FnMut(Progress),
 ) -> Result<(Store, Vec<Notice>), StoreError> {
     make_dirs(&*disk, dir)?;
@@ -49,6 +51,7 @@ pub(super) fn open(
     let disk: Arc<dyn Disk> = if is_read_only { Arc::new(ReadOnlyDisk(disk)) } else { disk };
     let pages = dir.join(PAGES);
     make_dirs(&*disk, &pages)?;
+    locked();
     let index_dir = disk.on_host(&dir.join(INDEX));
     let mut opening =
         Opening { disk: &*disk, pages, notices: Vec::new(), reason: None, empty: None };
@@ -276,10 +279,11 @@ fn check_log(
         let _ = image::remove(disk, dir);
         Ok((Page::Damaged(fault), true))
     };
-    let (log, opened) = match Log::open(disk, &path, page, known, progress) {
-        Ok(found) => found,
-        Err(fault) => return damaged(fault),
-    };
+    let (log, opened) =
+        match Log::open(disk, &path, page, known, Verified::read(disk, dir), progress) {
+            Ok(found) => found,
+            Err(fault) => return damaged(fault),
+        };
     let LogPosition { offset, sequence, .. } = log.end();
     if opened.torn_bytes > 0 {
         // Index and images contain acknowledged changes only, so losing one means damage.
@@ -290,6 +294,10 @@ fn check_log(
         if optional(log.cut(disk))? {
             notices.push(Notice::TornTail { page: *page, offset, bytes: opened.torn_bytes });
         }
+    }
+    if opened.hashed_bytes >= LOG_VERIFIED_GROWTH_BYTES {
+        // If this fails, the next opening only takes longer.
+        let _ = opened.verified.write(disk, dir);
     }
     Ok((Page::sound(log), opened.passes))
 }

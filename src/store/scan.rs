@@ -10,6 +10,7 @@ use super::Record;
 use super::disk::{Access, Disk, DiskFile};
 use super::frame::{self, FILE_HEAD_BYTES, FileHead, HEAD_BYTES, Head, LogPosition, Records};
 use super::report::{FaultKind, LogFault};
+use super::verified::Verified;
 use crate::id::Id;
 use crate::limits::LOG_FRAME_BYTES_MAX;
 
@@ -92,6 +93,38 @@ impl Scan {
         // There is no header at the end. The next step reports an invalid one.
         let sequence = Head::decode(&nonce, rest).map_or(0, |head| head.sequence);
         self.place = LogPosition { offset, sequence, digest };
+        Ok(())
+    }
+
+    /// Whether the log begins with these bytes, by their CRC. Tells `progress` how many bytes it has read.
+    ///
+    /// # Errors
+    /// A fault if the log cannot be read.
+    pub fn begins_with(
+        &mut self,
+        verified: &Verified,
+        progress: &mut dyn FnMut(u64),
+    ) -> Result<bool, LogFault> {
+        let mut found = Verified { frames: verified.frames, ..Verified::default() };
+        while found.bytes < verified.bytes {
+            let length = (verified.bytes - found.bytes).min(CHUNK_STREAM as u64);
+            let bytes = self.get(found.bytes, length as usize)?;
+            if bytes.is_empty() {
+                break;
+            }
+            found.extend(bytes, 0);
+            progress(found.bytes);
+        }
+        Ok(found == *verified)
+    }
+
+    /// Moves past the frames that the log [begins with](Scan::begins_with).
+    ///
+    /// # Errors
+    /// A fault if the log cannot be read.
+    pub fn skip(&mut self, verified: &Verified) -> Result<(), LogFault> {
+        self.seek(verified.bytes)?;
+        self.place.sequence = verified.frames;
         Ok(())
     }
 

@@ -1,9 +1,9 @@
-//! Reads checkpoints on another thread while the store verifies the checksums of the logs, which takes about as long.
+//! Reads checkpoints on another thread while the store opens its index and verifies the logs, which takes about as long.
 
 use std::{
     collections::BTreeMap,
     path::Path,
-    sync::{Arc, mpsc},
+    sync::Arc,
     thread::{self, JoinHandle},
 };
 
@@ -17,49 +17,32 @@ use crate::{
 /// Checkpoints by page. None is compared with its log yet.
 pub(crate) type Checkpoints = BTreeMap<Id, (Mark, Checkpoint)>;
 
-/// Reads the checkpoints of one data directory. Its thread starts with the first page.
-pub(crate) struct ReadAhead<'a> {
-    disk: Arc<dyn Disk>,
-    dir: &'a Path,
-    last: Option<Id>,
-    thread: Option<(mpsc::Sender<Id>, JoinHandle<Checkpoints>)>,
-}
+/// Reads the checkpoints of one data directory.
+pub(crate) struct ReadAhead(JoinHandle<Checkpoints>);
 
-impl<'a> ReadAhead<'a> {
-    pub fn new(disk: Arc<dyn Disk>, dir: &'a Path) -> ReadAhead<'a> {
-        ReadAhead { disk, dir, last: None, thread: None }
-    }
-
-    /// Begins to read the checkpoint of a page, unless this was just called for the page. If that fails, the checkpoint is
-    /// read when it is needed.
-    pub fn begin(&mut self, page: Id) {
-        if self.last.replace(page) == Some(page) {
-            return;
+impl ReadAhead {
+    /// Begins to read the checkpoints, if there are any. With `skips_images` it leaves out pages with an image, whose answers must
+    /// not wait. A checkpoint that is not read here is read when it is needed.
+    pub fn begin(disk: Arc<dyn Disk>, dir: &Path, skips_images: bool) -> Option<ReadAhead> {
+        let store = Store::open_read_only(disk, dir).ok()?;
+        let mut pages = store.pages().ok()?;
+        pages.retain(|page| {
+            store.has_checkpoint(page) && !(skips_images && store.image_mark(page).is_some())
+        });
+        if pages.is_empty() {
+            return None;
         }
-        if self.thread.is_none() {
-            self.thread = self.start();
-        }
-        if let Some((pages, _)) = &self.thread {
-            let _ = pages.send(page);
-        }
-    }
-
-    fn start(&self) -> Option<(mpsc::Sender<Id>, JoinHandle<Checkpoints>)> {
-        let store = Store::open_read_only(self.disk.clone(), self.dir).ok()?;
-        let (sender, pages) = mpsc::channel();
         let read = move |page: Id| {
             let ((mark, bytes), mut free) =
                 (store.checkpoint(&page, CHECKPOINT_BYTES_MAX)?, u64::MAX);
             Some((page, (mark, Checkpoint::decode(&bytes, &mut free)?)))
         };
-        let thread = thread::Builder::new().spawn(move || pages.iter().filter_map(read).collect());
-        Some((sender, thread.ok()?))
+        let thread = thread::Builder::new().spawn(|| pages.into_iter().filter_map(read).collect());
+        thread.ok().map(ReadAhead)
     }
 
     /// Waits for the checkpoints.
     pub fn finish(self) -> Checkpoints {
-        let Some((pages, thread)) = self.thread else { return Checkpoints::new() };
-        drop(pages);
-        thread.join().unwrap_or_default()
+        self.0.join().unwrap_or_default()
     }
 }

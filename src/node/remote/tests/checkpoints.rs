@@ -106,9 +106,8 @@ fn a_checkpoint_keeps_votes_forks_and_snapshots() {
 #[test]
 fn a_checkpoint_that_was_read_ahead_is_used() {
     let (home, id) = restarted();
-    let mut read_ahead = ReadAhead::new(Arc::new(home.disk.clone()), Path::new("/data"));
-    [id, id, Id::ZERO].into_iter().for_each(|page| read_ahead.begin(page));
-    let read = read_ahead.finish();
+    let read_ahead = ReadAhead::begin(Arc::new(home.disk.clone()), Path::new("/data"), true);
+    let read = read_ahead.unwrap().finish();
     assert_eq!(read.keys().collect::<Vec<_>>(), [&id]);
     let (expect, mut is_replayed) = (picture(&home, &id), false);
     *home.node.checkpoints.lock().unwrap() = read;

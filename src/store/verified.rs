@@ -1,0 +1,154 @@
+//! Remembers how far a long log has been verified, so that the next opening need not hash these frames again.
+//!
+//! The opening still reads every byte, and compares a CRC-32, which is several times faster. If the CRC differs, every frame is
+//! verified, and the damage is found. The file may be removed at any time.
+
+use std::path::Path;
+
+use crc32fast::Hasher;
+
+use super::{
+    atomic_file::{self, Magic},
+    disk::Disk,
+    report::StoreError,
+};
+
+const VERIFIED: &str = "verified";
+const MAGIC: Magic = *b"djdnsvf1";
+
+/// The first bytes of a log, which consist of its header and of valid frames.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Verified {
+    pub bytes: u64,
+    pub frames: u64,
+    pub crc: u32,
+}
+
+impl Verified {
+    /// Reads the file in a page's directory. Nothing is verified if the file is missing or damaged.
+    pub fn read(disk: &dyn Disk, dir: &Path) -> Verified {
+        let content = atomic_file::read(disk, &dir.join(VERIFIED), &MAGIC).ok().flatten();
+        let decode = |content: Vec<u8>| {
+            let ([bytes, frames], crc) = content.as_chunks::<8>() else { return None };
+            let [bytes, frames] = [*bytes, *frames].map(u64::from_le_bytes);
+            Some(Verified { bytes, frames, crc: u32::from_le_bytes(crc.try_into().ok()?) })
+        };
+        content.and_then(decode).unwrap_or_default()
+    }
+
+    /// Replaces the file in a page's directory.
+    ///
+    /// # Errors
+    /// A disk error.
+    pub fn write(&self, disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
+        let content =
+            [&self.bytes.to_le_bytes()[..], &self.frames.to_le_bytes(), &self.crc.to_le_bytes()];
+        atomic_file::write(disk, dir, VERIFIED, &MAGIC, &content.concat())
+    }
+
+    /// Adds the next bytes of the log, which contain so many frames.
+    pub fn extend(&mut self, bytes: &[u8], frames: u64) {
+        let mut hasher = Hasher::new_with_initial(self.crc);
+        hasher.update(bytes);
+        self.crc = hasher.finalize();
+        self.bytes += bytes.len() as u64;
+        self.frames += frames;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{path::PathBuf, sync::Arc};
+
+    use super::*;
+    use crate::{
+        id::Id,
+        limits::LOG_VERIFIED_GROWTH_BYTES,
+        store::{LOG, Notice, Record, Store, disk::Access, fake::FakeDisk},
+    };
+
+    const PAGE: Id = Id::from_bytes([7; 32]);
+    const FRAMES: u64 = 4;
+
+    fn dir() -> PathBuf {
+        Path::new("/data/pages").join(PAGE.to_string())
+    }
+
+    fn open(disk: &FakeDisk) -> (Store, Vec<Notice>) {
+        Store::open(Arc::new(disk.clone()), Path::new("/data"), "a test", &mut |_| {}).unwrap()
+    }
+
+    fn record(filler: u8) -> Record {
+        Record::unnamed(1, vec![filler; (LOG_VERIFIED_GROWTH_BYTES / FRAMES) as usize])
+    }
+
+    /// A disk with a long log that has been opened once.
+    fn verified_log() -> FakeDisk {
+        let disk = FakeDisk::new();
+        let (store, _) = open(&disk);
+        store.found(&PAGE, [1; 8], [record(0)]).unwrap();
+        (1..FRAMES).for_each(|n| store.append(&PAGE, &[record(n as u8)]).unwrap());
+        drop(store);
+        assert_eq!(open(&disk).1, []);
+        disk
+    }
+
+    fn log_bytes(disk: &FakeDisk) -> u64 {
+        disk.open(&dir().join(LOG), Access::Read).unwrap().length().unwrap()
+    }
+
+    fn overwrite(disk: &FakeDisk, name: &str, offset: u64) {
+        let file = disk.open(&dir().join(name), Access::Write).unwrap();
+        file.write_at(offset, b"damage").unwrap();
+    }
+
+    #[test]
+    fn a_log_continues_after_its_verified_part() {
+        let disk = verified_log();
+        let verified = Verified::read(&disk, &dir());
+        assert_eq!((verified.bytes, verified.frames), (log_bytes(&disk), FRAMES));
+        for filler in [8, 9] {
+            let (store, notices) = open(&disk);
+            assert_eq!(notices, []);
+            store.append(&PAGE, &[record(filler)]).unwrap();
+        }
+        let mut fillers = Vec::new();
+        open(&disk).0.read_after(&PAGE, None, &mut |record| fillers.push(record.bytes[0])).unwrap();
+        assert_eq!(fillers, [0, 1, 2, 3, 8, 9]);
+        assert_eq!(Verified::read(&disk, &dir()), verified, "the log has grown too little");
+    }
+
+    #[test]
+    fn damage_in_the_verified_part_is_found() {
+        let disk = verified_log();
+        overwrite(&disk, LOG, log_bytes(&disk) / 3);
+        assert!(matches!(open(&disk).1[..], [Notice::Damaged { page: PAGE, .. }]));
+    }
+
+    #[test]
+    fn frames_of_the_verified_part_are_not_hashed() {
+        let disk = verified_log();
+        overwrite(&disk, LOG, log_bytes(&disk) / 3);
+        let mut bytes = vec![0; log_bytes(&disk) as usize];
+        disk.open(&dir().join(LOG), Access::Read).unwrap().read_at(0, &mut bytes).unwrap();
+        let mut forged = Verified::default();
+        forged.extend(&bytes, FRAMES);
+        forged.write(&disk, &dir()).unwrap();
+        let (store, notices) = open(&disk);
+        assert_eq!(notices, []);
+        assert!(store.read_after(&PAGE, None, &mut drop).is_err(), "reading verifies each frame");
+    }
+
+    #[test]
+    fn a_file_that_does_not_fit_is_replaced() {
+        let disk = verified_log();
+        let expect = Verified::read(&disk, &dir());
+        let longer = Verified { bytes: expect.bytes + 1, ..expect };
+        for wrong in [longer, Verified { crc: !expect.crc, frames: 99, ..expect }] {
+            wrong.write(&disk, &dir()).unwrap();
+            assert_eq!((open(&disk).1, Verified::read(&disk, &dir())), (vec![], expect));
+        }
+        overwrite(&disk, VERIFIED, 44);
+        assert_eq!((open(&disk).1, Verified::read(&disk, &dir())), (vec![], expect));
+    }
+}
