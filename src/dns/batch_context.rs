@@ -36,6 +36,8 @@ pub(super) struct BatchContext<'s> {
     moment: Option<Moment<'s>>,
     tally: Tally,
     took_general_way: bool,
+    /// Whether a name of this batch was in no page.
+    has_outside_name: bool,
     replies: &'s mut ResponseCache,
     /// Permits for queries that are forwarded.
     waiting: &'s Arc<Semaphore>,
@@ -69,6 +71,7 @@ impl<'s> BatchContext<'s> {
             moment: None,
             tally: Tally::default(),
             took_general_way: false,
+            has_outside_name: false,
             replies,
             waiting,
             shutdown,
@@ -105,6 +108,9 @@ impl<'s> BatchContext<'s> {
             }
             if size > 1 {
                 group.load();
+                if self.has_outside_name {
+                    self.replies.load(&usuals[..count]);
+                }
             }
             for n in 0..count {
                 let Some(datagram) = &mut taken[n] else { continue };
@@ -146,7 +152,10 @@ impl<'s> BatchContext<'s> {
         let recursive = service.0.outside.is_some();
         let (written, is_outside) = match fast_path::look_at(view, place, usual, recursive, room) {
             FastPathOutcome::Written(written) => (Some(written), false),
-            FastPathOutcome::Outside => (self.replies.find(usual, self.arrival, room), true),
+            FastPathOutcome::Outside => {
+                self.has_outside_name = true;
+                (self.replies.find(usual, self.arrival, room), true)
+            }
             FastPathOutcome::Unusual | FastPathOutcome::TooLong => (None, false),
         };
         if let Some(written) = written {

@@ -4,12 +4,11 @@
 //! of the name, the TTLs and the cookie differ; cookies are not stored. After a tenth of its TTL the forwarder's cache is
 //! asked again, so that expiring records are refreshed in time. Each worker has its own cache, which needs no lock. The
 //! time, in microseconds, is an argument.
+//!
+//! A lookup waits for memory twice: for its slot, and for the response. The table is not a `HashSet`, so that these waits can
+//! overlap for the queries of a batch, as they do for the names of a page.
 
-use std::{
-    borrow::Borrow,
-    collections::HashSet,
-    hash::{Hash, Hasher},
-};
+use std::{hash::BuildHasher, iter, mem, ptr};
 
 use foldhash::quality::RandomState;
 
@@ -18,21 +17,30 @@ use super::{
     batch::Room,
     fast_path::{CookieOption, HEADER, OPT, SimpleQuery, Written, begins_with_cookie},
     source::Source,
+    view::Group,
     wire,
 };
-use crate::limits::{DNS_REPLIES_HELD, DNS_REPLIES_PER_WORKER, DNS_REPLY_BYTES_MAX};
+use crate::{
+    limits::{DNS_REPLIES_HELD, DNS_REPLIES_PER_WORKER, DNS_REPLY_BYTES_MAX},
+    octets,
+};
 
 /// Responses of the last seconds.
 pub struct ResponseCache {
-    held: HashSet<CachedResponse, RandomState>,
+    /// A table with linear probing. Its length is a power of two, and at least half of the slots are empty.
+    slots: Vec<Option<CachedResponse>>,
+    /// The number of responses.
+    len: usize,
+    hasher: RandomState,
     /// Expired responses are not removed again before this time.
     next_sweep: u64,
     /// The resolver's epoch. All responses are dropped when it changes.
     epoch: u64,
 }
 
-/// Compared and hashed by its key.
+/// A response with its key.
 struct CachedResponse {
+    hash: u32,
     /// The key, the whole message without its cookie, and the offsets of its TTLs as pairs of octets. One allocation is one
     /// miss of the processor's cache.
     bytes: Box<[u8]>,
@@ -44,27 +52,67 @@ struct CachedResponse {
     until: u64,
 }
 
-/// Octets of a key: the name, the type, and the flags that an answer depends on.
-const KEY: usize = crate::limits::NAME_BYTES_MAX + 3;
+/// The length of the table at first.
+const SLOTS_MIN: usize = 8;
 
 /// The fields of a query that its forwarded answer depends on.
-struct Key {
-    bytes: [u8; KEY],
-    len: usize,
+struct Key<'q> {
+    name: &'q [u8],
+    /// The type and the flags.
+    rest: [u8; 3],
+    hash: u32,
 }
 
 impl ResponseCache {
     /// An empty cache.
     pub fn new() -> ResponseCache {
-        ResponseCache { held: HashSet::default(), next_sweep: 0, epoch: 0 }
+        let (slots, hasher) = (empty_slots(SLOTS_MIN), RandomState::default());
+        ResponseCache { slots, len: 0, hasher, next_sweep: 0, epoch: 0 }
     }
 
     /// Drops all responses if the epoch has changed.
     pub fn set_epoch(&mut self, epoch: u64) {
         if self.epoch != epoch {
-            self.held.clear();
-            self.epoch = epoch;
+            *self = ResponseCache { epoch, ..ResponseCache::new() };
         }
+    }
+
+    /// Brings the responses to a group of queries into the processor's cache.
+    pub(super) fn load(&self, queries: &[Option<SimpleQuery<'_>>]) {
+        let mut hashes = [None; Group::NAMES];
+        for (hash, query) in hashes.iter_mut().zip(queries.iter().flatten()) {
+            let Some(key) = Key::of(query, &self.hasher) else { continue };
+            octets::prefetch(ptr::from_ref(&self.slots[self.home(key.hash)]).cast());
+            *hash = Some(key.hash);
+        }
+        for hash in hashes.into_iter().flatten() {
+            if let Some(held) = &self.slots[self.position(hash, |_| true)] {
+                octets::load_ends(&held.bytes);
+            }
+        }
+    }
+
+    /// The first slot that a response with this hash may be in.
+    #[inline]
+    fn home(&self, hash: u32) -> usize {
+        hash as usize & (self.slots.len() - 1)
+    }
+
+    /// The slot of the wanted response with this hash, or else the empty slot for it.
+    #[inline]
+    fn position(&self, hash: u32, is_wanted: impl Fn(&CachedResponse) -> bool) -> usize {
+        let mut at = self.home(hash);
+        while let Some(held) = &self.slots[at]
+            && !(held.hash == hash && is_wanted(held))
+        {
+            at = (at + 1) & (self.slots.len() - 1);
+        }
+        at
+    }
+
+    #[inline]
+    fn position_of(&self, key: &Key<'_>) -> usize {
+        self.position(key.hash, |held| held.has_key(key))
     }
 
     /// Writes the response to this query, if the same query was answered shortly before.
@@ -74,8 +122,8 @@ impl ResponseCache {
         now: u64,
         room: &mut Room,
     ) -> Option<Written> {
-        let key = Key::of(usual)?;
-        let held = self.held.get(key.bytes()).filter(|held| now < held.until)?;
+        let key = Key::of(usual, &self.hasher)?;
+        let held = self.slots[self.position_of(&key)].as_ref().filter(|held| now < held.until)?;
         let cookie = usual.opt.as_ref().and_then(|opt| opt.given());
         let len = held.wire().len() + cookie.map_or(0, |cookie| cookie.len());
         if len > usual.limit() {
@@ -94,22 +142,31 @@ impl ResponseCache {
         let has_question = wire.len() >= HEADER + usual.raw.len();
         let ttl = u64::from(wire::smallest_ttl(wire));
         let is_whole = wire.get(2).is_some_and(|flags| flags & TC == 0) && ttl > 1;
-        let Some(key) = Key::of(usual).filter(|_| has_question && is_whole) else { return };
+        let Some(key) = Key::of(usual, &self.hasher).filter(|_| has_question && is_whole) else {
+            return;
+        };
         let Some((wire, options)) = without_cookie(wire, usual) else { return };
         let Some(ttls) = wire::ttls(&wire) else { return };
         if wire.len() > DNS_REPLY_BYTES_MAX {
             return;
         }
-        if !self.held.contains(key.bytes()) && !self.can_add(now) {
-            return;
+        if self.slots[self.position_of(&key)].is_none() {
+            if !self.can_add(now) {
+                return;
+            }
+            self.len += 1;
         }
-        let mut bytes = Vec::with_capacity(key.len + wire.len() + 2 * ttls.len());
-        bytes.extend(key.bytes());
+        let key_len = key.name.len() + key.rest.len();
+        let mut bytes = Vec::with_capacity(key_len + wire.len() + 2 * ttls.len());
+        bytes.extend(key.name);
+        bytes.extend(key.rest);
         bytes.extend(&wire);
         bytes.extend(ttls.iter().flat_map(|at| at.to_ne_bytes()));
-        self.held.replace(CachedResponse {
+        let at = self.position_of(&key);
+        self.slots[at] = Some(CachedResponse {
+            hash: key.hash,
             bytes: bytes.into(),
-            key_len: key.len as u16,
+            key_len: key_len as u16,
             wire_len: wire.len() as u16,
             options: options as u16,
             since: now,
@@ -117,41 +174,41 @@ impl ResponseCache {
         });
     }
 
-    /// Whether another response may be stored. Before the set grows, expired responses are removed, at most once a second.
+    /// Whether another response may be stored. Before the table grows, expired responses are removed. A table that cannot grow is
+    /// searched for them at most once a second.
     fn can_add(&mut self, now: u64) -> bool {
-        let is_full = self.held.len() >= self.held.capacity().min(DNS_REPLIES_PER_WORKER);
-        if is_full && now >= self.next_sweep {
-            self.held.retain(|held| now < held.until);
+        if 2 * self.len < self.slots.len() && self.len < DNS_REPLIES_PER_WORKER {
+            return true;
+        }
+        if self.len < DNS_REPLIES_PER_WORKER || now >= self.next_sweep {
+            self.rebuild(now);
             self.next_sweep = now + SECOND;
         }
-        self.held.len() < DNS_REPLIES_PER_WORKER
+        self.len < DNS_REPLIES_PER_WORKER
+    }
+
+    /// Moves the valid responses into a table that has capacity for half as many again, within the limit.
+    fn rebuild(&mut self, now: u64) {
+        let is_valid = |held: &CachedResponse| now < held.until;
+        self.len = self.slots.iter().flatten().filter(|held| is_valid(held)).count();
+        let slots = (3 * self.len).clamp(SLOTS_MIN, 2 * DNS_REPLIES_PER_WORKER).next_power_of_two();
+        let old = mem::replace(&mut self.slots, empty_slots(slots));
+        for held in old.into_iter().flatten().filter(is_valid) {
+            let at = self.position(held.hash, |_| false);
+            self.slots[at] = Some(held);
+        }
     }
 }
 
-impl Borrow<[u8]> for CachedResponse {
-    fn borrow(&self) -> &[u8] {
-        self.key()
-    }
+fn empty_slots(count: usize) -> Vec<Option<CachedResponse>> {
+    iter::repeat_with(|| None).take(count).collect()
 }
-
-impl Hash for CachedResponse {
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        self.key().hash(state);
-    }
-}
-
-impl PartialEq for CachedResponse {
-    fn eq(&self, other: &CachedResponse) -> bool {
-        self.key() == other.key()
-    }
-}
-
-impl Eq for CachedResponse {}
 
 impl CachedResponse {
     #[inline]
-    fn key(&self) -> &[u8] {
-        &self.bytes[..self.key_len.into()]
+    fn has_key(&self, key: &Key<'_>) -> bool {
+        let own = self.bytes[..self.key_len.into()].split_last_chunk();
+        own.is_some_and(|(name, rest)| *rest == key.rest && octets::equal(name, key.name))
     }
 
     #[inline]
@@ -224,24 +281,18 @@ const TC: u8 = 0x02;
 const AD: u8 = 0x20;
 const CD: u8 = 0x10;
 
-impl Key {
+impl<'q> Key<'q> {
     /// `None` without RD, because such a query is never forwarded.
-    fn of(usual: &SimpleQuery<'_>) -> Option<Key> {
+    #[inline]
+    fn of(usual: &SimpleQuery<'q>, hasher: &RandomState) -> Option<Key<'q>> {
         if usual.header[2] & RD == 0 {
             return None;
         }
-        let name = usual.path.wire();
-        let mut key = Key { bytes: [0; KEY], len: name.len() + 3 };
-        key.bytes[..name.len()].copy_from_slice(name);
-        let edns = usual.opt.map_or(0, |opt| 1 | u8::from(opt.dnssec_ok) << 1);
+        let edns = usual.opt.as_ref().map_or(0, |opt| 1 | u8::from(opt.dnssec_ok) << 1);
         let [high, low] = usual.qtype.0.to_be_bytes();
-        let asked = edns | usual.header[3] & (AD | CD);
-        key.bytes[name.len()..key.len].copy_from_slice(&[high, low, asked]);
-        Some(key)
-    }
-
-    fn bytes(&self) -> &[u8] {
-        &self.bytes[..self.len]
+        let (name, rest) = (usual.path.wire(), [high, low, edns | usual.header[3] & (AD | CD)]);
+        let hash = hasher.hash_one((name, usual.qtype.0, rest[2])) as u32;
+        Some(Key { name, rest, hash })
     }
 }
 
@@ -365,13 +416,13 @@ mod tests {
         for n in 0..2000 {
             keep(&mut replies, &asked(n), &reply(&asked(n)), n * SECOND);
         }
-        assert!(replies.held.capacity() < 16);
+        assert!(replies.slots.len() < 16);
         let (now, all) = (2000 * SECOND, DNS_REPLIES_PER_WORKER as u64);
         (0..=all).for_each(|n| keep(&mut replies, &asked(n), &reply(&asked(n)), now));
         assert!((0..all).all(|n| find(&replies, &asked(n), now).is_some()));
         assert_eq!(find(&replies, &asked(all), now), None);
         keep(&mut replies, &asked(all), &reply(&asked(all)), now + SECOND);
-        assert_eq!(replies.held.len(), 1);
+        assert_eq!(replies.len, 1);
     }
 
     /// An OPT with this payload size and these options.
