@@ -56,7 +56,7 @@ impl Status {
             return output::print_json(&WithWeb { status, web, https, light_copies: &light });
         }
         let known = Acquaintances::of(context);
-        let text = pages(&context.attendance()?, system::now(), context.style)
+        let text = pages(&context.attendance()?, !light.is_empty(), system::now(), context.style)
             + "\n"
             + &render(
                 context.style,
@@ -93,7 +93,7 @@ const LIGHT_COPIES_SHOWN: usize = 6;
 const PARTICIPANTS_SHOWN: usize = 12;
 
 /// The user's pages, each with its participants.
-fn pages(attendance: &Attendance, now: u64, style: Style) -> String {
+fn pages(attendance: &Attendance, has_light_copies: bool, now: u64, style: Style) -> String {
     let mut out = String::new();
     for page in &attendance.pages {
         let mut facts = vec![
@@ -129,6 +129,7 @@ fn pages(attendance: &Attendance, now: u64, style: Style) -> String {
         }
     }
     match (attendance.pages.len(), attendance.more_pages, attendance.demonstration_pages) {
+        (0, 0, _) if has_light_copies => out + "no pages of your own yet, only light copies\n",
         (0, 0, 0) => out + "no pages of your own yet\n",
         (0, 0, _) => out + "no pages of your own yet, only the public demonstration\n",
         (_, 0, _) => out,
@@ -378,13 +379,19 @@ ourclub.  4 participants, 1 entry, 2 open proposals
   cleo       last seen 3 days ago
   dan        has not chosen a machine for sealing
 ";
-        assert_eq!(pages(&club, 3 * 86_400, Style::plain()), expect);
+        assert_eq!(pages(&club, false, 3 * 86_400, Style::plain()), expect);
+    }
+
+    #[test]
+    fn light_copies_are_named_without_own_pages() {
+        let shown = pages(&Attendance::default(), true, 0, Style::plain());
+        assert_eq!(shown, "no pages of your own yet, only light copies\n");
     }
 
     #[test]
     fn long_lists_of_people_and_pages_are_cut() {
         let many = Attendance { more_pages: 2, ..club(&[("ben", NodeContact::Online); 15]) };
-        let shown = pages(&many, 0, Style::plain());
+        let shown = pages(&many, false, 0, Style::plain());
         assert_eq!(shown.matches("online").count(), PARTICIPANTS_SHOWN);
         assert!(shown.contains("and 3 more") && shown.contains("2 more pages"), "{shown}");
     }
