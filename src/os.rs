@@ -8,6 +8,7 @@
 //! imports only layer 0, and only layer 4 and above may read its [`clock`].
 
 pub(crate) mod autostart;
+pub(crate) mod change_notices;
 pub(crate) mod clock;
 pub(crate) mod confinement;
 pub(crate) mod control_socket;

@@ -1,8 +1,7 @@
 //! Watches configuration files for changes, and notices when the machine slept.
 //!
-//! A new network, a VPN and a resume all show in these files. They are polled, because inotify does not
-//! see directories that do not exist yet, nor targets of symbolic links. A few dozen stat(2) calls are
-//! cheap.
+//! A new network, a VPN and a resume all show in these files. Their metadata is compared with that of the last look.
+//! Where the system reports changes, a look follows each notice. Elsewhere the files are polled.
 
 #![expect(clippy::disallowed_methods, reason = "layer 4: a thread that wakes up by the real clock")]
 
@@ -13,10 +12,20 @@ use std::{
 };
 
 use super::system_dns;
-use crate::{os::file_system::Version, system};
+use crate::{
+    os::{change_notices::ChangeNotices, file_system::Version},
+    system,
+};
 
 /// The polling interval (choice: a person hardly notices the delay on a new network).
 pub const EVERY: Duration = Duration::from_secs(3);
+
+/// The polling interval where the system reports changes (choice). It reports none on network file systems, or for a link in
+/// the middle of a chain.
+const EVERY_WITH_NOTICES: Duration = Duration::from_secs(30);
+
+/// The pause between a notice and the look (choice: the writer has finished, and a busy directory causes few looks).
+const SETTLE: Duration = Duration::from_secs(2);
 
 /// The least difference between wall clock and monotonic clock that counts as sleep.
 ///
@@ -55,6 +64,26 @@ impl Watch {
         changed
     }
 
+    /// Subscribes to changes of the paths, and of the files that the last look found. Returns whether that worked.
+    fn subscribe(&self, notices: &ChangeNotices) -> bool {
+        let named =
+            self.paths.iter().map(|path| self.root.join(path.strip_prefix("/").unwrap_or(path)));
+        let found = self.seen.iter().map(|(path, _)| path.clone());
+        named.chain(found).all(|path| notices.add(&path).is_ok())
+    }
+
+    /// Waits until a file or the clock may have changed since the last look.
+    fn wait(&self, notices: Option<&ChangeNotices>) {
+        let Some(notices) = notices.filter(|notices| self.subscribe(notices)) else {
+            return system::pause(EVERY);
+        };
+        // A file may have changed before the subscription.
+        if self.look() != self.seen || notices.wait(EVERY_WITH_NOTICES) {
+            system::pause(SETTLE);
+        }
+        notices.clear();
+    }
+
     fn look(&self) -> Vec<(PathBuf, Option<Version>)> {
         let mut seen = Vec::new();
         for path in &self.paths {
@@ -91,8 +120,11 @@ impl Ticks {
     }
 
     /// Whether the wall clock was set back since the last tick.
-    fn was_set_back(&self, wall: Duration) -> bool {
-        self.last.is_some_and(|(_, before)| before.saturating_sub(wall) > SLEPT_MIN)
+    fn was_set_back(&self, monotonic: Duration, wall: Duration) -> bool {
+        self.last.is_some_and(|(before_monotonic, before_wall)| {
+            let awake = monotonic.saturating_sub(before_monotonic);
+            (before_wall + awake).saturating_sub(wall) > SLEPT_MIN
+        })
     }
 }
 
@@ -109,16 +141,19 @@ pub struct Change {
 pub fn run(mut watch: Watch, mut told: impl FnMut(Change) -> bool) {
     let (begin, mut ticks) = (Instant::now(), Ticks::default());
     let mut adapters = system_dns::adapters(&watch.root);
+    let notices = ChangeNotices::subscribe()
+        .inspect_err(|error| tracing::debug!("the system's files are polled: {error}"))
+        .ok();
     loop {
-        let wall = Duration::from_millis(system::milliseconds());
-        let was_set_back = ticks.was_set_back(wall);
-        let slept = ticks.slept(begin.elapsed(), wall) || was_set_back;
+        let (monotonic, wall) = (begin.elapsed(), Duration::from_millis(system::milliseconds()));
+        let was_set_back = ticks.was_set_back(monotonic, wall);
+        let slept = ticks.slept(monotonic, wall) || was_set_back;
         let previous = mem::replace(&mut adapters, system_dns::adapters(&watch.root));
         let change = Change { files: watch.changed() || previous != adapters, slept };
         if (change.files || change.slept) && !told(change) {
             return;
         }
-        system::pause(EVERY);
+        watch.wait(notices.as_ref());
     }
 }
 
@@ -163,6 +198,32 @@ mod tests {
         assert!(watch.changed());
     }
 
+    #[cfg(unix)]
+    #[test]
+    fn each_change_causes_a_notice() {
+        let Ok(notices) = ChangeNotices::subscribe() else {
+            let has_notices = cfg!(all(target_os = "linux", not(feature = "portable")));
+            return assert!(!has_notices, "Linux reports changes");
+        };
+        let root = machine(&[("/var/lib/net/servers", "x"), ("/etc/hosts", "")]);
+        let at = |path: &str| root.path().join(path);
+        let mut watch = Watch::of_system(root.path());
+        let mut check = |what: &str, change: &dyn Fn() -> std::io::Result<()>| {
+            assert!(watch.subscribe(&notices));
+            notices.clear();
+            change().unwrap();
+            assert!(notices.wait(Duration::ZERO) && watch.changed(), "{what}");
+        };
+        check("a write", &|| fs::write(at("etc/hosts"), "127.0.0.1 localhost\n"));
+        let link = || std::os::unix::fs::symlink("/var/lib/net/servers", at("etc/resolv.conf"));
+        check("a new link", &link);
+        check("a write to its target", &|| fs::write(at("var/lib/net/servers"), "xy"));
+        check("a moved directory", &|| fs::rename(at("var/lib/net"), at("var/lib/old")));
+        check("new directories", &|| fs::create_dir_all(at("run/resolvconf/interface")));
+        check("a new file", &|| fs::write(at("run/resolvconf/interface/tun0"), ""));
+        check("a removal", &|| fs::remove_file(at("etc/hosts")));
+    }
+
     #[test]
     fn a_jump_of_the_wall_clock_means_sleep() {
         let mut ticks = Ticks::default();
@@ -177,9 +238,10 @@ mod tests {
         // A slow tick, then a clock that is set back.
         check(300, 4885, false);
         check(303, 100, false);
-        assert_eq!(
-            [94, 99].map(|wall| ticks.was_set_back(Duration::from_secs(wall))),
-            [true, false]
-        );
+        let was_set_back = |(monotonic, wall)| {
+            ticks.was_set_back(Duration::from_secs(monotonic), Duration::from_secs(wall))
+        };
+        let later = [(303, 94), (303, 99), (333, 120), (333, 129)];
+        assert_eq!(later.map(was_set_back), [true, false, true, false]);
     }
 }

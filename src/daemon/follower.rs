@@ -10,7 +10,7 @@ use crate::{
     peers::{Peers, handle::PeersHandle},
 };
 
-/// Keeps followed names current. The peers wake it after each check of the public address.
+/// Keeps followed names current. The peers wake it after each check of the public address, unless it is idle.
 pub(super) async fn run(node: Arc<Node>, peers: Arc<PeersHandle>) {
     let network = NetworkChanges::subscribe();
     loop {

@@ -225,8 +225,8 @@ fn with_history<T>(node: &Node, call: impl FnOnce(&mut History) -> T) -> T {
     call(lock(&node.addresses.history).get_or_insert_with(read))
 }
 
-/// Records the present addresses of this machine.
-pub(crate) fn note(node: &Node, addresses: &Addresses, interfaces: &[IpAddr]) {
+/// Records the present addresses of this machine. Returns whether a lost address is recorded, which a later call has to expire.
+pub(crate) fn note(node: &Node, addresses: &Addresses, interfaces: &[IpAddr]) -> bool {
     with_history(node, |history| {
         let before = history.clone();
         history.note(addresses, interfaces, node.now());
@@ -235,7 +235,8 @@ pub(crate) fn note(node: &Node, addresses: &Addresses, interfaces: &[IpAddr]) {
         {
             tracing::debug!("cannot save this machine's addresses: {}", sentence(error));
         }
-    });
+        history.0.iter().any(|row| row.lost_at.is_some())
+    })
 }
 
 /// Names that change by vote and have a lost address, in the pages that a user of this machine chose or hosts.

@@ -3,7 +3,15 @@
 //! An unknown address changes nothing, and neither does a machine without any address. The record of a missing address
 //! family is removed after [`FOLLOW_ABSENCE`].
 
-use std::{collections::BTreeMap, net::IpAddr, sync::Mutex, time::Duration};
+use std::{
+    collections::BTreeMap,
+    net::IpAddr,
+    sync::{
+        Mutex,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
 
 use tokio::sync::Notify;
 
@@ -26,10 +34,19 @@ use crate::{
 pub(crate) struct Follower {
     /// Notified when this machine's addresses may have changed.
     pub due: Notify,
+    /// Whether the last pass found neither a followed name nor a lost address.
+    is_idle: AtomicBool,
     /// For the public and the local addresses. Locked during a whole pass, so that an older reading cannot overwrite a newer one.
     absences: Mutex<[Absence; 2]>,
     /// Lock nothing else while this is locked.
     troubles: Mutex<BTreeMap<Name, String>>,
+}
+
+impl Follower {
+    /// Whether another pass would do nothing unless an address has changed.
+    pub fn is_idle(&self) -> bool {
+        self.is_idle.load(Ordering::Relaxed)
+    }
 }
 
 /// Since when the IPv4 and the IPv6 address of a scope are missing while the other address is not, in ticks.
@@ -61,12 +78,15 @@ pub(crate) fn follow(node: &Node, gather: &dyn Fn() -> Evidence) -> Option<Durat
     let mut absences = lock(&node.follower.absences);
     let (evidence, now) = (gather(), node.ticks());
     let present = evidence.addresses();
-    addresses::note(node, &present, &evidence.interfaces);
+    let has_lost = addresses::note(node, &present, &evidence.interfaces);
     let public = absences[0].settle(present.public, now);
     let lan = absences[1].settle(present.lan, now);
     let (mut troubles, mut timers) = (BTreeMap::new(), Vec::new());
-    for key in node.name_keys().list().unwrap_or_default() {
+    let keys = node.name_keys().list();
+    let mut is_idle = keys.is_ok() && !has_lost;
+    for key in keys.unwrap_or_default() {
         for (name, scope) in key.followed() {
+            is_idle = false;
             let (readings, absence_left) = if *scope == Scope::Lan { lan } else { public };
             timers.extend(absence_left);
             let trouble = match publish(node, &key, name, readings) {
@@ -80,6 +100,7 @@ pub(crate) fn follow(node: &Node, gather: &dyn Fn() -> Evidence) -> Option<Durat
         }
     }
     *lock(&node.follower.troubles) = troubles;
+    node.follower.is_idle.store(is_idle, Ordering::Relaxed);
     timers.into_iter().min()
 }
 

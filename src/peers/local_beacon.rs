@@ -159,8 +159,12 @@ impl Shared {
         let peers =
             self.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers()).unwrap_or_default();
         let reported = peers.iter().filter_map(|peer| peer.seen_as);
+        let before = self.own_beacon();
         self.renew_beacon_at(&self.own_addresses(&observed(reported)));
-        self.node.follower.due.notify_one();
+        // A pass of the follower wakes three threads, and a node without peers has no news for it.
+        if !peers.is_empty() || self.own_beacon() != before || !self.node.follower.is_idle() {
+            self.node.follower.due.notify_one();
+        }
     }
 
     /// Signs the first beacon, before any peer has reported an address of this node.

@@ -1,5 +1,6 @@
 // A wrong clock: the text of a file says how many seconds it is ahead, and may change at any time.
 #define _GNU_SOURCE
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/syscall.h>
@@ -12,6 +13,12 @@ static volatile long long seconds;
 __attribute__((constructor)) static void begin(void) {
     const char *path = getenv("DJDNS_TEST_CLOCK");
     file = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+}
+
+// The kernel cannot report changes of this clock, so djdns has to poll it.
+int timerfd_create(int clock, int flags) {
+    errno = ENOSYS;
+    return -1;
 }
 
 int clock_gettime(clockid_t clock, struct timespec *time) {

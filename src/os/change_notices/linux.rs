@@ -1,0 +1,83 @@
+//! Notices about files (inotify(7)), mounts (proc_pid_mounts(5)) and the wall clock (timerfd_create(2)).
+
+use std::{fs::File, io, os::fd::OwnedFd, path::Path, time::Duration};
+
+use nix::sys::{
+    time::TimeSpec,
+    timerfd::{ClockId, Expiration, TimerFd, TimerFlags, TimerSetTimeFlags},
+};
+use rustix::{
+    event::{PollFd, PollFlags, Timespec, poll},
+    fs::inotify::{self, CreateFlags, WatchFlags},
+    io::{Errno, read},
+};
+
+/// A subscription to changes of some paths, of the mounts and of the wall clock.
+pub(crate) struct ChangeNotices {
+    files: OwnedFd,
+    mounts: File,
+    /// The kernel cancels this timer when the clock is set, and when the machine resumes from sleep.
+    clock: TimerFd,
+}
+
+impl ChangeNotices {
+    /// Subscribes to the mounts and the clock.
+    ///
+    /// # Errors
+    /// If a limit of the user is reached, or if a sandbox forbids it.
+    pub fn subscribe() -> io::Result<ChangeNotices> {
+        let flags = TimerFlags::TFD_CLOEXEC | TimerFlags::TFD_NONBLOCK;
+        let clock = TimerFd::new(ClockId::CLOCK_REALTIME, flags)?;
+        // The timer is cancelled also after it has expired.
+        clock.set(
+            Expiration::OneShot(TimeSpec::new(0x7fff_ffff, 0)),
+            TimerSetTimeFlags::TFD_TIMER_ABSTIME | TimerSetTimeFlags::TFD_TIMER_CANCEL_ON_SET,
+        )?;
+        let files = inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK)?;
+        Ok(ChangeNotices { files, mounts: File::open("/proc/self/mounts")?, clock })
+    }
+
+    /// Subscribes to what is at a path now, and to the entries of the directories above it. The path need not exist. After a
+    /// notice it has to be added again.
+    ///
+    /// # Errors
+    /// If a limit of the user is reached.
+    pub fn add(&self, path: &Path) -> io::Result<()> {
+        let entries = WatchFlags::CREATE | WatchFlags::DELETE | WatchFlags::MOVE;
+        let content = entries | WatchFlags::MODIFY | WatchFlags::ATTRIB;
+        let above: Vec<&Path> = path.ancestors().skip(1).collect();
+        // From the top down, so that a directory that is created meanwhile causes a notice.
+        let watches = above.into_iter().rev().map(|directory| (directory, entries));
+        for (path, flags) in watches.chain([(path, content)]) {
+            match inotify::add_watch(&self.files, path, flags | WatchFlags::MASK_ADD) {
+                Ok(_) | Err(Errno::ACCESS) => {}
+                Err(Errno::NOENT | Errno::NOTDIR | Errno::LOOP) => break,
+                Err(error) => return Err(error.into()),
+            }
+        }
+        Ok(())
+    }
+
+    /// Waits for a notice. Returns false after the timeout.
+    pub fn wait(&self, timeout: Duration) -> bool {
+        let mut sources = [
+            PollFd::new(&self.files, PollFlags::IN),
+            PollFd::new(&self.mounts, PollFlags::PRI),
+            PollFd::new(&self.clock, PollFlags::IN),
+        ];
+        poll(&mut sources, Timespec::try_from(timeout).ok().as_ref()) != Ok(0)
+    }
+
+    /// Discards the notices so far.
+    pub fn clear(&self) {
+        /// Reads that empty the kernel's default queue of 16,384 events. New events must not keep the caller here.
+        const READS_MAX: usize = 1024;
+        let mut buffer = [0; 8192];
+        let _ = read(&self.clock, &mut buffer);
+        for _ in 0..READS_MAX {
+            if read(&self.files, &mut buffer).is_err() {
+                break;
+            }
+        }
+    }
+}

@@ -1,0 +1,24 @@
+//! A system that reports no changes.
+
+use std::{io, path::Path, time::Duration};
+
+/// There is no value of this type.
+pub(crate) enum ChangeNotices {}
+
+impl ChangeNotices {
+    pub fn subscribe() -> io::Result<ChangeNotices> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    pub fn add(&self, _path: &Path) -> io::Result<()> {
+        match *self {}
+    }
+
+    pub fn wait(&self, _timeout: Duration) -> bool {
+        match *self {}
+    }
+
+    pub fn clear(&self) {
+        match *self {}
+    }
+}
