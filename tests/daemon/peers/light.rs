@@ -1,5 +1,7 @@
 //! Light copies between two daemons (N12).
 
+use djdns::key::PublicKey;
+
 use super::{Node, ZONE};
 
 /// N12 accepts: a light copy that follows seals, answers offline, and becomes whole.
@@ -51,4 +53,18 @@ fn an_anchor_hides_no_light_copy_by_mistake() {
     let said = two.try_types(&["page", "join", "ct", rival.trim()]).expect_err("it is refused");
     assert!(said.contains("add --replace"), "{said}");
     two.answers("www.club.ff.ct.", "192.0.2.80");
+}
+
+/// The daemon needs the user's keys to fetch the user's pages whole.
+#[test]
+fn a_new_key_is_reported_to_the_daemon() {
+    let node = Node::start(&[]);
+    for name in ["ann", "ben"] {
+        let said = node.types(&["key", "new", name]);
+        let key = said.split_whitespace().find_map(|word| PublicKey::parse(word).ok());
+        let key = key.expect("the command prints the public key");
+        let stored = std::fs::read(node.home.data_dir().join("light/users"));
+        let stored = stored.expect("the daemon has stored the keys");
+        assert!(stored.windows(32).any(|bytes| bytes == key.as_bytes()), "{name}");
+    }
 }

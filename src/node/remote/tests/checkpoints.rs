@@ -174,3 +174,23 @@ fn a_running_node_renews_checkpoints_safely() {
     home.node.loader().renew_checkpoints(&mut BTreeMap::new());
     assert_eq!(start(&home, |_| {}).1, 0);
 }
+
+#[test]
+fn a_renewal_without_memory_keeps_the_checkpoint() {
+    let (home, id) = restarted();
+    let (path, log_bytes) = (file(&id, "checkpoint"), home.node.store.bytes(&id).unwrap());
+    let mut tried = 0;
+    // From a limit that the page hardly fits in, to a limit that it fits in twice.
+    for limit in (4..16).map(|halves| halves * log_bytes / 2) {
+        let disk = Arc::new(home.disk.reboot(KEPT));
+        let env = Environment { disk: disk.clone(), ..home.node.env.clone() };
+        let (dir, progress) = (Path::new("/data"), &mut |_: &str, _, _| {});
+        let node = Node::begin(env, dir, "a test", Opening::Whole, Some(limit), progress).unwrap();
+        if node.page(&id).is_some() && disk.exists(&path).unwrap() {
+            node.loader().renew_checkpoints(&mut BTreeMap::new());
+            assert!(disk.exists(&path).unwrap(), "with {limit} bytes");
+            tried += 1;
+        }
+    }
+    assert!(tried > 1);
+}
