@@ -364,6 +364,8 @@ impl Node {
         node.vote_recall().open_recall()?;
         light::LightCopies::of(&node).load()?;
         node.loader().load(progress)?;
+        // A damaged page does not take its checkpoint.
+        lock(&node.checkpoints).clear();
         if node.env.demonstration
             && anchors_bytes.is_empty()
             && node.loader().holds_nothing_of_its_own()?

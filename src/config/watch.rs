@@ -1,7 +1,7 @@
 //! Watches configuration files for changes, and notices when the machine slept.
 //!
-//! A new network, a VPN and a resume all show in these files. Their metadata is compared with that of the last look.
-//! Where the system reports changes, a look follows each notice. Elsewhere the files are polled.
+//! A new network, a VPN and a resume all show in these files. Their metadata is compared with that of the last check.
+//! Where the system reports changes, a check follows each notice. Elsewhere the files are polled.
 
 #![expect(clippy::disallowed_methods, reason = "layer 4: a thread that wakes up by the real clock")]
 
@@ -20,11 +20,11 @@ use crate::{
 /// The polling interval (choice: a person hardly notices the delay on a new network).
 pub const EVERY: Duration = Duration::from_secs(3);
 
-/// The polling interval where the system reports changes (choice). It reports none on network file systems, or for a link in
-/// the middle of a chain.
+/// The polling interval where the system reports changes (choice). It reports none on network file systems, or for an
+/// intermediate symbolic link.
 const EVERY_WITH_NOTICES: Duration = Duration::from_secs(30);
 
-/// The pause between a notice and the look (choice: the writer has finished, and a busy directory causes few looks).
+/// The pause between a notice and the check (choice: the writer has finished, and a busy directory causes few checks).
 const SETTLE: Duration = Duration::from_secs(2);
 
 /// The least difference between wall clock and monotonic clock that counts as sleep.
@@ -64,15 +64,15 @@ impl Watch {
         changed
     }
 
-    /// Subscribes to changes of the paths, and of the files that the last look found. Returns whether that worked.
+    /// Subscribes to changes of the paths, and of the files that the last check found. Returns whether that worked.
     fn subscribe(&self, notices: &ChangeNotices) -> bool {
         let named =
             self.paths.iter().map(|path| self.root.join(path.strip_prefix("/").unwrap_or(path)));
         let found = self.seen.iter().map(|(path, _)| path.clone());
-        named.chain(found).all(|path| notices.add(&path).is_ok())
+        named.chain(found).all(|path| notices.add(&self.root, &path).is_ok())
     }
 
-    /// Waits until a file or the clock may have changed since the last look.
+    /// Waits until a file or the clock may have changed since the last check.
     fn wait(&self, notices: Option<&ChangeNotices>) {
         let Some(notices) = notices.filter(|notices| self.subscribe(notices)) else {
             return system::pause(EVERY);

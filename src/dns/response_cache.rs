@@ -187,7 +187,7 @@ impl ResponseCache {
         self.len < DNS_REPLIES_PER_WORKER
     }
 
-    /// Moves the valid responses into a table that has capacity for half as many again, within the limit.
+    /// Moves the valid responses into a table that has capacity for 50 % more, within the limit.
     fn rebuild(&mut self, now: u64) {
         let is_valid = |held: &CachedResponse| now < held.until;
         self.len = self.slots.iter().flatten().filter(|held| is_valid(held)).count();

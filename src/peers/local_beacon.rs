@@ -161,7 +161,7 @@ impl Shared {
         let reported = peers.iter().filter_map(|peer| peer.seen_as);
         let before = self.own_beacon();
         self.renew_beacon_at(&self.own_addresses(&observed(reported)));
-        // A pass of the follower wakes three threads, and a node without peers has no news for it.
+        // A pass of the follower wakes three threads, so it is skipped if it can change nothing.
         if !peers.is_empty() || self.own_beacon() != before || !self.node.follower.is_idle() {
             self.node.follower.due.notify_one();
         }

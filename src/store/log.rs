@@ -35,9 +35,9 @@ pub struct Opened {
     pub torn_bytes: u64,
     /// Whether the position in question is a position of this log.
     pub passes: bool,
-    /// The log up to its end.
+    /// Length, number of frames and CRC of the valid part.
     pub verified: Verified,
-    /// How much of that no earlier opening had verified.
+    /// Bytes of the valid part that no earlier opening had verified.
     pub hashed_bytes: u64,
 }
 
@@ -70,7 +70,7 @@ impl Log {
             |done_bytes| progress(Progress { page: *page, done_bytes, total_bytes: total });
         let mut verified = Verified::default();
         verified.extend(&scan.head().encode(), 0);
-        if earlier.bytes > verified.bytes && scan.begins_with(&earlier, &mut tell)? {
+        if earlier.bytes > verified.bytes && scan.begins_with(&earlier, &mut tell) {
             if let Some(known) = known.filter(|known| known.offset <= earlier.bytes) {
                 scan.seek(known.offset)?;
                 passes |= scan.place().digest == known.digest;

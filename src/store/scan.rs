@@ -96,26 +96,22 @@ impl Scan {
         Ok(())
     }
 
-    /// Whether the log begins with these bytes, by their CRC. Tells `progress` how many bytes it has read.
-    ///
-    /// # Errors
-    /// A fault if the log cannot be read.
-    pub fn begins_with(
-        &mut self,
-        verified: &Verified,
-        progress: &mut dyn FnMut(u64),
-    ) -> Result<bool, LogFault> {
+    /// Whether the first bytes of the log have the recorded CRC. Tells `progress` how many bytes it has read. False after a read
+    /// error, which [`Scan::step`] then locates.
+    pub fn begins_with(&mut self, verified: &Verified, progress: &mut dyn FnMut(u64)) -> bool {
+        if verified.bytes > self.window.length {
+            return false;
+        }
         let mut found = Verified { frames: verified.frames, ..Verified::default() };
         while found.bytes < verified.bytes {
             let length = (verified.bytes - found.bytes).min(CHUNK_STREAM as u64);
-            let bytes = self.get(found.bytes, length as usize)?;
-            if bytes.is_empty() {
-                break;
-            }
+            let Ok(bytes @ [_, ..]) = self.window.get(found.bytes, length as usize) else {
+                return false;
+            };
             found.extend(bytes, 0);
             progress(found.bytes);
         }
-        Ok(found == *verified)
+        found == *verified
     }
 
     /// Moves past the frames that the log [begins with](Scan::begins_with).

@@ -46,7 +46,7 @@ impl Verified {
         atomic_file::write(disk, dir, VERIFIED, &MAGIC, &content.concat())
     }
 
-    /// Adds the next bytes of the log, which contain so many frames.
+    /// Adds the next bytes of the log, and the number of frames in them.
     pub fn extend(&mut self, bytes: &[u8], frames: u64) {
         let mut hasher = Hasher::new_with_initial(self.crc);
         hasher.update(bytes);

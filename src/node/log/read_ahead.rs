@@ -21,8 +21,8 @@ pub(crate) type Checkpoints = BTreeMap<Id, (Mark, Checkpoint)>;
 pub(crate) struct ReadAhead(JoinHandle<Checkpoints>);
 
 impl ReadAhead {
-    /// Begins to read the checkpoints, if there are any. With `skips_images` it leaves out pages with an image, whose answers must
-    /// not wait. A checkpoint that is not read here is read when it is needed.
+    /// Begins to read the checkpoints, if there are any. With `skips_images` it leaves out pages with an image, because they are
+    /// served before their logs are read. A checkpoint that is not read here is read when it is needed.
     pub fn begin(disk: Arc<dyn Disk>, dir: &Path, skips_images: bool) -> Option<ReadAhead> {
         let store = Store::open_read_only(disk, dir).ok()?;
         let mut pages = store.pages().ok()?;

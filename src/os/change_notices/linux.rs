@@ -28,7 +28,7 @@ impl ChangeNotices {
     pub fn subscribe() -> io::Result<ChangeNotices> {
         let flags = TimerFlags::TFD_CLOEXEC | TimerFlags::TFD_NONBLOCK;
         let clock = TimerFd::new(ClockId::CLOCK_REALTIME, flags)?;
-        // The timer is cancelled also after it has expired.
+        // Changes of the clock are still reported after the timer expires in 2038.
         clock.set(
             Expiration::OneShot(TimeSpec::new(0x7fff_ffff, 0)),
             TimerSetTimeFlags::TFD_TIMER_ABSTIME | TimerSetTimeFlags::TFD_TIMER_CANCEL_ON_SET,
@@ -37,18 +37,21 @@ impl ChangeNotices {
         Ok(ChangeNotices { files, mounts: File::open("/proc/self/mounts")?, clock })
     }
 
-    /// Subscribes to what is at a path now, and to the entries of the directories above it. The path need not exist. After a
-    /// notice it has to be added again.
+    /// Subscribes to what is at a path now, and to the entries of the directories from `root` down to it. The path need not
+    /// exist. After a notice it has to be added again.
     ///
     /// # Errors
     /// If a limit of the user is reached.
-    pub fn add(&self, path: &Path) -> io::Result<()> {
+    pub fn add(&self, root: &Path, path: &Path) -> io::Result<()> {
         let entries = WatchFlags::CREATE | WatchFlags::DELETE | WatchFlags::MOVE;
         let content = entries | WatchFlags::MODIFY | WatchFlags::ATTRIB;
-        let above: Vec<&Path> = path.ancestors().skip(1).collect();
+        let above: Vec<&Path> =
+            path.ancestors().skip(1).take_while(|above| above.starts_with(root)).collect();
         // From the top down, so that a directory that is created meanwhile causes a notice.
         let watches = above.into_iter().rev().map(|directory| (directory, entries));
-        for (path, flags) in watches.chain([(path, content)]) {
+        // A masked file is a link to /dev/null, which every process writes to.
+        let is_device = || path.metadata().is_ok_and(|found| !found.is_file() && !found.is_dir());
+        for (path, flags) in watches.chain([(path, content)].into_iter().filter(|_| !is_device())) {
             match inotify::add_watch(&self.files, path, flags | WatchFlags::MASK_ADD) {
                 Ok(_) | Err(Errno::ACCESS) => {}
                 Err(Errno::NOENT | Errno::NOTDIR | Errno::LOOP) => break,

@@ -10,7 +10,7 @@ impl ChangeNotices {
         Err(io::ErrorKind::Unsupported.into())
     }
 
-    pub fn add(&self, _path: &Path) -> io::Result<()> {
+    pub fn add(&self, _root: &Path, _path: &Path) -> io::Result<()> {
         match *self {}
     }
 
