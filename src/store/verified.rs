@@ -135,7 +135,8 @@ mod tests {
         forged.extend(&bytes, FRAMES);
         forged.write(&disk, &dir()).unwrap();
         let (store, notices) = open(&disk);
-        assert_eq!(notices, []);
+        // On this disk the index is rebuilt at every opening, and only the rebuild finds the damage.
+        assert!(matches!(notices[..], [Notice::NoIndex { .. }]), "{notices:?}");
         assert!(store.read_after(&PAGE, None, &mut drop).is_err(), "reading verifies each frame");
     }
 
