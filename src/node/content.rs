@@ -46,6 +46,7 @@ pub struct Library {
     store: OnceLock<ContentStore>,
     /// Bytes that it may have; 0 before that is known.
     max: AtomicU64,
+    /// Lock it before the node's state.
     listings: Mutex<Listings>,
     keeps: Mutex<Option<BTreeMap<Id, Keep>>>,
 }
@@ -72,6 +73,14 @@ impl Listing {
     pub(super) fn new(name: &Name, types: &'static [RecordType]) -> Listing {
         let (state, sealed, soft) = Default::default();
         Listing { name: name.clone(), types, state, sealed, soft }
+    }
+
+    /// Whether the page listed nothing at the last update, and has not changed since.
+    fn stays_empty(&self, page: &Governance) -> bool {
+        self.sealed.is_empty()
+            && self.soft.is_empty()
+            && self.state.root() == page.page().state().root()
+            && page.soft_owners().next().is_none()
     }
 
     /// Follows the page to its present state. Returns whether its entries have changed.
@@ -161,7 +170,8 @@ impl<'a> ContentLibrary<'a> {
 
     /// A file that an open proposal would list.
     pub(crate) fn proposed(&self, content: &Id) -> Option<Listed> {
-        self.node.retention().listing_pages().iter().find_map(|page| {
+        let pages = self.node.retention().listing_pages(|page| page.proposals().next().is_some());
+        pages.iter().find_map(|page| {
             page.proposals().filter(|proposal| !proposal.is_taken_back()).find_map(|proposal| {
                 let records = proposal.sets()?.get(RecordType::TRACK)?.rdata.iter();
                 let mut tracks = records.filter_map(|data| Track::from_rdata(&data.0));
@@ -194,11 +204,20 @@ impl<'a> ContentLibrary<'a> {
 
     /// What the pages list, as they are now.
     fn listings(&self) -> MutexGuard<'a, Listings> {
-        let pages = self.node.retention().listing_pages();
         let mut listings = lock(&self.library.listings);
         let Listings { pages: known, shelf } = &mut *listings;
+        let mut skipped = Vec::new();
+        let pages = self.node.retention().listing_pages(|page| {
+            let id = page.page().id();
+            let stays_empty = known.get(&id).is_some_and(|listing| listing.stays_empty(page));
+            skipped.extend(stays_empty.then_some(id));
+            !stays_empty
+        });
         let before = known.len();
-        known.retain(|id, _| pages.binary_search_by_key(id, |page| page.page().id()).is_ok());
+        known.retain(|id, _| {
+            skipped.binary_search(id).is_ok()
+                || pages.binary_search_by_key(id, |page| page.page().id()).is_ok()
+        });
         let mut has_changed = known.len() < before;
         for page in &pages {
             let new = || Listing::new(page.page().name(), &LISTED);

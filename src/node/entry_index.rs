@@ -24,6 +24,13 @@ pub(super) struct EntryIndex {
 }
 
 impl EntryIndex {
+    /// Whether [`EntryIndex::find`] would find nothing, because it found nothing and the page has not changed.
+    pub(super) fn stays_empty(&self, page: &Governance) -> bool {
+        self.owners.is_empty()
+            && self.state.root() == page.page().state().root()
+            && page.soft_owners().next().is_none()
+    }
+
     /// The matching entries as they are served, including changes that are not sealed yet.
     pub(super) fn find(&mut self, page: &Governance, filter: &Filter) -> Vec<(Owner, RecordSets)> {
         let (before, owners) = (&self.state, &mut self.owners);

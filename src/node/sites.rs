@@ -144,7 +144,9 @@ impl<'a> SiteLibrary<'a> {
             sites.listing.update(&page);
             sites.listed = list(&page, &sites.listing, page.is_named(&self.node.key()));
         }
-        let listing = self.node.retention().listing_pages();
+        let listing = self.node.retention().listing_pages(|page| {
+            pages.get(&page.page().id()).is_some_and(|sites| !sites.listed.is_empty())
+        });
         let sites = listing.iter().filter_map(|page| pages.get(&page.page().id()));
         sites.flat_map(|sites| &sites.listed).cloned().collect()
     }

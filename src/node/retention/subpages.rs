@@ -23,7 +23,7 @@ use crate::{
 /// The kept subpages of a node.
 #[derive(Default)]
 pub(in crate::node) struct Subpages {
-    /// The links of each hosted page.
+    /// The links of each hosted page. Lock it before the node's state.
     links: Mutex<BTreeMap<Id, EntryIndex>>,
     /// The last choice. Lock nothing else while this is locked.
     kept: Mutex<BTreeSet<Id>>,
@@ -69,17 +69,22 @@ impl Retention<'_> {
             && self.own_reason(&self.node.state(), page).is_none()
     }
 
-    /// The pages whose music, agents and sites count here, in the order of their ids.
+    /// The pages whose music, agents and sites count here, in the order of their ids. `is_needed` sees every page first, while
+    /// the node is locked, and saves the check and the copy of a page that lists nothing.
     ///
     /// A fetched page counts only while its name leads to it. One participant can propose a link to any page, and that
     /// page can name this node.
-    pub(crate) fn listing_pages(&self) -> Vec<Governance> {
+    pub(crate) fn listing_pages(
+        &self,
+        mut is_needed: impl FnMut(&Governance) -> bool,
+    ) -> Vec<Governance> {
         let state = self.node.state();
         let counts = |(id, page): &(&Id, &Governance)| {
             !matches!(self.own_reason(&state, page), None | Some(Kept::Hosted))
                 || pages_towards(&state, page.page().name()).last() == Some(*id)
         };
-        state.held().filter(counts).map(|(_, page)| page.clone()).collect()
+        let needed = state.held().filter(|(_, page)| is_needed(page));
+        needed.filter(counts).map(|(_, page)| page.clone()).collect()
     }
 
     fn is_small(&self, page: &Governance) -> bool {
@@ -96,17 +101,21 @@ impl Retention<'_> {
     /// rest of the order depends on the node key, so that the hosts of a large page keep different subpages.
     fn links_of_hosted_pages(&self) -> Vec<Lacking> {
         let (node, key) = (self.node, self.node.key());
+        let mut indexes = lock(&node.subpages.links);
         let hosted: Vec<(Governance, bool)> = {
             let state = node.state();
-            let pages = state.held().map(|(_, page)| page);
-            let hosted =
-                pages.filter(|page| page.is_named(&key) && !page.page().is_demonstration());
+            let is_hosted =
+                |page: &Governance| page.is_named(&key) && !page.page().is_demonstration();
+            indexes.retain(|id, _| state.page(id).is_some_and(is_hosted));
+            let may_link = |(id, page): &(&Id, &Governance)| {
+                page.proposals().next().is_some()
+                    || !indexes.get(*id).is_some_and(|index| index.stays_empty(page))
+            };
+            let hosted = state.held().filter(may_link).filter(|(_, page)| is_hosted(page));
             let is_foreign =
                 |page| matches!(self.own_reason(&state, page), None | Some(Kept::Hosted));
-            hosted.map(|page| (page.clone(), is_foreign(page))).collect()
+            hosted.map(|(_, page)| (page.clone(), is_foreign(page))).collect()
         };
-        let mut indexes = lock(&node.subpages.links);
-        indexes.retain(|id, _| hosted.iter().any(|(page, _)| page.page().id() == *id));
         let filter = Filter {
             types: &[RecordType::PAGE],
             matches: &|sets| sets.page_link().is_some(),

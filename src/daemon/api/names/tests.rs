@@ -242,7 +242,7 @@ fn an_unlinked_fetched_page_lists_nothing() {
     }
     let club = found(&node, "club", &[link("a", linked)]);
     node.join(&name("club"), &club).unwrap();
-    let pages = node.retention().listing_pages();
+    let pages = node.retention().listing_pages(|_| true);
     let ids: BTreeSet<Id> = pages.iter().map(|page| page.page().id()).collect();
     assert_eq!(ids, BTreeSet::from([club, linked]));
 }
