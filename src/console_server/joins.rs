@@ -24,8 +24,17 @@ use crate::{
 #[derive(Clone)]
 pub struct Joins {
     options: Options,
-    /// By petition: `None` while a thread works on the request, and the error after the request has failed.
-    states: Arc<Mutex<HashMap<Id, Option<String>>>>,
+    /// By petition.
+    states: Arc<Mutex<HashMap<Id, State>>>,
+}
+
+#[derive(Clone)]
+enum State {
+    /// A thread works on the request. It has yet to trust the page of `invitation`.
+    Running {
+        invitation: Option<String>,
+    },
+    Failed(String),
 }
 
 impl Joins {
@@ -37,25 +46,30 @@ impl Joins {
     pub fn resume(&self, invitation: Option<(Id, String)>) {
         let reminders = Client::new(self.options.clone()).reminders();
         let mut states = lock(&self.states);
-        states.retain(|id, _| reminders.iter().any(|row| row.console_petition == Some(*id)));
+        states.retain(|id, state| {
+            matches!(state, State::Running { .. })
+                || reminders.iter().any(|row| row.console_petition == Some(*id))
+        });
         for row in reminders {
             let Some(petition) = row.console_petition else { continue };
             let line = invitation.as_ref().filter(|(page, _)| *page == row.page);
             let line = line.map(|(_, line)| line.clone());
-            let has_thread = states.get(&petition).map(Option::is_none);
-            if has_thread == Some(true) || (has_thread.is_some() && line.is_none()) {
-                continue;
+            match states.get_mut(&petition) {
+                Some(_) if line.is_none() => {}
+                // A request that is cancelled and repeated within a second has the same id, but its page is no longer trusted.
+                Some(State::Running { invitation }) => *invitation = line,
+                _ => {
+                    let (joins, builder) = (self.clone(), thread::Builder::new());
+                    let state = match builder
+                        .name("join".into())
+                        .spawn(move || joins.run(&row, petition))
+                    {
+                        Ok(_) => State::Running { invitation: line },
+                        Err(error) => State::Failed(error.to_string()),
+                    };
+                    states.insert(petition, state);
+                }
             }
-            let joins = self.clone();
-            let started = thread::Builder::new().name("join".to_owned()).spawn(move || {
-                let outcome = joins.complete(&row, petition, line.as_deref());
-                let mut states = lock(&joins.states);
-                match outcome {
-                    Ok(()) => states.remove(&petition),
-                    Err(error) => states.insert(petition, Some(error.to_string())),
-                };
-            });
-            states.insert(petition, started.err().map(|error| error.to_string()));
         }
     }
 
@@ -70,26 +84,46 @@ impl Joins {
                 page: row.page.to_string(),
                 name: row.name?.to_string(),
                 key: row.key.to_string(),
-                is_automatic: state.is_some_and(Option::is_none),
-                failure: state.cloned().flatten(),
+                is_automatic: matches!(state, Some(State::Running { .. })),
+                failure: match state {
+                    Some(State::Failed(error)) => Some(error.clone()),
+                    _ => None,
+                },
             })
         };
         client.reminders().into_iter().filter_map(pending).collect()
     }
 
-    /// Returns when the page is hosted, the user has cancelled the request, or hosting needs a passphrase.
-    fn complete(&self, row: &Reminder, petition: Id, line: Option<&str>) -> Result<()> {
-        let mut client = Client::new(self.options.clone());
-        if let Some(line) = line {
-            client.begin_to_fetch(line, false)?;
-            // The user may have cancelled before the page was trusted.
-            if client.reminders().iter().all(|other| other.page != row.page) {
-                return untrust_if_missing(&mut client, row.page).map(drop);
+    /// The thread of a request.
+    fn run(&self, row: &Reminder, petition: Id) {
+        loop {
+            let outcome = self.complete(row, petition);
+            let mut states = lock(&self.states);
+            if !matches!(states.get(&petition), Some(State::Running { invitation: Some(_) })) {
+                match outcome {
+                    Ok(()) => states.remove(&petition),
+                    Err(error) => states.insert(petition, State::Failed(error.to_string())),
+                };
+                return;
             }
-            dht_entry::permit(&mut client, Some(row.page), true);
         }
+    }
+
+    fn take_invitation(&self, petition: Id) -> Option<String> {
+        match lock(&self.states).get_mut(&petition)? {
+            State::Running { invitation } => invitation.take(),
+            State::Failed(_) => None,
+        }
+    }
+
+    /// Returns when the page is hosted, the user has cancelled the request, or hosting needs a passphrase.
+    fn complete(&self, row: &Reminder, petition: Id) -> Result<()> {
+        let mut client = Client::new(self.options.clone());
         let request = JoinRequest { key: row.key, petition };
         for poll in 0..u32::MAX {
+            if let Some(line) = self.take_invitation(petition) {
+                trust_while_requested(&mut client, row.page, &line)?;
+            }
             if client.reminders().iter().all(|row| row.console_petition != Some(petition)) {
                 break;
             }
@@ -107,6 +141,21 @@ impl Joins {
         }
         Ok(())
     }
+}
+
+/// Trusts the page of an invitation, and withdraws the trust if the user has cancelled the request in the meantime.
+fn trust_while_requested(client: &mut Client, page: Id, line: &str) -> Result<()> {
+    let is_requested = |client: &Client| client.reminders().iter().any(|row| row.page == page);
+    // The user may ask again while the trust is being withdrawn.
+    while is_requested(client) {
+        client.begin_to_fetch(line, false)?;
+        if is_requested(client) {
+            dht_entry::permit(client, Some(page), true);
+            break;
+        }
+        untrust_if_missing(client, page)?;
+    }
+    Ok(())
 }
 
 /// Hosts the page, unless the user has chosen a machine for it in the meantime, which may be another machine.

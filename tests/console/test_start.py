@@ -3,6 +3,17 @@
 from club import site
 from people import Person, lab
 
+# Begins with a new second, so that both requests have the same id.
+JOIN_CANCEL_JOIN = """
+    const form = document.querySelector("[name=line]").form, join = Object.fromEntries(new FormData(form));
+    const pause = milliseconds => new Promise(resolve => setTimeout(resolve, milliseconds));
+    await pause(1000 - Date.now() % 1000);
+    for (const fields of [join, {...join, act: "cancel-join", page: args[0]}, join]) {
+        await fetch(form.action, {method: "POST", body: new URLSearchParams(fields)});
+        await pause(150);
+    }
+"""
+
 
 class Start(lab.Test):
     @classmethod
@@ -61,6 +72,7 @@ class Start(lab.Test):
 
     def test_a_request_waits_while_the_founder_is_off(self):
         ann, ben = self.ann, self.ben
+        page = ann.home.json("page", "show", "ourclub")["page_id"]
         ann.home.stop()
         self.join("ben")
         ben.click("Join", selector="button")
@@ -70,6 +82,8 @@ class Start(lab.Test):
         ben.sees("You cancelled the request", "Welcome to djdns")
         lab.wait_for(lambda: len(ben.home.json("status", check=False)["anchors"]) == 1, "the end of the trust")
         self.join("ben")
+        ben.js(JOIN_CANCEL_JOIN, page)
+        lab.wait_for(lambda: len(ben.home.json("status", check=False)["anchors"]) == 2, "the trust after a repeated request")
         ben.click("Join", selector="button")
         ben.click("Home")
         ben.sees("You asked to join", "Looking for your friend's machine")
