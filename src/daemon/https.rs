@@ -250,9 +250,11 @@ impl Port {
             let serving = Box::pin(self.clone().serve(stream, peer, local, permit));
             let mut disconnect = disconnect.subscribe();
             tokio::spawn(async move {
+                // A request that arrives after the label was turned off must not be served first.
                 tokio::select! {
-                    () = serving => {}
+                    biased;
                     _ = disconnect.changed() => {}
+                    () = serving => {}
                 }
             });
         }
