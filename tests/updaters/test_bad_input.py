@@ -117,8 +117,12 @@ class BadInput(lab.Test):
             key = f"hmac-sha256:{secret.id}:{secret.password}"
             # The server remembers 32,768 signatures, and refuses the rest of a second that has more.
             load = ["-n", 86400, "-q", 32, "-Q", 12000]
-            report = ann.execute("dnsperf", "-u", "-d", "same", *load, "-t", 30, "-y", key, timeout=600).stdout
-            self.assertIn("NOERROR 86400 ", report)
+            report = ann.execute("dnsperf", "-u", "-d", "same", *load, "-t", 30, "-y", key, timeout=600)
+            # dnsperf 2.10 reads the send time of an update without its lock, and can time out an update before sending it.
+            # It then reports the response as unexpected.
+            unexpected = report.stderr.count("received a response with an unexpected")
+            self.assertLess(unexpected, 10, report.stderr)
+            self.assertIn(f"NOERROR {86400 - unexpected} (100.00%)\n", report.stdout)
             self.assertEqual(secret.dyndns(f"hostname={HOME}&myip=192.0.2.1").text, "nochg 192.0.2.1\n")
 
     def test_bad_dyndns_requests(self):
