@@ -13,7 +13,8 @@ read -ra names <<< "${NAMES:-10 1000000}"
 changes=${CHANGES:-40}
 need cargo valgrind callgrind_annotate awk
 
-bench=$(built change)
+# By default rustix gets the address of the vDSO from the kernel, and crashes because valgrind 3.19 has unmapped the vDSO.
+bench=$(built change --features rustix/use-libc-auxv)
 [ -x "$bench" ] || fail "benches/change.rs does not build: see cargo bench --no-run --bench change"
 make_scratch
 

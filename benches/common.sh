@@ -34,9 +34,9 @@ need() {
         fail "missing: ${missing[*]}. On Debian: sudo apt install$(printf '%s\n' "${packages[@]}" | sort -u | xargs printf ' %s')"
 }
 
-# Builds the benchmark $1 and prints the path of its program.
+# Builds the benchmark $1 and prints the path of its program. Further arguments go to cargo.
 built() {
-    cargo bench --no-run --bench "$1" 2>&1 | sed -n 's/.*Executable.*(\(.*\)).*/\1/p' | tail -n 1 || true
+    cargo bench --no-run --bench "$@" 2>&1 | sed -n 's/.*Executable.*(\(.*\)).*/\1/p' | tail -n 1 || true
 }
 
 need_djdns() { [ -x "$djdns" ] || fail "$djdns is missing: cargo build --release"; }
