@@ -96,6 +96,28 @@ class Pair:
             self.other.run("page", "verify", page, "--full")
         self.assertEqual(self.other.dig("www.ourclub"), ["192.0.2.81"])
 
+    def test_a_light_copy_follows_seals_and_answers_offline(self):
+        page = self.linux.run("page", "create", "lexicon", "--participant", "linux", "--param", "seal_interval=1", "-q")
+        self.linux.run("page", "join", "lexicon", page)
+        self.linux.run("host", "lexicon")
+
+        def change(address):
+            story.wait_until_sealed("lexicon", self.linux.json("propose", "lexicon", "set", "www", "A", address)["id"], self.linux)
+
+        change("192.0.2.83")
+        self.other.run("page", "join", "lexicon", page, "--light")
+        story.wait_for(lambda: self.other.dig("www.lexicon") == ["192.0.2.83"], "the answer of the light copy")
+        change("192.0.2.84")
+        # A new interval begins with a check for seals.
+        self.other.run("page", "follow", "lexicon", "--every", "1h")
+        story.wait_for(lambda: self.other.dig("www.lexicon") == ["192.0.2.84"], "the changed answer of the light copy")
+        for machine in self.both:
+            machine.stop()
+        self.addCleanup(self.linux.start)
+        self.other.start()
+        self.assertEqual(self.other.dig("www.lexicon"), ["192.0.2.84"])
+        self.assertIn("light copy", self.other.run("page", "list"))
+
     def test_keys_are_private(self):
         # Wine turns an access list into the mode of the Unix file. The entry for administrators becomes the group's bits.
         others = 0o007 if self.platform == "windows" else 0o077
