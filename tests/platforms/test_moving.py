@@ -8,6 +8,8 @@ from site_helpers import publish
 # Between 64 and 32 bits, and between Windows and Unix, in both directions.
 ROUND = ("linux", "armv7", "windows", "aarch64", "portable")
 SETTINGS = "[peers]\nport-mapping = false\n"
+# Enough changes for a start to write a checkpoint.
+CHECKPOINT_NAMES = 1200
 
 
 def contents(machine):
@@ -18,6 +20,14 @@ def contents(machine):
     return keys, pages, sites, machine.json("track", "list")["albums"], machine.run("audit", "ourclub", "--format", "csv")
 
 
+def copy_directories(source, target):
+    shutil.rmtree(target.folder / "moved", ignore_errors=True)
+    shutil.copytree(source.folder / "moved", target.folder / "moved")
+    if source.name == "windows":
+        # Files from Windows have no private mode.
+        target.execute("chmod", "-R", "go=", "moved")
+
+
 class Moving(lab.Test):
     @classmethod
     def setUpClass(cls):
@@ -26,9 +36,9 @@ class Moving(lab.Test):
     def setUp(self):
         self.songs = {}
 
-    def found(self, machine):
+    def found(self, machine, *options):
         machine.run("key", "new", "ann")
-        page = machine.run("page", "create", "ourclub", "--participant", "ann", "--param", "seal_interval=1", "-q")
+        page = machine.run("page", "create", "ourclub", "--participant", "ann", "--param", "seal_interval=1", *options, "-q")
         machine.run("page", "join", "ourclub", page)
         machine.run("host", "ourclub")
 
@@ -72,18 +82,41 @@ class Moving(lab.Test):
 
         self.go_round("backup", move)
 
-    def test_a_copied_data_directory_goes_round(self):
+    def use_new_directories(self):
         for machine in self.machines:
+            shutil.rmtree(machine.folder / "moved", ignore_errors=True)
             machine.environment.update(DJDNS_DATA_DIR=f"{machine.folder}/moved/data", DJDNS_KEYS=f"{machine.folder}/moved/keys")
 
-        def move(source, target):
-            shutil.rmtree(target.folder / "moved", ignore_errors=True)
-            shutil.copytree(source.folder / "moved", target.folder / "moved")
-            if source.name == "windows":
-                # Files from Windows have no private mode.
-                target.execute("chmod", "-R", "go=", "moved")
+    def test_a_copied_data_directory_goes_round(self):
+        self.use_new_directories()
+        self.go_round("copy", copy_directories)
 
-        self.go_round("copy", move)
+    def test_each_platform_uses_the_checkpoint_of_another(self):
+        self.use_new_directories()
+        first = self.machines[0]
+        self.found(first, "--param", f"open_operations_max={2 * CHECKPOINT_NAMES}")
+        first.start()
+        zone = "".join(f"name{number} TXT {number}\n" for number in range(CHECKPOINT_NAMES))
+        first.run("page", "import", "ourclub", "-", input=zone)
+        story.wait_for(lambda: first.json("page", "show", "ourclub")["entries"] >= CHECKPOINT_NAMES, "the seal of the import")
+        first.stop()
+
+        def start(machine):
+            """Returns the time at which the checkpoint was written. A start replaces a checkpoint that it cannot use."""
+            machine.start()
+            machine.run("page", "show", "ourclub")
+            self.assertEqual(machine.dig("name7.ourclub", "TXT"), ['"7"'])
+            machine.stop()
+            [checkpoint] = machine.folder.glob("moved/data/pages/*/checkpoint")
+            return checkpoint.stat().st_mtime_ns
+
+        written = start(first)
+        for source, target in zip(self.machines, self.machines[1:] + self.machines[:1]):
+            copy_directories(source, target)
+            self.assertEqual(start(target), written, f"{target.name} ignores the checkpoint of {source.name}")
+            [checkpoint] = target.folder.glob("moved/data/pages/*/checkpoint")
+            checkpoint.unlink()
+            written = start(target)
 
 
 lab.main()
