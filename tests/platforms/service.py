@@ -158,6 +158,8 @@ def routes_follow_pages():
         djdns("page", "forget", name, "--untrust", "--yes")
     wait_for(lambda: "second" not in routed(), "the removal of a route")
     join("club.example")
+    # The daemon lists a new page up to a second later.
+    wait_for(lambda: "enable --domain club.example" in djdns("system", "status"), "the advice to allow the domain")
     system("enable", "--domain", "club.example")
     assert "club.example" in routed(), rules()
 
