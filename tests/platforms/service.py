@@ -148,6 +148,13 @@ def the_service_takes_over():
     assert "ready" in local(status()["service"]["log"]).read_text()
 
 
+def the_service_seals():
+    djdns("page", "join", "ours", djdns("-q", "page", "create", "ours", "--participant", "ann", "--param", "seal_interval=1").strip())
+    djdns("host", "ours", "--as", "ann")
+    djdns("propose", "ours", "set", "www", "A", "192.0.2.1", "--as", "ann")
+    wait_for(lambda: json.loads(djdns("page", "show", "ours", "--json"))["entries"] == 1, "a seal by the service")
+
+
 def routes_follow_pages():
     for name in "com", "vpn", "second":
         join(name)
@@ -222,12 +229,17 @@ else:
     folder = lambda name: local(run("cmd", "/c", "echo", f"%{name}%").strip())
     home, own = folder("ProgramFiles") / "djdns-service", folder("LOCALAPPDATA") / "djdns"
 own.mkdir(parents=True)
+if WINE:
+    # On Windows these directories are private. Wine adds a directory's entries even to a protected list, such as the node key's.
+    for directory in own.parent, own:
+        directory.chmod(0o700)
 (own / "djdns.toml").write_text(CONFIGURATION)
 with tempfile.TemporaryDirectory() as scratch:
     for part in (
         without_pages,
         a_failure_rolls_back,
         the_service_takes_over,
+        the_service_seals,
         routes_follow_pages,
         a_pause_removes_the_routes,
         an_update_replaces_the_copy,
