@@ -404,6 +404,11 @@ pub trait Replica {
     /// One of these pages.
     fn held(&self, page: &Id) -> Option<LocalPage>;
 
+    /// Whether the user chose a page (N2).
+    fn is_chosen(&self, _page: &Id) -> bool {
+        true
+    }
+
     /// The beacons in a page (D6).
     fn beacons(&self, page: &Id) -> Vec<Beacon>;
 

@@ -114,7 +114,7 @@ impl Client {
 
 /// Whether a page is stored for the user, and not only because of queries.
 fn is_users_page(page: &PageSummary) -> bool {
-    !page.demonstration && !matches!(page.kept, Some(Kept::Asked | Kept::Way))
+    !page.demonstration && page.kept.is_none_or(Kept::is_users_choice)
 }
 
 /// What this machine knows about keys and nodes.
@@ -219,7 +219,7 @@ mod tests {
     #[test]
     fn pages_fetched_for_queries_are_not_listed() {
         let page = |kept| PageSummary { kept: Some(kept), ..PageSummary::example("club.") };
-        assert!(is_users_page(&page(Kept::Trusted)) && is_users_page(&page(Kept::Hosted)));
+        assert!(is_users_page(&page(Kept::Trusted)) && !is_users_page(&page(Kept::Hosted)));
         assert!(!is_users_page(&page(Kept::Asked)) && !is_users_page(&page(Kept::Way)));
     }
 }

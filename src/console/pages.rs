@@ -70,7 +70,7 @@ const ROWS_WITHOUT_SEARCH: usize = 10;
 
 /// Whether a user of this machine chose the page, or participates in it.
 pub(super) fn is_own(page: &PageSummary) -> bool {
-    !page.demonstration && !matches!(page.kept, Some(Kept::Asked | Kept::Way))
+    !page.demonstration && page.kept.is_none_or(Kept::is_users_choice)
 }
 
 /// The name of a page for people.

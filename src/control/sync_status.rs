@@ -63,12 +63,21 @@ fn elsewhere(beside: &Alongside) -> Option<String> {
     })
 }
 
+impl Kept {
+    /// Whether a user of this machine chose the page itself, so that it belongs in the user's lists.
+    pub(crate) fn is_users_choice(self) -> bool {
+        matches!(self, Kept::Trusted | Kept::Used | Kept::Wished | Kept::Brought)
+    }
+}
+
 /// Why a page is stored, and how long it stays.
 pub fn kept(kept: Kept) -> String {
     let words = match kept {
         Kept::Demonstration => "it is built into djdns",
         Kept::Trusted => "it is trusted here",
-        Kept::Hosted => "participants chose this node to host it",
+        Kept::Hosted => {
+            "participants named this node, which only seals it. `djdns page follow PAGE --announce` hosts it"
+        },
         Kept::Used => "a user of this machine is a participant",
         Kept::Wished => "a user of this machine ran `djdns page follow` for it",
         Kept::Brought => "it was created or imported here",
@@ -96,7 +105,11 @@ pub fn of(page: &PageSummary) -> String {
     let awaited = page.awaited.clone();
     let forked = page.forked.map(|height| format!("forked at height {height}"));
     let words = linked.into_iter().chain(demonstration).chain(stale).map(str::to_owned);
-    let asked = (page.kept == Some(Kept::Asked)).then_some("fetched on demand");
+    let asked = match page.kept {
+        Some(Kept::Asked) => Some("fetched on demand"),
+        Some(Kept::Hosted) => Some("fetched on demand, only sealed here"),
+        _ => None,
+    };
     let words = words.chain(awaited).chain(asked.map(str::to_owned));
     let is_told = |beside: &&Alongside| !beside.in_step || beside.elsewhere > 0;
     let behind = page.alongside.as_ref().filter(|beside| beside.peers > 0).filter(is_told);

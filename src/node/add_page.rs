@@ -179,6 +179,8 @@ impl Node {
             self.view.store(Arc::new(view));
         }
         state.anchors = anchors;
+        let stored = [before, id].into_iter().flatten().filter(|id| state.page(id).is_some());
+        stored.for_each(|id| self.retention().choice_changed(&id));
         Ok(before)
     }
 }

@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     beacon::scope::is_global,
-    control::{names::Scope, report::Kept},
+    control::names::Scope,
     governance::Governance,
     id::Id,
     limits::{LOST_ADDRESS_LIFE, LOST_ADDRESSES_MAX, LOST_NAMES_LISTED},
@@ -251,7 +251,7 @@ pub(crate) fn outdated_names(node: &Node) -> Vec<OutdatedName> {
     }
     let mut chosen = node.retention().all_kept();
     chosen.retain(|id, kept| {
-        !matches!(kept, Kept::Demonstration | Kept::Asked | Kept::Way)
+        kept.is_users_choice()
             && node.name_keys().get(id).is_none()
     });
     search.pages.retain(|id, _| chosen.contains_key(id));

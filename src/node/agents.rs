@@ -284,7 +284,11 @@ impl AgentHost<'_> {
         listed.retain(|(.., entry)| followed.contains(&entry.agent));
         let (mut of_page, mut hosts) = (BTreeMap::new(), BTreeMap::new());
         for (page, _, entry) in listed {
-            let of_page = of_page.entry(page.page().id()).or_insert_with(|| self.hosts_of(&page));
+            let of_page = of_page.entry(page.page().id()).or_insert_with(|| {
+                let (mut hosts, is_hosted) = (self.hosts_of(&page), self.node.retention().is_hosted(&page));
+                hosts.retain(|host| is_hosted || host.key != self.node.key());
+                hosts
+            });
             hosts
                 .entry(entry.agent)
                 .or_insert_with(|| of_page.iter().take(HINTS_MAX).cloned().collect());
@@ -359,7 +363,7 @@ impl AgentHost<'_> {
         let (node, client) = (self.node.key(), Client { peer, address });
         let is_listed = |agent: &PublicKey| {
             let listed =
-                self.node.library().listed_agents(|page| hosts::hosts(page).contains(&node));
+                self.node.library().listed_agents(|page| hosts::is_host(self.node, page));
             listed.iter().any(|(.., entry)| entry.agent == *agent)
         };
         let now = self.node.now();

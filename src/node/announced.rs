@@ -39,7 +39,7 @@ impl Announcements<'_> {
             return false;
         }
         let said = self.setting(page);
-        said.unwrap_or_else(|| held.is_some_and(|held| held.is_named(&self.node.key())))
+        said.unwrap_or_else(|| held.is_some_and(|held| self.node.retention().is_hosted(&held)))
     }
 
     /// What a person said about announcing a page, if anything.
@@ -59,7 +59,9 @@ impl Announcements<'_> {
                 "{WISHES_MAX} pages already have a DHT announcement setting, which is the limit"
             )));
         }
-        self.store(changed)
+        self.store(changed)?;
+        self.node.retention().choice_changed(page);
+        Ok(())
     }
 
     /// Stops announcing a page that is no longer trusted, so that a DNS query that fetches it again does not announce it.

@@ -140,6 +140,7 @@ pub fn follow(node: &Node, selector: &str, change: &WishChange) -> Result<Follow
     let wish = changed(before, change);
     if wish != before {
         node.wishes.set(&node.store, &id, wish)?;
+        node.retention().choice_changed(&id);
     }
     if let Some(yes) = change.announce {
         let copies = LightCopies::of(node);

@@ -195,11 +195,8 @@ impl<'a> Memory<'a> {
         Some(Budget { max, taken, is_chosen: id.is_none_or(|id| self.is_chosen(id)) })
     }
 
-    /// Whether the page is trusted, was founded or imported here, or is used by a participant of this machine.
     fn is_chosen(self, id: &Id) -> bool {
-        let held = self.state.pages.get(id).filter(|page| page.governance.is_some());
-        held.is_some_and(|page| page.is_used || !page.is_fetched)
-            || self.state.anchors.values().any(|trusted| trusted == id)
+        self.node.retention().choice_in(self.state, id).is_chosen()
     }
 
     /// The memory of a page as it is. A page that is not loaded needs none.

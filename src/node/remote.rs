@@ -50,6 +50,10 @@ impl Replica for Node {
         self.key()
     }
 
+    fn is_chosen(&self, page: &Id) -> bool {
+        self.retention().choice(page).is_chosen()
+    }
+
     fn note_peer_time(&self, time: u64) {
         self.clock().seal_clock().note_peer_time(time);
     }

@@ -2,9 +2,10 @@
 //!
 //! Removing a page removes all of it, as `djdns page forget` does. The next query fetches it again,
 //! and it is verified by what its parent page says. [`policy`] decides which pages are removed, and
-//! [`last_queried`] remembers when each was queried.
+//! [`last_queried`] remembers when each was queried. [`choice`] decides which pages the user chose.
 
 use std::{
+    cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
     sync::MutexGuard,
 };
@@ -25,15 +26,21 @@ use crate::{
     store::{PetitionBox, StoreError},
 };
 
+pub(crate) mod choice;
 pub(crate) mod last_queried;
 pub mod policy;
 pub(super) mod subpages;
 
+use choice::Choice;
 use last_queried::LastQueried;
 use policy::{Bounds, Reason, Row};
 
 /// How many pages and bytes may be kept only for queries.
 pub const USUAL_BOUNDS: Bounds = Bounds { pages: ASKED_PAGES_MAX, bytes: ASKED_BYTES_MAX };
+
+/// The pages that are removed last only because their seats name this node (choice: the pages of many friends, and most of
+/// the space stays free for queries).
+const SEALED_BOUNDS: Bounds = Bounds { pages: 64, bytes: ASKED_BYTES_MAX / 4 };
 
 /// Decides which pages a node keeps, and removes pages.
 #[derive(Clone, Copy)]
@@ -52,7 +59,7 @@ impl<'a> Retention<'a> {
     pub(crate) fn kept(&self, id: &Id) -> Option<Kept> {
         let state = self.node.state();
         let own = match state.page(id) {
-            Some(page) => self.own_reason(&state, page),
+            Some(page) => self.reported_reason(&state, page),
             None => state.light.copies.get(id).map(|_| self.light_reason(&state, id))?,
         };
         let is_needed = || self.is_kept_subpage(id) || self.parents(&state).contains(id);
@@ -66,7 +73,7 @@ impl<'a> Retention<'a> {
         let reason = |(id, page): (&Id, &Governance)| {
             let is_needed = parents.contains(id) || self.is_kept_subpage(id);
             let other = if is_needed { Kept::Way } else { Kept::Asked };
-            (*id, self.own_reason(&state, page).unwrap_or(other))
+            (*id, self.reported_reason(&state, page).unwrap_or(other))
         };
         let light = state.light.copies.keys().map(|id| {
             let other = if parents.contains(id) { Kept::Way } else { Kept::Asked };
@@ -82,10 +89,10 @@ impl<'a> Retention<'a> {
         is_trusted.then_some(Kept::Trusted).or(is_wished.then_some(Kept::Wished))
     }
 
-    /// Parents of the pages that are kept for a reason of their own.
+    /// Parents of the pages that the user chose.
     fn parents(&self, state: &State) -> BTreeSet<Id> {
         let rows = self.rows(state, &BTreeSet::new());
-        policy::parents_of(&rows, |row| row.stays || row.is_hosted)
+        policy::parents_of(&rows, |row| row.stays || self.is_kept_subpage(&row.page))
     }
 
     /// Why a page is kept, if not for queries or as the parent of another.
@@ -108,8 +115,14 @@ impl<'a> Retention<'a> {
             ),
         ];
         let first = reasons.into_iter().find(|(_, holds)| *holds).map(|(kept, _)| kept);
-        let is_hosted = || !page.seats_of(&self.node.key.public()).is_empty();
-        first.or_else(|| is_hosted().then_some(Kept::Hosted))
+        first.or_else(|| page.is_named(&self.node.key()).then_some(Kept::Hosted))
+    }
+
+    /// [`Retention::own_reason`] as it is reported. [`Kept::Hosted`] is left for the pages that the user did not choose.
+    fn reported_reason(&self, state: &State, page: &Governance) -> Option<Kept> {
+        let is_subpage = || self.choice_in(state, &page.page().id()) == Choice::Subpage;
+        let reason = self.own_reason(state, page)?;
+        Some(if reason == Kept::Hosted && is_subpage() { Kept::Way } else { reason })
     }
 
     /// All pages, also unfinished ones, as [`policy`] needs them. Those in `sought` are being
@@ -143,6 +156,7 @@ impl<'a> Retention<'a> {
     /// Notes that a participant of this machine uses a page.
     pub(crate) fn note_used(&self, id: &Id) {
         self.node.state().update(id, |page| page.is_used = true);
+        self.choice_changed(id);
     }
 
     /// Notes that the operator imported a page that was fetched for queries: it is kept from here
@@ -155,6 +169,7 @@ impl<'a> Retention<'a> {
             let note = Note::new(self.node.now(), Cause::Carried);
             self.node.store.append(id, &[note.record()]).map_err(sentence)?;
             state.of(id).is_fetched = false;
+            self.choice_changed(id);
         }
         Ok(())
     }
@@ -182,6 +197,8 @@ impl<'a> Retention<'a> {
         }
         let idle_since =
             self.is_idle_time_known().then(|| now - now.min(ASKED_IDLE.as_millis() as u64));
+        let sealed = rows.iter_mut().filter(|row| row.is_hosted && !row.stays);
+        limit_sealed(sealed.filter(|row| !self.is_kept_subpage(&row.page)).collect(), idle_since);
         let to_remove = policy::to_remove(&rows, bounds, idle_since);
         let gone: Vec<Id> = to_remove
             .into_iter()
@@ -270,5 +287,46 @@ impl<'a> Retention<'a> {
 
     pub(super) fn last_queried(&self) -> MutexGuard<'a, LastQueried> {
         lock(&self.node.last_queried)
+    }
+}
+
+/// Ranks the pages that only name this node and exceed [`SEALED_BOUNDS`] like queried pages. Their age still removes none.
+fn limit_sealed(mut rows: Vec<&mut Row>, idle_since: Option<u64>) {
+    rows.sort_by_key(|row| (row.bytes, Reverse(row.queried_at), row.page));
+    let mut bytes = 0u64;
+    for (n, row) in rows.into_iter().enumerate() {
+        bytes = bytes.saturating_add(row.bytes);
+        if n >= SEALED_BOUNDS.pages || bytes > SEALED_BOUNDS.bytes {
+            row.is_hosted = false;
+            row.queried_at = row.queried_at.max(idle_since.unwrap_or(0));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// N2 refuses: pages that name this node, and would take all the space for queries.
+    #[test]
+    fn pages_that_name_this_node_leave_space_for_queries() {
+        let row = |n: usize, is_hosted, queried_at| Row {
+            page: Id::hash(&[&n.to_be_bytes()]),
+            bytes: 10,
+            stays: false,
+            is_hosted,
+            is_fetched: false,
+            queried_at,
+            parents: Vec::new(),
+        };
+        let mut rows: Vec<Row> = (0..100).map(|n| row(n, true, 1)).collect();
+        rows[0].bytes = SEALED_BOUNDS.bytes;
+        limit_sealed(rows.iter_mut().collect(), Some(5));
+        assert_eq!(rows.iter().filter(|row| row.is_hosted).count(), SEALED_BOUNDS.pages);
+        assert!(!rows[0].is_hosted);
+        assert_eq!(policy::to_remove(&rows, USUAL_BOUNDS, Some(5)), []);
+        rows.push(row(100, false, 9));
+        let gone = policy::to_remove(&rows, Bounds { pages: 100, ..USUAL_BOUNDS }, Some(5));
+        assert!(matches!(gone[..], [(page, Reason::Room)] if page != rows[100].page));
     }
 }

@@ -142,13 +142,19 @@ impl<'a> SiteLibrary<'a> {
                 listed: Vec::new(),
             });
             sites.listing.update(&page);
-            sites.listed = list(&page, &sites.listing, page.is_named(&self.node.key()));
+            sites.listed = list(&page, &sites.listing);
         }
         let listing = self.node.retention().listing_pages(|page| {
             pages.get(&page.page().id()).is_some_and(|sites| !sites.listed.is_empty())
         });
-        let sites = listing.iter().filter_map(|page| pages.get(&page.page().id()));
-        sites.flat_map(|sites| &sites.listed).cloned().collect()
+        let mut all = Vec::new();
+        for page in &listing {
+            // The user's choice can change while the page stays the same.
+            let is_hosted = self.node.retention().is_hosted(page);
+            let listed = pages.get(&page.page().id()).into_iter().flat_map(|sites| &sites.listed);
+            all.extend(listed.map(|one| Listed { is_hosted, ..one.clone() }));
+        }
+        all
     }
 
     fn kept(&self) -> MutexGuard<'a, Option<Kept>> {
@@ -236,13 +242,13 @@ impl<'a> SiteLibrary<'a> {
 }
 
 /// The served and the proposed versions of a page.
-fn list(page: &Governance, listing: &Listing, is_hosted: bool) -> Vec<Listed> {
+fn list(page: &Governance, listing: &Listing) -> Vec<Listed> {
     let listed = |owner: &Owner, record, proposal| Listed {
         page: page.page().id(),
         owner: owner.clone(),
         record,
         proposal,
-        is_hosted,
+        is_hosted: false,
     };
     let served =
         listing.entries().filter_map(|(_, owner, sets)| Some(listed(owner, site_of(sets)?, None)));

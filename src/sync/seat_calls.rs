@@ -53,7 +53,7 @@ impl SyncEngine {
             self.connecting.retain(|_, (_, until)| *until > now);
             let read_at = self.read_beacons(id, replica);
             next = read_at.min(match self.manager.named.has_seat(id, &self.manager.me) {
-                true => self.call_other_seats(id),
+                true => self.call_other_seats(id, replica.is_chosen(id)),
                 false => self.visit(id).min(self.call_recommended(id)),
             });
         }
@@ -81,7 +81,9 @@ impl SyncEngine {
     }
 
     /// Calls other nodes with seats while too few are connected. Returns when to try again.
-    fn call_other_seats(&mut self, id: &Id) -> u64 {
+    ///
+    /// A page that the user did not choose shares the places and the calls of visits (N2).
+    fn call_other_seats(&mut self, id: &Id, is_chosen: bool) -> u64 {
         let (now, named) = (self.manager.now, self.manager.named.clone());
         let has_seat = |key: &PublicKey| named.has_seat(id, key);
         let links = self.links();
@@ -90,6 +92,12 @@ impl SyncEngine {
         if missing == 0 {
             return NEVER;
         }
+        let free = VISITED_MAX.saturating_sub(self.visited() + self.connecting.len());
+        let (missing, reserved) =
+            if is_chosen { (missing, 0) } else { (missing.min(free), SEAT_CALLS_RESERVED) };
+        if missing == 0 {
+            return self.manager.after(VISIT_PAUSE_FIRST * 8);
+        }
         let is_wanted = |key: Option<&PublicKey>, _: &_| key.is_some_and(has_seat);
         let chosen = self.manager.book.candidates_among(&links, missing, now, is_wanted);
         if chosen.is_empty() {
@@ -97,11 +105,18 @@ impl SyncEngine {
         }
         for candidate in chosen {
             let known = candidate.key.and_then(|key| self.manager.book.get(&key));
-            if known.is_some_and(|known| known.met > 0) || self.may_call(0) {
+            if known.is_some_and(|known| known.met > 0) || self.may_call(reserved) {
                 self.try_connect(candidate.key, candidate.addresses);
             }
         }
         self.manager.after(CONNECT_PAUSE)
+    }
+
+    /// The number of outbound peers that a page names.
+    fn visited(&self) -> usize {
+        let is_visited =
+            |peer: &&Peer| peer.outbound && matches!(peer.named_by, Some(NamedBy::Page(_)));
+        self.manager.peers.values().filter(is_visited).count()
     }
 
     /// Calls a node with a seat if none is connected, and asks a connected one for peers. Returns when to continue.
@@ -125,12 +140,9 @@ impl SyncEngine {
         let pause = VISIT_PAUSE_FIRST.saturating_mul(1 << calls.visits.min(16));
         let next = self.manager.after(pause.min(VISIT_PAUSE_MAX));
         (calls.visit_at, calls.visits) = (next, calls.visits.saturating_add(1));
-        let is_visited =
-            |peer: &&Peer| peer.outbound && matches!(peer.named_by, Some(NamedBy::Page(_)));
-        let visited = self.manager.peers.values().filter(is_visited).count();
         let is_calling =
             self.connecting.values().any(|(key, _)| key.as_ref().is_some_and(has_seat));
-        if is_paused || is_calling || visited >= VISITED_MAX {
+        if is_paused || is_calling || self.visited() >= VISITED_MAX {
             return next;
         }
         let is_wanted = |key: Option<&PublicKey>, _: &_| key.is_some_and(has_seat);

@@ -38,7 +38,7 @@ pub(super) fn is_key_elsewhere(client: &mut Client, own: &[PublicKey]) -> bool {
     }
     let pages = real_pages(client).unwrap_or_default();
     let Some(node) = pages.first().and_then(|_| client.node_key()) else { return false };
-    let kept = pages.into_iter().filter(|page| !matches!(page.kept, Some(Kept::Asked | Kept::Way)));
+    let kept = pages.into_iter().filter(|page| page.kept.is_none_or(Kept::is_users_choice));
     kept.take(PAGES_MAX).any(|page| match client.ask(Request::Page { page: page.page_id }) {
         Ok(Answer::Page(page)) => {
             page.roster.iter().any(|one| is_hosted_without_key(one, &node, own))

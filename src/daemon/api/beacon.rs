@@ -8,6 +8,7 @@ use crate::{
     beacon::{Beacon, Short, beacons_at, beacons_of, beacons_of_node},
     control::{report::BeaconReport, request::Failure, shell_word::typed},
     daemon::{attached, handle::DaemonHandle},
+    governance::Governance,
     limits::{BEACON_LIFE, BEACON_REMINDED},
     node::{Node, select},
     page::name::Name,
@@ -58,7 +59,9 @@ pub fn named(node: &Node, name: &Name) -> Vec<Beacon> {
 pub fn reminders(node: &Node) -> Vec<String> {
     let (Some(key), now) = (node.nameable_key(), node.now()) else { return Vec::new() };
     let mut sentences = Vec::new();
-    for page in node.pages() {
+    // Any page can copy a beacon.
+    let is_chosen = |page: &Governance| node.retention().choice(&page.page().id()).is_chosen();
+    for page in node.pages().into_iter().filter(is_chosen) {
         let beacons = beacons_of_node(&page, &key, &mut node.verified());
         for (owner, beacon) in beacons {
             let is_misdated = beacon.is_too_far_ahead(now);

@@ -58,6 +58,7 @@ pub(super) fn handle(
             (id, words)
         }
     };
+    api.node.retention().choice_changed(&id);
     Ok(LightAnswer::Chosen { before: copies.choice(&id), words })
 }
 
@@ -115,7 +116,7 @@ fn reason_to_stay_whole(api: Api<'_>, whole: &Governance) -> Option<&'static str
     };
     Some(if whole.page().is_demonstration() {
         "it is a demonstration page, which peers do not serve"
-    } else if whole.is_named(&node.key()) {
+    } else if node.retention().is_hosted(whole) {
         "participants chose this node to seal it"
     } else if is_used || node.name_keys().get(&id).is_some() {
         "a user of this machine has signed changes or requests for it"

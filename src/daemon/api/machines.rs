@@ -34,7 +34,7 @@ pub(super) fn report(api: Api<'_>, of: &MachinesOf) -> Result<Machines, Failure>
                 let takes_part = keys.iter().any(|key| page.page().roster().power(key).is_some());
                 // The page of a claimed name has a key of this node as its only participant.
                 let is_claimed = node.name_keys().get(&page.page().id()).is_some();
-                (takes_part || page.is_named(&node.key()))
+                (takes_part || node.retention().is_hosted(page))
                     && !is_claimed
                     && !page.page().is_demonstration()
                     && node.name_sources().successor(page.page()).is_none()

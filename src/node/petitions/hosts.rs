@@ -16,6 +16,11 @@ pub fn hosts(page: &Governance) -> Vec<PublicKey> {
     hosts.into_iter().map(|(host, _)| host).collect()
 }
 
+/// Whether this node keeps petitions and messages for a page: it is one of the hosts, and its user chose the page (N2).
+pub(crate) fn is_host(node: &Node, page: &Governance) -> bool {
+    hosts(page).contains(&node.key()) && node.retention().is_hosted(page)
+}
+
 /// Whether petitions to a page are delivered to other nodes: it has hosts, and this node is none of
 /// them. The demonstration never leaves a machine.
 pub fn is_elsewhere(node: &Node, page: &Governance) -> bool {

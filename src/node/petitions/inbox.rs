@@ -68,6 +68,7 @@ pub fn hand_in(node: &Node, from: IpAddr, bytes: &[u8], now: u64) -> PetitionAns
         let answer = with_inbox(node, &petition.page(), |inbox| {
             if inbox.row(&petition.id()).is_none() {
                 check_current(node, &page)?;
+                check_chosen(node, &page)?;
                 admit(node, inbox, &petition, Source::Address(from), now)?;
             }
             Ok(told(inbox, &petition.id(), now))
@@ -102,6 +103,18 @@ fn check_hosted(node: &Node, page: &Governance) -> Result<(), Failure> {
         false => Err(Failure::refused(
             "this node does not host the page. Send the petition to a node that hosts it",
         )),
+    }
+}
+
+/// A page gets no disk space by naming this node (N2).
+fn check_chosen(node: &Node, page: &Governance) -> Result<(), Failure> {
+    match hosts::is_host(node, page) {
+        true => Ok(()),
+        false => Err(Failure::refused(format!(
+            "this node only seals the page, and keeps no petitions for it\n\
+             Its operator can change that: `djdns page follow {} --announce`",
+            page.page().id().short()
+        ))),
     }
 }
 

@@ -5,9 +5,8 @@ use std::{
     sync::Mutex,
 };
 
-use super::Retention;
+use super::{Retention, choice::Choice};
 use crate::{
-    control::report::Kept,
     dns::Lacking,
     governance::{Governance, State as Standing, operation::Change},
     id::Id,
@@ -25,8 +24,8 @@ use crate::{
 pub(in crate::node) struct Subpages {
     /// The links of each hosted page. Lock it before the node's state.
     links: Mutex<BTreeMap<Id, EntryIndex>>,
-    /// The last choice. Lock nothing else while this is locked.
-    kept: Mutex<BTreeSet<Id>>,
+    /// The last selection, if there was one. Lock nothing else while this is locked.
+    kept: Mutex<Option<BTreeSet<Id>>>,
 }
 
 impl Retention<'_> {
@@ -54,13 +53,21 @@ impl Retention<'_> {
                 }
             }
         }
-        *lock(&node.subpages.kept) = kept;
+        let before = lock(&node.subpages.kept).replace(kept.clone()).unwrap_or_default();
+        // A subpage that names this node is hosted for as long as it is kept.
+        let is_named = |id: &&Id| node.page(id).is_some_and(|page| page.is_named(&node.key()));
+        kept.symmetric_difference(&before).filter(is_named).for_each(|id| self.choice_changed(id));
         missing
     }
 
     /// Whether a page is kept, or wanted, as a subpage of a hosted page.
     pub(crate) fn is_kept_subpage(&self, id: &Id) -> bool {
-        lock(&self.node.subpages.kept).contains(id)
+        self.is_selected_subpage(id) == Some(true)
+    }
+
+    /// [`Retention::is_kept_subpage`], or `None` before the first selection.
+    pub(super) fn is_selected_subpage(&self, id: &Id) -> Option<bool> {
+        lock(&self.node.subpages.kept).as_ref().map(|kept| kept.contains(id))
     }
 
     /// Whether a page is stored only as a kept subpage. Its votes and participants then do not concern this machine's user.
@@ -80,14 +87,14 @@ impl Retention<'_> {
     ) -> Vec<Governance> {
         let state = self.node.state();
         let counts = |(id, page): &(&Id, &Governance)| {
-            !matches!(self.own_reason(&state, page), None | Some(Kept::Hosted))
+            self.choice_in(&state, id) == Choice::User
                 || pages_towards(&state, page.page().name()).last() == Some(*id)
         };
         let needed = state.held().filter(|(_, page)| is_needed(page));
         needed.filter(counts).map(|(_, page)| page.clone()).collect()
     }
 
-    fn is_small(&self, page: &Governance) -> bool {
+    pub(super) fn is_small(&self, page: &Governance) -> bool {
         let log = self.node.store.bytes(&page.page().id()).unwrap_or_default();
         let state = page.page().state();
         // Each leaf also has a key, which the limit of a download counts (N8).
@@ -97,24 +104,22 @@ impl Retention<'_> {
 
     /// The links of all hosted pages, in the order in which they get a place.
     ///
-    /// Any page can name this node, so the pages that a user chose come first. Links come before proposed links. The
+    /// The links of hosted subpages come last. Links come before proposed links. The
     /// rest of the order depends on the node key, so that the hosts of a large page keep different subpages.
     fn links_of_hosted_pages(&self) -> Vec<Lacking> {
         let (node, key) = (self.node, self.node.key());
         let mut indexes = lock(&node.subpages.links);
-        let hosted: Vec<(Governance, bool)> = {
+        let hosted: Vec<(Governance, Choice)> = {
             let state = node.state();
             let is_hosted =
-                |page: &Governance| page.is_named(&key) && !page.page().is_demonstration();
+                |page: &Governance| self.is_hosted_in(&state, page) && !page.page().is_demonstration();
             indexes.retain(|id, _| state.page(id).is_some_and(is_hosted));
             let may_link = |(id, page): &(&Id, &Governance)| {
                 page.proposals().next().is_some()
                     || !indexes.get(*id).is_some_and(|index| index.stays_empty(page))
             };
             let hosted = state.held().filter(may_link).filter(|(_, page)| is_hosted(page));
-            let is_foreign =
-                |page| matches!(self.own_reason(&state, page), None | Some(Kept::Hosted));
-            hosted.map(|(_, page)| (page.clone(), is_foreign(page))).collect()
+            hosted.map(|(id, page)| (page.clone(), self.choice_in(&state, id))).collect()
         };
         let filter = Filter {
             types: &[RecordType::PAGE],
@@ -122,7 +127,7 @@ impl Retention<'_> {
             max: SUBPAGE_LINKS_MAX,
         };
         let mut ranked = Vec::new();
-        for (page, is_foreign) in &hosted {
+        for (page, choice) in &hosted {
             let entries = indexes.entry(page.page().id()).or_default().find(page, &filter);
             let linked = entries.into_iter();
             let linked = linked.filter_map(|(owner, sets)| Some((owner, sets.page_link()?.page)));
@@ -131,7 +136,7 @@ impl Retention<'_> {
             for ((owner, id), is_proposed) in all {
                 let Ok(name) = owner.at(page.page().name()) else { continue };
                 let turn = Id::hash(&[key.as_bytes(), id.as_bytes()]);
-                ranked.push(((*is_foreign, is_proposed, turn), Lacking { page: id, name }));
+                ranked.push(((*choice, is_proposed, turn), Lacking { page: id, name }));
             }
         }
         ranked.sort_by_key(|(rank, _)| *rank);

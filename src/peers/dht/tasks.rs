@@ -234,7 +234,7 @@ impl Shared {
 fn is_used(wanted: Option<Want>, kept: Option<Kept>) -> bool {
     match wanted {
         Some(wanted) => wanted != Want::Resolve,
-        None => !matches!(kept, None | Some(Kept::Asked | Kept::Demonstration)),
+        None => !matches!(kept, None | Some(Kept::Asked | Kept::Hosted | Kept::Demonstration)),
     }
 }
 
@@ -250,7 +250,7 @@ mod tests {
         for (kept, expect) in [
             (Kept::Trusted, true),
             (Kept::Way, true),
-            (Kept::Hosted, true),
+            (Kept::Hosted, false),
             (Kept::Asked, false),
             (Kept::Demonstration, false),
         ] {

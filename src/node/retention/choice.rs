@@ -1,0 +1,97 @@
+//! Decides whether the user chose a page (N2).
+//!
+//! Any page can name this node in a presence, so being named gives a page nothing but this node's signatures. Everything
+//! that spends this machine's resources or its user's attention on a page asks [`Retention::choice`].
+
+use super::Retention;
+use crate::{
+    control::report::Kept,
+    governance::Governance,
+    id::Id,
+    node::{State, pages_towards},
+};
+
+/// Who decided that a page is stored here.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Choice {
+    /// A user of this machine trusts or follows the page, founded or imported it, or signed something for it. The
+    /// demonstration counts too.
+    User,
+    /// A chosen page keeps it as a subpage (U1).
+    Subpage,
+    /// Only queries brought the page. Its seats may name this node.
+    Stranger,
+}
+
+impl Choice {
+    /// Whether the user chose the page, directly or through its parent.
+    pub(crate) fn is_chosen(self) -> bool {
+        self != Choice::Stranger
+    }
+}
+
+impl Retention<'_> {
+    /// Whether the user chose a page. The page may be missing, unfinished or a light copy.
+    pub(crate) fn choice(&self, id: &Id) -> Choice {
+        self.choice_in(&self.node.state(), id)
+    }
+
+    /// [`Retention::choice`] while the node is locked.
+    pub(crate) fn choice_in(&self, state: &State, id: &Id) -> Choice {
+        let page = state.page(id);
+        let reason = match page {
+            Some(page) => self.own_reason(state, page),
+            None => self.light_reason(state, id),
+        };
+        if reason.is_some_and(|kept| kept != Kept::Hosted) {
+            return Choice::User;
+        }
+        // Only a running daemon selects subpages, and only after its start.
+        let may_be_kept = || page.is_some_and(|page| self.is_small_subpage_of_hosted(state, page));
+        match self.is_selected_subpage(id).unwrap_or_else(may_be_kept) {
+            true => Choice::Subpage,
+            false => Choice::Stranger,
+        }
+    }
+
+    /// Whether this node hosts a page: a seat names the node, and the user chose the page.
+    pub(crate) fn is_hosted(&self, page: &Governance) -> bool {
+        self.is_hosted_in(&self.node.state(), page)
+    }
+
+    /// [`Retention::is_hosted`] while the node is locked.
+    pub(super) fn is_hosted_in(&self, state: &State, page: &Governance) -> bool {
+        let id = page.page().id();
+        page.is_named(&self.node.key())
+            && match self.choice_in(state, &id) {
+                Choice::User => true,
+                // One participant can propose a link to any page.
+                Choice::Subpage => pages_towards(state, page.page().name()).last() == Some(&id),
+                Choice::Stranger => false,
+            }
+    }
+
+    /// The pages that this node only seals: a seat names the node, but the user did not choose the page.
+    pub(crate) fn only_sealed(&self) -> Vec<Governance> {
+        let (state, key) = (self.node.state(), self.node.key());
+        let named = state.held().filter(|(_, page)| page.is_named(&key));
+        let unchosen = named.filter(|(id, _)| !self.choice_in(&state, id).is_chosen());
+        unchosen.map(|(_, page)| page.clone()).collect()
+    }
+
+    /// Wakes the tasks that act on the choice of a page. The node may be locked.
+    pub(crate) fn choice_changed(&self, id: &Id) {
+        self.node.sites().page_changed(*id);
+        self.node.tell_change(id);
+    }
+
+    fn is_small_subpage_of_hosted(&self, state: &State, page: &Governance) -> bool {
+        let [.., parent, last] = pages_towards(state, page.page().name())[..] else { return false };
+        let keeps_subpages = |parent: &Governance| {
+            !parent.page().is_demonstration() && self.is_hosted_in(state, parent)
+        };
+        last == page.page().id()
+            && state.page(&parent).is_some_and(keeps_subpages)
+            && self.is_small(page)
+    }
+}
