@@ -21,6 +21,7 @@ pub mod entry;
 pub mod genesis;
 pub mod icann;
 pub mod name;
+pub(crate) mod outside_use;
 pub mod rdata;
 pub mod record;
 mod state;

@@ -4,7 +4,6 @@ use crate::{
     cli::{context::Context, output},
     client::{Result, TrustedPage},
     control::shell_word::typed,
-    dns::icann,
 };
 
 /// Prints where the names come from now, and how to go back.
@@ -28,15 +27,6 @@ pub fn report(context: &Context, trusted: &TrustedPage) -> Result<()> {
         };
         context.note(format!(
             "until now these names came from the page {before}\nTo go back: `{way_back}`"
-        ));
-    }
-    let is_top = name.parent().is_some_and(|above| above.is_root());
-    if is_top && name.labels().any(icann::is_delegated) {
-        context.note(format!(
-            "warning: {name} also exists in the public DNS\n\
-                 On this machine the page now replaces all public names below {name}\n\
-                 To undo this, run `djdns page forget {} --untrust`",
-            typed(name)
         ));
     }
     Ok(())

@@ -30,6 +30,9 @@ use crate::{
 ///
 /// If the name already comes from another page, the command first shows which participants of that page have signed anything
 /// on the new page. It replaces the page only after a yes on a terminal, or with --replace.
+///
+/// The same consent is needed if the page would replace names of the public DNS, such as example.org, or special names, such
+/// as lan, home.arpa and reverse zones.
 #[derive(Args)]
 #[command(
     after_help = "EXAMPLE\n  djdns join DJDNS:OURCLUB/AAAA… --name ben\n  djdns join DJDNS:OURCLUB/AAAA… --only-follow"
@@ -44,7 +47,7 @@ pub struct Join {
     /// Only trust and fetch the page, without becoming a participant
     #[arg(long, conflicts_with_all = ["name", "wait"])]
     only_follow: bool,
-    /// Replace the page that the name comes from now, without asking
+    /// Replace the page that the name comes from now, or public names, without asking
     #[arg(long)]
     replace: bool,
     #[command(flatten)]

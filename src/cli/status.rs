@@ -24,6 +24,7 @@ use crate::{
         running::{EncryptedDoors, Forwarding, Mirror},
         shell_word::typed,
     },
+    page::outside_use::OutsideUse,
     plural::{agree, counted},
     system,
     time::{date, lasted},
@@ -37,7 +38,7 @@ use crate::{
 /// with `-` need attention.
 ///
 /// `root` is the page from which all names of pages are found. `trusted` lists other pages that you trust
-/// by their id, with `djdns page join`.
+/// by their id, with `djdns page join`, and marks the pages that replace public or special names.
 ///
 /// The exit code is 0 also if no daemon runs: then the data directory itself is read. It is 3 if there
 /// is no data directory.
@@ -53,7 +54,16 @@ impl Status {
         if context.json {
             let connections = connections.as_ref();
             let status = WithConnections { report: &status, connections };
-            return output::print_json(&WithWeb { status, web, https, light_copies: &light });
+            let anchors = status.report.anchors.iter().map(|anchor| anchor.name.as_str());
+            let replaced_names =
+                anchors.filter(|name| OutsideUse::of_text(name).is_some()).collect();
+            return output::print_json(&WithWeb {
+                status,
+                web,
+                https,
+                light_copies: &light,
+                replaced_names,
+            });
         }
         let known = Acquaintances::of(context);
         let text = pages(&context.attendance()?, !light.is_empty(), system::now(), context.style)
@@ -82,6 +92,9 @@ struct WithWeb<'a> {
     https: Option<HttpsReport>,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     light_copies: &'a [LightReport],
+    /// The public and special names for which pages are trusted.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    replaced_names: Vec<&'a str>,
 }
 
 /// Peers that are listed by name (choice: a club fits into two lines).
@@ -243,7 +256,9 @@ fn render(
     let public = if status.demonstration { " (the public demonstration)" } else { "" };
     row("root", format!("{root}{public}"));
     for anchor in status.anchors.iter().filter(|anchor| anchor.name != ".") {
-        row("trusted", format!("{} {}", anchor.name, anchor.page_id));
+        let usage = OutsideUse::of_text(&anchor.name);
+        let mark = usage.map_or_else(String::new, |usage| format!(" (replaces {})", usage.names()));
+        row("trusted", format!("{} {}{mark}", anchor.name, anchor.page_id));
     }
     let health = style.paint(Paint::Bold, &output::clean(&status.health));
     let mut out = format!("{}\n{health}\n", table.render(style));

@@ -168,6 +168,13 @@ pub enum ClientError {
     /// The caller's output or callback ended the action early.
     #[error("the output was closed")]
     Cancelled,
+    /// The page would replace names of the public DNS or special names, and the user has not agreed to that.
+    #[error("{message}")]
+    #[non_exhaustive]
+    WouldReplacePublicNames {
+        /// The names, and what the user can do.
+        message: String,
+    },
 }
 
 /// The class of a [`ClientError`].

@@ -10,7 +10,6 @@ use crate::{
         request::{Answer, Request},
         shell_word::{typed, typed_page},
     },
-    dns::icann,
     id::Id,
     key::{PublicKey, SecretKey},
     page::{name::Name, record::RecordType},
@@ -148,9 +147,7 @@ impl Client {
         self.allow_creating();
         let claimed =
             self.ask_about_name(NameRequest::Claim { name: name.clone(), parent: None })?;
-        if name.labels().next_back().is_some_and(icann::is_delegated) {
-            self.note(format!("warning: on this machine, the page hides {name} of the public DNS"));
-        }
+        self.warn_of_takeover(name);
         Ok(claimed)
     }
 

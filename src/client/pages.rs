@@ -17,5 +17,6 @@ pub mod renew;
 pub mod stage;
 pub mod summary;
 pub mod survival;
+mod takeover;
 pub mod watch;
 pub mod zone;

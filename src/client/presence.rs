@@ -125,8 +125,9 @@ impl Client {
         let own = updated.participant.to_string();
         self.continue_founding(&report, key)?;
         let unmet = named.and_then(|named| unmet(&report, &own, &named));
-        let is_elsewhere = |node: &PublicKey| self.node_key().is_some_and(|own| own != node.to_string());
-        let elsewhere = named.filter(is_elsewhere).map(|_| {
+        let is_elsewhere =
+            |node: &PublicKey| self.node_key().is_some_and(|own| own != node.to_string());
+        let elsewhere = named.filter(|_| !report.summary.demonstration).filter(is_elsewhere).map(|_| {
             format!(
                 "that node keeps the page's sites, petitions and messages only if its operator chose the page\n\
                  If the page is not joined there, run on that machine: `djdns page follow {} --announce`",

@@ -10,6 +10,7 @@ use super::{
     welcome,
 };
 use crate::{
+    beacon::Invitation,
     control::{
         admissions,
         excerpt::{ExcerptOf, Subject},
@@ -43,13 +44,16 @@ pub fn form_view(console: &mut Console<'_>, query: &Fields) -> View {
             aria-invalid=[form.error("line").map(|_| "true")] { (form.value("line", query.get("line"))) }
     };
     let hint = "Your friend finds it under “Invite” in the console.";
+    let invited = form.value("line", "").split_whitespace().collect::<Vec<_>>().join(" ");
+    let invited =
+        invited.parse().map_or_else(|_| String::new(), |it: Invitation| it.name.to_string());
     let needs_consent = form.is_about("replace");
     let body = html! {
         form .card .start-form method="post" action="do" {
             (form.marker()) (hidden("act", "join"))
             (ui::field("Invitation", line, hint, form.error("line").unwrap_or_default()))
             (founding::own_name_field(&form, "name", keys))
-            @if needs_consent || form.value("replace", "") == "on" { (super::pages::replace_box()) }
+            @if needs_consent || form.value("replace", "") == "on" { (super::pages::replace_box(&invited)) }
             (form.signature(keys))
             (welcome::daemon_consent(console))
             div .buttons { button { "Join" } }

@@ -16,14 +16,23 @@ use crate::{
         sync_status,
     },
     key::PublicKey,
+    page::outside_use::OutsideUse,
 };
 
-/// The consent to replace a page. Without it the command refuses, and shows who has signed the new page.
-pub(super) fn replace_box() -> Markup {
+/// The consent to replace a page, or the public names at `name`. Without it the command refuses, and shows who has signed
+/// the new page.
+pub(super) fn replace_box(name: &str) -> Markup {
+    let usage = OutsideUse::of_text(name);
     html! {
+        @if let Some(usage) = usage {
+            (ui::notice(Tone::Notice, "", html! {
+                p { (plain(bare(name))) " " (usage.fact()) ". On this machine the page would replace all " (usage.names()) " below it." }
+            }))
+        }
         label .check {
             input type="checkbox" name="replace";
-            "Replace the page that currently serves this name. Leave this unchecked to see a comparison first"
+            @if usage.is_some() { "Replace these names, and any page that currently serves them" }
+            @else { "Replace the page that currently serves this name. Leave this unchecked to see a comparison first" }
         }
     }
 }
@@ -50,8 +59,8 @@ fn offered(console: &mut Console<'_>) -> Markup {
                         (ui::notice(Tone::Notice, "", html! {
                             p { "Page " (short(other)) " currently serves this name. “Fetch the page” compares the two pages first." }
                         }))
-                        (replace_box())
                     }
+                    @if page.replaces.is_some() || OutsideUse::of_text(&page.page).is_some() { (replace_box(&page.page)) }
                     (hidden("act", "trust")) (hidden("page", &page.page_id)) (hidden("name", &page.page))
                     div .buttons { button { "Fetch the page" } }
                     (command(&["page", "join", bare(&page.page), &page.page_id]))

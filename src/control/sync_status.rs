@@ -77,7 +77,7 @@ pub fn kept(kept: Kept) -> String {
         Kept::Trusted => "it is trusted here",
         Kept::Hosted => {
             "participants named this node, which only seals it. `djdns page follow PAGE --announce` hosts it"
-        },
+        }
         Kept::Used => "a user of this machine is a participant",
         Kept::Wished => "a user of this machine ran `djdns page follow` for it",
         Kept::Brought => "it was created or imported here",

@@ -47,6 +47,7 @@ pub(crate) mod stats;
 pub mod status;
 pub(crate) mod superseded;
 pub(crate) mod trust;
+mod unchosen;
 pub(crate) mod undone;
 
 /// The sources of reports: a node, and the daemon that serves it.

@@ -250,10 +250,7 @@ pub(crate) fn outdated_names(node: &Node) -> Vec<OutdatedName> {
         return Vec::new();
     }
     let mut chosen = node.retention().all_kept();
-    chosen.retain(|id, kept| {
-        kept.is_users_choice()
-            && node.name_keys().get(id).is_none()
-    });
+    chosen.retain(|id, kept| kept.is_users_choice() && node.name_keys().get(id).is_none());
     search.pages.retain(|id, _| chosen.contains_key(id));
     let filter = Filter {
         types: &ADDRESS_TYPES,

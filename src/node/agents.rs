@@ -285,7 +285,8 @@ impl AgentHost<'_> {
         let (mut of_page, mut hosts) = (BTreeMap::new(), BTreeMap::new());
         for (page, _, entry) in listed {
             let of_page = of_page.entry(page.page().id()).or_insert_with(|| {
-                let (mut hosts, is_hosted) = (self.hosts_of(&page), self.node.retention().is_hosted(&page));
+                let (mut hosts, is_hosted) =
+                    (self.hosts_of(&page), self.node.retention().is_hosted(&page));
                 hosts.retain(|host| is_hosted || host.key != self.node.key());
                 hosts
             });
@@ -362,8 +363,7 @@ impl AgentHost<'_> {
         }
         let (node, client) = (self.node.key(), Client { peer, address });
         let is_listed = |agent: &PublicKey| {
-            let listed =
-                self.node.library().listed_agents(|page| hosts::is_host(self.node, page));
+            let listed = self.node.library().listed_agents(|page| hosts::is_host(self.node, page));
             listed.iter().any(|(.., entry)| entry.agent == *agent)
         };
         let now = self.node.now();

@@ -105,7 +105,7 @@ pub struct Verify {
 ///
 /// If the name already comes from another page, the new page is fetched first, and the command shows which participants
 /// of the page in use have signed anything on it. It replaces that page only after a yes on a terminal, or with
-/// --replace.
+/// --replace. The command warns if the page replaces names of the public DNS, or special names such as lan.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page join ct 5f0c…64-digits…e1")]
 pub struct Join {

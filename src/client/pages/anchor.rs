@@ -74,7 +74,8 @@ impl Client {
     /// Trusts a page for a name and all names below it, and waits up to a minute for the page to arrive.
     ///
     /// If the name comes from another page, the two pages are compared first. The other page is replaced only with
-    /// `replace`, or after [`Ui::confirm`](crate::client::Ui::confirm).
+    /// `replace`, or after [`Ui::confirm`](crate::client::Ui::confirm). A note warns if the page replaces names of the public
+    /// DNS or special names.
     ///
     /// # Errors
     /// [`ClientError::WouldReplacePage`] without that consent. Also if the page was founded for another name.
@@ -111,6 +112,12 @@ impl NewAnchor<'_> {
     /// # Errors
     /// The node's refusal; and when the page would replace another page, and the user did not agree.
     pub fn trust(&self, client: &mut Client) -> Result<TrustedPage> {
+        let trusted = self.set(client)?;
+        client.warn_of_takeover(self.name);
+        Ok(trusted)
+    }
+
+    fn set(&self, client: &mut Client) -> Result<TrustedPage> {
         dht_entry::permit(client, Some(self.page), false);
         client.report_own_keys();
         let Some(comparison) = self.compare(client)? else {

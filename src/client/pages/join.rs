@@ -36,7 +36,7 @@ pub struct JoinOptions {
     pub key: Option<String>,
     /// Only trust and fetch the page, without asking to become a participant.
     pub only_follow: bool,
-    /// Replace the page that the name comes from now, without asking.
+    /// Replace the page that the name comes from now, or names of the public DNS, without asking.
     pub replace: bool,
 }
 
@@ -80,7 +80,14 @@ impl Client {
     ///
     /// # Errors
     /// If the line is not an invitation, no daemon runs, or another page would be replaced without consent.
+    /// [`ClientError::WouldReplacePublicNames`] for a name of the public DNS or a special name, without `replace` or
+    /// [`Ui::confirm`](crate::client::Ui::confirm).
     pub fn trust_invitation(&mut self, line: &str, replace: bool) -> Result<JoinedPage> {
+        let invitation = parse(&[line.to_owned()])?;
+        check_name(&invitation.name)?;
+        if self.daemon_runs()? {
+            self.confirm_takeover(&invitation.name, replace)?;
+        }
         let mut joined = self.begin_to_fetch(line, replace)?;
         let name = joined.trusted.name.clone();
         let anchor = NewAnchor { name: &name, page: joined.trusted.page, replaces: replace };
@@ -89,6 +96,8 @@ impl Client {
     }
 
     /// [`Client::trust_invitation`], which waits only some seconds for the page. The daemon continues the search.
+    ///
+    /// [`Client::confirm_takeover`] has to come first.
     pub(crate) fn begin_to_fetch(&mut self, line: &str, replace: bool) -> Result<JoinedPage> {
         let invitation = parse(&[line.to_owned()])?;
         if !self.daemon_runs()? {

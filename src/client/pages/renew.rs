@@ -69,6 +69,7 @@ impl Client {
         let id = id_of(&renewed.page_id)?;
         let request = Request::Join { name: name.clone(), page: id };
         ask!(self, request, Answer::Joined => ());
+        self.warn_of_takeover(&name);
         Ok(RenewedPage { page: Page::of(renewed)?, previous: page })
     }
 }

@@ -5,13 +5,12 @@ use maud::{Markup, html};
 use crate::{
     console::{
         Console, OwnKey, founding, invite,
-        markup::{Tone, bare, command, link, plain, short},
+        markup::{Tone, bare, command, link, short},
         pages,
         proposals::{hidden, signature},
         ui,
     },
     control::report::{PageReport, PageSummary},
-    page::{icann, name::Name},
 };
 
 /// What the page still needs of this user: trust on this machine, and a node that signs for the user's seat.
@@ -22,13 +21,8 @@ pub fn missing(page: &PageReport, console: &Console<'_>, seats: &[OwnKey]) -> Ma
         @if !summary.linked && console.keys.is_some() {
             form .card method="post" action="do" {
                 p { "This page's names do not resolve on this machine yet, because no trusted page links to it." }
-                @if is_public(&summary.name) {
-                    (ui::notice(Tone::Notice, "", html! {
-                        p { (plain(name)) " also exists in the public DNS. On this machine the page would replace all public names below it." }
-                    }))
-                }
                 (hidden("page", &summary.page_id)) (hidden("name", &summary.name))
-                (pages::replace_box())
+                (pages::replace_box(&summary.name))
                 button name="act" value="trust" { "Trust the page" }
                 (command(&["page", "join", name, &short(&summary.page_id)]))
             }
@@ -65,13 +59,6 @@ pub fn host_form(page: &PageReport, seats: &[OwnKey]) -> Markup {
     }
 }
 
-/// Whether a page has the name of a public top-level domain.
-fn is_public(page: &str) -> bool {
-    let name = Name::parse(page).ok();
-    let top = name.filter(|name| name.parent().is_some_and(|above| above.is_root()));
-    top.is_some_and(|top| top.labels().any(icann::is_delegated))
-}
-
 /// The form that requests to join the page, as an invitation does.
 fn join_form(console: &Console<'_>, page: &PageSummary) -> Markup {
     let (Some(keys), Ok(line)) = (console.keys, invite::to(page, None)) else { return html! {} };
@@ -83,7 +70,7 @@ fn join_form(console: &Console<'_>, page: &PageSummary) -> Markup {
                 (form.marker()) (hidden("line", &line))
                 (founding::own_name_field(&form, "name", keys))
                 (form.signature(keys))
-                @if !page.linked { (pages::replace_box()) }
+                @if !page.linked { (pages::replace_box(&page.name)) }
                 div .buttons { button name="act" value="join" { "Request to join" } }
                 (command(&["join", &line]))
             }

@@ -72,7 +72,10 @@ fn parse_fields(form: &mut Submission<'_>) -> Parsed {
                 .ok_or("the field `page` is not a full page id")
                 .at("page")?;
             let name = form.name()?;
-            action(move |client, _| Ok(trusted(&client.trust_page(&name, page, replace)?)))
+            action(move |client, _| {
+                client.confirm_takeover(&name, replace).map_err(consent_refusal)?;
+                Ok(trusted(&client.trust_page(&name, page, replace)?))
+            })
         }
         "host" => {
             let page = form.page()?;
@@ -322,18 +325,14 @@ fn join(form: &mut Submission<'_>) -> Parsed {
         if form.is_checked("start") {
             start_daemon(client)?;
         }
+        client.confirm_takeover(&page_name, replace).map_err(consent_refusal)?;
         let options = JoinOptions { name, key: form.key(), replace, ..JoinOptions::default() };
         let request = match client.request_before_arrival(&line, &options)? {
             Some(request) => Some(request),
-            None => match client.begin_to_fetch(&line, replace) {
-                Err(error @ ClientError::WouldReplacePage { .. }) => {
-                    return Err(Refusal::at(
-                        "replace",
-                        error.to_string().replace("add --replace", "check the box in the form"),
-                    ));
-                }
-                joined => client.request_to_join(&joined?.trusted, &options)?,
-            },
+            None => {
+                let joined = client.begin_to_fetch(&line, replace).map_err(consent_refusal)?;
+                client.request_to_join(&joined.trusted, &options)?
+            }
         };
         let Some(request) = request else {
             return Ok(format!("You are already in {}.", of_name(&page_name)));
@@ -342,6 +341,17 @@ fn join(form: &mut Submission<'_>) -> Parsed {
         form.accepted_invitation = Some((page, line));
         Ok(format!("You asked to join {}.", of_name(&page_name)))
     })
+}
+
+/// Points an error about a missing consent to the form's checkbox.
+fn consent_refusal(error: ClientError) -> Refusal {
+    match error {
+        ClientError::WouldReplacePage { .. } | ClientError::WouldReplacePublicNames { .. } => {
+            let message = error.to_string().replace("add --replace", "check the box in the form");
+            Refusal::at("replace", message)
+        }
+        other => other.into(),
+    }
 }
 
 /// Stops working on a request to join. A page that has not arrived is no longer trusted.

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use super::{
     Api, attestations, beacon, clock, history, lost_nodes, operations,
     quorum::{Attendance, Seats},
+    unchosen,
 };
 pub use crate::control::attention::{QUERY_LOG_IS_ON, in_words};
 use crate::{
@@ -64,6 +65,7 @@ impl Api<'_> {
             beacon::reminders(node),
             super::names::notices(node),
             super::agent_policy::warnings(node),
+            Vec::from_iter(unchosen::special_names(self)),
         ]
         .concat();
         let notices =
@@ -91,11 +93,13 @@ impl Api<'_> {
         let is_damaged = |id: &Id| node.damaged_pages().is_damaged(id);
         let attendance = Attendance::of(self);
         // Nothing has to be done on a page that was founded again, or on a subpage that is kept for its owner.
-        let current: Vec<&Governance> = pages
+        let served: Vec<&Governance> = pages
             .iter()
             .filter(|page| node.name_sources().successor(page.page()).is_none())
             .filter(|page| !node.retention().is_only_subpage(page))
             .collect();
+        let current: Vec<&Governance> =
+            served.iter().copied().filter(|page| unchosen::concerns_user(node, page)).collect();
         let waiting = waiting(node, &current, &attendance);
         let is_current = |id: &Id| current.iter().any(|page| page.page().id() == *id);
         let held = node
@@ -121,7 +125,7 @@ impl Api<'_> {
             clock::unconfirmed(node, &current).into_iter().chain(dated).chain(renewable).collect();
         let lost: Vec<String> =
             current.iter().filter_map(|page| lost_nodes::warning(page, &attendance)).collect();
-        let stale = current.iter().filter_map(|page| stale_page(self, page));
+        let stale = served.iter().filter_map(|page| stale_page(self, page));
         let stale: Vec<String> = stale.chain(super::light::stale(self)).collect();
         let is_held_up = |id: &Id| {
             running
@@ -198,6 +202,7 @@ impl Api<'_> {
             .chain(dated)
             .chain(lost)
             .chain(forked.into_iter().map(|(_, words)| words))
+            .chain(unchosen::only_sealed(node))
             .collect();
         Status {
             health: health.words(running.is_some()),

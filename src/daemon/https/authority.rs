@@ -32,25 +32,8 @@ use crate::{
         HTTPS_ROOT_LIFE, HTTPS_ROOT_RENEWAL,
     },
     mutex::lock,
-    page::icann,
+    page::{icann, outside_use::RESERVED},
 };
-
-/// Top-level labels that belong to this machine, to local networks or to other naming systems (RFC 6761, 6762, 7686,
-/// 9476, and ICANN's reservation of `internal`).
-pub(crate) const RESERVED: [&str; 12] = [
-    "alt",
-    "corp",
-    "example",
-    "home",
-    "internal",
-    "invalid",
-    "lan",
-    "local",
-    "localdomain",
-    "localhost",
-    "onion",
-    "test",
-];
 
 /// Checks that a root may be made for this label, which is in lower case and has no dot.
 pub(crate) fn check_label(label: &str) -> Result<(), String> {

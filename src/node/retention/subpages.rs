@@ -111,8 +111,9 @@ impl Retention<'_> {
         let mut indexes = lock(&node.subpages.links);
         let hosted: Vec<(Governance, Choice)> = {
             let state = node.state();
-            let is_hosted =
-                |page: &Governance| self.is_hosted_in(&state, page) && !page.page().is_demonstration();
+            let is_hosted = |page: &Governance| {
+                self.is_hosted_in(&state, page) && !page.page().is_demonstration()
+            };
             indexes.retain(|id, _| state.page(id).is_some_and(is_hosted));
             let may_link = |(id, page): &(&Id, &Governance)| {
                 page.proposals().next().is_some()

@@ -5,13 +5,11 @@
 use std::net::SocketAddr;
 
 use crate::{
-    daemon::{
-        https::authority::RESERVED,
-        suffixes::{COMMON_SUFFIX, SuffixList},
-    },
+    daemon::suffixes::{COMMON_SUFFIX, SuffixList},
     limits::NRPT_RULE_NAMESPACES_MAX,
     os::platform::Platform,
     page::icann,
+    page::outside_use::RESERVED,
 };
 
 /// How the registry keys of the NRPT rules of djdns begin. A number follows.

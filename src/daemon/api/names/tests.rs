@@ -11,7 +11,9 @@ use std::{
 
 use super::*;
 use crate::{
+    control::request::WishChange,
     governance::{
+        petition::{Asking, Petition},
         presence::Presence,
         statement::{Body, Statement},
     },
@@ -19,17 +21,21 @@ use crate::{
     node::{
         addresses::Evidence,
         env::Environment,
+        follow_policy,
         freshness::tests::{BEGIN, host, person},
         log::replay::PageLog,
-        retention::policy::Bounds,
+        petitions::inbox,
+        retention::{choice::Choice, policy::Bounds},
     },
     page::{
         entry::{Entry, Rdata, RecordSet},
         genesis::{Genesis, Parameters, RawGenesis},
+        rdata::SiteRecord,
         record::PageLink,
         roster_rows,
     },
     store::fake::FakeDisk,
+    sync::message::PetitionAnswer,
 };
 
 /// A disk, and a clock in seconds.
@@ -245,4 +251,62 @@ fn an_unlinked_fetched_page_lists_nothing() {
     let pages = node.retention().listing_pages(|_| true);
     let ids: BTreeSet<Id> = pages.iter().map(|page| page.page().id()).collect();
     assert_eq!(ids, BTreeSet::from([club, linked]));
+}
+
+/// Makes a page one that a query brought, and whose participant named this node from another machine.
+fn named_by_stranger(node: &Node, id: &Id) {
+    host(node, id, &node.key());
+    node.state().update(id, |page| (page.is_fetched, page.is_used) = (true, false));
+}
+
+/// N2 accepts: a page that names this node, once the user follows it.
+/// N2 refuses: sites, subpages, petitions, announcements and notices of a page that only names this node.
+#[test]
+fn a_page_gets_only_seals_until_the_user_chooses_it() {
+    let node = Machine::new().open();
+    let site = SiteRecord { root: Id::hash(&[b"site"]), manifest_bytes: 90, files: 1, bytes: 9 };
+    let site = ("www".to_owned(), RecordType::SITE, site.to_rdata());
+    let page = found(&node, "a.far", &[site, link("absent", Id::hash(&[b"absent"]))]);
+    node.join(&name("far"), &found(&node, "far", &[link("a", page)])).unwrap();
+    named_by_stranger(&node, &page);
+    let gets = |words: &str| {
+        let key = crate::key::SecretKey::from_seed(&[77; 32]);
+        let (author, owner) = (key.public().raw(), Owner::parse("x", &name("a.far")).unwrap());
+        let asking =
+            Asking { author, owner, sets: Vec::new(), created: BEGIN, words: words.into() };
+        let petition = Petition::sign(&page, &asking, &key).unwrap();
+        let answer = inbox::hand_in(&node, [192, 0, 2, 1].into(), petition.bytes(), BEGIN);
+        [
+            node.sites().listed().iter().any(|site| site.is_hosted),
+            !node.retention().choose_subpages(&BTreeSet::new()).is_empty(),
+            node.announcements().is_announced(&page),
+            matches!(answer, PetitionAnswer::Waiting(_)),
+            !Api::offline(&node).status().petitions.is_empty(),
+        ]
+    };
+    assert_eq!(gets("first"), [false; 5]);
+    let line = "a.far. names this node, which only seals it. To host it: `djdns page follow a.far. --announce`";
+    assert_eq!(Api::offline(&node).status().notices, [line]);
+    assert!(node.page(&page).unwrap().page().height() > 0);
+    let announce = WishChange { announce: Some(true), ..WishChange::default() };
+    follow_policy::follow(&node, "a.far", &announce).unwrap();
+    assert_eq!(gets("second"), [true; 5]);
+    assert_eq!(Api::offline(&node).status().notices, [""; 0]);
+}
+
+/// U1 accepts: a kept subpage that names this node is hosted, also before the daemon has selected the subpages.
+#[test]
+fn a_kept_subpage_counts_as_chosen() {
+    let node = Machine::new().open();
+    let (kept, unlinked) = (found(&node, "a.ct", &[]), found(&node, "b.ct", &[]));
+    let parent = found(&node, "ct", &[link("a", kept)]);
+    node.join(&name("ct"), &parent).unwrap();
+    [kept, unlinked].iter().for_each(|id| named_by_stranger(&node, id));
+    let choices = || [parent, kept, unlinked].map(|id| node.retention().choice(&id));
+    assert_eq!(choices(), [Choice::User, Choice::Stranger, Choice::Stranger]);
+    host(&node, &parent, &node.key());
+    assert_eq!(choices(), [Choice::User, Choice::Subpage, Choice::Stranger]);
+    node.retention().choose_subpages(&BTreeSet::new());
+    assert_eq!(choices(), [Choice::User, Choice::Subpage, Choice::Stranger]);
+    assert!(node.retention().is_hosted(&node.page(&kept).unwrap()));
 }

@@ -1,0 +1,67 @@
+//! Asks or warns before a page takes over a name of the public DNS, or a special name (T2).
+
+use crate::{
+    client::{Client, ClientError, Result, ask},
+    control::{
+        request::{Answer, Request},
+        shell_word::typed,
+    },
+    page::{name::Name, outside_use::OutsideUse},
+};
+
+impl Client {
+    /// Gets the user's consent for a name that another person chose, if trusting a page for it would take over public or
+    /// special names. With `replace` the user has agreed already.
+    ///
+    /// # Errors
+    /// [`ClientError::WouldReplacePublicNames`] without that consent.
+    pub(crate) fn confirm_takeover(&mut self, name: &Name, replace: bool) -> Result<()> {
+        let Some(usage) = OutsideUse::of(name).filter(|_| !replace) else { return Ok(()) };
+        if self.has_anchor_at_or_above(name)? {
+            return Ok(());
+        }
+        let facts = format!(
+            "{name} {}\n\
+             On this machine the page would replace all {} at and below {name}",
+            usage.fact(),
+            usage.names()
+        );
+        let message = if !self.ui().can_confirm() {
+            format!(
+                "{facts}\n\
+                 Nothing was changed. If the page's participants may decide where these names lead, add --replace"
+            )
+        } else if self.confirm(&format!("{facts}\nLet the page replace these names?"))? {
+            return Ok(());
+        } else {
+            "nothing was changed".to_owned()
+        };
+        Err(ClientError::WouldReplacePublicNames { message })
+    }
+
+    /// Warns if the page that is now trusted for a name takes over public or special names.
+    pub(crate) fn warn_of_takeover(&mut self, name: &Name) {
+        let Some(usage) = OutsideUse::of(name) else { return };
+        if name.parent().is_some_and(|above| self.has_anchor_at_or_above(&above).unwrap_or(false)) {
+            return;
+        }
+        self.note(format!(
+            "warning: {name} {}\n\
+             On this machine the page now replaces all {} below {name}\n\
+             To undo this, run `djdns page forget {} --untrust`",
+            usage.fact(),
+            usage.names(),
+            typed(name)
+        ));
+    }
+
+    /// Whether a trusted page other than the root page has taken over the name already.
+    fn has_anchor_at_or_above(&mut self, name: &Name) -> Result<bool> {
+        if name.is_root() {
+            return Ok(false);
+        }
+        let status = ask!(self, Request::Status, Answer::Status(status) => status);
+        let mut anchors = status.anchors.iter().filter_map(|anchor| Name::parse(&anchor.name).ok());
+        Ok(anchors.any(|anchor| !anchor.is_root() && name.is_at_or_below(&anchor)))
+    }
+}
