@@ -15,7 +15,7 @@ use crate::{
         shell_word::typed,
         states,
     },
-    governance::petition::{Asking, Petition as SignedPetition, Refusal, Refusing},
+    governance::petition::{Asking, Petition as SignedPetition, Refusal, Refusing, edit::Edit},
     id::Id,
     key::{PublicKey, SecretKey},
     page::{entry::Rdata, name::Owner},
@@ -152,13 +152,14 @@ impl Client {
                 command_page: typed(page).to_string(),
             });
         }
-        let petitioner = Petitioner { page, key, message: &options.message };
+        let adds = matches!(change, Change::Add(_));
+        let petitioner = Petitioner { page, key, message: &options.message, adds };
         match change {
             Change::Set(record) | Change::Add(record) => {
                 let NewRecord { name, rtype, data, ttl } = record;
                 let owner = entry::owner(self, &draft.name, name)?;
                 let data = entry::typed(self, *rtype, data, &draft.name)?;
-                let edit = if matches!(change, Change::Set(_)) { entry::set } else { entry::add };
+                let edit = if adds { entry::add } else { entry::set };
                 petitioner.submit(self, owner, |sets| edit(sets, *rtype, *ttl, data.clone()))
             }
             Change::Delete { name, rtype } => {
@@ -185,7 +186,7 @@ impl Client {
         message: &str,
         edit: &dyn Fn(&mut entry::Sets) -> Result<()>,
     ) -> Result<Petition> {
-        Petitioner { page, key, message }.submit(self, owner, edit)
+        Petitioner { page, key, message, adds: false }.submit(self, owner, edit)
     }
 
     /// Refuses a petition, as a participant of its page. `id` is its id, or the first six or more digits.
@@ -284,6 +285,8 @@ struct Petitioner<'a> {
     page: &'a str,
     key: SecretKey,
     message: &'a str,
+    /// Whether the edit adds a record, also to records that appear while the petition waits.
+    adds: bool,
 }
 
 impl Petitioner<'_> {
@@ -297,12 +300,14 @@ impl Petitioner<'_> {
         let draft =
             signing::drafted(client, self.page, &self.key.public(), vec![owner.clone()], 0)?;
         let entry = entry::edited(&draft, owner, edit)?;
+        let (_, seen) = draft.entries.first().ok_or(ClientError::UnexpectedResponse)?;
+        let words = Edit::between(seen, &entry.sets, self.adds).words(self.message);
         let asking = Asking {
             author: self.key.public().raw(),
             owner: entry.owner,
             sets: entry.sets,
             created: system::now(),
-            words: self.message.to_owned(),
+            words,
         };
         let petition =
             SignedPetition::sign(&draft.page, &asking, &self.key).map_err(|refusal| {

@@ -6,7 +6,11 @@ use super::{
     report::{BatchReport, OperationReport},
     sentence::{Description, Reader, Tense, Text, Word, count, number, words},
 };
-use crate::{governance::ballot::Choice, id::Id, key::RawKey};
+use crate::{
+    governance::{ballot::Choice, petition::edit::Edit},
+    id::Id,
+    key::RawKey,
+};
 
 /// A request about proposals as people read them. `page` is a page's name or id, and `viewers` are the reader's keys.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -21,16 +25,23 @@ pub enum ReviewRequest {
     Voted { viewers: Vec<RawKey> },
     /// About `count` final changes below a height, newest first. `is_recent` reads only the end of the log.
     Timeline { page: String, below: Option<u64>, count: usize, is_recent: bool },
+    /// The change that a petition in a page's inbox requests (G13).
+    Requested { page: Id, petition: Id },
 }
 
 /// The response to a [`ReviewRequest`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum ReviewAnswer {
     Reviews(Vec<Review>),
-    Members { reviews: Vec<Review>, total: usize },
+    Members {
+        reviews: Vec<Review>,
+        total: usize,
+    },
     Waiting(usize),
     Voted(Vec<VotedPage>),
     Timeline(Timeline),
+    /// The change, or why it is unknown.
+    Requested(Result<Edit, String>),
 }
 
 /// An operation, a batch or a petition, as a voter sees it.

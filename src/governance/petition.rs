@@ -22,6 +22,7 @@ use crate::{
     },
 };
 
+pub mod edit;
 pub mod inbox;
 mod joining;
 

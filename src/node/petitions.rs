@@ -4,6 +4,7 @@ pub(crate) mod early;
 pub mod hosts;
 pub mod inbox;
 pub mod outbox;
+pub(crate) mod requested;
 
 use std::fmt::Display;
 

@@ -7,6 +7,14 @@ use super::{Cursor, Record, Store, StoreError, read_records, scan::CHUNK_POINT};
 use crate::id::Id;
 
 impl Store {
+    /// The records that were appended together with a named record. `None` unless the index finds that record.
+    pub(crate) fn change_with(&self, page: &Id, id: &Id) -> Option<Vec<Record>> {
+        let spots = self.indexed(|index| index.find(id))?;
+        let (_, spot) = spots.into_iter().find(|(of, _)| of == page)?;
+        let (records, _) = self.read_change(page, Cursor::at(spot.offset)).ok()??;
+        records.iter().any(|record| record.id == *id).then_some(records)
+    }
+
     /// Identifies the log of a page. A log that replaces it has another id, and other cursors.
     ///
     /// # Errors

@@ -22,6 +22,8 @@ mod light;
 mod messages;
 mod replacing;
 mod reports;
+mod requests;
+mod unchosen;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_djdns");
 const ZONE: &str = "$TTL 60\nwww A 192.0.2.80\n";

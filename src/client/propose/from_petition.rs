@@ -5,13 +5,18 @@ use crate::{
     client::{Client, ClientError, Result, signing, text::short},
     control::{
         report::OperationReport,
+        request::{Answer, Request},
+        review::{ReviewAnswer, ReviewRequest},
         shell_word::typed,
         states::{OperationState, PetitionState},
     },
-    governance::operation::{NewParticipant, RosterChange},
+    governance::{
+        operation::{NewParticipant, RosterChange},
+        petition::{Petition, edit::Edit},
+    },
 };
 
-/// Proposes exactly what a petition asks for, as a change of the present entry.
+/// Proposes the change that a petition requests. Other changes of the entry since then stay.
 ///
 /// # Errors
 /// When there is no such petition, it is decided, or it is for another page; or the node's refusal.
@@ -67,8 +72,24 @@ pub fn propose(client: &mut Client, proposer: Proposer, prefix: &str) -> Result<
     if let Some(subpage) = entry::linked(&asking.sets) {
         proposer.subpage(client, &asking.owner, &subpage.to_string())?;
     }
+    let edit = requested_edit(client, &petition)?;
     proposer.change_entry(client, asking.owner.clone(), |sets: &mut entry::Sets| {
-        sets.clone_from(&asking.sets);
+        *sets = edit.apply(&asking.sets, sets);
         Ok(())
     })
+}
+
+/// The edit that a petition states, or else the edit that the node finds in the entry's history.
+fn requested_edit(client: &mut Client, petition: &Petition) -> Result<Edit> {
+    if let (_, Some(edit)) = Edit::read(petition.asking()) {
+        return Ok(edit);
+    }
+    let request = ReviewRequest::Requested { page: petition.page(), petition: petition.id() };
+    match client.ask(Request::Review(request)) {
+        Ok(Answer::Review(ReviewAnswer::Requested(edit))) => edit.map_err(ClientError::refused),
+        Ok(_) => Err(ClientError::UnexpectedResponse),
+        Err(error) => {
+            Err(client.explain_old_daemon(error, "cannot tell what the petition changes"))
+        }
+    }
 }

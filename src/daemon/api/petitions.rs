@@ -20,6 +20,7 @@ use crate::{
         Governance, Proposal, State,
         petition::{
             Petition, Refusal,
+            edit::Edit,
             inbox::{Fate, Row, Source},
         },
         seal::quorum,
@@ -31,7 +32,7 @@ use crate::{
         Node,
         petitions::{
             hosts::{is_elsewhere, other_hosts},
-            inbox, outbox,
+            inbox, outbox, requested,
         },
     },
     page::entry::{Rdata, RecordSets},
@@ -258,7 +259,7 @@ pub(super) fn petitions(
     now: u64,
 ) -> Result<Vec<PetitionReport>, Failure> {
     let mut rows = inbox::rows(node, &page.page().id(), all, now)?;
-    rows.retain(|row| all || !inbox::is_answered(page, &row.petition));
+    rows.retain(|row| all || !inbox::is_answered(node, page, row));
     let reports = rows.iter().map(|row| row_report(node, page, row, now));
     let mut reports = reports.collect::<Result<Vec<PetitionReport>, Failure>>()?;
     // Another host may have told of a decision.
@@ -302,7 +303,8 @@ fn row_report(
         expires: row.expires(),
         hosts: sent.iter().flat_map(words_of).collect(),
     };
-    Ok(petition_report(page, &row.petition, status, now))
+    let edit = requested::edit(node, page, row);
+    Ok(report_with_edit(page, &row.petition, edit.as_ref(), status, now))
 }
 
 fn words_of(sent: &Sent) -> impl Iterator<Item = HostWord> {
@@ -358,31 +360,59 @@ pub fn petition_report(
     status: PetitionStatus<'_>,
     now: u64,
 ) -> PetitionReport {
+    report_with_edit(page, petition, Edit::read(petition.asking()).1.as_ref(), status, now)
+}
+
+/// The entry before and after a petition, as people are shown it.
+///
+/// Without an edit, or with one that no longer fits the entry, it is the whole entry of the petition.
+pub(super) fn shown_change(
+    page: &Governance,
+    petition: &Petition,
+    edit: Option<&Edit>,
+    before: RecordSets,
+) -> (RecordSets, RecordSets) {
+    let asking = petition.asking();
+    let admit = |sets| RecordSets::admit(sets, &asking.owner, page.page().name()).ok();
+    let edited = |before: &RecordSets| admit(edit?.apply(&asking.sets, &before.clone().into_vec()));
+    let whole = || admit(asking.sets.clone()).unwrap_or_default();
+    match edited(&before).unwrap_or_else(whole) {
+        // Once the request is granted, the version that it changed is forgotten. The requested records are shown then.
+        after if after == before => {
+            let requested = edited(&RecordSets::NONE).filter(|sets| *sets != RecordSets::NONE);
+            (RecordSets::NONE, requested.unwrap_or_else(whole))
+        }
+        after => (before, after),
+    }
+}
+
+fn report_with_edit(
+    page: &Governance,
+    petition: &Petition,
+    edit: Option<&Edit>,
+    status: PetitionStatus<'_>,
+    now: u64,
+) -> PetitionReport {
     let (asking, PetitionStatus { refusal, .. }) = (petition.asking(), &status);
     // Another participant may have proposed it, also on another node.
     let proposed = inbox::proposed(page, petition);
     let operation = proposed.or(status.operation);
-    let after = RecordSets::admit(asking.sets.clone(), &asking.owner, page.page().name());
     let proposal = operation.and_then(|operation| page.proposal(&operation));
     // An accepted petition may be ratified already. The diff shows the version that it changed.
     let before = match proposal.map(|proposal| proposal.operation().change.parent()) {
         Some(parent) => operations::at_version(page, &asking.owner, parent),
         None => page.ratified(&asking.owner).0,
     };
-    // That version is forgotten after a seal. Then the diff shows all requested records.
-    let before = match after.as_ref().is_ok_and(|after| *after == before) {
-        true => RecordSets::default(),
-        false => before,
-    };
+    let (before, after) = shown_change(page, petition, edit, before);
     let joining = petition.joining();
     let (change, diff, words) = match &joining {
         Some(joining) if joining.name.is_empty() => ("join".to_owned(), Vec::new(), ""),
         Some(joining) => (format!("join as {}", joining.name), Vec::new(), ""),
         None => {
-            let after = after.unwrap_or_default();
             let mut diff = operations::diff(&asking.owner, &before, &after);
             diff.extend(super::grant::notes(page, &asking.owner, &after));
-            (operations::describe_entry(&asking.owner, &before, &asking.sets), diff, &*asking.words)
+            let change = operations::describe_entry(&asking.owner, &before, &after.into_vec());
+            (change, diff, Edit::read(asking).0)
         }
     };
     PetitionReport {

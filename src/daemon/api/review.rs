@@ -27,7 +27,7 @@ use crate::{
         ballot::{Ballot, Choice},
         history::Outcome,
         operation::Change,
-        petition::Petition,
+        petition::{Petition, edit::Edit},
         statement::Statement,
     },
     id::Id,
@@ -36,10 +36,9 @@ use crate::{
     node::{
         Node,
         log::versions::{Changed, Versions},
-        petitions::{inbox, outbox},
+        petitions::{inbox, outbox, requested},
         sites::site_of,
     },
-    page::entry::RecordSets,
 };
 use power::Powers;
 
@@ -71,6 +70,13 @@ pub(super) fn handle(api: Api<'_>, request: ReviewRequest) -> Result<ReviewAnswe
         ReviewRequest::Timeline { page, below, count, is_recent } => {
             let page = api.node.select(&page)?;
             ReviewAnswer::Timeline(past::timeline(api, &page, below, count, is_recent)?)
+        }
+        ReviewRequest::Requested { page, petition } => {
+            let page = api.node.select(&page.to_string())?;
+            let row = inbox::with_prefix(api.node, &page.page().id(), &petition.to_string())?.pop();
+            let row = row.ok_or_else(|| Failure::not_found("this node has no such petition"))?;
+            let edit = requested::edit(api.node, &page, &row);
+            ReviewAnswer::Requested(edit.ok_or_else(|| requested::unclear(&row).message))
         }
     })
 }
@@ -148,7 +154,9 @@ impl<'a> Reviewer<'a> {
                 Some(statement) => {
                     self.of_ballot(&statement).or_else(|| self.of_statement(&statement, viewers))
                 }
-                None => self.petition(id)?.map(|petition| self.of_petition(&petition)),
+                None => self
+                    .petition(id)?
+                    .map(|(petition, edit)| self.of_petition(&petition, edit.as_ref())),
             });
         }
         Ok(reviews)
@@ -160,11 +168,12 @@ impl<'a> Reviewer<'a> {
         open.cloned().or_else(stored)
     }
 
-    fn petition(&self, id: &Id) -> Result<Option<Petition>, Failure> {
+    fn petition(&self, id: &Id) -> Result<Option<(Petition, Option<Edit>)>, Failure> {
         let (node, page) = (self.api.node, self.page.page().id());
         match inbox::with_prefix(node, &page, &id.to_string())?.pop() {
-            Some(row) => Ok(Some(row.petition)),
-            None => Ok(outbox::row(node, &page, id)?.map(|row| row.petition)),
+            Some(row) => Ok(Some((row.petition.clone(), requested::edit(node, self.page, &row)))),
+            None => Ok(outbox::row(node, &page, id)?
+                .map(|row| (row.petition.clone(), Edit::read(row.petition.asking()).1))),
         }
     }
 
@@ -322,7 +331,7 @@ impl<'a> Reviewer<'a> {
     }
 
     /// A petition is not a proposal yet, so its songs cannot be played and its site has no preview.
-    fn of_petition(&self, petition: &Petition) -> Review {
+    fn of_petition(&self, petition: &Petition, edit: Option<&Edit>) -> Review {
         let (id, author, page) = (petition.id(), petition.author(), self.page);
         if petition.joining().is_some() {
             let name = Word::Name(records::page_name(page));
@@ -330,13 +339,10 @@ impl<'a> Reviewer<'a> {
             roster::note_newcomer(self, &author, &mut description);
             return Review::new(id, author.to_string(), Tense::Wants, description);
         }
-        let asking = petition.asking();
-        let after = RecordSets::admit(asking.sets.clone(), &asking.owner, page.page().name());
-        let after = after.unwrap_or_default();
-        // Once the request is granted, the name has the requested records.
-        let before = Some(page.ratified(&asking.owner).0).filter(|before| *before != after);
-        let before = Some(before.unwrap_or_default());
-        let effect = Effect::Entry(Changed { owner: asking.owner.clone(), before, after });
+        let owner = petition.asking().owner.clone();
+        let (before, after) =
+            petitions::shown_change(page, petition, edit, page.ratified(&owner).0);
+        let effect = Effect::Entry(Changed { owner, before: Some(before), after });
         Review { albums: Vec::new(), ..batch::describe(self, id, author, Tense::Wants, &[effect]) }
     }
 }

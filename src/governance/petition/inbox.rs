@@ -19,7 +19,7 @@ use crate::{
     limits::*,
     page::{
         codec::{self, CodecRefusal, tagged},
-        entry::Rdata,
+        entry::{Rdata, RecordSet},
     },
 };
 
@@ -153,13 +153,23 @@ impl Inbox {
         operation: &Statement,
         now: u64,
     ) -> Result<(), InboxRefusal> {
+        let sets = self.waiting(petition, now)?.petition.asking().sets.clone();
+        self.take_up_with(petition, operation, &sets, now)
+    }
+
+    /// [`Inbox::take_up`] for an entry that may have changed since. `sets` is the entry with the requested change.
+    pub(crate) fn take_up_with(
+        &mut self,
+        petition: &Id,
+        operation: &Statement,
+        sets: &[RecordSet],
+        now: u64,
+    ) -> Result<(), InboxRefusal> {
         let row = self.waiting(petition, now)?;
         let asking = row.petition.asking();
         let change = operation.as_operation().map(|operation| &operation.change);
         let is_asked = match (row.petition.joining(), change) {
-            (None, Some(Change::SetEntry(set))) => {
-                set.owner == asking.owner && set.sets == asking.sets
-            }
+            (None, Some(Change::SetEntry(set))) => set.owner == asking.owner && set.sets == sets,
             (Some(_), Some(Change::SetRoster(set))) => {
                 matches!(&set.change, RosterChange::Add(new) if new.key == asking.author)
             }

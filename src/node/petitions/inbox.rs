@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeMap, net::IpAddr, sync::Mutex};
 
-use super::{hosts, outbox, read_rows};
+use super::{hosts, outbox, read_rows, requested};
 use crate::{
     control::{request::Failure, shell_word::typed},
     governance::{
@@ -197,12 +197,14 @@ pub(crate) fn has_joined(page: &Governance, petition: &Petition) -> bool {
 
 /// Whether a petition needs no answer any more: its author takes part, the page has what it asks for, or a participant has
 /// proposed it on any node.
-pub(crate) fn is_answered(page: &Governance, petition: &Petition) -> bool {
-    let asking = petition.asking();
+pub(crate) fn is_answered(node: &Node, page: &Governance, row: &Row) -> bool {
+    let (petition, asking) = (&row.petition, row.petition.asking());
     let is_granted = || {
-        let present = page.ratified(&asking.owner).0;
+        let present = page.ratified(&asking.owner).0.into_vec();
         // To delete nothing is no request that was granted.
-        petition.joining().is_none() && !asking.sets.is_empty() && present.iter().eq(&asking.sets)
+        petition.joining().is_none()
+            && !asking.sets.is_empty()
+            && (present == asking.sets || requested::result(node, page, row) == Some(present))
     };
     has_joined(page, petition) || is_granted() || proposed(page, petition).is_some()
 }
@@ -229,7 +231,7 @@ pub(crate) fn proposed(page: &Governance, petition: &Petition) -> Option<Id> {
 /// [`Failure`] when the inbox cannot be read.
 pub fn waiting(node: &Node, page: &Governance, now: u64) -> Result<usize, Failure> {
     let mut rows = rows(node, &page.page().id(), false, now)?;
-    rows.retain(|row| !is_answered(page, &row.petition));
+    rows.retain(|row| !is_answered(node, page, row));
     let mut count = rows.len();
     for row in rows.iter().filter(|row| row.source == Source::Local) {
         let sent = outbox::row(node, &row.petition.page(), &row.petition.id())?;
@@ -265,7 +267,12 @@ pub fn take_up(
         {
             after.reopen(petition);
         }
-        after.take_up(petition, operation, now).map_err(undecidable)?;
+        let row = row(inbox, petition)?;
+        let sets = match row.petition.joining() {
+            Some(_) => Vec::new(),
+            None => requested::result(node, &page, row).ok_or_else(|| requested::unclear(row))?,
+        };
+        after.take_up_with(petition, operation, &sets, now).map_err(undecidable)?;
         node.submit(statements)?;
         // After a crash between the two, the petition still waits beside an operation that proposes
         // the same. In the other order it would count as taken up without an operation.

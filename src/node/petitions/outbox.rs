@@ -95,7 +95,7 @@ fn share_earlier(node: &Node, page: &Governance, now: u64) -> Result<(), Failure
         return Ok(());
     }
     let mut rows = inbox::rows(node, &id, false, now)?;
-    rows.retain(|row| row.source == Source::Local && !inbox::is_answered(page, &row.petition));
+    rows.retain(|row| row.source == Source::Local && !inbox::is_answered(node, page, row));
     for row in rows.iter().filter(|row| row.petition.judge(page.page()).is_ok()) {
         if let Err(OutboxRefusal::Full) = keep(node, &row.petition, now)? {
             return Ok(());

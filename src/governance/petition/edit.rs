@@ -1,0 +1,286 @@
+//! The change that a petition requests, as opposed to the whole entry that it holds (G13).
+//!
+//! The entry may change while the petition waits. So a petition says in its words which record sets its author changed,
+//! and only these changes are applied to the present entry. [`Edit::infer`] finds them for a petition that does not say so.
+
+use std::{collections::BTreeSet, fmt};
+
+use serde::{Deserialize, Serialize};
+
+use super::Asking;
+use crate::{
+    limits::REASON_BYTES_MAX,
+    page::{entry::RecordSet, record::RecordType, zonefile::TTL_DEFAULT},
+};
+
+/// Begins the last word of a petition that states its edit.
+const PREFIX: &str = "edit:";
+
+/// The changes that a petition requests, by ascending record type. The records are in the petition.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Edit(Vec<Step>);
+
+/// The change of one record set.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Step {
+    rtype: RecordType,
+    /// The positions of the added records in the petition's set. `None` replaces or deletes the set.
+    added: Option<Vec<usize>>,
+    /// Whether the author chose the TTL. Otherwise an existing set keeps its TTL.
+    sets_ttl: bool,
+}
+
+/// A version of an entry, as a host knows it.
+pub(crate) struct Version {
+    pub sets: Vec<RecordSet>,
+    /// Whether it was written after the petition arrived.
+    pub is_later: bool,
+}
+
+fn set_of(sets: &[RecordSet], rtype: RecordType) -> Option<&RecordSet> {
+    sets.iter().find(|set| set.rtype == rtype)
+}
+
+impl Edit {
+    /// The edit that makes `after` from `before`. With `adds`, a new set is added to a set that appears meanwhile.
+    pub(crate) fn between(before: &[RecordSet], after: &[RecordSet], adds: bool) -> Edit {
+        let types: BTreeSet<RecordType> = before.iter().chain(after).map(|set| set.rtype).collect();
+        let step = |rtype| {
+            let (old, new) = (set_of(before, rtype), set_of(after, rtype));
+            let old_data = old.map_or(&[][..], |old| &old.rdata);
+            let grown = new.filter(|new| {
+                (adds || old.is_some()) && old_data.iter().all(|data| new.rdata.contains(data))
+            });
+            let added = grown.map(|new| {
+                (0..new.rdata.len()).filter(|n| !old_data.contains(&new.rdata[*n])).collect()
+            });
+            let old_ttl = old.map_or(TTL_DEFAULT, |old| old.ttl);
+            let sets_ttl = new.is_some_and(|new| new.ttl != old_ttl);
+            (old != new).then_some(Step { rtype, added, sets_ttl })
+        };
+        Edit(types.into_iter().filter_map(step).collect())
+    }
+
+    /// The present entry with the requested changes. `asked` are the record sets of the petition.
+    pub(crate) fn apply(&self, asked: &[RecordSet], present: &[RecordSet]) -> Vec<RecordSet> {
+        let mut sets = present.to_vec();
+        for Step { rtype, added, sets_ttl } in &self.0 {
+            sets.retain(|set| set.rtype != *rtype);
+            let Some(new) = set_of(asked, *rtype) else { continue };
+            let old = set_of(present, *rtype);
+            let rdata = match added {
+                None => new.rdata.clone(),
+                Some(added) => {
+                    let added = added.iter().filter_map(|n| new.rdata.get(*n));
+                    let all = old.into_iter().flat_map(|old| &old.rdata).chain(added);
+                    Vec::from_iter(all.cloned().collect::<BTreeSet<_>>())
+                }
+            };
+            let ttl = old.filter(|_| !sets_ttl).map_or(new.ttl, |old| old.ttl);
+            sets.extend((!rdata.is_empty()).then_some(RecordSet { rtype: *rtype, ttl, rdata }));
+        }
+        sets.sort_unstable_by_key(|set| set.rtype);
+        sets
+    }
+
+    /// The words of a petition with this edit. A message that leaves no room for the edit stays as it is.
+    pub(crate) fn words(&self, message: &str) -> String {
+        let space = if message.is_empty() { "" } else { " " };
+        let words = format!("{message}{space}{self}");
+        if words.len() <= REASON_BYTES_MAX { words } else { message.to_owned() }
+    }
+
+    /// The author's message, and the edit if the petition states one.
+    pub(crate) fn read(asking: &Asking) -> (&str, Option<Edit>) {
+        let (message, last) = asking.words.rsplit_once(' ').unwrap_or(("", &asking.words));
+        match Edit::parse(last, &asking.sets) {
+            Some(edit) => (message, Some(edit)),
+            None => (&asking.words, None),
+        }
+    }
+
+    fn parse(word: &str, asked: &[RecordSet]) -> Option<Edit> {
+        let step = |text: &str| {
+            let (head, added) = text.split_once('+').map_or((text, None), |(a, b)| (a, Some(b)));
+            let rtype = RecordType(head.strip_suffix('t').unwrap_or(head).parse().ok()?);
+            let added = match added {
+                None => None,
+                Some(list) => {
+                    let count = set_of(asked, rtype)?.rdata.len();
+                    let position = |n: &str| n.parse().ok().filter(|n| *n < count);
+                    Some(list.split_terminator('.').map(position).collect::<Option<_>>()?)
+                }
+            };
+            Some(Step { rtype, added, sets_ttl: head.ends_with('t') })
+        };
+        let steps: Vec<Step> =
+            word.strip_prefix(PREFIX)?.split(',').map(step).collect::<Option<_>>()?;
+        steps.is_sorted_by(|a, b| a.rtype < b.rtype).then_some(Edit(steps))
+    }
+
+    /// Finds the edit of a petition that states none. `versions` begins with the present entry, and goes back as far as the
+    /// log does. `is_complete` tells afterwards whether it has reached the first version.
+    ///
+    /// The author saw the newest earlier version from which one command leads to `asked`. Returns `None` if the petition
+    /// might remove records that its author did not see.
+    pub(crate) fn infer(
+        asked: &[RecordSet],
+        versions: impl IntoIterator<Item = Version>,
+        is_complete: impl FnOnce() -> bool,
+    ) -> Option<Edit> {
+        let (mut present, mut newest) = (None, None);
+        for Version { sets, is_later } in versions {
+            let present = present.get_or_insert_with(|| sets.clone());
+            if is_later {
+                continue;
+            }
+            let edit = Edit::between(&sets, asked, false);
+            if edit.is_one_command(asked) {
+                return edit.unless_ambiguous(asked, &sets, present);
+            }
+            newest.get_or_insert((edit, sets));
+        }
+        let present = present?;
+        match newest.filter(|_| is_complete()) {
+            Some((edit, seen)) => edit.unless_ambiguous(asked, &seen, &present),
+            None => {
+                let edit = Edit::between(&present, asked, false);
+                let is_harmless =
+                    |step: &Step| step.added.is_some() || set_of(&present, step.rtype).is_none();
+                edit.0.iter().all(is_harmless).then_some(edit)
+            }
+        }
+    }
+
+    /// Whether one `set`, `add` or `delete` makes this edit.
+    fn is_one_command(&self, asked: &[RecordSet]) -> bool {
+        match &self.0[..] {
+            [] => false,
+            [Step { added: Some(added), .. }] => added.len() <= 1,
+            [Step { rtype, .. }] => set_of(asked, *rtype).is_none_or(|set| set.rdata.len() == 1),
+            _ => asked.is_empty(),
+        }
+    }
+
+    /// `set` and `add` make the same new record set, but differ once other records of that type have appeared.
+    fn unless_ambiguous(
+        self,
+        asked: &[RecordSet],
+        seen: &[RecordSet],
+        present: &[RecordSet],
+    ) -> Option<Edit> {
+        let is_ambiguous = |Step { rtype, .. }: &Step| {
+            let now = set_of(present, *rtype);
+            set_of(seen, *rtype).is_none() && now.is_some() && now != set_of(asked, *rtype)
+        };
+        (!self.0.iter().any(is_ambiguous)).then_some(self)
+    }
+}
+
+impl fmt::Display for Edit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (n, Step { rtype, added, sets_ttl }) in self.0.iter().enumerate() {
+            let (before, ttl) =
+                (if n == 0 { PREFIX } else { "," }, if *sets_ttl { "t" } else { "" });
+            write!(f, "{before}{}{ttl}", rtype.0)?;
+            if let Some(added) = added {
+                let added: Vec<String> = added.iter().map(usize::to_string).collect();
+                write!(f, "+{}", added.join("."))?;
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        key::RawKey,
+        page::{entry::Rdata, name::Owner},
+    };
+
+    /// Record sets from a text such as `a12 t3/60`: A records 1 and 2, and the TXT record 3 with a TTL of 60.
+    fn sets(text: &str) -> Vec<RecordSet> {
+        let set = |word: &str| {
+            let (word, ttl) = word
+                .split_once('/')
+                .map_or((word, TTL_DEFAULT), |(word, ttl)| (word, ttl.parse().unwrap()));
+            let rtype = if word.starts_with('a') { RecordType::A } else { RecordType::TXT };
+            RecordSet {
+                rtype,
+                ttl,
+                rdata: word.bytes().skip(1).map(|n| Rdata([n].into())).collect(),
+            }
+        };
+        text.split_whitespace().map(set).collect()
+    }
+
+    fn asking(sets: Vec<RecordSet>, words: String) -> Asking {
+        let owner = Owner::from_wire(b"\x04shop").unwrap();
+        Asking { author: RawKey([0; 32]), owner, sets, created: 0, words }
+    }
+
+    /// G13 accepts: only the requested change, whatever has happened to the entry since.
+    #[test]
+    fn a_stated_edit_changes_only_what_was_requested() {
+        for (seen, asked, adds, present, expect) in [
+            ("", "t1", false, "a1", "a1 t1"),
+            ("", "a2", false, "a1/60", "a2/60"),
+            ("", "a2", true, "a1/60", "a12/60"),
+            ("a1", "a13", true, "a2 t1", "a23 t1"),
+            ("a1 t1", "a2 t1", false, "a1", "a2"),
+            ("a1 t1", "t1", false, "a1 t2", "t2"),
+            ("a1", "", false, "a1 t1", "t1"),
+            ("a1", "a1/60", false, "a12", "a12/60"),
+            ("a1", "a1/60", false, "t1", "t1"),
+        ] {
+            let words = Edit::between(&sets(seen), &sets(asked), adds).words("for my shop");
+            let asking = asking(sets(asked), words);
+            let (message, edit) = Edit::read(&asking);
+            assert_eq!(message, "for my shop");
+            assert_eq!(
+                edit.unwrap().apply(&asking.sets, &sets(present)),
+                sets(expect),
+                "{seen} to {asked}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_malformed_edit_is_part_of_the_message() {
+        for words in
+            ["edit:", "edit:x", "edit:1+1", "edit:16+0", "edit:16,1", "edit:1,1", "edit:1 please"]
+        {
+            assert_eq!(Edit::read(&asking(sets("a1"), words.to_owned())), (words, None));
+        }
+        let long = "x".repeat(REASON_BYTES_MAX);
+        assert_eq!(Edit::between(&[], &sets("a1"), false).words(&long), long);
+    }
+
+    /// G13 refuses: a petition without an edit that might remove records which its author did not see.
+    #[test]
+    fn an_edit_is_inferred_from_earlier_versions() {
+        // The versions are newest first. `!` marks those written after the petition arrived.
+        for (asked, versions, is_complete, expect) in [
+            ("t1", &["a1", ""][..], true, Some("a1 t1")),
+            ("t1", &["!a1 t1", "!a1", ""], true, Some("a1 t1")),
+            ("t1", &["a1 t1", "a1", ""], true, Some("t1")),
+            ("a2", &["a1", ""], true, Some("a2")),
+            ("a2", &["!a1", ""], true, None),
+            ("a13", &["a12", "a1"], true, Some("a123")),
+            ("", &["!a1 t1", "a1"], true, Some("t1")),
+            ("a2 t2", &["a1 t1"], true, Some("a2 t2")),
+            ("t1", &["a1"], false, None),
+            ("a1 t1", &["!a1"], false, Some("a1 t1")),
+        ] {
+            let version = |text: &&str| Version {
+                sets: sets(text.trim_start_matches('!')),
+                is_later: text.starts_with('!'),
+            };
+            let edit = Edit::infer(&sets(asked), versions.iter().map(version), || is_complete);
+            let after = edit.map(|edit| edit.apply(&sets(asked), &version(&versions[0]).sets));
+            assert_eq!(after, expect.map(sets), "{asked} on {versions:?}");
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! Finds the change that a received petition requests, from its words or from the history of its entry (G13).
+
+use std::cell::Cell;
+
+use crate::{
+    control::request::Failure,
+    governance::{
+        Governance,
+        operation::Register,
+        petition::{
+            edit::{Edit, Version},
+            inbox::Row,
+        },
+    },
+    id::Id,
+    node::{
+        Node,
+        log::replay::{NOTE, Note},
+    },
+    page::{entry::RecordSet, origin_version},
+};
+
+/// The versions of an entry that are compared with a petition (choice: more changes than a name gets while a petition waits).
+const VERSIONS_MAX: usize = 16;
+
+/// The requested change. `None` if the entry has changed so that the petition's meaning is unknown.
+pub(crate) fn edit(node: &Node, page: &Governance, row: &Row) -> Option<Edit> {
+    let asking = row.petition.asking();
+    if let (_, Some(edit)) = Edit::read(asking) {
+        return Some(edit);
+    }
+    let (id, owner) = (page.page().id(), &asking.owner);
+    let version = page.version(&Register::Entry(owner.clone()));
+    let mut present = Some((version, page.ratified(owner).0.into_vec()));
+    let (mut newer, is_complete) = (None, Cell::new(false));
+    // Most petitions fit the present version, so each earlier version is read only when it is needed.
+    let versions = std::iter::from_fn(|| {
+        let (version, sets) = present.take().or_else(|| replaced_by(node, page, &newer?))?;
+        newer = Some(version);
+        if version == origin_version(&id, owner) {
+            is_complete.set(true);
+            return Some(Version { sets, is_later: false });
+        }
+        let is_later = stored_at(node, &id, &version).is_some_and(|time| time > row.received);
+        Some(Version { sets, is_later })
+    });
+    Edit::infer(&asking.sets, versions.take(VERSIONS_MAX), || is_complete.get())
+}
+
+/// The present entry with the requested change.
+pub(crate) fn result(node: &Node, page: &Governance, row: &Row) -> Option<Vec<RecordSet>> {
+    let asking = row.petition.asking();
+    Some(edit(node, page, row)?.apply(&asking.sets, &page.ratified(&asking.owner).0.into_vec()))
+}
+
+/// The refusal to take up a petition without an [`edit`].
+pub(crate) fn unclear(row: &Row) -> Failure {
+    Failure::refused(format!(
+        "`{}` may have changed since the petition was made, so nothing was proposed\n\
+         The petition does not say which records it changes, and could remove newer records\n\
+         Propose the change yourself, or ask for a new petition. Then run `djdns request refuse {}`",
+        row.petition.asking().owner,
+        row.petition.id().short()
+    ))
+}
+
+/// The version that an operation replaced, with its records.
+fn replaced_by(node: &Node, page: &Governance, operation: &Id) -> Option<(Id, Vec<RecordSet>)> {
+    let statement = node.history().stored_statement(&page.page().id(), operation)?;
+    let changed = node.history().changes(page.page(), &[*operation]).ok()?.pop()??;
+    Some((statement.as_operation()?.change.parent(), changed.before?.into_vec()))
+}
+
+/// When this node stored a statement, in seconds since 1970.
+fn stored_at(node: &Node, page: &Id, statement: &Id) -> Option<u64> {
+    let records = node.store.change_with(page, statement)?;
+    let note = records.iter().find(|record| record.kind == NOTE)?;
+    Some(Note::read(&note.bytes)?.time)
+}

@@ -1,0 +1,82 @@
+//! Approving a petition changes only what it requests, also after the name has changed.
+
+use djdns::{limits::REASON_BYTES_MAX, system};
+
+use super::{Node, ZONE, back_off};
+
+/// Two hosts of a page. The second host has a key that is no participant.
+fn hosts() -> (Node, Node) {
+    let one = Node::start(&[]);
+    let page = one.founds_with("ourclub", ZONE, &["--param", "seal_interval=1"]);
+    one.types(&["host", "ourclub", "--as", "demo:alice"]);
+    let two = Node::start(&[&one.reached_at]);
+    two.types(&["page", "join", "ourclub", &page]);
+    two.types(&["host", "ourclub", "--as", "demo:bob"]);
+    one.types(&["key", "new", "zoe"]);
+    (one, two)
+}
+
+impl Node {
+    fn requests(&self, change: &str, message: &str) -> String {
+        let mut words = vec!["request", "ourclub"];
+        words.extend(change.split(' ').chain(["--words", message, "--as", "zoe"]));
+        self.types(&words).trim().to_owned()
+    }
+
+    fn approves(&self, petition: &str) {
+        let said =
+            self.types(&["propose", "ourclub", "--from-request", petition, "--as", "demo:alice"]);
+        self.types(&["vote", "ourclub", said.lines().next().expect("an id"), "--as", "demo:bob"]);
+    }
+
+    /// The data of the records at `shop`.
+    fn shop(&self) -> Vec<String> {
+        let zone = self.types(&["page", "export", "ourclub"]);
+        let lines = zone.lines().filter(|line| line.starts_with("shop"));
+        lines.filter_map(|line| line.split_whitespace().last()).map(str::to_owned).collect()
+    }
+}
+
+/// G13 accepts: petitions for one name that wait together. Both hosts stop showing them.
+#[test]
+fn petitions_for_one_name_add_up() {
+    let (one, two) = hosts();
+    let changes = ["set shop A 192.0.2.7", "set shop TXT hello", "add shop A 192.0.2.8"];
+    let petitions = changes.map(|change| one.requests(change, "please"));
+    let alias = one.requests("set shop CNAME www", "please");
+    petitions.iter().for_each(|id| two.says(&["requests", "ourclub"], &id[..8]));
+    one.approves(&petitions[0]);
+    let listed = one.types(&["request", "status", &petitions[1]]);
+    assert!(!listed.contains("192.0.2.7") && !listed.contains("edit:"), "{listed}");
+    petitions[1..].iter().for_each(|id| one.approves(id));
+    assert_eq!(one.shop(), ["192.0.2.7", "192.0.2.8", "\"hello\""]);
+    let said =
+        one.try_types(&["propose", "ourclub", "--from-request", &alias, "--as", "demo:alice"]);
+    assert!(said.expect_err("an alias stands alone").contains("CNAME"));
+    [&one, &two].iter().for_each(|node| node.says(&["status"], "1 petition waits"));
+}
+
+/// G13 accepts: a petition that states no edit, as those of version 0.3.
+/// G13 refuses: such a petition, if it may replace records that its author did not see.
+#[test]
+fn the_history_tells_what_a_petition_without_an_edit_changes() {
+    let (one, two) = hosts();
+    // This message leaves no room for the edit.
+    let message = "x".repeat(REASON_BYTES_MAX);
+    let changes = ["set shop A 192.0.2.7", "set shop TXT hello", "set shop A 192.0.2.8"];
+    let [first, text, rival] = changes.map(|change| one.requests(change, &message));
+    [&first, &text, &rival].iter().for_each(|id| two.says(&["requests", "ourclub"], &id[..8]));
+    // Logs have times in seconds.
+    let (received, begun) = (system::now(), system::ticks());
+    while system::now() == received {
+        back_off(begun);
+    }
+    [first, text].iter().for_each(|id| one.approves(id));
+    let said =
+        one.try_types(&["propose", "ourclub", "--from-request", &rival, "--as", "demo:alice"]);
+    assert!(said.expect_err("it is refused").contains("may have changed since"));
+    assert_eq!(one.shop(), ["192.0.2.7", "\"hello\""]);
+    [&one, &two].iter().for_each(|node| node.says(&["status"], "1 petition waits"));
+    one.approves(&one.requests("delete shop A", &message));
+    assert_eq!(one.shop(), ["\"hello\""]);
+}
