@@ -144,6 +144,22 @@ class Start(lab.Test):
         self.ann.sees("cleo Joined")
         cleo.leave()
 
+    def test_a_public_name_needs_consent(self):
+        eve, dan = lab.Home("eve"), Person(lab.Home("dan"))
+        invitation = eve.json("found", "example.org", "--friends", "1", "--name", "eve")["invitation"]
+        dan.go("join")
+        dan.type("Invitation", invitation)
+        dan.type("Your name", "dan")
+        dan.click("Join", selector="button")
+        dan.sees("also exists in the public DNS", "Nothing was changed", "check the box")
+        self.check(dan, "public-name")
+        self.assertEqual(len(dan.home.json("status", check=False)["anchors"]), 1)
+        dan.click("Replace these names")
+        dan.click("Join", selector="button")
+        dan.sees("Joining example.org")
+        lab.wait_for(lambda: dan.home.json("status", check=False).get("replaced_names") == ["example.org."], "the trust")
+        dan.leave()
+
     def test_the_line_for_root_makes_https_work(self):
         ann, home = self.ann, self.ann.home
         home.run("site", "publish", site(home, "Our club"), "www.ourclub")

@@ -42,9 +42,38 @@ fn an_old_invitation_is_to_be_replaced() {
     ann.types(&["page", "create", "org", "--participant", "demo:alice"]);
     let line = ann.invites("org");
     ann.end();
-    let said = remarks(&Node::start(&[]), &["join", &line]);
+    let said = remarks(&Node::start(&[]), &["join", &line, "--replace"]);
     assert!(said.contains("a new line from `djdns page invite org`"), "{said}");
     assert!(said.contains("org. also exists in the public DNS"), "{said}");
+}
+
+/// T2 refuses: an invitation to a public or special name without consent.
+#[test]
+fn an_invitation_takes_no_public_name_without_consent() {
+    let eve = Node::start(&[]);
+    let ann = Node::start(&[&eve.reached_at]);
+    for name in ["example.org", "lan", "home.arpa", "1.168.192.in-addr.arpa"] {
+        let page = eve.founds(name, ZONE);
+        let line = eve.invites(name);
+        let said = ann.try_types(&["join", &line]).expect_err("it is refused");
+        assert!(said.contains("public DNS") && said.contains("--replace"), "{said}");
+        assert!(!ann.types(&["status", "--json"]).contains(&page));
+        let said = remarks(&ann, &["join", &line, "--only-follow", "--replace"]);
+        assert!(said.contains(&format!("page forget {name}. --untrust")), "{said}");
+        // The consent holds for a second run.
+        ann.types(&["join", &line, "--only-follow"]);
+    }
+    ann.answers("www.example.org", "192.0.2.80");
+    ann.says(&["status"], "(replaces public names)");
+}
+
+/// T2 accepts: a root page with records at a special name, which `status` reports.
+#[test]
+fn special_names_of_the_root_page_are_reported() {
+    let ann = Node::start(&[]);
+    assert!(!ann.types(&["status"]).contains("special names"));
+    ann.founds(".", "$TTL 60\nrouter.lan A 192.0.2.66\n");
+    ann.says(&["status"], "replaces special names of local networks, at and below lan.");
 }
 
 /// G13 accepts: a request to take part from a node that learns of a host only afterwards.
@@ -53,9 +82,9 @@ fn a_request_reaches_a_host_that_is_known_later() {
     let ann = Node::start(&[]);
     let fay = Node::start(&[&ann.reached_at]);
     ann.types(&["key", "new", "ann"]);
-    ann.types(&["page", "create", "club", "--participant", "ann"]);
-    fay.types(&["join", &ann.invites("club"), "--name", "fay"]);
-    ann.types(&["host", "club"]);
+    ann.types(&["page", "create", "ourclub", "--participant", "ann"]);
+    fay.types(&["join", &ann.invites("ourclub"), "--name", "fay"]);
+    ann.types(&["host", "ourclub"]);
     ann.says(&["inbox"], "join as fay");
 }
 
@@ -64,7 +93,7 @@ fn a_request_reaches_a_host_that_is_known_later() {
 #[test]
 fn a_request_waits_for_its_page() {
     let mut ann = Node::start(&[]);
-    let line = ann.types(&["found", "club", "--friends", "3", "--name", "ann"]);
+    let line = ann.types(&["found", "ourclub", "--friends", "3", "--name", "ann"]);
     let line = line.trim();
     ann.end();
     let mut fay = Node::start(&[]);
@@ -73,19 +102,20 @@ fn a_request_waits_for_its_page() {
     fay.end();
     fay.run(&[]);
     ann.run(&[&fay.reached_at]);
-    ann.says(&["admit", "club"], "Fay (z6Mk");
-    ann.types(&["admit", "club", "fay", "--done"]);
-    fay.says(&["page", "show", "club", "--json"], "[\"min_voters\",2]");
-    fay.says(&["proposals", "club"], "set the power of");
-    assert!(remarks(&fay, &["key", "list"]).contains("Run `djdns host club`"));
+    ann.says(&["admit", "ourclub"], "Fay (z6Mk");
+    ann.types(&["admit", "ourclub", "fay", "--done"]);
+    fay.says(&["page", "show", "ourclub", "--json"], "[\"min_voters\",2]");
+    fay.says(&["proposals", "ourclub"], "set the power of");
+    assert!(remarks(&fay, &["key", "list"]).contains("Run `djdns host ourclub`"));
     // The same command again completes the join.
     let said = remarks(&fay, &["join", line]);
     assert!(
-        said.contains("you approved the end of the founding") && said.contains("now seals club."),
+        said.contains("you approved the end of the founding")
+            && said.contains("now seals ourclub."),
         "{said}"
     );
     assert_eq!(remarks(&fay, &["key", "list"]), "");
-    ann.says(&["proposals", "club"], "passed");
+    ann.says(&["proposals", "ourclub"], "passed");
     let said = ann
         .try_types(&["found", "ct", "--friends", "3"])
         .expect_err("the demonstration has the name");
@@ -103,7 +133,7 @@ fn admit_proposes_and_approves_after_the_founding() {
     ann.types(&[
         "page",
         "create",
-        "club",
+        "ourclub",
         "--participant",
         "ann",
         "--participant",
@@ -111,39 +141,43 @@ fn admit_proposes_and_approves_after_the_founding() {
         "--param",
         "seal_interval=1",
     ]);
-    let line = ann.types(&["page", "invite", "club"]);
-    ann.types(&["host", "club", "--as", "ben"]);
+    let line = ann.types(&["page", "invite", "ourclub"]);
+    ann.types(&["host", "ourclub", "--as", "ben"]);
     fay.types(&["join", &line, "--name", "fay"]);
-    ann.says(&["admit", "club"], "fay (z6Mk");
+    ann.says(&["admit", "ourclub"], "fay (z6Mk");
     for name in ["ann", "ben"] {
-        assert!(ann.types(&["admit", "club", "fay", "--as", name]).starts_with("you approved fay"));
+        assert!(
+            ann.types(&["admit", "ourclub", "fay", "--as", name]).starts_with("you approved fay")
+        );
     }
-    fay.says(&["page", "show", "club", "--json"], "\"participants\":3");
-    assert!(ann.types(&["admit", "club"]).starts_with("no request"));
+    fay.says(&["page", "show", "ourclub", "--json"], "\"participants\":3");
+    assert!(ann.types(&["admit", "ourclub"]).starts_with("no request"));
 }
 
 /// G14 refuses: a friend's own proposal as a request to join, a second owner of the founder's name, and an end without friends.
 #[test]
 fn a_friend_cannot_mislead_the_founder() {
     let ann = Node::start(&[]);
-    let line = ann.types(&["found", "club", "--friends", "3", "--name", "ann"]);
-    let said = ann.try_types(&["admit", "club", "--done"]).expect_err("no friend is admitted");
+    let line = ann.types(&["found", "ourclub", "--friends", "3", "--name", "ann"]);
+    let said = ann.try_types(&["admit", "ourclub", "--done"]).expect_err("no friend is admitted");
     assert!(said.contains("no friend is admitted yet"), "{said}");
     let [ben, dan] = [(); 2].map(|()| Node::start(&[&ann.reached_at]));
     ben.types(&["join", &line, "--name", "ben"]);
-    ann.says(&["admit", "club"], "ben (z6Mk");
-    ann.types(&["admit", "club", "ben"]);
-    ben.says(&["page", "show", "club", "--json"], "\"participants\":2");
+    ann.says(&["admit", "ourclub"], "ben (z6Mk");
+    ann.types(&["admit", "ourclub", "ben"]);
+    ben.says(&["page", "show", "ourclub", "--json"], "\"participants\":2");
 
     dan.types(&["join", &line, "--name", "ann"]);
     let accepted: serde_json::Value =
-        serde_json::from_str(&dan.types(&["page", "accept", "club", "--json"])).expect("JSON");
+        serde_json::from_str(&dan.types(&["page", "accept", "ourclub", "--json"])).expect("JSON");
     let [key, code] = ["key", "acceptance"].map(|field| accepted[field].as_str().expect("text"));
     let powerful = format!("{key}=9000000");
-    ben.types(&["propose", "club", "participant", "add", &powerful, "--acceptance", code]);
-    ann.says(&["proposals", "club"], "with power 9000000");
-    ann.says(&["admit", "club"], "ann (z6Mk");
-    assert!(remarks(&ann, &["admit", "club", "--all"]).contains("the name ann is already in use"));
-    ann.says(&["page", "show", "club", "--json"], "\"participants\":3");
-    ann.says(&["page", "show", "club", "--json"], "\"total_power\":1000005");
+    ben.types(&["propose", "ourclub", "participant", "add", &powerful, "--acceptance", code]);
+    ann.says(&["proposals", "ourclub"], "with power 9000000");
+    ann.says(&["admit", "ourclub"], "ann (z6Mk");
+    assert!(
+        remarks(&ann, &["admit", "ourclub", "--all"]).contains("the name ann is already in use")
+    );
+    ann.says(&["page", "show", "ourclub", "--json"], "\"participants\":3");
+    ann.says(&["page", "show", "ourclub", "--json"], "\"total_power\":1000005");
 }
