@@ -226,13 +226,13 @@ class Home:
         self.run("propose", page, "set", "www", "A", "192.0.2.80")
 
     def seconds_until(self, address, begun):
-        """Seconds from `begun` until www.club has this address here, or None."""
-        arrived = wait_for(lambda: address in self.run("resolve", "www.club", "--offline"), begun + PATIENCE - time.monotonic())
+        """Seconds from `begun` until www.ourclub has this address here, or None."""
+        arrived = wait_for(lambda: address in self.run("resolve", "www.ourclub", "--offline"), begun + PATIENCE - time.monotonic())
         seconds = time.monotonic() - begun
         return seconds if arrived and seconds <= PATIENCE else None
 
     def follow(self, inviter):
-        line = inviter.run("page", "invite", "club")
+        line = inviter.run("page", "invite", "ourclub")
         begun = time.monotonic()
         self.run("join", line, "--only-follow")
         return self.seconds_until("192.0.2.80", begun)
@@ -278,7 +278,7 @@ def meet_again(mode, ann, ben):
     else:
         ben.stop()
         time.sleep(setting("WAIT", 600))
-    ann.run("propose", "club", "set", "www", "A", "192.0.2.81")
+    ann.run("propose", "ourclub", "set", "www", "A", "192.0.2.81")
     begun = time.monotonic()
     if mode == "sleep":
         ben.daemon.send_signal(signal.SIGCONT)
@@ -293,7 +293,7 @@ def try_pair(world, job):
     if world.third and setting("CONNECT", 0):
         for home in (ann, ben):
             home.run("connect", f"[{world.third.ipv6}]:31415" if home.kind == "ipv6" else world.third.ipv4)
-    ann.found("club")
+    ann.found("ourclub")
     seconds, way = ben.follow(ann), None
     if seconds is not None and job["mode"] != "table":
         seconds = meet_again(job["mode"], ann, ben)
@@ -313,7 +313,7 @@ def try_pair(world, job):
 def measure_idle(world):
     """Five homes with one page, all connected to each other. Prints the traffic of each."""
     homes = [Home(world, kind) for kind in chosen_kinds("open,filter,filter,filter,filter")]
-    homes[0].found("club")
+    homes[0].found("ourclub")
     for home in homes[1:]:
         if home.follow(homes[0]) is None:
             sys.exit("the page does not arrive")
