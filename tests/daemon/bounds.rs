@@ -11,6 +11,9 @@ use djdns::{limits::OPEN_FILES_MAX, system};
 
 use crate::support::daemon::{Daemon, Home, PATIENCE};
 
+/// Descriptors that a daemon gets beyond those that it has at rest. Its start takes a few for a moment.
+const SPARE_FILES: usize = 24;
+
 /// Starts a daemon with this limit on open files (`ulimit -n`).
 fn with_files(home: &Home, limit: &str) -> Daemon {
     let script = format!("ulimit {limit}; exec \"$0\" \"$@\"");
@@ -34,14 +37,20 @@ fn wait_for(what: &str, holds: impl Fn() -> bool) {
 #[test]
 fn a_daemon_out_of_descriptors_goes_on_answering() {
     let home = Home::new();
-    let daemon = with_files(&home, "-n 48");
+    // The count depends on the number of processors. The second start opens what the first has created.
+    drop(home.start());
+    let resting = home.start();
+    wait_for("an idle daemon", || (0..10).all(|_| resting.is_idle()));
+    let limit = resting.open_files() + SPARE_FILES;
+    drop(resting);
+    let daemon = with_files(&home, &format!("-n {limit}"));
     let resolver = daemon.resolver();
     let mut silent: Vec<TcpStream> = (0..200)
         .map(|_| TcpStream::connect(daemon.dns()).expect("the system accepts for it"))
         .collect();
     assert_eq!(resolver.addresses("localhost."), [Ipv4Addr::LOCALHOST]);
     // Each thread that blocks in `accept` has reserved a descriptor, which is not listed.
-    wait_for("the limit on open files", || daemon.open_files() >= 43);
+    wait_for("the limit on open files", || daemon.open_files() >= limit - 5);
     // A daemon that spins always has a running thread, however busy the machine is.
     wait_for("an idle daemon", || (0..10).all(|_| daemon.is_idle()));
     // The last connection waits behind the others.

@@ -163,7 +163,9 @@ fn the_program_on_a_taken_port_is_named() {
     let (home, other) = (Home::new(), Home::new());
     let first = home.start();
     let taken = first.said[0].rsplit(' ').next().expect("an address").to_owned();
-    let refused = run(&other, &["serve", "--dns", &taken, "--upstream", NO_UPSTREAM]);
+    let serve = ["serve", "--dns", &taken, "--upstream", NO_UPSTREAM];
+    let off = ["--http=off", "--content=off", "--listen=off"];
+    let refused = run(&other, &[&serve[..], &off].concat());
     let said = text(&refused.stderr);
     assert_eq!(refused.status.code(), Some(1), "{said}");
     let by = format!("{taken} (udp) is taken by djdns (pid {}). ", first.pid());

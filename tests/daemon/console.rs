@@ -150,7 +150,7 @@ impl Drop for Person {
 }
 
 fn serving(home: &Home) -> Daemon {
-    home.start_as(home.serve().args(["--content", "127.0.0.1:0"]))
+    home.start()
 }
 
 #[test]

@@ -383,7 +383,7 @@ fn a_taken_http_port_is_reported_and_dns_goes_on() {
     let taken = holder.local_addr().expect("it is bound").to_string();
     let mut serve = home.program(std::path::Path::new(env!("CARGO_BIN_EXE_djdns")));
     serve.args(["serve", "--dns", "127.0.0.1:0", "--listen", "off", "--upstream", NO_UPSTREAM]);
-    serve.args(["--web", "off", "--http", &taken, "--data-dir"]);
+    serve.args(["--web", "off", "--content", "off", "--http", &taken, "--data-dir"]);
     let daemon = home.start_as(serve.arg(home.data_dir()));
     assert_eq!(daemon.resolver().addresses("localhost."), [Ipv4Addr::LOCALHOST]);
     let status = shown(&home, &["status"]);
@@ -399,6 +399,8 @@ fn a_taken_http_port_is_reported_and_dns_goes_on() {
             "127.0.0.1:0",
             "--http",
             "0.0.0.0:0",
+            "--web=off",
+            "--content=off",
             "--upstream",
             NO_UPSTREAM,
         ],

@@ -77,7 +77,7 @@ impl Home {
         let mut command = self.program(&program());
         command
             .args(["serve", "--dns", "127.0.0.1:0", "--http", "127.0.0.1:0"])
-            .args(["--web", "127.0.0.1:0", "--data-dir"])
+            .args(["--web", "127.0.0.1:0", "--content", "127.0.0.1:0", "--data-dir"])
             .arg(self.data_dir());
         command
     }
