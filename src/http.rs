@@ -34,7 +34,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-mod dyndns;
+pub(crate) mod dyndns;
 pub mod metrics;
 pub(crate) mod music;
 mod proxy;

@@ -14,6 +14,7 @@
 //! layer 8  main, cli, client, simulation      commands, their library, and many nodes in one process
 //!          console_server                     the console of `djdns open`, which signs
 //!          mcp                                the tools of `djdns mcp` for assistants
+//!          fuzzing                            the fuzz targets of private parsers
 //! layer 7  daemon                             the process: sockets, systemd, reports
 //! layer 6  peers                              drives sync, network and discovery
 //! layer 5  node                               pages of one data directory
@@ -146,6 +147,9 @@ pub mod discovery;
 #[doc(hidden)]
 pub mod dns;
 pub(crate) mod forwarding;
+#[cfg(any(test, feature = "fuzzing"))]
+#[doc(hidden)]
+pub mod fuzzing;
 #[doc(hidden)]
 pub mod governance;
 #[doc(hidden)]

@@ -73,5 +73,6 @@ fn every_target_has_a_libfuzzer_program() {
         assert!(manifest.contains(&path), ".fuzz/Cargo.toml does not list {path}");
         assert!(fs::read_to_string(fuzz.join(&path)).unwrap().contains(name), "{path}");
     }
-    assert_eq!(manifest.matches("\n[[bin]]").count(), TARGETS.len());
+    let private = manifest.matches("fuzz_targets/private/").count();
+    assert_eq!(manifest.matches("\n[[bin]]").count() - private, TARGETS.len());
 }

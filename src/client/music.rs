@@ -12,7 +12,7 @@ mod listing;
 mod lookup;
 mod requests;
 mod storing;
-mod tags;
+pub(crate) mod tags;
 mod unlist;
 mod walk;
 

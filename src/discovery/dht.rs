@@ -22,6 +22,8 @@ pub mod agenda;
 pub(crate) mod doorbell;
 mod driver;
 mod engine;
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod fuzz;
 pub(crate) mod krpc;
 mod lookup;
 pub mod message;

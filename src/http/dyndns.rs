@@ -27,6 +27,9 @@ use crate::{
     update::{Change, Credential, Outcome, Prerequisite, Update, UpdateRefusal, Updates},
 };
 
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod fuzz;
+
 /// The paths of versions 2 and 3 of the protocol.
 const PATHS: [&str; 2] = ["/nic/update", "/v3/update"];
 /// Refusals that are logged (choice: enough to set up a router, too few to fill the log).

@@ -21,6 +21,8 @@ use crate::{
 };
 
 mod connect;
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod fuzz;
 mod health;
 mod quota;
 mod routes;

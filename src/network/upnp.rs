@@ -23,7 +23,7 @@ use crate::{
 mod announcements;
 mod igd;
 mod keeper;
-mod pcp;
+pub(crate) mod pcp;
 mod pinhole;
 
 pub(crate) use pcp::SERVER_PORT;

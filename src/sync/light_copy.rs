@@ -22,6 +22,9 @@ use crate::{
     },
 };
 
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod fuzz;
+
 /// The wildcard right below a page's apex, in wire form. Every absent name needs its bucket.
 pub const WILDCARD: &[u8] = b"\x01*";
 

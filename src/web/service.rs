@@ -7,6 +7,9 @@
 
 use crate::{id::Id, key::RawKey, page::name::Name};
 
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod fuzz;
+
 /// A service, as its SERVICE record describes it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Target {
@@ -23,6 +26,8 @@ pub(crate) enum Caller {
     Participant,
     /// Another user of the machine, who reaches only public services.
     Guest,
+    /// The client of a reverse proxy, who reaches only public services, whichever user runs the proxy.
+    Proxied,
 }
 
 /// The first bytes of a stream.
@@ -88,6 +93,7 @@ impl Refusal {
             (Refusal::NotShared, _) => ServiceError::NotShared,
             (Refusal::NotAdmitted, Caller::Participant) => ServiceError::NotAdmitted,
             (Refusal::NotAdmitted, Caller::Guest) => ServiceError::OtherUser,
+            (Refusal::NotAdmitted, Caller::Proxied) => ServiceError::Proxied,
             (Refusal::NotListening, _) => ServiceError::NotListening,
             (Refusal::Busy, _) => ServiceError::Busy,
         }
@@ -103,6 +109,8 @@ pub(crate) enum ServiceError {
     NotAdmitted,
     #[error("the service is for participants only, and you are another user of this machine")]
     OtherUser,
+    #[error("the service is for participants only, and this request came through a proxy")]
+    Proxied,
     #[error("the service is shared, but no program listens on its port")]
     NotListening,
     #[error("the service has too many open connections")]
@@ -131,6 +139,9 @@ impl ServiceError {
                 "Only users who may run commands on this machine's daemon reach it. For the system service, these are \
                  the members of the group djdns"
             }
+            ServiceError::Proxied => {
+                "Open it on a participant's machine, without the proxy. `djdns share --public` opens it to everybody"
+            }
             ServiceError::NotListening => {
                 "The program has to be started on the machine that shares it. `djdns share list` there shows the port"
             }
@@ -151,7 +162,7 @@ impl ServiceError {
     /// The status of the gateway's error page (RFC 9110 section 15).
     pub fn http_status(self) -> u16 {
         match self {
-            ServiceError::NotAdmitted | ServiceError::OtherUser => 403,
+            ServiceError::NotAdmitted | ServiceError::OtherUser | ServiceError::Proxied => 403,
             ServiceError::NotListening | ServiceError::OldNode | ServiceError::InvalidKey => 502,
             ServiceError::NotShared | ServiceError::Busy | ServiceError::PeersOff => 503,
             ServiceError::Unreachable => 504,

@@ -8,6 +8,8 @@
 //! [`changes`] compares two versions, and [`retention`] decides which versions a node keeps.
 
 pub(crate) mod changes;
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod fuzz;
 pub(crate) mod layout;
 pub(crate) mod retention;
 #[cfg(test)]

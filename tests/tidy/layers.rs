@@ -39,7 +39,7 @@ pub const LAYERS: [&[&str]; 9] = [
     &["node"],
     &["peers"],
     &["daemon"],
-    &["main", "cli", "client", "console_server", "mcp", "simulation"],
+    &["main", "cli", "client", "console_server", "mcp", "simulation", "fuzzing"],
 ];
 
 /// Tests from here on may import from higher layers: a test of the node looks at the answers for people.

@@ -1,9 +1,12 @@
 //! Reads the format, the playing time and the tags of music files.
 
 mod audio;
+mod chapters;
 mod fields;
 mod flac;
 mod format;
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod fuzz;
 mod iff;
 mod mp4;
 mod mpeg;
@@ -22,7 +25,7 @@ use std::{
 
 use lofty::{
     config::{ParseOptions, ParsingMode},
-    file::{AudioFile, TaggedFile, TaggedFileExt},
+    file::{AudioFile, FileType, TaggedFile, TaggedFileExt},
     picture::PictureType,
     probe::Probe,
     tag::{Tag, TagType},
@@ -30,7 +33,7 @@ use lofty::{
 use unicode_normalization::UnicodeNormalization;
 
 pub use self::audio::Refusal;
-use self::{audio::Audio, source::Source};
+use self::{audio::Audio, chapters::WithoutChapters, source::Source};
 use crate::{control::plain_text::is_bidi_control, limits::CONTENT_PICTURE_BYTES_MAX};
 
 /// The formats that are read, for messages.
@@ -130,8 +133,14 @@ fn parse_with(
     impl<T: Read + Seek> Input for T {}
     let mut input: Box<dyn Input> = match &audio.tags {
         Some(bytes) => Box::new(Cursor::new(bytes)),
-        None => Box::new(BufReader::new(&source.file)),
+        None => Box::new(&source.file),
     };
+    let has_no_id3 =
+        matches!(audio.parser, FileType::Mp4 | FileType::Opus | FileType::Speex | FileType::Vorbis);
+    if !has_no_id3 {
+        input = Box::new(WithoutChapters::new(input));
+    }
+    let mut input = BufReader::new(input);
     input.rewind()?;
     // Odd dates, and other fields that djdns does not need, are left out.
     let options =

@@ -13,6 +13,9 @@ use tokio::{net::UdpSocket, time::timeout};
 use super::{NoMapping, check_outside};
 use crate::limits::{MAPPING_LEASE, MAPPING_TRANSMISSIONS};
 
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod fuzz;
+
 /// The router's port for both protocols.
 pub(crate) const SERVER_PORT: u16 = 5351;
 

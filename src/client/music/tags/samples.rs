@@ -89,3 +89,19 @@ pub fn fragmented_mp4(codec: &[u8; 4]) -> Vec<u8> {
     ]
     .concat()
 }
+
+/// An ID3v2.3 tag with a title, and chapters inside each other. `header` makes the size and the flags of a chapter.
+pub fn nested_chapters(depth: usize, header: impl Fn(u32) -> [u8; 6]) -> Vec<u8> {
+    let chapter = |level| {
+        [&b"CHAP"[..], &header((depth - level) as u32 * 28 - 10), b"c\0", &[0; 16]].concat()
+    };
+    let mut frames = b"TIT2\0\0\0\x0c\0\0\0CHAPTER ONE".to_vec();
+    frames.extend((0..depth).flat_map(chapter));
+    [&b"ID3\x03\0\0"[..], &synchsafe(frames.len()), &frames].concat()
+}
+
+/// The size of a frame, without flags.
+pub fn plain_header(size: u32) -> [u8; 6] {
+    let [a, b, c, d] = size.to_be_bytes();
+    [a, b, c, d, 0, 0]
+}

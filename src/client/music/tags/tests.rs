@@ -10,20 +10,20 @@ fn read_as(name: &str, bytes: &[u8]) -> Result<Tags, Refusal> {
     read(&dir.path().join(name))
 }
 
-fn ogg_flac(stream: u8) -> Vec<u8> {
+pub(super) fn ogg_flac(stream: u8) -> Vec<u8> {
     let [info, comments] = flac_blocks(0, &["TITLE=In Ogg"]);
     let first = [&b"\x7fFLAC\x01\0\0\x01"[..], &info].concat();
     [ogg(2, stream, 0, &first), ogg(0, stream, 0, &comments), ogg(4, stream, 24_000, b"sound")]
         .concat()
 }
 
-fn rf64() -> Vec<u8> {
+pub(super) fn rf64() -> Vec<u8> {
     let lengths = [&b"ds64\x18\0\0\0"[..], &[0; 8], &16_000u64.to_le_bytes(), &[0; 8]].concat();
     let info = b"LIST\x12\0\0\0INFOINAM\x06\0\0\0Large\0";
     [streamed_wave(b"RF64", &lengths, 16_000), info.to_vec()].concat()
 }
 
-fn aiff() -> Vec<u8> {
+pub(super) fn aiff() -> Vec<u8> {
     let format = b"COMM\0\0\0\x12\0\x01\0\0\0\0\0\x08\x40\x0b\xfa\0\0\0\0\0\0\0";
     [&b"FORM\0\0\0\0AIFFNAME\0\0\0\x04Name"[..], format, b"SSND\0\0\0\0", &[0; 16_008]].concat()
 }
@@ -105,6 +105,39 @@ fn no_change_of_a_byte_causes_a_panic() {
 fn a_panic_of_the_parser_is_caught() {
     assert_eq!(quiet::catch(|| -> u8 { panic!("malformed") }), None);
     assert_eq!(quiet::catch(|| 1), Some(1));
+}
+
+#[test]
+fn nested_chapters_do_not_overflow_the_stack() {
+    let plain = nested_chapters(20_000, plain_header);
+    // lofty accepts a size that is too large, so a frame can look like the word CHAPTER.
+    let as_text = nested_chapters(20_000, |_| *b"TER  \0");
+    for tag in [plain, as_text] {
+        let chunk = [&b"id3 "[..], &(tag.len() as u32).to_le_bytes(), &tag].concat();
+        for bytes in [
+            [&tag[..], &mp3(&[9; 20])].concat(),
+            [&tag[..], &flac(8000, 2, &[])].concat(),
+            streamed_wave(b"RIFF", &chunk, 8000),
+        ] {
+            let tags = read_as("x", &bytes).unwrap();
+            assert!(tags.is_damaged || tags.title == "CHAPTER ONE", "{tags:?}");
+        }
+    }
+    let book = [nested_chapters(300, plain_header), mp3(&[9; 20])].concat();
+    assert_eq!(read_as("x", &book).unwrap().title, "CHAPTER ONE");
+}
+
+#[test]
+fn a_compressed_chapter_is_not_unpacked() {
+    let nested = nested_chapters(20_000, plain_header);
+    let body = &nested[10 + 22 + 10..];
+    let mut packed = flate2::write::ZlibEncoder::new(Vec::new(), flate2::Compression::fast());
+    packed.write_all(body).unwrap();
+    let packed = packed.finish().unwrap();
+    let sizes = [packed.len() as u32 + 4, body.len() as u32].map(u32::to_be_bytes);
+    let frame = [&b"CHAP"[..], &sizes[0], &[0, 0x80], &sizes[1], &packed].concat();
+    let tag = [&b"ID3\x03\0\0"[..], &synchsafe(frame.len()), &frame].concat();
+    assert_eq!(read_as("Song", &[tag, mp3(&[9; 20])].concat()).unwrap().title, "Song");
 }
 
 #[test]

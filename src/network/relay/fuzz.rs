@@ -1,0 +1,39 @@
+//! The fuzz target for the requests and datagrams of relays.
+
+use bytes::Bytes;
+
+use super::wire::{self, Reader};
+use crate::limits::RELAY_PACKET_BYTES;
+
+/// Ends a datagram in the input.
+const SEPARATOR: u8 = 0xfe;
+
+/// Each message that a row of datagrams completes is within the limit, and can be forwarded whole and in halves.
+pub(crate) fn run(bytes: &[u8]) {
+    if let Some(key) = wire::read_request(bytes) {
+        assert!(bytes.ends_with(&key));
+    }
+    let mut reader = Reader::default();
+    for datagram in bytes.split(|byte| *byte == SEPARATOR) {
+        let Some(message) = reader.read(&Bytes::copy_from_slice(datagram)) else { continue };
+        assert!(message.packet.len() <= RELAY_PACKET_BYTES);
+        for bytes_max in [0, usize::MAX] {
+            let mut next = Reader::default();
+            let datagrams = message.write(bytes_max, 1);
+            let read = datagrams.iter().flatten().find_map(|datagram| next.read(datagram));
+            assert_eq!(read.as_ref(), Some(&message));
+        }
+    }
+}
+
+#[cfg(test)]
+pub(crate) fn seeds() -> Vec<Vec<u8>> {
+    let kind = wire::Kind::Forward(wire::End::Callee);
+    let message = wire::Message { kind, key: [3; 32], packet: Bytes::from_static(b"packet") };
+    let joined = |bytes_max| {
+        let datagrams: Vec<Bytes> = message.write(bytes_max, 1).into_iter().flatten().collect();
+        datagrams.join(&SEPARATOR)
+    };
+    let key = crate::key::SecretKey::from_seed(&[1; 32]).public();
+    vec![joined(0), joined(usize::MAX), wire::write_request(&key)]
+}

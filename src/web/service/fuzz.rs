@@ -1,0 +1,26 @@
+//! The fuzz target for the first bytes of a service's stream.
+
+use super::*;
+
+/// A request is refused, or is written back with the same meaning. Only one status opens a stream.
+pub(crate) fn run(bytes: &[u8]) {
+    if let Some(status) = bytes.first() {
+        assert_eq!(Refusal::read(*status).is_none(), *status == OPEN);
+    }
+    let read = |bytes: &[u8]| {
+        let (head, rest) = bytes.split_first_chunk::<{ StreamRequest::HEAD_BYTES }>()?;
+        StreamRequest::read(head, rest.get(..usize::from(head[head.len() - 1]))?)
+    };
+    if let Some(request) = read(bytes) {
+        assert_eq!(request.is_guest, bytes[0] != 0);
+        assert_eq!(Name::parse(&request.name.to_string()).as_ref(), Ok(&request.name));
+        assert_eq!(read(&request.write()), Some(request));
+    }
+}
+
+#[cfg(test)]
+pub(crate) fn seeds() -> Vec<Vec<u8>> {
+    let name = Name::parse("films.ourclub").unwrap();
+    let request = |is_guest| StreamRequest { page: Id::ZERO, name: name.clone(), is_guest }.write();
+    vec![request(false), request(true)]
+}
