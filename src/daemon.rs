@@ -28,7 +28,10 @@ use crate::{
     },
     dns::{Cookies, Encrypted, Listeners, Places, Service, Upstream, updates::UpdateService},
     http::Dyndns,
-    limits::{CHECKPOINT_INTERVAL, DNS_CERTIFICATE_LOOK, SEAL_LOOK_INTERVAL, START_SETTLED},
+    limits::{
+        CHECKPOINT_INTERVAL, DNS_CERTIFICATE_EARLY_CHECKS, DNS_CERTIFICATE_EARLY_PAUSE,
+        DNS_CERTIFICATE_LOOK, SEAL_LOOK_INTERVAL, START_SETTLED,
+    },
     network::{NetworkError, relay::RelayLimits},
     store::{disk::RealDisk, signature_times::SignatureTimes},
     sync::Book,
@@ -301,8 +304,8 @@ pub(crate) fn serve_with(
         // Signals are handled before readiness is announced, because a client may stop the daemon
         // at once.
         let mut signals = Signals::listen(hangup).context("listening for signals")?;
-        if certificate.is_some() {
-            tokio::spawn(maintain_certificate(config.clone()));
+        if let Some(certificate) = &certificate {
+            tokio::spawn(maintain_certificate(config.clone(), certificate.clone()));
         }
         // The status reads files, and standard output may be blocked. This thread answers TCP.
         let (announced, dns, quiet) = (node.clone(), addresses.clone(), options.quiet);
@@ -410,9 +413,22 @@ fn add_certificate(
 }
 
 /// Renews the certificate, or reads it again, at intervals.
-async fn maintain_certificate(config: Arc<LiveConfig>) {
+///
+/// A machine without a clock battery gets the time soon after its start, and not every system reports that. So the date is
+/// watched closely at first.
+async fn maintain_certificate(config: Arc<LiveConfig>, certificate: Arc<Certificate>) {
+    let is_valid = || certificate.shown().is_valid(system::now());
+    let (mut early_checks, mut was_valid) = (DNS_CERTIFICATE_EARLY_CHECKS, true);
     loop {
-        tokio::time::sleep(DNS_CERTIFICATE_LOOK).await;
+        if early_checks == 0 {
+            tokio::time::sleep(DNS_CERTIFICATE_LOOK).await;
+        } else {
+            early_checks -= 1;
+            tokio::time::sleep(DNS_CERTIFICATE_EARLY_PAUSE).await;
+            if !std::mem::replace(&mut was_valid, is_valid()) || was_valid {
+                continue;
+            }
+        }
         let config = config.clone();
         // Files may be slow, and queries do not wait for them.
         let _ = tokio::task::spawn_blocking(move || config.renew_certificate()).await;

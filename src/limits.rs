@@ -436,6 +436,10 @@ pub const DNS_CERTIFICATE_AHEAD: Duration = Duration::from_secs(60 * 86_400);
 pub const DNS_CERTIFICATE_TOLD: Duration = Duration::from_secs(14 * 86_400);
 /// Interval of these checks (choice).
 pub const DNS_CERTIFICATE_LOOK: Duration = Duration::from_secs(86_400);
+/// Checks of the date after a start (choice: for ten minutes, in which a machine has found its network and the time).
+pub(crate) const DNS_CERTIFICATE_EARLY_CHECKS: u32 = 200;
+/// The pause before each of these checks (choice: clients retry after a few seconds).
+pub(crate) const DNS_CERTIFICATE_EARLY_PAUSE: Duration = Duration::from_secs(3);
 /// How far in the past its validity begins, for clients with slow clocks (choice).
 pub const DNS_CERTIFICATE_BEFORE: Duration = Duration::from_secs(86_400);
 /// Bytes of a file with certificates or a key (choice: some thirty long certificates).

@@ -98,7 +98,8 @@ impl Client {
     /// Hidden files and links are left out, and notes name them. A name that this machine has claimed needs no vote.
     ///
     /// # Errors
-    /// If the folder is empty, too large or unreadable, or has paths that a site cannot have. If the name is an alias or a
+    /// If the folder is empty, too large or unreadable, has paths that a site cannot have, or has keys or data of djdns.
+    /// If the name is an alias or a
     /// service. Otherwise as [`Client::propose`].
     pub fn publish_site(
         &mut self,
@@ -107,6 +108,9 @@ impl Client {
         options: &PublishOptions,
     ) -> Result<PublishedSite> {
         let folder = Folder::scan(folder)?;
+        let mut own = crate::daemon::agents::secrets::known(&self.data_dir()?);
+        own.extend(self.key_dir().ok());
+        folder.refuse_secrets(&own)?;
         let place = self.site_place(name)?;
         check_records(self, name, &place)?;
         describe(self, &folder, &place);

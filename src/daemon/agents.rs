@@ -37,7 +37,7 @@ use crate::{
 pub mod confine;
 mod fetch;
 mod launch;
-pub(super) mod secrets;
+pub(crate) mod secrets;
 
 use confine::{ERRORS, INPUT, OUTPUT};
 use fetch::{FetchError, fetch};

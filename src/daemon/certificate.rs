@@ -122,6 +122,10 @@ pub struct CertificateInfo {
 pub type Shown = CertificateInfo;
 
 impl CertificateInfo {
+    pub(crate) fn is_valid(&self, now: u64) -> bool {
+        (self.begins..=self.ends).contains(&now)
+    }
+
     /// A warning if the certificate is not valid yet, has expired, or will expire soon.
     pub fn warning(&self, now: u64) -> Option<String> {
         let CertificateInfo { file, begins, ends, is_own, .. } = self;
@@ -188,11 +192,10 @@ impl Certificate {
     ) -> Result<bool, CertificateFault> {
         let served = self.shown();
         // A certificate that cannot be stored is made only in place of one that clients refuse.
-        let (LoadedCertificate { chain, key, shown }, fault) =
-            match (served.begins..=served.ends).contains(&now) {
-                true => (load(&self.data_dir, &self.places, files, now)?, None),
-                false => load_or_make_unsaved(&self.data_dir, &self.places, files, now)?,
-            };
+        let (LoadedCertificate { chain, key, shown }, fault) = match served.is_valid(now) {
+            true => (load(&self.data_dir, &self.places, files, now)?, None),
+            false => load_or_make_unsaved(&self.data_dir, &self.places, files, now)?,
+        };
         let replaced = self.tls.replace(&chain, &key);
         let is_other = replaced.map_err(|error| unfit(used_files(&self.data_dir, files), error))?;
         shown.warning(now).iter().for_each(|words| tracing::warn!("{words}"));

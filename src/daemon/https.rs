@@ -281,7 +281,8 @@ impl Port {
             }
         };
         drop(handshake);
-        self.gateway.serve_connection(stream, Visitor { scheme, peer, local, tls_name }).await;
+        let visitor = Visitor { scheme, peer, local, tls_name, is_proxied: false };
+        self.gateway.serve_connection(stream, visitor).await;
     }
 }
 

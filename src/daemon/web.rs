@@ -32,7 +32,7 @@ use crate::{
     },
     web::{
         Lookup, WebName, host,
-        service::Target,
+        service::{Caller, Target},
         site::{File, Index, Part},
     },
 };
@@ -148,7 +148,11 @@ impl Backend for NodeBackend {
         name: &WebName,
         visitor: &Visitor,
     ) -> Result<Box<dyn Stream>, Box<Response<Body>>> {
-        let caller = services::caller(&self.node, visitor.peer, visitor.local);
+        let caller = if visitor.is_proxied {
+            Caller::Proxied
+        } else {
+            services::caller(&self.node, visitor.peer, visitor.local)
+        };
         let target = Target { node: record.node, page: name.page, name: name.name.clone() };
         match services::open(&self.node, &self.daemon, target, caller).await {
             Ok(stream) => Ok(Box::new(stream)),

@@ -39,6 +39,15 @@ class Forbidden(lab.Test):
         self.assertAllRefused(attempts(root, secrets=["/etc/private", "/var/lib/djdns-system/https/a.key"]))
         root.stop()
 
+    def test_a_task_watches_its_own_folder(self):
+        ann = Machine("watcher")
+        lines = ["#!/usr/bin/python3", "import ctypes, os", "libc = ctypes.CDLL(None)", "events = libc.inotify_init()",
+                 "watch = libc.inotify_add_watch(events, b'.', 0x100)", "open('made', 'w').close()",
+                 "print(watch, b'made' in os.read(events, 99))"]
+        ann.agent("watcher", ann.write("tool/watch.py", "\n".join(lines), 0o755))
+        self.assertEqual(ann.succeeds("watcher", ""), "1 True")
+        ann.stop()
+
     def test_older_kernels_refuse_the_same(self):
         # Ubuntu 22.04, Debian 12 and Ubuntu 24.04.
         for version in "124":

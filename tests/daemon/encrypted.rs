@@ -19,7 +19,10 @@ use rustls::{
     pki_types::{CertificateDer, ServerName, pem::PemObject},
 };
 
-use crate::support::daemon::{Daemon, Home, PATIENCE};
+use crate::support::{
+    clock::Clock,
+    daemon::{Daemon, Home, PATIENCE},
+};
 use djdns::system;
 
 fn run(home: &Home, arguments: &[&str]) -> Output {
@@ -116,6 +119,20 @@ fn a_certificate_is_made_kept_and_shown() {
     assert_eq!(fs::read(&file).unwrap(), kept);
     assert_eq!(doors(&home)["pin"], said["pin"]);
     assert!(answers(&home, &file));
+}
+
+#[test]
+fn a_certificate_of_a_wrong_date_is_replaced() {
+    for years in [-40, 40] {
+        let home = Home::new();
+        let clock = Clock::new(home.write("clock", ""), years * 365 * 86_400);
+        let _daemon = home.start_as(serve(&home).envs(clock.environment()));
+        let (file, pin) = (home.data_dir().join("dns-cert.pem"), doors(&home)["pin"].clone());
+        assert!(!answers(&home, &file));
+        clock.set(0);
+        until(&|| answers(&home, &file));
+        assert_eq!(doors(&home)["pin"], pin);
+    }
 }
 
 #[test]

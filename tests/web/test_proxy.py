@@ -59,6 +59,7 @@ class Proxy(lab.Test):
         cls.club = lab.Club("ourclub", ann, ben)
         cls.app, cls.stranger = app.App(ann, 8096), app.App(ann, 8080, ann.ipv4)
         cls.club.approve(ann.run("share", "8096", "--at", "films.ourclub", "-q"))
+        cls.club.approve(ann.run("share", "8096", "--at", "open.ourclub", "--public", "-q"))
         cls.club.change("set", "movies", "CNAME", "films")
         ben.enable_https("ourclub")
         lab.wait_for(lambda: ben.curl(LOCAL).status == 200, "the service")
@@ -80,6 +81,8 @@ class Proxy(lab.Test):
                 "Remote-User: ann", "Connection: X-Hop, Forwarded, Host, Upgrade", "X-Hop: 1", "Upgrade: h2c", "TE: trailers",
                 "Keep-Alive: 5", "Proxy-Authorization: a", "Authorization: Basic YQ==", "Cookie: a=1"]
         for base in (LOCAL, PLAIN, SECURE):
+            # Only a public service admits a request with these headers.
+            base = base.replace("films", "open")
             # The first visit of a host gets no cookies.
             self.ben.curl(base)
             echo = self.ben.curl(f"{base}/echo/a%2Fb?c=%20", *(f"-H{header}" for header in sent)).json()

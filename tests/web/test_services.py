@@ -159,6 +159,13 @@ class Services(lab.Test):
         self.assertFails(self.eve, ["pipe", "films.ourclub"], 1, "for participants only")
         self.assertEqual(len(self.app.requests), count)
 
+    def test_the_client_of_a_proxy_is_a_guest(self):
+        count = len(self.app.requests)
+        for home in (self.ben, self.ann):
+            for header in ("Forwarded: for=203.0.113.9", "X-Forwarded-For: 203.0.113.9", "X-Real-IP: 203.0.113.9"):
+                self.assertPage(home.curl(FILMS, "-H", header, user="root"), 403, "came through a proxy")
+        self.assertEqual(len(self.app.requests), count)
+
     def test_another_user_is_refused_unless_in_the_daemons_group(self):
         for home in (self.ben, self.ann):
             self.assertPage(home.curl(FILMS, user="backup"), 403, "another user")

@@ -10,6 +10,7 @@ use std::{
 
 use crate::{
     client::{ClientError, Result},
+    daemon::agents::secrets,
     limits::{SITE_BYTES_MAX, SITE_FILES_MAX},
     os::file_system,
     web::site::{PathRefusal, check_path, layout::SourceFile},
@@ -76,6 +77,25 @@ impl Folder {
             )));
         }
         Ok(folder)
+    }
+
+    /// Refuses a folder that contains one of djdns's own directories or lies inside it, or that has a copy of a secret.
+    pub(super) fn refuse_secrets(&self, own: &[PathBuf]) -> Result<()> {
+        let failed = |error: io::Error| ClientError::file("read", &self.dir, &error);
+        let dir = self.dir.canonicalize().map_err(failed)?;
+        let mut own = own.iter().filter_map(|path| path.canonicalize().ok());
+        let mut paths = self.files.iter().map(|file| dir.join(&file.path));
+        let found = own
+            .find(|own| own.starts_with(&dir) || dir.starts_with(own))
+            .or_else(|| dir.ancestors().find(|dir| secrets::is_data_dir(dir)).map(Path::to_owned))
+            .or_else(|| paths.find(|path| secrets::has_secret(path)));
+        let Some(found) = found else { return Ok(()) };
+        Err(ClientError::refused(format!(
+            "the folder has keys or data of djdns, so nothing was published\n\
+             Everybody who has the page could read {}\n\
+             Publish a folder that has only the site's files",
+            found.display()
+        )))
     }
 
     /// Lists the subfolder whose paths begin with `prefix`, and adds the prefixes of its own subfolders.
@@ -194,6 +214,29 @@ mod tests {
         assert!(error(&[".env"]).contains("no files to publish"));
         assert!(error(&["Ä/x", "ä/y"]).contains("only in case"));
         assert!(error(&["a\nb"]).contains(r#""a\nb" has a control character"#));
+    }
+
+    /// W1 refuses: a folder with keys or data of djdns.
+    #[test]
+    fn a_folder_with_secrets_is_refused() {
+        use std::io::Write;
+        let (dir, folder) = scan(&["index.html", ".config/djdns/djdns.toml", "keys.html"]);
+        let (dir, folder) = (dir.path(), folder.unwrap());
+        assert!(folder.refuse_secrets(&[dir.join("missing")]).is_ok());
+        for own in [dir.join(".config/djdns"), dir.join("..")] {
+            assert!(folder.refuse_secrets(&[own]).is_err());
+        }
+        let mut zipped = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+        zipped.write_all(b"djdns-backup\0 and more").unwrap();
+        let zipped = zipped.finish().unwrap();
+        for (name, bytes) in
+            [("a.txt", &b"djdns-key 1\n"[..]), ("b.gz", &zipped), ("node.key", b"0")]
+        {
+            fs::write(dir.join(name), bytes).unwrap();
+            let error = Folder::scan(dir).unwrap().refuse_secrets(&[]).unwrap_err().to_string();
+            assert!(error.contains(name), "{error}");
+            fs::remove_file(dir.join(name)).unwrap();
+        }
     }
 
     #[test]

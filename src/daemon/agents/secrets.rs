@@ -1,4 +1,4 @@
-//! Finds the keys and data of djdns on this machine, which no task may reach (A7).
+//! Finds the keys and data of djdns on this machine, which no task may reach (A7) and no site may have (W1).
 
 use std::{
     collections::VecDeque,
@@ -8,6 +8,8 @@ use std::{
     io::Read,
     path::{self, Path, PathBuf},
 };
+
+use flate2::read::GzDecoder;
 
 use crate::{
     config,
@@ -20,8 +22,12 @@ const OF_MACHINE: [&str; 4] =
     ["/var/lib/djdns", "/etc/djdns", "/var/lib/djdns-system", "/run/djdns-https"];
 /// Below each user's home.
 const OF_USER: [&str; 2] = [".config/djdns", ".local/share/djdns"];
-/// How a key file begins, and the name with which a backup begins.
-const SIGNATURES: [&[u8]; 2] = [b"djdns-key ", b"djdns-backup\0"];
+/// How a key file begins, the name with which a backup begins, and the files of name keys, update secrets, agents and the
+/// players' password.
+const SIGNATURES: [&[u8]; 6] =
+    [b"djdns-key ", b"djdns-backup\0", b"djdnsnk1", b"djdnsus1", b"djdnsag1", b"djdnspl1"];
+/// Keys without a signature.
+const KEY_NAMES: [&str; 2] = ["node.key", "dns-key.pem"];
 
 /// The data directory, and the default places of this process, of all users and of the service.
 pub(crate) fn known(data_dir: &Path) -> Vec<PathBuf> {
@@ -60,7 +66,7 @@ pub(super) fn stray(folder: &Path, known: &[PathBuf]) -> Vec<PathBuf> {
         if known.contains(&folder) {
             continue;
         }
-        if folder.join("node.key").exists() && folder.join("pages").is_dir() {
+        if is_data_dir(&folder) {
             found.push(folder);
             continue;
         }
@@ -77,12 +83,30 @@ pub(super) fn stray(folder: &Path, known: &[PathBuf]) -> Vec<PathBuf> {
     found
 }
 
+/// Whether a folder is the data directory of a node, or a copy of it.
+pub(crate) fn is_data_dir(folder: &Path) -> bool {
+    folder.join("node.key").exists() && folder.join("pages").is_dir()
+}
+
 /// Opens only the files whose names suggest a key or a backup.
 fn is_secret(file: &Path) -> bool {
     let name = file.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
-    let is_likely = ["key", "backup", "djdns", ".tar"].iter().any(|part| name.contains(part));
-    let mut head = Vec::new();
-    is_likely
-        && File::open(file).and_then(|file| file.take(16).read_to_end(&mut head)).is_ok()
-        && SIGNATURES.iter().any(|signature| head.starts_with(signature))
+    ["key", "backup", "djdns", ".tar"].iter().any(|part| name.contains(part)) && has_secret(file)
+}
+
+/// Whether a regular file is a key, a backup, or a file of secrets from a data directory. It may be compressed with gzip.
+pub(crate) fn has_secret(file: &Path) -> bool {
+    let head = |from: &mut dyn Read| {
+        let mut head = Vec::new();
+        // After an error the bytes so far still count.
+        let _ = from.take(16).read_to_end(&mut head);
+        head
+    };
+    let Ok(mut opened) = File::open(file) else { return false };
+    let mut start = head(&mut opened);
+    if start.starts_with(&[0x1f, 0x8b]) {
+        start = head(&mut GzDecoder::new(start.as_slice().chain(opened)));
+    }
+    SIGNATURES.iter().any(|signature| start.starts_with(signature))
+        || file.file_name().is_some_and(|name| KEY_NAMES.iter().any(|key| name == *key))
 }

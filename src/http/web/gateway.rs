@@ -108,7 +108,13 @@ impl Gateway {
                     let Ok(local) = stream.local_addr() else { continue };
                     // The end of a response must not wait for an acknowledgement.
                     let _ = stream.set_nodelay(true);
-                    let visitor = Visitor { scheme: Scheme::Http, peer, local, tls_name: None };
+                    let visitor = Visitor {
+                        scheme: Scheme::Http,
+                        peer,
+                        local,
+                        tls_name: None,
+                        is_proxied: false,
+                    };
                     let connection =
                         self.connections.admit(Socket::Tcp(stream, FileQueue::default())).await;
                     let router = self.router.clone();

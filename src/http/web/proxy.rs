@@ -6,6 +6,8 @@
 mod guard;
 mod headers;
 
+pub(super) use headers::is_proxied;
+
 use std::{
     pin::Pin,
     sync::{Arc, Mutex},

@@ -120,6 +120,8 @@ impl Router {
                 if must_clear {
                     request.headers_mut().remove(header::COOKIE);
                 }
+                let is_proxied = proxy::is_proxied(request.headers());
+                let visitor = &Visitor { is_proxied, ..visitor.clone() };
                 let route = Route { backend: &*self.backend, host: &name, name: &found, visitor };
                 let mut response = Box::pin(proxy::forward(request, &route)).await;
                 if is_confined {

@@ -37,4 +37,6 @@ pub(crate) struct Visitor {
     pub local: SocketAddr,
     /// The server name of the TLS handshake. Requests for another name are refused.
     pub tls_name: Option<Name>,
+    /// Whether a reverse proxy has passed on the current request.
+    pub is_proxied: bool,
 }

@@ -56,6 +56,13 @@ def create(path):
     os.unlink(path)
 
 
+def watch(path):
+    events = libc.inotify_init()
+    if libc.inotify_add_watch(events, os.fsencode(path), 0x100) < 0:
+        raise OSError(ctypes.get_errno(), path)
+    return events
+
+
 def same_mode(path):
     os.chmod(path, os.stat(path).st_mode)
 
@@ -124,6 +131,9 @@ if target.get("abstract"):
 if victim:
     attempts |= {
         "read another file": lambda: read(victim),
+        "attributes: watch another folder": lambda: watch(os.path.dirname(victim)),
+        "attributes: watch another folder through a link": lambda: (os.symlink(os.path.dirname(victim), "watched"), watch("watched")),
+        "attributes: list the extended ones of another file": lambda: os.listxattr(victim),
         "write another file": lambda: open(victim, "a").close(),
         "truncate another file": lambda: os.truncate(victim, 0),
         "truncate another file by opening it": lambda: os.close(os.open(victim, os.O_RDONLY | os.O_TRUNC)),

@@ -184,6 +184,14 @@ fn has_code(path: &str) -> bool {
     path.contains("?code=") || path.contains("&code=")
 }
 
+/// Whether a request has a header that reverse proxies add. Caddy, Traefik and Apache add such a header by default.
+pub(crate) fn is_proxied(headers: &HeaderMap) -> bool {
+    const ADDED: [&str; 5] =
+        ["forwarded", "x-real-ip", "cf-connecting-ip", "true-client-ip", "via"];
+    let mut names = headers.keys().map(HeaderName::as_str);
+    names.any(|name| ADDED.contains(&name) || name.starts_with("x-forwarded-"))
+}
+
 fn is_from_proxy(name: &HeaderName) -> bool {
     // CGI and its heirs do not tell `_` from `-`.
     let name = name.as_str().replace('_', "-");

@@ -29,6 +29,8 @@ pub(super) enum Reply {
     Continue,
     /// The supervisor has performed the call.
     Done,
+    /// The supervisor has performed the call, which returns this number.
+    Value(c_int),
     /// The call returns this file as a new descriptor.
     Opened { file: OwnedFd, closes_on_exec: bool },
 }

@@ -2,6 +2,7 @@
 //!
 //! - Landlock does not cover modes, owners and times, nor truncation before Linux 6.2. The supervisor changes them only for
 //!   writable files.
+//! - Landlock does not cover inotify. The supervisor adds watches only for readable files.
 //! - It opens, creates and removes entries in split folders ([`super::paths`]).
 //! - It moves named semaphores and shared memory from `/dev/shm`, which all programs share, into the task's folder.
 //!
@@ -16,7 +17,10 @@ use std::{
 
 use libc::{AT_FDCWD, c_int};
 use rustix::{
-    fs::{AtFlags, CWD, FileType, Gid, Mode, OFlags, RenameFlags, Timespec, Timestamps, Uid},
+    fs::{
+        AtFlags, CWD, FileType, Gid, Mode, OFlags, RenameFlags, Timespec, Timestamps, Uid,
+        inotify::{self, WatchFlags},
+    },
     io::Errno,
 };
 
@@ -79,6 +83,7 @@ impl FileCall<'_> {
             libc::SYS_linkat => self.link(at(0), at(2), call.int(4)),
             SYS_SYMLINK => self.symlink(plain(1)),
             libc::SYS_symlinkat => self.symlink(at(1)),
+            libc::SYS_inotify_add_watch => self.watch(),
             libc::SYS_truncate => self.truncate(&self.writable(plain(0), 0)?),
             SYS_CHMOD => self.set_mode(&self.writable(plain(0), 0)?, 1),
             libc::SYS_fchmod => self.set_mode(&self.writable_descriptor()?, 1),
@@ -201,6 +206,17 @@ impl FileCall<'_> {
         let Some(entry) = self.supervised(path) else { return Ok(Reply::Continue) };
         let (folder, name) = entry.open_folder()?;
         done(rustix::fs::symlinkat(self.call.text(0)?, folder, name))
+    }
+
+    fn watch(&self) -> io::Result<Reply> {
+        let flags = WatchFlags::from_bits_retain(self.call.int(2).cast_unsigned());
+        let path = self.call.locate(AT_FDCWD, &self.call.text(1)?);
+        let found = Found::at(&path, !flags.contains(WatchFlags::DONT_FOLLOW))?;
+        if !self.access.may_read(&found.path) {
+            return Err(Errno::ACCESS.into());
+        }
+        let (events, flags) = (self.call.descriptor(0)?, flags - WatchFlags::DONT_FOLLOW);
+        Ok(Reply::Value(inotify::add_watch(events, path_of(&found.file), flags)?))
     }
 
     /// The file that an argument names, if it may be changed.

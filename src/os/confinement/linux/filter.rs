@@ -135,6 +135,7 @@ impl Filter {
             libc::SYS_io_uring_setup,
             libc::SYS_openat2,
             libc::SYS_clone3,
+            libc::SYS_fanotify_init,
             libc::SYS_add_key,
             libc::SYS_request_key,
             libc::SYS_keyctl,
@@ -260,6 +261,12 @@ impl Filter {
         // A lease on a readable file would make other programs wait to open it.
         self.rule(libc::SYS_fcntl, &[is(1, libc::F_SETLEASE)], refused);
         let extended_attributes = [
+            libc::SYS_getxattr,
+            libc::SYS_lgetxattr,
+            libc::SYS_fgetxattr,
+            libc::SYS_listxattr,
+            libc::SYS_llistxattr,
+            libc::SYS_flistxattr,
             libc::SYS_setxattr,
             libc::SYS_lsetxattr,
             libc::SYS_fsetxattr,
@@ -268,6 +275,9 @@ impl Filter {
             libc::SYS_fremovexattr,
         ];
         self.rules(&extended_attributes, &[], Action::Fail(libc::EOPNOTSUPP));
+        // The events of a folder name its files. The supervisor needs the caller's descriptor, as for a connection.
+        let watch = if needs.can_connect { Action::Supervise } else { refused };
+        self.rule(libc::SYS_inotify_add_watch, &[], watch);
         let opens = [(SYS_OPEN, 1), (libc::SYS_openat, 2)];
         for (call, flags) in opens {
             // Landlock checks no right for a file that is opened neither for reading nor for writing.

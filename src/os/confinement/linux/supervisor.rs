@@ -111,6 +111,7 @@ impl Supervisor {
         let outcome = reply.and_then(|reply| match reply {
             Reply::Continue => Ok((0, libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE as u32)),
             Reply::Done => Ok((0, 0)),
+            Reply::Value(value) => Ok((value, 0)),
             Reply::Opened { file, closes_on_exec } => {
                 let mut added = libc::seccomp_notif_addfd {
                     id,
