@@ -132,18 +132,18 @@ class Names(lab.Test):
         self.assertNotIn("diary", "\n".join([self.home.run("page", "list"), *status]))
 
     def test_a_participant_leaves(self):
-        band = lab.Club("band", self.home, self.ben)
-        self.ann.go("page?id=band&show=settings")
+        choir = lab.Club("choir", self.home, self.ben)
+        self.ann.go("page?id=choir&show=settings")
         self.ann.click("Leave the page")
-        self.ann.click("Leave band")
+        self.ann.click("Leave choir")
         self.ann.sees("You proposed")
-        proposal = self.home.json("proposals", "band")["operations"][0]["id"]
-        lab.wait_for(lambda: self.ben.execute("djdns", "vote", band.id, proposal, check=False).returncode == 0, "ben's vote")
-        lab.wait_for(lambda: self.home.json("page", "show", "band")["participants"] == 1, "ann to leave")
+        proposal = self.home.json("proposals", "choir")["operations"][0]["id"]
+        lab.wait_for(lambda: self.ben.execute("djdns", "vote", choir.id, proposal, check=False).returncode == 0, "ben's vote")
+        lab.wait_for(lambda: self.home.json("page", "show", "choir")["participants"] == 1, "ann to leave")
 
     def test_without_a_vote_and_without_scripts_a_name_is_requested(self):
         self.ann.browser.command("Emulation.setScriptExecutionDisabled", value=True)
-        self.ann.go("page?id=band&show=add")
+        self.ann.go("page?id=choir&show=add")
         self.ann.type("Name", "two words")
         self.ann.type("IP address", "192.0.2.44")
         self.ann.click("Request the name")
@@ -157,9 +157,9 @@ class Names(lab.Test):
     def test_a_wrong_passphrase_is_an_error_at_its_field(self):
         ann = self.ann
         ann.browser.command("Emulation.setScriptExecutionDisabled", value=False)
-        ann.go("page?id=band")
+        ann.go("page?id=choir")
         ann.js("await fetch('do', {method: 'POST', body: 'act=new-key&name=safe&passphrase=open+sesame'})")
-        ann.go("page?id=band&show=add")
+        ann.go("page?id=choir&show=add")
         ann.type("Name", "safe")
         ann.type("IP address", "192.0.2.45")
         ann.choose("Sign as", "safe")
@@ -169,7 +169,7 @@ class Names(lab.Test):
         self.assertNotIn("barley", ann.js("return document.body.outerHTML"))
         ann.type("Passphrase", "open sesame")
         ann.click("Request the name")
-        ann.sees("safe.band")
+        ann.sees("safe.choir")
 
 
 lab.main()
