@@ -47,6 +47,7 @@ mod presence;
 mod proposals;
 mod propose;
 mod qr;
+mod repair;
 mod request;
 mod requests;
 mod resolve;
@@ -162,6 +163,7 @@ enum Command {
     Clock(clock::Clock),
     Backup(backup::Backup),
     Restore(restore::Restore),
+    Repair(repair::Repair),
     Simulate(simulate::Simulate),
     Completions(shell::Completions),
     Man(shell::Man),
@@ -333,6 +335,7 @@ impl Command {
             Command::Clock(command) => command.run(context),
             Command::Backup(command) => command.run(context),
             Command::Restore(command) => command.run(context),
+            Command::Repair(command) => command.run(context),
             Command::Simulate(command) => command.run(context),
             Command::Completions(command) => command.run(context),
             Command::Man(command) => command.run(context),

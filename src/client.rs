@@ -90,6 +90,7 @@ pub(crate) mod petition;
 pub(crate) mod presence;
 mod proposal;
 pub(crate) mod propose;
+mod repair;
 mod report_fields;
 mod restore;
 pub(crate) mod review;

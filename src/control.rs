@@ -14,6 +14,7 @@ pub mod content;
 pub(crate) mod day;
 pub mod effect;
 pub(crate) mod excerpt;
+pub(crate) mod files;
 pub(crate) mod gateway;
 pub mod history;
 pub(crate) mod https;

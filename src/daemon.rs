@@ -33,6 +33,8 @@ use crate::{
         DNS_CERTIFICATE_LOOK, SEAL_LOOK_INTERVAL, START_SETTLED,
     },
     network::{NetworkError, relay::RelayLimits},
+    node::history::History,
+    node::{behind::Behind, stored_files::StoredFiles},
     store::{disk::RealDisk, signature_times::SignatureTimes},
     sync::Book,
     system,
@@ -223,7 +225,9 @@ pub(crate) fn serve_with(
     let may_fetch = setup.is_some();
     if setup.as_ref().is_some_and(PeerSetup::has_known_peers) {
         node.seal_delay().start();
+        Behind::of(node).note_peer();
     }
+    Behind::of(node).go_on_if_always_alone();
     let peers = Arc::new(PeersHandle::default());
     // Peers start only after the logs are loaded, so that they get complete answers about pages.
     if !node.is_loading() {
@@ -334,6 +338,7 @@ pub(crate) fn serve_with(
     });
     notify::flush();
     peers.get().inspect(|peers| peers.stop());
+    node.store.save_pending();
     node.carried_votes().store_pending();
     // Does not wait for a file or log that is still being read.
     runtime.shutdown_background();
@@ -391,6 +396,7 @@ fn load_in_background(
         program_pages::unmap();
         system::pause(CHECKPOINT_INTERVAL);
         node.loader().renew_checkpoints(&mut sizes);
+        StoredFiles::of(node).check();
     }
 }
 
@@ -535,8 +541,10 @@ fn reload(config: &LiveConfig) -> String {
 
 /// Seals due pages at the beginning of each second, so that all nodes of a page begin together. It skips the seconds
 /// in which nothing is due and nothing has changed.
-fn seal_when_due(node: &Node) {
+fn seal_when_due(node: &Arc<Node>) {
     loop {
+        node.store.save_pending();
+        History::shorten_due(node);
         let next = node.sealer().run_due().saturating_mul(1000);
         let rest = Duration::from_millis(next.saturating_sub(node.milliseconds()));
         // The clock may have been set back meanwhile.

@@ -56,7 +56,7 @@
 //! | G7 | `governance::lending`, `governance::absence` | built |
 //! | G8 | `governance::tally`, `governance::ratification` | built |
 //! | G9 | `governance`, `governance::ratification` | built |
-//! | G10 | `governance::history`, `governance::apply_seal`, `governance::ratification` | built |
+//! | G10 | `governance::history`, `governance::apply_seal`, `governance::ratification`, `node::late` | built |
 //! | G11 | `governance::evidence`, `governance::admission`, `governance::absence` | built |
 //! | G12 | `client::pages::survival` | built |
 //! | G13 | `governance::petition`, `governance::petition::inbox`, `sync::outbox`, `node::petitions::outbox`, `node::petitions::inbox` | built |
@@ -65,7 +65,7 @@
 //! | S2 | `governance::seal`, `governance::speakers`, `governance::rounds` | built |
 //! | S3 | `governance::seal`, `governance::rounds`, `governance::rounds::timers`, `node::page_peers` | built |
 //! | S4 | `governance::sealing`, `governance::height`, `governance::rounds::objections` | built |
-//! | S5 | `store::journal`, `node::consensus`, `node::recall`, `node::seal`, `node::seal_delay` | built |
+//! | S5 | `store::journal`, `node::consensus`, `node::behind`, `node::recall`, `node::seal`, `node::seal_delay` | built |
 //! | S6 | `governance::sealing`, `governance::seal_date`, `node::seal`, `node::seal_clock` | built |
 //! | S7 | `governance::solo`, `node::seal` | built |
 //! | S8 | `governance::solo`, `daemon::api::status`, `daemon::api::seal_progress`, `sync::last_heard` | built |
@@ -89,6 +89,7 @@
 //! | N10 | `sync::membership`, `peers::memberships` | built |
 //! | N11 | `network::relay`, `network::relay::quota`, `network::relay::health`, `peers::relay`, `config::relay` | built |
 //! | N12 | `page::trie::partial`, `governance::light_seal`, `sync::light`, `sync::light_copy`, `node::light`, `dns::lookup::light`, `peers::light` | built |
+//! | N13 | `node::history` | built |
 //! | D1 | `beacon`, `beacon::code` | built |
 //! | D2 | `discovery`, `discovery::broadcast`, `discovery::lan` | built |
 //! | D3 | `discovery::dht`, `discovery::dht::topic`, `peers::dht`, `node::announced`, `node::dht_memory` | built |

@@ -642,6 +642,27 @@ pub const IMAGE_SPARES: u64 = 64 * MIB as u64;
 /// writing that file).
 pub(crate) const LOG_VERIFIED_GROWTH_BYTES: u64 = MIB as u64;
 
+// Stored files and history.
+/// Bytes of a file that `djdns repair` takes from a backup (choice: only a log of messages comes close).
+pub(crate) const REPAIRED_FILE_BYTES_MAX: u64 = 256 * MIB as u64;
+/// Peers that are remembered to have fetched a page from a node that may be behind (choice). After more, only a node that the
+/// page names can end the wait.
+pub(crate) const BEHIND_NEWCOMERS_MAX: usize = 64;
+/// Copies of one damaged file that are set aside (choice: more only come from a failing disk). The last copy is replaced.
+pub(crate) const DAMAGED_FILES_KEPT: usize = 9;
+
+/// The least growth of a log before it is shortened (choice: some 800 updates). A larger log grows by three quarters, so that
+/// each byte is written about twice.
+pub(crate) const HISTORY_GROWTH_BYTES_MIN: u64 = MIB as u64;
+/// How long a shortened log still has the seals after its snapshot (choice: connected peers have fetched the earlier seals).
+pub(crate) const HISTORY_CUT_DELAY: Duration = Duration::from_secs(5);
+/// Ids in the window of a snapshot for each record that a checkpoint has to save (choice: reading them takes as long).
+pub(crate) const CHECKPOINT_WINDOW_IDS_PER_RECORD: usize = 8;
+/// Bytes of the operations that a page keeps because they arrived after they had ended (choice: some 2,000 operations).
+pub(crate) const LATE_OPERATIONS_BYTES_MAX: usize = 512 * KIB;
+/// Missing parents of operations that are requested at a time (choice: one request).
+pub(crate) const MISSING_PARENTS_MAX: usize = 256;
+
 // The checkpoint of a page.
 /// The least number of statements and seals that a new checkpoint has to save the next start from replaying (choice: fewer
 /// take some hundredths of a second).

@@ -39,7 +39,7 @@ use crate::{
     limits::PAGES_MEMORY_MAX,
     mutex::lock,
     page::name::Owner,
-    store::{Notice, Record, Store, StoreError},
+    store::{Notice, Record, Store, StoreError, files},
     system,
 };
 
@@ -50,6 +50,7 @@ mod alarm;
 pub(crate) mod anchors;
 mod announced;
 mod append_seal;
+pub(crate) mod behind;
 mod carrying;
 mod consensus;
 pub mod content;
@@ -64,10 +65,12 @@ pub mod follow_policy;
 pub(crate) mod follower;
 pub(crate) mod forks;
 pub mod freshness;
+pub(crate) mod history;
 pub(crate) mod import;
 pub mod install_snapshot;
 pub(crate) mod key;
 mod last_heard;
+mod late;
 pub(crate) mod light;
 pub(crate) mod liveness;
 pub(crate) mod load;
@@ -94,6 +97,7 @@ pub(crate) mod select;
 pub(crate) mod services;
 pub(crate) mod sites;
 pub(crate) mod state;
+pub(crate) mod stored_files;
 pub(crate) mod submit;
 pub(crate) mod updater;
 pub(crate) mod verify;
@@ -289,26 +293,23 @@ impl Node {
         let is_other = |notice: &&Notice| !matches!(notice, Notice::Damaged { .. });
         let mut notices: Vec<NodeNotice> =
             notices.iter().filter(is_other).map(NodeNotice::from).collect();
-        let anchors_bytes = store.anchors()?;
+        notices.extend(store.check_files().into_iter().map(NodeNotice::from));
+        let anchors_bytes = store.load(files::ANCHORS);
         let anchors = match anchors::read(&anchors_bytes) {
             Ok(anchors) => anchors,
-            Err(line) => {
-                notices.push(NodeNotice::from(format!(
-                    "line {line} of the file `anchors` is damaged, so no page is trusted\n\
-                     Trust each page again: `djdns page join NAME PAGE-ID`"
-                )));
+            Err(_) => {
+                store.give_up_file(files::ANCHORS)?;
                 Anchors::new()
             }
         };
         let (wishes, damaged) = FollowPolicies::open(&store)?;
         notices.extend(damaged.map(NodeNotice::from));
         let opened_at = (env.ticks)();
-        let (last_queried, damaged) = LastQueried::open(&store, opened_at)?;
+        let (last_queried, damaged) = LastQueried::open(&store, opened_at);
         notices.extend(damaged.map(NodeNotice::from));
-        let (seal_clock, damaged) = seal_time::open(&store, &env)?;
+        let (seal_clock, damaged) = seal_time::open(&store, &env);
         notices.extend(damaged.map(NodeNotice::from));
-        let (services, damaged) = services::SharedServices::open(&store)?;
-        notices.extend(damaged.map(NodeNotice::from));
+        let services = services::SharedServices::open(&store);
         // Only sealing needs the key. No participant names a replacement, so it signs nothing.
         let (key, has_key) = match key::load_or_create(&env, data_dir) {
             Ok(key) => (key, true),
@@ -318,8 +319,16 @@ impl Node {
             }
             Err(error) => return Err(error),
         };
+        // The inventory learns of a new key.
+        notices.extend(store.check_files().into_iter().map(NodeNotice::from));
+        let view = View::new().with_lost_anchors(store.is_lost(files::ANCHORS));
         let loading = Loading::of(images.keys().copied());
-        let mut state = State { anchors, notices, ..State::default() };
+        let mut state = State {
+            anchors,
+            notices,
+            history: history::settings::Settings::open(&store),
+            ..State::default()
+        };
         images.into_iter().for_each(|(id, image)| state.of(&id).image = Some(image));
         let node = Arc::new(Node {
             data_dir: data_dir.to_owned(),
@@ -334,7 +343,7 @@ impl Node {
             memory_max,
             state: Mutex::new(ManuallyDrop::new(state)),
             alarm: Alarm::default(),
-            view: ManuallyDrop::new(Arc::new(ArcSwap::from_pointee(View::new()))),
+            view: ManuallyDrop::new(Arc::new(ArcSwap::from_pointee(view))),
             attached: OnceLock::new(),
             inboxes: Inboxes::default(),
             outboxes: Outboxes::default(),
@@ -361,13 +370,15 @@ impl Node {
             log_lookups: Mutex::default(),
             opened_at,
         });
-        node.vote_recall().open_recall()?;
-        light::LightCopies::of(&node).load()?;
+        let is_copy = node.vote_recall().open_recall()?;
+        behind::Behind::of(&node).open(is_copy)?;
+        light::LightCopies::of(&node).load();
         node.loader().load(progress)?;
         // A damaged page does not take its checkpoint.
         lock(&node.checkpoints).clear();
         if node.env.demonstration
             && anchors_bytes.is_empty()
+            && !node.store.is_lost(files::ANCHORS)
             && node.loader().holds_nothing_of_its_own()?
         {
             node.loader().install_demonstration()?;
@@ -550,6 +561,8 @@ impl Node {
     pub(crate) fn put(&self, state: &mut State, page: Governance) {
         state.directory.put(page.page().id(), page.page().name(), self.ticks());
         self.sites().page_changed(page.page().id());
+        behind::Behind::of(self).compare_journal(state, &page);
+        state.history.note_change(page.page().id());
         let held = state.of(&page.page().id());
         if page.is_named(&self.key.public()) {
             held.next_seal = Some(0);
@@ -559,6 +572,7 @@ impl Node {
         held.is_changed = true;
         held.changed_at = self.now();
         held.open_set = None;
+        held.missing_parents = None;
     }
 
     /// Shows a stored page whose answers have changed at these owners.

@@ -3,22 +3,14 @@
 //! ```text
 //! lock                  locks the data directory and names the process that has it open
 //! pages/<page id>/log   write-ahead log of the page: checksummed, synced before a change is acknowledged
-//! pages/<page id>/log.damaged-N  a damaged log that was replaced
-//! pages/<page id>/inbox petitions to the page, one small file each; not part of the page
-//! pages/<page id>/image snapshot of the state that the log leads to; can be rebuilt
-//! pages/<page id>/checkpoint  result of replaying the first part of the log; can be rebuilt
-//! pages/<page id>/verified  how far a long log has been verified, with a CRC; can be rebuilt
-//! pages/<page id>/carried, heard  votes on the next seal, and last attestations; may be lost
-//! anchors               a few bytes of the caller, replaced atomically
-//! peers, wishes         the same for data that may be lost (see [`StateFile`])
-//! light/                light copies: a file for each seal and each bucket; may be lost
 //! index/                offsets of named records; rebuilt from the logs if it does not match them
 //! ```
+//! `store/files/table.rs` declares all other files.
+//!
 //! Changes that [`Store::append`], [`Store::found`], [`Store::put_letter`] and [`Store::set_anchors`] have
 //! acknowledged survive any crash. Others are stored completely or not at all. A damaged log disables only
 //! its own page. The store does not interpret its records.
 
-mod anchors;
 mod atomic_file;
 pub mod backup;
 mod backward;
@@ -27,6 +19,7 @@ pub mod content;
 pub mod disk;
 mod extents;
 pub mod fake;
+pub(crate) mod files;
 mod frame;
 mod image;
 mod index;
@@ -39,6 +32,7 @@ mod opening;
 pub(crate) mod page_files;
 mod petition_box;
 mod read_only;
+mod replace;
 mod report;
 pub(crate) mod salvage;
 mod scan;
@@ -144,6 +138,7 @@ pub struct Store {
     dir: PathBuf,
     /// `None` if the store is open for reading only.
     owner: Option<Owner>,
+    ledger: Mutex<files::ledger::Ledger>,
 }
 
 /// State that exists only while the process holds the lock.
@@ -153,10 +148,12 @@ struct Owner {
     /// `None` after a failure. Lookups then read the logs.
     index: RwLock<Option<Index>>,
     extents: Mutex<Extents>,
-    /// Held while a page is created or removed, or the anchors are replaced.
+    /// Held while a page is created or removed.
     structure: Mutex<()>,
     /// Held while an image is written.
     images: Mutex<()>,
+    /// Written while a new log takes the place of a log, so that no reader opens it with the end or index of the old log.
+    swapping: RwLock<()>,
     /// Whether the last change failed because the disk was full.
     is_full: AtomicBool,
 }
@@ -247,7 +244,7 @@ impl Store {
         if !disk.exists(&pages).map_err(failed("look for", &pages))? {
             return Err(StoreError::NoStore(dir.to_owned()));
         }
-        Ok(Store { disk, dir: dir.to_owned(), owner: None })
+        Ok(Store { disk, dir: dir.to_owned(), owner: None, ledger: Mutex::default() })
     }
 
     /// The stored pages in order, including damaged ones.
@@ -308,60 +305,6 @@ impl Store {
         }
         let end = self.publish(owner, page, log);
         owner.with_index(|index| index.add(page, &named, &end));
-        Ok(())
-    }
-
-    /// Replaces all records of a page, atomically and durably, and removes its image.
-    ///
-    /// `nonce` has to be random and new. Concurrent readers may find the log damaged.
-    ///
-    /// # Errors
-    /// [`StoreError::NoSuchPage`], [`StoreError::TooLarge`], [`StoreError::DiskFull`] and other disk errors.
-    /// The page is unchanged then. If the last sync fails, the page accepts no changes until the store is
-    /// opened again.
-    pub fn replace(
-        &self,
-        page: &Id,
-        nonce: [u8; 8],
-        records: impl IntoIterator<Item = Record>,
-    ) -> Result<(), StoreError> {
-        self.note_room(self.try_replace(page, nonce, records, false))
-    }
-
-    fn try_replace(
-        &self,
-        page: &Id,
-        nonce: [u8; 8],
-        records: impl IntoIterator<Item = Record>,
-        may_be_damaged: bool,
-    ) -> Result<(), StoreError> {
-        let owner = self.owner()?;
-        let _one_at_a_time = lock(&owner.structure);
-        let _no_image = lock(&owner.images);
-        let found = owner.page(page)?;
-        let mut old = match found.log() {
-            Err(StoreError::Damaged(_)) if may_be_damaged => None,
-            log => Some(log?),
-        };
-        let (dir, path) = (self.page_dir(page), self.log_path(page));
-        let new = log::new_path(&dir);
-        let written = Log::found(&*self.disk, &new, FileHead { page: *page, nonce }, records);
-        let (log, named) = written
-            .and_then(|written| {
-                image::remove(&*self.disk, &dir)?;
-                self.disk.rename(&new, &path).map_err(failed("replace", &path))?;
-                Ok(written)
-            })
-            .inspect_err(|_| self.discard(&new))?;
-        if let Err(error) = self.disk.sync_dir(&dir) {
-            old.iter_mut().for_each(|old| old.poison());
-            return Err(failed("sync", &dir)(error));
-        }
-        let end = self.publish(owner, page, log);
-        owner.with_index(|index| {
-            index.forget(page)?;
-            index.add(page, &named, &end)
-        });
         Ok(())
     }
 
@@ -516,6 +459,13 @@ impl Store {
         Some(bytes)
     }
 
+    /// The bytes of a page's log, image and checkpoint.
+    pub(crate) fn disk_bytes(&self, page: &Id) -> u64 {
+        let length = |name| self.disk.open(&self.page_dir(page).join(name), Access::Read)?.length();
+        let caches = [IMAGE, checkpoint::CHECKPOINT].map(|name| length(name).unwrap_or(0));
+        self.bytes(page).unwrap_or(0) + caches.iter().sum::<u64>()
+    }
+
     /// Removes a page durably, even if it is damaged.
     ///
     /// # Errors
@@ -538,23 +488,6 @@ impl Store {
         atomic_file::unless_busy(self.disk.remove(&old).map_err(failed("remove", &old)))?;
         owner.is_full.store(false, Ordering::Relaxed);
         self.disk.sync_dir(&pages).map_err(failed("sync", &pages))
-    }
-
-    /// The bytes of the last [`Store::set_anchors`], or none.
-    ///
-    /// # Errors
-    /// [`StoreError::AnchorsDamaged`], or a disk error.
-    pub fn anchors(&self) -> Result<Vec<u8>, StoreError> {
-        anchors::read(&*self.disk, &self.dir)
-    }
-
-    /// Replaces the anchors durably.
-    ///
-    /// # Errors
-    /// [`StoreError`]. The old anchors are still there.
-    pub fn set_anchors(&self, anchors: &[u8]) -> Result<(), StoreError> {
-        let _one_at_a_time = lock(&self.owner()?.structure);
-        self.note_room(anchors::write(&*self.disk, &self.dir, anchors))
     }
 
     /// Whether the last change of a page or of the anchors failed because the disk was full.
@@ -613,6 +546,7 @@ impl Store {
             }
             return Ok(Scan::open(&*self.disk, &path, page, chunk)?);
         };
+        let _same_log = owner.swapping.read().unwrap_or_else(PoisonError::into_inner);
         let found = owner.page(page)?;
         let end = found.acknowledged()?.load(Ordering::Acquire);
         let mut scan = Scan::open(&*self.disk, &path, page, chunk)?;
@@ -622,7 +556,9 @@ impl Store {
 
     /// Runs a lookup in the index. Returns `None` if there is no working index.
     fn indexed<T>(&self, call: impl FnOnce(&Index) -> Result<T, IndexFault>) -> Option<T> {
-        self.owner.as_ref()?.with_index(call)
+        let owner = self.owner.as_ref()?;
+        let _same_logs = owner.swapping.read().unwrap_or_else(PoisonError::into_inner);
+        owner.with_index(call)
     }
 
     /// Reads the record at an index entry, if it has this id.
@@ -677,7 +613,7 @@ impl Store {
         self.dir.join(PAGES).join(page.to_string())
     }
 
-    fn log_path(&self, page: &Id) -> PathBuf {
+    pub(crate) fn log_path(&self, page: &Id) -> PathBuf {
         self.page_dir(page).join(LOG)
     }
 }

@@ -497,8 +497,14 @@ pub trait Replica {
         Vec::new()
     }
 
-    /// Statements that stored seals of a page list and that are missing from its log (T3). [`Replica::admit`] takes
-    /// them.
+    /// The bytes that a page takes on the disk, with its history.
+    #[doc(hidden)]
+    fn disk_bytes(&self, _page: &Id) -> u64 {
+        0
+    }
+
+    /// Statements that stored seals of a page list and that are missing from its log (T3), and the unknown parents of open
+    /// operations (G10). [`Replica::admit`] takes them.
     #[doc(hidden)]
     fn missing_statements(&self, _page: &Id) -> Vec<Id> {
         Vec::new()
@@ -513,6 +519,14 @@ pub trait Replica {
     /// Notes that no peer has anything more for a page.
     #[doc(hidden)]
     fn note_in_step(&self, _page: &Id) {}
+
+    /// Notes the peers that have nothing more for a page, whenever that holds for all of its peers (S5).
+    #[doc(hidden)]
+    fn note_peers_in_step(&self, _page: &Id, _peers: &mut dyn Iterator<Item = &PublicKey>) {}
+
+    /// Notes that a peer did not have a page, and fetches it from here (S5).
+    #[doc(hidden)]
+    fn note_fetched_by(&self, _page: &Id, _peer: &PublicKey) {}
 
     /// Takes what a peer says about the next seal of a page. For a request, returns what the peer is missing.
     ///

@@ -121,6 +121,11 @@ pub(crate) trait Updates: Send + Sync {
     /// The credential with this TSIG key name or HTTP user name.
     fn credential(&self, id: &Name) -> Option<Arc<Credential>>;
 
+    /// Whether the credentials are lost, so that an unknown credential may be valid.
+    fn is_unavailable(&self) -> bool {
+        false
+    }
+
     /// Queues an update whose sender has proved the credential. Updates are applied in the order of
     /// the calls, also if the result is never awaited.
     fn apply(&self, credential: Arc<Credential>, update: Update) -> Applying;

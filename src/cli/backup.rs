@@ -28,6 +28,9 @@ use crate::{
 /// trusted pages, forks, and how each page is followed. The daemon may keep running. `djdns restore` restores the backup,
 /// also on another machine.
 ///
+/// Everything is verified. If something is damaged or missing, an existing FILE is not replaced: the backup is written to
+/// FILE.incomplete, and the command fails.
+///
 /// Keys are in the file only with --keys. Keep such a file where no other person can read it: anyone who reads the file
 /// can use a key that has no passphrase.
 #[derive(Args)]

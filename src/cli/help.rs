@@ -27,7 +27,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
     ("Sites and services", &["site", "share", "unshare", "pipe"]),
     ("Music and agents", &["track", "agent", "mcp"]),
     ("Peers", &["peers", "connect", "beacon"]),
-    ("This machine", &["config", "backup", "restore", "logs", "stats", "cache", "clock"]),
+    ("This machine", &["config", "backup", "restore", "repair", "logs", "stats", "cache", "clock"]),
     ("Tools", &["completions", "man", "simulate"]),
 ];
 

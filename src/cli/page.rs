@@ -8,6 +8,7 @@ use crate::client::Result;
 pub mod accept;
 mod carry;
 mod choose;
+mod confirm;
 pub mod create;
 pub mod export;
 mod follow;
@@ -45,6 +46,7 @@ enum PageCommand {
     Join(inspect::Join),
     Invite(invite::Invite),
     Choose(choose::Choose),
+    Confirm(confirm::Confirm),
     Forget(forget::Forget),
     Follow(follow::Follow),
     Carry(carry::Carry),
@@ -67,6 +69,7 @@ impl Page {
             PageCommand::Join(command) => command.run(context),
             PageCommand::Invite(command) => command.run(context),
             PageCommand::Choose(command) => command.run(context),
+            PageCommand::Confirm(command) => command.run(context),
             PageCommand::Forget(command) => command.run(context),
             PageCommand::Follow(command) => command.run(context),
             PageCommand::Carry(command) => command.run(context),

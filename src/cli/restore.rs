@@ -20,7 +20,8 @@ use crate::{
 /// pages, keys and settings are never replaced. The whole file is checked first. If it is damaged, nothing changes.
 ///
 /// The node gets a new key, because the old machine may still be running. The new node signs seals for a participant
-/// only after the participant has chosen it. The command prints how to do that.
+/// only after the participant has chosen it. The command prints how to do that, and every other step
+/// that is left. `djdns status` repeats the steps until they are done.
 #[derive(Args)]
 #[command(
     after_help = "EXAMPLE\n  djdns restore ~/djdns.backup\n  gpg -d djdns.backup.gpg | djdns restore -"

@@ -3,13 +3,13 @@
 //! Reads the files of the data directory, with or without a running daemon.
 
 pub mod archive;
+mod pages;
 mod target;
 
 use std::{
     fs::{self, File},
     io::{self, ErrorKind, Write},
     path::{Path, PathBuf},
-    sync::Arc,
 };
 
 use self::{
@@ -22,15 +22,23 @@ use crate::{
         keys::{people::People, ring::Keyring},
     },
     config::file,
+    control::{
+        attention::SYSTEM_RECORD,
+        files::{FilesRequest, OldMachine},
+        https::HttpsRequest,
+        request::{Answer, Request},
+    },
     id::Id,
     node,
     os::platform::Platform,
     plural::counted,
     store::{
-        Store,
-        backup::{self, Part, SavedFile},
+        backup::{
+            Part, SavedFile,
+            survey::{Survey, Verdict},
+        },
         content::{self, PinnedContent},
-        disk::RealDisk,
+        files::{Class, Declared, Format, LostFile},
     },
     system,
 };
@@ -71,13 +79,26 @@ impl Client {
     /// Writes a backup to a new file that only the user can read. The file appears when it is complete.
     ///
     /// # Errors
-    /// If the data directory is empty or unreadable, or the file exists or cannot be written.
+    /// If the data directory is empty or unreadable, or the file exists or cannot be written. A backup of damaged data
+    /// replaces no file: it is written to `FILE.incomplete`, which is an error too.
     pub fn backup(&mut self, file: &Path, options: &BackupOptions) -> Result<BackupContents> {
         let selection = Selection::of(self, options)?;
         let mut target = Target::open(file, options.force)?;
-        let contents = selection.write(self, &mut target).map_err(|failed| failed.at(file))?;
-        target.finish()?;
-        Ok(contents)
+        let written = selection.write(self, &mut target).map_err(|failed| failed.at(file))?;
+        let beside = match written.is_damaged {
+            true => target.finish_beside()?,
+            false => target.finish().map(|()| None)?,
+        };
+        written.notes.iter().for_each(|note| self.note(note));
+        match beside {
+            None => Ok(written.contents),
+            Some(beside) => Err(ClientError::refused(format!(
+                "{} was not replaced, because it may have what is damaged or missing here\n\
+                 The new backup is {}. `djdns status` shows how to repair the damage",
+                file.display(),
+                beside.display()
+            ))),
+        }
     }
 
     /// Writes a backup to a stream. `name` stands for the stream in errors.
@@ -90,53 +111,123 @@ impl Client {
         out: &mut dyn Write,
         options: &BackupOptions,
     ) -> Result<BackupContents> {
-        let contents =
+        let written =
             Selection::of(self, options)?.write(self, out).map_err(|failed| failed.at(name))?;
         out.flush().map_err(|error| target::unwritten(name, &error))?;
-        Ok(contents)
+        written.notes.iter().for_each(|note| self.note(note));
+        Ok(written.contents)
     }
+}
+
+/// A backup that was written.
+struct Written {
+    contents: BackupContents,
+    /// What else it has, what it leaves out, and what is damaged or missing.
+    notes: Vec<String>,
+    is_damaged: bool,
 }
 
 /// The files that go into a backup.
 struct Selection {
     dir: PathBuf,
+    survey: Survey,
     files: Vec<SavedFile>,
-    music: Vec<PinnedContent>,
+    /// `None` if the music is left out.
+    music: Option<Vec<PinnedContent>>,
     keys: bool,
+    machine: OldMachine,
 }
 
 impl Selection {
-    fn of(client: &Client, options: &BackupOptions) -> Result<Selection> {
+    fn of(client: &mut Client, options: &BackupOptions) -> Result<Selection> {
         let dir = client.dir_with_pages()?;
-        let files = backup::files(&dir).map_err(|(path, error)| unreadable(&path, &error))?;
+        let mut machine = describe_machine(client, &dir);
+        let survey = Survey::of(&dir).map_err(ClientError::refused)?;
+        let files = survey.files().map_err(|(path, error)| unreadable(&path, &error))?;
         let is_kept =
             |file: &SavedFile| options.keys || !matches!(file.part, Part::Secret | Part::Node);
-        let files: Vec<SavedFile> = files.into_iter().filter(is_kept).collect();
-        let music = match options.no_music {
-            true => Vec::new(),
-            false => content::pinned(&dir).map_err(ClientError::refused)?,
+        let (files, left_out): (Vec<SavedFile>, Vec<SavedFile>) =
+            files.into_iter().partition(is_kept);
+        // A new node makes the other secrets by itself.
+        let is_missed = |file: &SavedFile| {
+            let declared = Declared::of(&file.name).filter(|file| file.class == Class::Secret);
+            declared.is_some_and(|file| matches!(file.format, Format::Framed(_)))
+                && dir.join(&file.path).exists()
         };
-        Ok(Selection { dir, files, music, keys: options.keys })
+        machine.left_out = left_out.into_iter().filter(is_missed).map(|file| file.name).collect();
+        let music = (!options.no_music).then(|| content::pinned(&dir));
+        let music = music.transpose().map_err(ClientError::refused)?;
+        Ok(Selection { dir, survey, files, music, keys: options.keys, machine })
     }
 
-    fn write(&self, client: &Client, out: &mut dyn Write) -> Result<BackupContents, Failed> {
-        let Selection { dir, files, music, .. } = self;
-        let node = node::key::existing(dir).map(|key| key.to_string());
+    fn write(&self, client: &Client, out: &mut dyn Write) -> Result<Written, Failed> {
+        let Selection { dir, survey, files, music, machine, .. } = self;
         let sizes =
             files.iter().map(|file| fs::metadata(dir.join(&file.path)).map_or(0, |m| m.len()));
-        let total = sizes.chain(music.iter().map(|music| music.bytes)).sum();
+        let total = sizes.chain(music.iter().flatten().map(|music| music.bytes)).sum();
+        let about = About::new(system::now(), machine.node.clone(), self.keys);
         let mut saving = Saving {
-            writer: Writer::new(out, &About::new(system::now(), node, self.keys))?,
+            writer: Writer::new(out, &about)?,
             contents: BackupContents::default(),
+            also: Vec::new(),
+            damage: Vec::new(),
             progress: client.progress(),
             done: 0,
             total,
         };
         saving.personal(client, self.keys)?;
-        saving.data(client, dir, files)?;
-        saving.music(client, music)?;
+        saving.text(
+            archive::MACHINE,
+            &serde_json::to_string(machine).map_err(ClientError::refused)?,
+        )?;
+        saving.data(survey, dir, files)?;
+        if let Some(music) = music {
+            saving.music(dir, music)?;
+        }
         saving.writer.finish()?;
-        Ok(saving.contents)
+        let Saving { contents, also, mut damage, .. } = saving;
+        let also = (!also.is_empty()).then(|| format!("the backup also has: {}", also.join("; ")));
+        let left_out = format!("the backup leaves out: {}", self.left_out().join("; "));
+        damage.dedup();
+        let warnings = damage.iter().map(|damage| format!("warning: {damage}"));
+        let notes = also.into_iter().chain([left_out]).chain(warnings).collect();
+        Ok(Written { contents, notes, is_damaged: !damage.is_empty() })
+    }
+
+    /// What the data directory has and the backup lacks.
+    fn left_out(&self) -> Vec<String> {
+        let is_left_out = |file: &&Declared| {
+            !self.keys && file.class == Class::Secret && self.dir.join(file.name).exists()
+        };
+        let mut all: Vec<String> =
+            Declared::checked().filter(is_left_out).map(|file| file.holds.to_owned()).collect();
+        all.extend(self.music.is_none().then(|| "the music".to_owned()));
+        all.extend(
+            self.survey.unknown_files().iter().map(|name| format!("the unknown file {name:?}")),
+        );
+        all.push("caches, and what peers can supply".to_owned());
+        all
+    }
+}
+
+/// What this machine has beside its files. A daemon first mends its files from memory.
+fn describe_machine(client: &mut Client, dir: &Path) -> OldMachine {
+    let had_daemon = client.daemon_runs().unwrap_or(false);
+    let mut had_https = false;
+    if had_daemon {
+        let https = client.ask_daemon(&Request::Https(HttpsRequest::Report));
+        had_https = matches!(https, Ok(Answer::Https(https)) if !https.labels.is_empty());
+        // A daemon of an older version closes the connection.
+        if client.ask_daemon(&Request::Files(FilesRequest::Check)).is_err() {
+            client.disconnect();
+        }
+    }
+    OldMachine {
+        node: node::key::existing(dir).map(|key| key.to_string()),
+        had_daemon,
+        was_nameserver: Path::new(SYSTEM_RECORD).exists(),
+        had_https,
+        left_out: Vec::new(),
     }
 }
 
@@ -176,6 +267,10 @@ impl From<Unwritten> for Failed {
 struct Saving<'a> {
     writer: Writer<'a>,
     contents: BackupContents,
+    /// What it has beside the [`BackupContents`].
+    also: Vec<&'static str>,
+    /// A message for everything that is damaged or missing.
+    damage: Vec<String>,
     progress: Progress,
     done: u64,
     total: u64,
@@ -230,7 +325,7 @@ impl Saving<'_> {
         if with_keys {
             let (keys, errors) = Keyring::open(client)?.all()?;
             for error in errors {
-                client.note(format!("warning: this key is not in the backup: {error}"));
+                self.damage.push(format!("this key is not in the backup: {error}"));
             }
             for key in keys {
                 let name = format!("{}{}{}", archive::KEYS, key.name, archive::KEY_ENDING);
@@ -241,29 +336,68 @@ impl Saving<'_> {
         Ok(())
     }
 
-    /// Adds the files of the data directory. Skips files that were removed meanwhile.
-    fn data(&mut self, client: &Client, dir: &Path, files: &[SavedFile]) -> Result<(), Failed> {
-        let store = Store::open_read_only(Arc::new(RealDisk), dir).map_err(ClientError::refused)?;
+    /// Verifies and adds the files of the data directory. Skips files that were removed meanwhile.
+    fn data(&mut self, survey: &Survey, dir: &Path, files: &[SavedFile]) -> Result<(), Failed> {
+        let node = node::key::existing(dir);
+        self.damage.extend(pages::missing(&survey.store, node));
         for saved in files {
-            let path = dir.join(&saved.path);
-            let Some((mut file, mut size)) = open(&path)? else { continue };
-            if let Part::Log(page) = saved.part {
-                match store.verify(&page) {
-                    // A change that is being written comes with the next backup.
-                    Ok(verified) => size = size.min(verified.bytes),
-                    Err(error) => client.note(format!(
-                        "warning: a damaged page is in the backup, unrepaired: {error}"
-                    )),
+            let (path, name) = (dir.join(&saved.path), format!("{}{}", archive::DATA, saved.name));
+            let verdict = survey.verdict(saved).map_err(|error| unreadable(&path, &error))?;
+            let recorded = survey.recorded_loss(saved).map(LostFile::title);
+            let bytes = match verdict {
+                Verdict::Nothing => {
+                    self.damage.extend(recorded);
+                    continue;
                 }
-                self.contents.pages += 1;
+                Verdict::Damaged(damage) => {
+                    self.damage.push(damage);
+                    continue;
+                }
+                Verdict::Log(page) => {
+                    let Some((mut file, size)) = open(&path)? else {
+                        let is_gone = path.parent().is_none_or(|folder| !folder.exists());
+                        self.damage.extend(
+                            (!is_gone).then(|| format!("the log of the page {page} is missing")),
+                        );
+                        continue;
+                    };
+                    let (size, damage) = pages::check(&survey.store, &page, node, &mut file, size);
+                    self.damage.extend(damage);
+                    self.contents.pages += 1;
+                    self.file(&name, &path, &mut file, size)?;
+                    continue;
+                }
+                Verdict::Prefix(verified) => {
+                    let Some((mut file, size)) = open(&path)? else { continue };
+                    self.file(&name, &path, &mut file, size.min(verified))?;
+                    None
+                }
+                Verdict::DamagedVotes(bytes, damage) => {
+                    self.damage.push(damage);
+                    Some(bytes)
+                }
+                Verdict::Bytes(bytes) => Some(bytes),
+            };
+            if let Some(bytes) = bytes {
+                self.done += bytes.len() as u64;
+                self.writer.add(&name, bytes.len() as u64, &mut &bytes[..], &mut |_| {})?;
             }
+            self.damage.extend(recorded);
             self.contents.node_key |= saved.name == "node.key";
-            self.file(&format!("{}{}", archive::DATA, saved.name), &path, &mut file, size)?;
+            let is_listed =
+                |file: &&Declared| file.class != Class::Cache && saved.part != Part::Node;
+            let holds = Declared::of(&saved.name).filter(is_listed).map(|file| file.holds);
+            self.also.extend(holds.filter(|holds| !self.also.contains(holds)));
         }
         Ok(())
     }
 
-    fn music(&mut self, client: &Client, music: &[PinnedContent]) -> Result<(), Failed> {
+    fn music(&mut self, dir: &Path, music: &[PinnedContent]) -> Result<(), Failed> {
+        let missing = content::lost_pinned(dir);
+        if missing > 0 {
+            self.damage
+                .push(format!("the data directory has lost {}", counted(missing, "music file")));
+        }
         let mut damaged = 0;
         for PinnedContent { content, path, bytes } in music {
             let Some((mut file, _)) = open(path)? else { continue };
@@ -273,8 +407,8 @@ impl Saving<'_> {
             self.contents.music_bytes += bytes;
         }
         if damaged > 0 {
-            client.note(format!(
-                "warning: the backup has {}, which `djdns restore` will skip\n\
+            self.damage.push(format!(
+                "the backup has {}, which `djdns restore` will skip\n\
                  `djdns track verify` lists the damaged music",
                 counted(damaged, "damaged music file")
             ));

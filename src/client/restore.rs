@@ -29,6 +29,8 @@ use crate::{
         signing::Acquaintances,
     },
     config::{self, Config},
+    control::files::{FilesRequest, OldMachine},
+    control::names::NameRequest,
     control::{
         report::PageSummary,
         request::{Answer, Request},
@@ -125,6 +127,7 @@ impl Client {
             client: self,
             file: name,
             same_node: options.same_node,
+            machine: OldMachine::default(),
             settings: None,
             settings_notes: Vec::new(),
             people: None,
@@ -137,6 +140,7 @@ impl Client {
             total,
         };
         let about = archive::read(name, from, &mut |about, member| arriving.take(about, member))?;
+        let machine = OldMachine { node: about.node.clone(), ..arriving.machine.clone() };
         let (dir, contents) = arriving.settle()?;
         // The mark only improves advice. If the node cannot be opened, the next request reports that.
         let _ = super::keys::recovery::mark_restored(self, &dir);
@@ -144,6 +148,14 @@ impl Client {
             (Some(old), false) => hosting(self, &dir, old, pages),
             _ => Ok(Vec::new()),
         });
+        let machine = serde_json::to_string(&machine).map_err(ClientError::refused)?;
+        match self.ask(Request::Files(FilesRequest::Restored { machine })) {
+            Ok(Answer::Files(report)) => {
+                report.troubles.iter().chain(&report.steps).for_each(|step| self.note(step));
+            }
+            _ if host.is_err() => {}
+            _ => self.note("warning: it is unknown what does not work yet. Run `djdns status`"),
+        }
         // The daemon may belong to another user than the one who restores.
         self.disconnect();
         if privileges::is_root() {
@@ -164,6 +176,7 @@ struct Arriving<'a> {
     /// The backup's name in messages.
     file: &'a Path,
     same_node: bool,
+    machine: OldMachine,
     settings: Option<String>,
     /// What the user has to know about settings that come from another system.
     settings_notes: Vec<String>,
@@ -197,6 +210,10 @@ impl Arriving<'_> {
             let text = member.text(CONFIG_BYTES_MAX as usize)?;
             let (text, notes) = settings::for_platform(Platform::CURRENT, &text);
             (self.settings, self.settings_notes) = (Some(text), notes);
+        } else if name == archive::MACHINE {
+            // It only improves advice.
+            self.machine =
+                serde_json::from_str(&member.text(CONFIG_BYTES_MAX as usize)?).unwrap_or_default();
         } else if name == archive::PEOPLE {
             self.people = Some(member.text(BACKUP_PEOPLE_BYTES_MAX)?.to_string());
         } else if let Some(key) = name.strip_prefix(archive::KEYS) {
@@ -465,7 +482,14 @@ fn hosting(
     };
     let known = Acquaintances::of(client);
     let mut found = Vec::new();
-    for page in pages.into_iter().filter(|page| page.damaged.is_none()) {
+    // `djdns name claim` moves a claimed name.
+    let claims = match client.ask(Request::Name(NameRequest::List)) {
+        Ok(Answer::Claims(claims)) => claims,
+        _ => Vec::new(),
+    };
+    let is_claimed =
+        |page: &PageSummary| claims.iter().any(|claim| claim.page.to_string() == page.page_id);
+    for page in pages.into_iter().filter(|page| page.damaged.is_none() && !is_claimed(page)) {
         let request = Request::Page { page: page.page_id };
         let report = ask!(client, request, Answer::Page(report) => report);
         let chosen = report.roster.into_iter().filter(|seat| {

@@ -181,6 +181,12 @@ pub enum Request {
     Day,
     /// Reports light copies, or chooses between a light and a whole copy (N12).
     Light(super::light::LightRequest),
+    /// A request about the stored files.
+    Files(super::files::FilesRequest),
+    /// Confirms that no other node has later changes of a page (S5). The response is [`Answer::Confirmed`].
+    Confirm { page: PageSelector },
+    /// Sets whether a page keeps its whole history, or returns to the default (N13).
+    KeepHistory { page: PageSelector, is_whole: Option<bool> },
 }
 
 /// The answer to a request.
@@ -303,6 +309,11 @@ pub enum Answer {
     WebNames(Vec<super::gateway::WebLink>),
     Day(Vec<super::day::HourReport>),
     Light(super::light::LightAnswer),
+    Files(super::files::FilesReport),
+    /// Whether the node had been waiting.
+    Confirmed(bool),
+    /// Whether the page keeps its whole history.
+    KeepsHistory(bool),
 }
 
 /// The settings to change (see [`Request::Follow`]). `None` keeps a setting.

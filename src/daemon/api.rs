@@ -6,6 +6,7 @@ use super::handle::DaemonHandle;
 use crate::{node::Node, peers::Peers};
 
 mod admissions;
+mod after_restore;
 mod agent_policy;
 pub(crate) mod agents;
 mod albums;
@@ -18,6 +19,7 @@ pub(crate) mod content;
 pub(crate) mod effect;
 pub(crate) mod excerpt;
 pub(crate) mod explain;
+mod files;
 pub(crate) mod forget;
 mod gateway;
 mod grant;

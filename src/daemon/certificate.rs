@@ -230,7 +230,7 @@ impl Certificate {
     }
 }
 
-/// Like [`load`], but on a read-only file system a due certificate is made in memory, and returned with that fault.
+/// Like [`load`], but on a read-only file system or with a damaged key a due certificate is made in memory, and returned with that fault.
 fn load_or_make_unsaved(
     data_dir: &Path,
     places: &Places,
@@ -243,6 +243,10 @@ fn load_or_make_unsaved(
         {
             let unsaved = load_unsaved(&own_files(data_dir), &names(places), now)?;
             Ok((unsaved, Some(CertificateFault::Unwritable(path, error))))
+        }
+        // The damaged key stays as it is, until `djdns repair`.
+        Err(fault @ CertificateFault::NoKey(_)) if files.is_none() => {
+            Ok((load_unsaved(&own_files(data_dir), &names(places), now)?, Some(fault)))
         }
         loaded => Ok((loaded?, None)),
     }
@@ -640,7 +644,7 @@ mod tests {
     }
 
     #[test]
-    fn readable_and_invalid_keys_are_refused() {
+    fn readable_and_invalid_keys_are_not_used() {
         let dir = tempfile::tempdir().unwrap();
         begin(dir.path(), "127.0.0.1:853", NOW).unwrap();
         let key = dir.path().join(OWN_KEY);
@@ -650,7 +654,8 @@ mod tests {
         fs::remove_file(&key).unwrap();
         create_private(&key).unwrap();
         fs::write(&key, "x").unwrap();
-        assert!(said().contains("is not a key that djdns made"), "{}", said());
+        assert!(begin(dir.path(), "127.0.0.1:853", NOW).is_ok(), "damage does not stop DNS");
+        assert_eq!(fs::read(&key).unwrap(), b"x");
         fs::remove_file(&key).unwrap();
         let text = stored(dir.path());
         begin(dir.path(), "127.0.0.1:853", NOW).unwrap();

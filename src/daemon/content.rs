@@ -156,7 +156,7 @@ impl Host for NodeLibrary {
     }
 
     fn read(&self, file: PlayerFile) -> Result<Option<Vec<u8>>, String> {
-        self.node.library().player_file(file).map_err(|error| error.to_string())
+        Ok(Some(self.node.library().player_file(file)))
     }
 
     fn write(&self, file: PlayerFile, content: &[u8]) -> Result<(), String> {

@@ -30,6 +30,7 @@ use crate::{
         name::Name,
         rdata::{ServiceRecord, SiteRecord},
     },
+    store::files,
     web::{
         Lookup, WebName, host,
         service::{Caller, Target},
@@ -95,10 +96,8 @@ pub(super) fn start(
     Ok((gateway, threads))
 }
 
-/// A damaged file counts as empty.
 fn load_owners(node: &Node) -> Owners {
-    let bytes = node.store.visited_hosts().inspect_err(|error| tracing::warn!("{error}"));
-    Owners::decode(&bytes.unwrap_or_default())
+    Owners::decode(&node.store.load(files::VISITED))
 }
 
 struct NodeBackend {
@@ -166,7 +165,7 @@ impl Backend for NodeBackend {
     }
 
     fn save_owners(&self, owners: &Owners) {
-        if let Err(error) = self.node.store.set_visited_hosts(&owners.encode()) {
+        if let Err(error) = self.node.store.save(files::VISITED, &owners.encode()) {
             tracing::warn!(%error, "the list of visited sites was not saved");
         }
     }

@@ -235,6 +235,10 @@ impl<'v> Search<'v> {
             // A name with an address exists, if on this machine alone.
             let rcode = if own.has(name.wire()) { Rcode::NOERROR } else { rcode };
             self.local(name, name.suffix(zone), rcode, record);
+        } else if self.view.may_be_private(name) && !self.view.is_of_network(name) {
+            let text = "the file `anchors` with the trusted pages is damaged or missing";
+            self.answer = Answer::failed(Rcode::SERVFAIL, EDE_NOT_READY, text);
+            self.stale = None;
         } else {
             self.unknown(name);
         }

@@ -91,6 +91,8 @@ pub struct View {
     own_names: Arc<Overrides>,
     /// Whether the names of the hosts file are still missing from `own_names`.
     awaits_hosts: bool,
+    /// Whether the list of trusted pages is lost, so that any name without a public top-level domain may be a page's.
+    has_lost_anchors: bool,
     /// Names that the operator allows to be served from pages although the public DNS has them too.
     allowed: Arc<[Name]>,
     /// The gateway's address, and the labels whose web names get it (W5).
@@ -177,6 +179,7 @@ impl View {
             network_zones: Arc::default(),
             own_names: Arc::default(),
             awaits_hosts: false,
+            has_lost_anchors: false,
             allowed: Arc::default(),
             gateway: None,
         }
@@ -408,6 +411,18 @@ impl View {
 
     pub(super) fn own_names(&self) -> &Overrides {
         &self.own_names
+    }
+
+    pub(crate) fn with_lost_anchors(&self, has_lost_anchors: bool) -> View {
+        View { has_lost_anchors, ..self.clone() }
+    }
+
+    /// Whether a name is kept from upstream resolvers because it may belong to a page of the lost anchors.
+    pub(super) fn may_be_private(&self, name: &QueryName) -> bool {
+        let top = || &name.suffix(name.labels() - 1)[1..];
+        self.has_lost_anchors
+            && name.labels() > 0
+            && !icann::is_delegated(top().strip_suffix(&[0]).unwrap_or_default())
     }
 
     pub(super) fn awaits_hosts(&self) -> bool {

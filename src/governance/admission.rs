@@ -29,7 +29,10 @@ impl Governance {
     }
 
     /// Admits a participant's statement that counts, or that contradicts one that counts.
-    fn take_counted(&mut self, statement: &Statement) -> Result<OrdSet<Register>, Refusal> {
+    pub(super) fn take_counted(
+        &mut self,
+        statement: &Statement,
+    ) -> Result<OrdSet<Register>, Refusal> {
         if let Some(outcome) = self.past.outcome(&statement.id()) {
             return Err(Refusal::Closed(statement.id(), outcome));
         }

@@ -53,6 +53,58 @@ impl Governance {
         (next, sealed.union(soft).into_iter().collect())
     }
 
+    /// Ends an operation that arrived after it had ended, and the operations that build on it (G10). `old_base_time` is the
+    /// time of its base, if that is a seal of this page from before the window. Returns the owners whose answers change, or
+    /// `None` if the operation is known or may still count.
+    pub(crate) fn end_late(
+        &mut self,
+        statement: &Statement,
+        old_base_time: Option<u64>,
+    ) -> Option<Vec<Owner>> {
+        let (id, operation) = (statement.id(), statement.as_operation()?);
+        let (register, Head { height, time, .. }) = (operation.change.register(), self.page.head());
+        let by = self.sealed_version(&register);
+        if id == by || self.operations.contains_key(&id) || self.past.outcome(&id).is_some() {
+            return None;
+        }
+        let outcome = if self.past.time(&operation.base).is_none() {
+            old_base_time.filter(|base| history::has_expired(*base, time))?;
+            Outcome::Expired(height)
+        } else if self.page.roster().power(&statement.author()).is_none() {
+            Outcome::AuthorGone(height)
+        } else {
+            match self.clone().take_counted(statement).err()? {
+                Refusal::PastVersion(parent) => match self.past.outcome(&parent) {
+                    Some(Outcome::Sealed(_)) | None => Outcome::Superseded { height, by },
+                    Some(outcome) => outcome,
+                },
+                Refusal::JoinedLater(_) => Outcome::AuthorGone(height),
+                Refusal::SlotOutOfRange { .. } => Outcome::Impossible(height),
+                _ => return None,
+            }
+        };
+        let mut ending = Ending::default();
+        self.end(&id, outcome, &mut ending);
+        self.end_orphans(&register, outcome, &mut ending);
+        self.end_batches(&mut ending);
+        let mut touched = ending.touched;
+        for other in &ending.freed {
+            touched.extend(self.settle_behind(other));
+        }
+        touched.extend(ending.unnamed.iter().filter_map(|id| self.settle_all(id)));
+        Some(self.walk_all(touched))
+    }
+
+    /// The unknown operations on which open operations build.
+    pub(crate) fn missing_parents(&self) -> impl Iterator<Item = Id> {
+        self.operations.values().filter_map(|proposal| {
+            let parent = proposal.operation().change.parent();
+            let is_known = self.operations.contains_key(&parent)
+                || parent == self.sealed_version(&proposal.register());
+            (!is_known).then_some(parent)
+        })
+    }
+
     /// Admits the statements that a seal lists and that were unknown here: its ballots may count on
     /// more operations than the sealed ones. A statement that is already known, or that has lost
     /// its slot here, is refused and stays so.

@@ -125,6 +125,24 @@ impl Window {
         seal: &dyn Fn(&Id) -> Option<(Seal, Contents)>,
         statement: &dyn Fn(&Id) -> Option<Statement>,
     ) -> Window {
+        Window::gather_until(page, usize::MAX, seal, statement)
+    }
+
+    /// Bytes beyond which a window is long enough, however young its oldest seal is.
+    pub(crate) const ENOUGH_BYTES: usize = WINDOW_BYTES_MAX - SEAL_BYTES_MAX;
+
+    /// About the bytes of its seals.
+    pub(crate) fn bytes(&self) -> usize {
+        self.seals.iter().map(|(_, contents)| bytes_of(contents)).sum()
+    }
+
+    /// [`Window::gather`] that also ends once it has more than `enough` bytes.
+    pub(crate) fn gather_until(
+        page: &Page,
+        enough: usize,
+        seal: &dyn Fn(&Id) -> Option<(Seal, Contents)>,
+        statement: &dyn Fn(&Id) -> Option<Statement>,
+    ) -> Window {
         let newest = page.head();
         let (mut seals, mut bytes) = (Vec::new(), 0);
         let mut next = newest.seal;
@@ -138,7 +156,7 @@ impl Window {
             next = found.previous;
             let is_last = found.height <= 1 || history::has_expired(found.time, newest.time);
             seals.push((found, contents));
-            if is_last {
+            if is_last || bytes > enough {
                 break;
             }
         }
@@ -222,10 +240,8 @@ impl Window {
             let (wanted, found) = (known.head.seal, Id::ZERO);
             return Err(WindowRefusal::OtherNewest { wanted, found });
         };
-        let bytes: usize = self.seals.iter().map(|(_, contents)| bytes_of(contents)).sum();
         // The next one might have been as large as a seal can be.
-        let is_full = self.seals.len() == WINDOW_SEALS_MAX
-            || bytes.saturating_add(SEAL_BYTES_MAX) > WINDOW_BYTES_MAX;
+        let is_full = self.seals.len() == WINDOW_SEALS_MAX || self.bytes() > Window::ENOUGH_BYTES;
         let is_all = oldest.height == 1 && oldest.previous == known.page;
         match is_all || is_full || history::has_expired(oldest.time, known.head.time) {
             true => Ok(()),

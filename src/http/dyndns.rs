@@ -131,7 +131,14 @@ impl Dyndns {
             let is_right = hash(password) == hash(credential.password().as_str());
             (is_right && scheme.eq_ignore_ascii_case("basic")).then_some(credential)
         };
-        proved().ok_or(Refusal::WrongPassword)
+        proved().ok_or_else(|| match self.updates.is_unavailable() {
+            // Clients stop for good after `badauth`.
+            true => {
+                let why = "the secrets are lost, so no password can be checked. See `djdns status`";
+                Refusal::Update(1, UpdateRefusal::Failed(why.to_owned()))
+            }
+            false => Refusal::WrongPassword,
+        })
     }
 }
 

@@ -27,8 +27,10 @@ pub(crate) const LOST_NAMES_LISTED: usize = 8;
 pub(crate) const KEPT_SUBPAGES_MAX: usize = 64;
 /// Bytes of a kept subpage's state (choice: about 2,000 names).
 pub(crate) const KEPT_SUBPAGE_BYTES_MAX: u64 = 256 * KIB as u64;
-/// Bytes of its log (choice: all kept subpages fit into half of the space for fetched pages).
-pub(crate) const KEPT_SUBPAGE_LOG_BYTES_MAX: u64 = 8 * MIB as u64;
+/// Bytes of its log (choice: twice what a log with the shortest window reaches before it is shortened).
+pub(crate) const KEPT_SUBPAGE_LOG_BYTES_MAX: u64 = 32 * MIB as u64;
+/// Bytes of the logs of all kept subpages (choice: half of the space for fetched pages).
+pub(crate) const KEPT_SUBPAGE_LOGS_BYTES_MAX: u64 = ASKED_BYTES_MAX / 2;
 /// The links of one page among which the kept subpages are chosen (choice: reading them takes a millisecond).
 pub(crate) const SUBPAGE_LINKS_MAX: usize = 1024;
 /// The pause before a subpage that was too large or invalid is requested again (choice).
@@ -37,4 +39,3 @@ pub(crate) const SUBPAGE_RETRY: Duration = Duration::from_secs(3600);
 pub(crate) const SUBPAGE_REST: Duration = Duration::from_secs(1);
 
 const _: () = assert!(KEPT_SUBPAGES_MAX < WANTS_MAX);
-const _: () = assert!(KEPT_SUBPAGES_MAX as u64 * KEPT_SUBPAGE_LOG_BYTES_MAX < ASKED_BYTES_MAX);

@@ -122,6 +122,7 @@ impl Node {
         }
         let id = page.page().id();
         self.put(&mut state, page);
+        super::late::LateOperations::of(self).restore(&mut state, &id);
         self.freshness().keep_fresh(&mut state, &id, self.now());
         self.tell_change(&id);
         drop(state);

@@ -25,6 +25,7 @@ use crate::{
     limits::{LOST_ADDRESS_LIFE, LOST_ADDRESSES_MAX, LOST_NAMES_LISTED},
     mutex::lock,
     page::{entry::RecordSets, name::Owner, record::RecordType},
+    store::files,
     sync::Group,
 };
 
@@ -219,9 +220,7 @@ struct Search {
 }
 
 fn with_history<T>(node: &Node, call: impl FnOnce(&mut History) -> T) -> T {
-    // A damaged file only loses notices.
-    let read =
-        || History::read(&String::from_utf8_lossy(&node.store.addresses().unwrap_or_default()));
+    let read = || History::read(&String::from_utf8_lossy(&node.store.load(files::ADDRESSES)));
     call(lock(&node.addresses.history).get_or_insert_with(read))
 }
 
@@ -231,7 +230,7 @@ pub(crate) fn note(node: &Node, addresses: &Addresses, interfaces: &[IpAddr]) ->
         let before = history.clone();
         history.note(addresses, interfaces, node.now());
         if *history != before
-            && let Err(error) = node.store.set_addresses(history.write().as_bytes())
+            && let Err(error) = node.store.save(files::ADDRESSES, history.write().as_bytes())
         {
             tracing::debug!("cannot save this machine's addresses: {}", sentence(error));
         }

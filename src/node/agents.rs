@@ -32,6 +32,7 @@ use crate::{
     },
     mutex::lock,
     page::{name::Owner, rdata::AgentEntry},
+    store::files,
     store::{Record, StoreError, content::Pin, mail::MailLog},
 };
 
@@ -123,12 +124,12 @@ impl AgentHost<'_> {
     pub(crate) fn has_agents(&self) -> bool {
         lock(&self.room.opened).is_some()
             || self.node.store.has_mail().unwrap_or(true)
-            || self.node.store.agents().map_or(true, |agents| !agents.is_empty())
+            || self.node.store.load_secret(files::AGENTS).map_or(true, |agents| !agents.is_empty())
     }
 
     fn open_agents(&self) -> Result<Opened, Failure> {
         let mut agents = Agents::default();
-        let own = self.node.store.agents().map_err(sentence)?;
+        let own = self.node.store.load_secret(files::AGENTS).map_err(Failure::refused)?;
         if !own.is_empty() {
             agents.restore_own(&own).map_err(|why| {
                 Failure::refused(format!(
@@ -138,11 +139,8 @@ impl AgentHost<'_> {
         }
         let log = match self.read_mail(&mut agents) {
             Err(error @ StoreError::Damaged(_)) => {
-                let aside = self.node.store.set_mail_aside().map_err(sentence)?;
-                self.node.notice(format!(
-                    "messages and tasks of agents are lost: {error}. The file is now {}",
-                    aside.display()
-                ));
+                tracing::warn!("{error}");
+                self.node.store.give_up_file(files::MAIL).map_err(sentence)?;
                 let own = agents.encode_own();
                 agents = Agents::default();
                 agents.restore_own(&own).map_err(Failure::refused)?;

@@ -6,13 +6,7 @@
 use std::{collections::BTreeMap, sync::Mutex};
 
 use super::{Node, sentence};
-use crate::{
-    control::request::Failure,
-    id::Id,
-    limits::WISHES_MAX,
-    mutex::lock,
-    store::{StateFile, StoreError},
-};
+use crate::{control::request::Failure, id::Id, limits::WISHES_MAX, mutex::lock, store::files};
 
 /// What a person said about announcing each page; `None` before the file is read.
 #[derive(Default)]
@@ -44,7 +38,7 @@ impl Announcements<'_> {
 
     /// What a person said about announcing a page, if anything.
     pub(super) fn setting(&self, page: &Id) -> Option<bool> {
-        self.with_rows(|rows| rows.get(page).copied()).ok().flatten()
+        self.with_rows(|rows| rows.get(page).copied())
     }
 
     /// Announces a page from here on, or does not.
@@ -52,7 +46,7 @@ impl Announcements<'_> {
     /// # Errors
     /// When the file with these settings cannot be written, or has [`WISHES_MAX`] rows.
     pub(crate) fn announce(&self, page: &Id, yes: bool) -> Result<(), Failure> {
-        let mut changed = self.with_rows(Clone::clone)?;
+        let mut changed = self.with_rows(Clone::clone);
         changed.insert(*page, yes);
         if changed.len() > WISHES_MAX {
             return Err(Failure::refused(format!(
@@ -69,13 +63,13 @@ impl Announcements<'_> {
         if self.setting(page) != Some(true) {
             return Ok(());
         }
-        let mut changed = self.with_rows(Clone::clone)?;
+        let mut changed = self.with_rows(Clone::clone);
         changed.remove(page);
         self.store(changed)
     }
 
     fn store(&self, changed: BTreeMap<Id, bool>) -> Result<(), Failure> {
-        self.node.store.set_note(StateFile::Announced, &write(&changed)).map_err(sentence)?;
+        self.node.store.save(files::ANNOUNCED, &write(&changed)).map_err(sentence)?;
         *lock(&self.announced.0) = Some(changed);
         Ok(())
     }
@@ -89,18 +83,9 @@ impl Announcements<'_> {
     }
 
     /// Reads the settings, from the file the first time.
-    fn with_rows<T>(&self, read: impl FnOnce(&BTreeMap<Id, bool>) -> T) -> Result<T, Failure> {
-        let mut rows = lock(&self.announced.0);
-        if let Some(rows) = &*rows {
-            return Ok(read(rows));
-        }
-        let found = match self.node.store.note(StateFile::Announced) {
-            Ok(text) => parse(&text),
-            // What is damaged is chosen again.
-            Err(StoreError::NoteDamaged { .. }) => BTreeMap::new(),
-            Err(error) => return Err(sentence(error)),
-        };
-        Ok(read(rows.insert(found)))
+    fn with_rows<T>(&self, read: impl FnOnce(&BTreeMap<Id, bool>) -> T) -> T {
+        let load = || parse(&self.node.store.load(files::ANNOUNCED));
+        read(lock(&self.announced.0).get_or_insert_with(load))
     }
 }
 

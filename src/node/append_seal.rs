@@ -123,13 +123,15 @@ impl<'a> Sealer<'a> {
 
 impl State {
     /// A statement that may be only in memory: one that a proposed seal lists (S4), one from a
-    /// damaged log, or one that became evidence while a seal was applied (G11).
+    /// damaged log, one that became evidence while a seal was applied (G11), or one that arrived late (G10).
     pub(super) fn unlogged(&self, page: &Id, id: &Id) -> Option<Statement> {
         let held = self.pages.get(page)?;
         let proposed = held.height.as_ref().and_then(|height| height.listed(id));
         let pairs = held.governance.iter().flat_map(Governance::evidence);
         let mut evidence = pairs.flat_map(|(_, (one, other))| [one, other]);
         let salvaged = || held.repair.as_ref()?.statement(id);
-        proposed.or_else(salvaged).or_else(|| evidence.find(|found| found.id() == *id)).cloned()
+        let is_wanted = |found: &&Statement| found.id() == *id;
+        let late = || held.late.iter().find(is_wanted);
+        proposed.or_else(salvaged).or_else(|| evidence.find(is_wanted)).or_else(late).cloned()
     }
 }

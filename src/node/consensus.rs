@@ -21,6 +21,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::{ANSWER_BYTES_MAX, REQUEST_BYTES_MAX, SEAL_LOOK_INTERVAL},
+    node::behind::Behind,
     page::name::Name,
     store::{Vote, page_files::PageFile},
 };
@@ -59,7 +60,9 @@ impl Consensus<'_> {
         let electorate = height.electorate();
         let power = electorate.power.get(&self.node.key().raw()).copied().unwrap_or_default();
         let is_alone = power >= electorate.quorum;
-        match is_due && power > 0 && !(is_alone && self.node.seal_delay().must_wait_to_seal(id)) {
+        let behind = is_alone.then(|| Behind::of(self.node).message(state, &page)).flatten();
+        let is_delayed = || behind.is_some() || self.node.seal_delay().must_wait_to_seal(id);
+        match is_due && power > 0 && !(is_alone && is_delayed()) {
             true => height.start(self.node.ticks()),
             false if page.check_ready(clocks.unix) == Err(Unready::Nothing) => {
                 height.rest();
@@ -67,7 +70,7 @@ impl Consensus<'_> {
             false => {}
         }
         let must_wait = match is_alone {
-            true => self.node.seal_delay().must_wait_to_seal(id),
+            true => is_delayed(),
             false => power > 0 && (height.is_doubled() || !height.may_vote()),
         };
         if must_wait {
@@ -81,7 +84,7 @@ impl Consensus<'_> {
                     page.page().name()
                 )
             });
-            held.held_back = doubled.or(restored);
+            held.held_back = doubled.or(restored).or(behind);
             held.next_seal = Some(now.saturating_add(1)).filter(|_| is_due).or(held.next_seal);
             held.height = Some(height);
             // The others are to be asked what they know.
@@ -247,6 +250,9 @@ impl Consensus<'_> {
 
     /// Notes the connected peers that hold a page.
     pub(crate) fn note_page_peers(&self, id: &Id, peers: &[PublicKey]) {
+        if !peers.is_empty() {
+            Behind::of(self.node).note_peer();
+        }
         let now = self.clocks();
         self.node.state().update(id, |held| {
             let has_seat =

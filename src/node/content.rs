@@ -32,7 +32,11 @@ use crate::{
         record::RecordType,
         trie::Trie,
     },
-    store::{StateFile, StoreError, content::ContentStore},
+    store::{
+        StoreError,
+        content::ContentStore,
+        files::{self, Declared},
+    },
 };
 
 /// The types of records that are found in all pages at once.
@@ -248,12 +252,9 @@ impl<'a> ContentLibrary<'a> {
         Ok(password)
     }
 
-    /// What players have saved in a file: empty if it does not exist, `None` if it is damaged.
-    pub(crate) fn player_file(&self, file: PlayerFile) -> Result<Option<Vec<u8>>, StoreError> {
-        match self.node.store.player_file(file) {
-            Err(StoreError::NoteDamaged { .. }) => Ok(None),
-            read => read.map(Some),
-        }
+    /// What players have saved in a file. It is empty if the file does not exist, or was set aside.
+    pub(crate) fn player_file(&self, file: PlayerFile) -> Vec<u8> {
+        self.node.store.load(declared(file))
     }
 
     pub(crate) fn set_player_file(
@@ -261,7 +262,7 @@ impl<'a> ContentLibrary<'a> {
         file: PlayerFile,
         content: &[u8],
     ) -> Result<(), StoreError> {
-        self.node.store.set_player_file(file, content)
+        self.node.store.save(declared(file), content)
     }
 
     /// The pages of whose content this node keeps copies.
@@ -273,12 +274,7 @@ impl<'a> ContentLibrary<'a> {
         if let Some(keeps) = &*keeps {
             return Ok(keeps.clone());
         }
-        let read = match self.node.store.note(StateFile::Keeps) {
-            Ok(text) => read_keeps(&text),
-            // What is damaged is chosen again.
-            Err(StoreError::NoteDamaged { .. }) => BTreeMap::new(),
-            Err(error) => return Err(sentence(error)),
-        };
+        let read = read_keeps(&self.node.store.load(files::KEEPS));
         Ok(keeps.insert(read).clone())
     }
 
@@ -298,10 +294,14 @@ impl<'a> ContentLibrary<'a> {
                  Stop keeping the content of a page with `djdns track keep PAGE --copies 0`"
             )));
         }
-        self.node.store.set_note(StateFile::Keeps, &write_keeps(&changed)).map_err(sentence)?;
+        self.node.store.save(files::KEEPS, &write_keeps(&changed)).map_err(sentence)?;
         *lock(&self.library.keeps) = Some(changed);
         Ok(())
     }
+}
+
+fn declared(file: PlayerFile) -> &'static Declared {
+    Declared::of(file.name()).expect("the table has every file of players")
 }
 
 /// Lines of page id, copies and bytes.

@@ -5,7 +5,7 @@
 use std::{fmt, net::SocketAddrV4, sync::Mutex};
 
 use super::{Node, sentence};
-use crate::{control::request::Failure, mutex::lock, store::StateFile};
+use crate::{control::request::Failure, mutex::lock, store::files};
 
 /// Whether the user has done something that concerns other machines, which permits entering the public DHT.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -56,17 +56,13 @@ impl DhtFile<'_> {
         let before = memory.clone();
         let result = change(memory);
         if *memory != before {
-            self.node
-                .store
-                .set_note(StateFile::Dht, memory.to_string().as_bytes())
-                .map_err(sentence)?;
+            self.node.store.save(files::DHT, memory.to_string().as_bytes()).map_err(sentence)?;
         }
         Ok(result)
     }
 
-    /// A damaged file counts as empty.
     fn read(&self) -> DhtMemory {
-        let bytes = self.node.store.note(StateFile::Dht).unwrap_or_default();
+        let bytes = self.node.store.load(files::DHT);
         DhtMemory::parse(&String::from_utf8_lossy(&bytes))
     }
 }

@@ -14,7 +14,8 @@ use crate::{
     control::request::Failure,
     governance::{
         Governance,
-        snapshot::{Snapshot, Trust},
+        chain::certificate_chain::CertificateChain,
+        snapshot::{Snapshot, Trust, Window},
     },
     id::{Id, Kind},
     page::trie::Trie,
@@ -31,11 +32,20 @@ impl Snapshots<'_> {
     /// [`Failure`] when the page was sealed or removed meanwhile.
     pub(crate) fn export(&self, page: &Governance) -> Result<Records, Failure> {
         let certificates = self.node.state().certificates(page);
+        Snapshots::records(page, certificates, self.window_of(page.page()))
+    }
+
+    /// The records of a log that begins with a snapshot of this page.
+    pub(super) fn records(
+        page: &Governance,
+        certificates: CertificateChain,
+        window: Window,
+    ) -> Result<Records, Failure> {
         let snapshot = Snapshot {
             genesis: page.page().genesis().encode(),
             proofs: certificates.above(0),
             state: page.page().state().clone(),
-            window: self.window(&page.page().id()).unwrap_or_default(),
+            window,
         };
         let sealed = Governance::founded_by(&snapshot, Trust::Checked).map_err(|why| {
             Failure::refused(format!(

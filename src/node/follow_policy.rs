@@ -23,7 +23,7 @@ use crate::{
     limits::{FOLLOW_EVERY_MAX, FOLLOW_EVERY_MIN, WISHES_MAX},
     mutex::lock,
     page::name::Name,
-    store::{StateFile, Store, StoreError},
+    store::{Store, StoreError, files},
     sync::{Pace, Wish},
 };
 
@@ -52,22 +52,12 @@ impl FollowPolicies {
     /// # Errors
     /// Disk errors.
     pub fn open(store: &Store) -> Result<(FollowPolicies, Option<String>), StoreError> {
-        let (rows, told) = match store.note(StateFile::Wishes) {
-            Ok(text) => match read(&text) {
-                Ok(rows) => (rows, None),
-                Err(line) => (
-                    BTreeMap::new(),
-                    Some(format!(
-                        "line {line} of the file `wishes` is damaged, so every page is followed live and without \
-                         limits\n\
-                         Set your limits again with `djdns page follow`"
-                    )),
-                ),
-            },
-            Err(error @ StoreError::NoteDamaged { .. }) => {
-                (BTreeMap::new(), Some(error.to_string()))
+        let (rows, told) = match read(&store.load(files::WISHES)) {
+            Ok(rows) => (rows, None),
+            Err(line) => {
+                store.give_up_file(files::WISHES)?;
+                (BTreeMap::new(), Some(format!("line {line} of the file `wishes` is damaged")))
             }
-            Err(error) => return Err(error),
         };
         Ok((FollowPolicies { rows: Mutex::new(rows), listener: OnceLock::new() }, told))
     }
@@ -105,7 +95,7 @@ impl FollowPolicies {
                  Reset a page first: `djdns page follow PAGE --live --max-size none --max-rate none`"
             )));
         }
-        store.set_note(StateFile::Wishes, &write(&changed)).map_err(sentence)?;
+        store.save(files::WISHES, &write(&changed)).map_err(sentence)?;
         *rows = changed;
         self.tell(page, wish);
         Ok(())

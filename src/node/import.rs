@@ -33,6 +33,7 @@ use crate::{
     },
     id::{Id, Kind},
     limits::SEAL_AHEAD,
+    node::late::LateOperations,
     page::{genesis::Genesis, name::Name},
     store::{Cursor, Record},
     time::date,
@@ -266,7 +267,10 @@ fn add_new(
     let seals = bundle.seals.iter().map(|record| &record.seal);
     check_decided(&state.forks_of(&id), page.page().name(), seals)?;
     let pending = collect_new(page, certificates, held, bundle)?;
+    let operations = bundle.page_log.said.iter().filter(|(kind, _)| *kind == Kind::Operation);
+    let operations = operations.map(|(_, bytes)| &bytes[..]);
     if pending.records.is_empty() {
+        LateOperations::of(node).take(state, &id, operations);
         return Ok((CarryOutcome::Nothing, 0, 0));
     }
     if let Some(words) = fork_message(pending.page.page().name(), &id, &state.forks_of(&id)) {
@@ -287,6 +291,7 @@ fn add_new(
             node.sealer().show_seal(state, pending.page, (&seal, &certificate), &pending.changed);
         }
     }
+    LateOperations::of(node).take(state, &id, operations);
     Ok((CarryOutcome::Newer, statements, seals))
 }
 

@@ -475,11 +475,12 @@ impl Snapshots<'_> {
     /// The newest seals of a page, for a peer that installs a snapshot of it (N5). They come from
     /// the log, and from the snapshot that the log begins with.
     pub(crate) fn window(&self, id: &Id) -> Option<Window> {
-        let (page, earlier) = {
-            let state = self.node.state();
-            let held = state.pages.get(id)?;
-            (held.governance.as_ref()?.page().clone(), held.window.clone())
-        };
+        Some(self.window_of(self.node.page(id)?.page()))
+    }
+
+    /// [`Snapshots::window`] at a seal that need not be the newest.
+    pub(super) fn window_of(&self, page: &Page) -> Window {
+        let earlier = self.node.state().pages.get(&page.id()).and_then(|held| held.window.clone());
         let earlier = earlier.unwrap_or_default();
         let earlier_seals: HashMap<Id, &(Seal, Contents)> =
             earlier.seals.iter().map(|found| (found.0.id(), found)).collect();
@@ -501,7 +502,9 @@ impl Snapshots<'_> {
             }
             earlier_orders.get(id).cloned()
         };
-        Some(Window::gather(&page, &seal, &statement))
+        // A single participant signs on the newest seal, so the shortest valid window loses nothing (N13).
+        let enough = if page.roster().len() == 1 { Window::ENOUGH_BYTES } else { usize::MAX };
+        Window::gather_until(page, enough, &seal, &statement)
     }
 }
 

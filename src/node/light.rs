@@ -34,6 +34,7 @@ use crate::{
         trie::{Trie, partial::Prefix},
     },
     store::StoreError,
+    store::files,
     sync::light_copy::{CopyPolicy, LightCopy, LightStore, WILDCARD},
 };
 
@@ -74,18 +75,13 @@ impl<'a> LightCopies<'a> {
     }
 
     /// Reads the choices and the copies at the start, and deletes the files that belong to no copy.
-    pub(super) fn load(&self) -> Result<(), StoreError> {
+    pub(super) fn load(&self) {
         let store = &self.node.store;
-        let choices = match store.copy_choices() {
-            Err(StoreError::NoteDamaged { .. }) => None,
-            text => state::read_choices(&text?),
-        };
-        if choices.is_none() {
-            self.node.notice(
-                "the file `copies` is damaged, so trusted pages are fetched whole\n\
-                 Choose light copies again with `djdns page follow PAGE --light`"
-                    .to_owned(),
-            );
+        let choices = state::read_choices(&store.load(files::COPIES));
+        if choices.is_none()
+            && let Err(error) = store.give_up_file(files::COPIES)
+        {
+            self.node.notice(format!("the file `copies` is damaged: {}", sentence(error)));
         }
         let mut strays: BTreeSet<String> = store.light_files().into_iter().collect();
         let (mut saved, mut copies) = (lock(&self.node.light.saved), BTreeMap::new());
@@ -108,7 +104,6 @@ impl<'a> LightCopies<'a> {
         let light = &mut self.node.state().light;
         (light.copies, light.choices) = (copies, choices.unwrap_or_default());
         light.own_keys = keys.collect();
-        Ok(())
     }
 
     /// Stores the public keys of a user. Pages in which these keys take part are fetched whole.
@@ -199,7 +194,7 @@ impl<'a> LightCopies<'a> {
                  Delete a page first with `djdns page forget`"
             )));
         }
-        self.node.store.set_copy_choices(&state::write_choices(&choices)).map_err(sentence)?;
+        self.node.store.save(files::COPIES, &state::write_choices(&choices)).map_err(sentence)?;
         light.choices = choices;
         Ok(())
     }

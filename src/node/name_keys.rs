@@ -30,7 +30,7 @@ use crate::{
         name::{Name, Owner},
         roster_rows,
     },
-    store::StoreError,
+    store::files,
 };
 
 /// The only participant of one page. The secret never leaves this type, so it cannot sign for another page (P4).
@@ -80,6 +80,12 @@ struct Row {
     seed: Rdata,
     /// Each name, and whether it follows the local addresses.
     followed: Vec<(Name, u8)>,
+}
+
+/// The pages that the content of the file has keys for.
+pub(crate) fn pages_in(content: &[u8]) -> Vec<Id> {
+    let rows: Vec<Row> = codec::decode(content, NOTE_BYTES_MAX).unwrap_or_default();
+    rows.iter().map(|row| row.page).collect()
 }
 
 type Keys = BTreeMap<Id, Arc<NameKey>>;
@@ -274,7 +280,7 @@ impl<'a> NameKeys<'a> {
             };
             let rows: Vec<Row> = changed.values().map(row).collect();
             let bytes = Zeroizing::new(codec::encode(&rows));
-            self.node.store.set_name_keys(&bytes).map_err(sentence)?;
+            self.node.store.save(files::NAME_KEYS, &bytes).map_err(sentence)?;
             *keys = changed;
             Ok(())
         })
@@ -298,12 +304,10 @@ impl<'a> NameKeys<'a> {
                  Take the file from a backup that was made with `--keys`. Or remove it, and claim the names again",
             )
         };
-        let bytes = match self.node.store.name_keys() {
-            Ok(bytes) if bytes.is_empty() => return Ok(Keys::new()),
-            Ok(bytes) => Zeroizing::new(bytes),
-            Err(StoreError::NoteDamaged { .. }) => return Err(damaged()),
-            Err(error) => return Err(sentence(error)),
-        };
+        let bytes = self.node.store.load_secret(files::NAME_KEYS).map_err(Failure::refused)?;
+        if bytes.is_empty() {
+            return Ok(Keys::new());
+        }
         let rows: Vec<Row> = codec::decode(&bytes, NOTE_BYTES_MAX).map_err(|_| damaged())?;
         let key = |Row { page, name, seed, followed }| {
             let seed = Zeroizing::new(<[u8; 32]>::try_from(&*seed.0).ok()?);

@@ -15,7 +15,7 @@ use crate::{
     limits::{SEAL_AHEAD, SEAL_HEARING},
     os::{file_system, platform::Platform},
     page::{Head, codec},
-    store::{Store, StoreError},
+    store::{Store, StoreError, files},
 };
 
 /// The longest time between writing a journal and renaming it (choice: one sync of a slow disk).
@@ -64,7 +64,7 @@ impl Recall {
     /// after `djdns restore`.
     fn at_start(stored: Option<&[u8]>, stamp: KeyStamp, pages: &[Id], now: u64) -> Recall {
         let Some(stored) = stored else { return Recall { stamp, ..Recall::default() } };
-        let known = codec::decode::<(KeyStamp, Vec<(Id, Doubt)>)>(stored, usize::MAX).ok();
+        let known = decode(stored);
         let is_unchanged = known.as_ref().is_some_and(|(known, _)| *known == stamp);
         let mut doubts: BTreeMap<Id, Doubt> = known.into_iter().flat_map(|(_, it)| it).collect();
         for page in pages.iter().filter(|_| !is_unchanged) {
@@ -100,12 +100,16 @@ impl Recall {
 
     fn save(&self, store: &Store) {
         // The node only waits longer for peers if this is lost.
-        if let Err(error) = store.set_recall(&self.encode()) {
+        if let Err(error) = store.save(files::RECALL, &self.encode()) {
             tracing::info!(
                 "cannot save whether this node's record of its own votes is complete: {error}"
             );
         }
     }
+}
+
+fn decode(stored: &[u8]) -> Option<(KeyStamp, Vec<(Id, Doubt)>)> {
+    codec::decode(stored, usize::MAX).ok()
 }
 
 /// Whether a file was written by a program that kept its old modification time, as `cp -a` and `rsync -a` do.
@@ -129,15 +133,23 @@ impl Node {
 }
 
 impl VoteRecall<'_> {
-    /// Finds out whether the data directory was restored or copied since it was last open.
-    pub(super) fn open_recall(&self) -> Result<(), StoreError> {
+    /// Finds out whether the data directory was restored or copied since it was last open, and returns that.
+    pub(super) fn open_recall(&self) -> Result<bool, StoreError> {
         // A disk in memory has no such times.
         let on_host = |path: &Path| self.node.env.disk.on_host(path);
         let key_file = on_host(&self.node.data_dir.join(key::FILE));
         let changed = key_file.and_then(|path| file_system::changed_at(&path).ok());
         let stamp = changed.map(|(seconds, nanoseconds)| (seconds as u64, nanoseconds as u64));
-        let (stored, pages, now) =
-            (self.node.store.recall()?, self.node.store.pages()?, self.node.now());
+        let store = &self.node.store;
+        let stored = match store.is_lost(files::RECALL) {
+            // No stamp matches this.
+            true => Some(vec![0]),
+            false => store.has_file(files::RECALL).then(|| store.load(files::RECALL)),
+        };
+        let (pages, now) = (store.pages()?, self.node.now());
+        let is_copied = stored.as_deref().is_some_and(|stored| {
+            decode(stored).is_none_or(|(known, _)| known != stamp.unwrap_or_default())
+        });
         let mut recall =
             Recall::at_start(stored.as_deref(), stamp.unwrap_or_default(), &pages, now);
         for page in &pages {
@@ -154,7 +166,7 @@ impl VoteRecall<'_> {
             recall.note_undetectable_copy(Platform::CURRENT, &pages, now);
         }
         self.node.state().recall = recall;
-        Ok(())
+        Ok(is_copied)
     }
 
     /// Tells the open height of a page whose answers this node needs before it votes, and stores

@@ -37,6 +37,7 @@ use crate::{
     },
     id::{Id, Kind},
     key::PublicKey,
+    node::{behind::Behind, late::LateOperations},
     page::{genesis::Genesis, trie::Trie},
     store::Record,
     sync::{
@@ -125,6 +126,9 @@ impl Replica for Node {
         let verdicts = self.intake().take_statements(&mut state, page, from, read, now);
         let both = repaired.into_iter().zip(verdicts);
         let verdicts: Vec<Verdict> = both.map(|(first, then)| first.unwrap_or(then)).collect();
+        let refused = statements.iter().zip(&verdicts);
+        let refused = refused.filter(|(_, verdict)| matches!(verdict, Verdict::NotNow(_)));
+        LateOperations::of(self).take(&mut state, page, refused.map(|(bytes, _)| &bytes[..]));
         tracing::debug!(page = %page.short(), %from, ?verdicts, "statements of a peer");
         self.sealer().seal_in(&mut state, page, now);
         verdicts
@@ -223,11 +227,24 @@ impl Replica for Node {
     }
 
     fn missing_statements(&self, page: &Id) -> Vec<Id> {
-        self.repairs().missing_statements(page)
+        [self.repairs().missing_statements(page), LateOperations::of(self).missing_parents(page)]
+            .concat()
+    }
+
+    fn disk_bytes(&self, page: &Id) -> u64 {
+        self.store.disk_bytes(page)
     }
 
     fn note_in_step(&self, page: &Id) {
         self.repairs().note_compared(page);
+    }
+
+    fn note_peers_in_step(&self, page: &Id, peers: &mut dyn Iterator<Item = &PublicKey>) {
+        Behind::of(self).note_in_step(page, peers);
+    }
+
+    fn note_fetched_by(&self, page: &Id, peer: &PublicKey) {
+        Behind::of(self).note_newcomer(page, peer);
     }
 }
 

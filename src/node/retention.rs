@@ -22,6 +22,7 @@ use crate::{
     id::Id,
     limits::*,
     mutex::lock,
+    node::stored_files::StoredFiles,
     page::{genesis::Genesis, name::Name},
     store::{PetitionBox, StoreError},
 };
@@ -111,6 +112,7 @@ impl<'a> Retention<'a> {
                 Kept::Wished,
                 self.node.wishes.of(&id) != USUAL
                     || state.light.choices.contains_key(&id)
+                    || state.history.has(&id)
                     || self.node.announcements().setting(&id) == Some(true),
             ),
         ];
@@ -184,6 +186,9 @@ impl<'a> Retention<'a> {
     /// or were not queried for long. Pages in `sought` are being fetched, and stay. Returns the
     /// removed ones.
     pub(crate) fn evict(&self, bounds: Bounds, sought: &BTreeSet<Id>) -> Vec<Id> {
+        if !StoredFiles::of(self.node).are_choices_known() {
+            return Vec::new();
+        }
         let queried = self.node.view.load().take_asked();
         let now = self.node.milliseconds();
         let mut rows = self.rows(&self.node.state(), sought);

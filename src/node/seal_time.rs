@@ -14,7 +14,7 @@ use crate::{
     governance::Governance,
     limits::SEAL_CLOCK_LEAP,
     mutex::lock,
-    store::{Store, StoreError},
+    store::{Store, files},
 };
 
 /// What a node knows about its clocks.
@@ -68,21 +68,18 @@ fn ahead(wall: u64, ticks: u64) -> i64 {
 }
 
 /// Reads the stored seal clock. If it is damaged, a new clock is returned with a message.
-///
-/// # Errors
-/// Disk errors.
-pub(super) fn open(
-    store: &Store,
-    env: &Environment,
-) -> Result<(SealClock, Option<String>), StoreError> {
+pub(super) fn open(store: &Store, env: &Environment) -> (SealClock, Option<String>) {
     let (wall, ticks) = (env.now(), (env.ticks)() / 1000);
-    let message = match store.seal_clock().map(|stored| SealClock::restore(&stored, wall, ticks)) {
-        Ok(Ok(clock)) => return Ok((clock, None)),
-        Ok(Err(refusal)) => format!("the file `clock` is damaged, and is recreated: {refusal}"),
-        Err(error @ StoreError::NoteDamaged { .. }) => error.to_string(),
-        Err(error) => return Err(error),
-    };
-    Ok((SealClock::new(wall, ticks), Some(message)))
+    if store.is_lost(files::CLOCK) {
+        return (SealClock::new(wall, ticks), None);
+    }
+    match SealClock::restore(&store.load(files::CLOCK), wall, ticks) {
+        Ok(clock) => (clock, None),
+        Err(refusal) => {
+            let message = format!("the file `clock` is damaged, and is recreated: {refusal}");
+            (SealClock::new(wall, ticks), Some(message))
+        }
+    }
 }
 
 /// Judges whether the wall clock can be trusted, and gives the time for seals (S6).
@@ -105,6 +102,14 @@ impl<'a> NodeClock<'a> {
         self.node.alarm.raise();
         clock.advance(self.node.now(), self.node.ticks() / 1000);
         clock
+    }
+
+    /// The time by which data expires. It ignores a leap of the machine's clock that nothing has confirmed.
+    pub(crate) fn expiry_time(&self) -> u64 {
+        let mut clock = lock(&self.state.seal_clock);
+        let now = self.node.now();
+        clock.advance(now, self.node.ticks() / 1000);
+        clock.confirmed_time().map_or(now, |confirmed| confirmed.min(now))
     }
 
     /// Whether the seal clock has a change that is not stored, or that seals are not scheduled by.
@@ -132,14 +137,14 @@ impl<'a> NodeClock<'a> {
     pub(crate) fn confirm(&self) -> Result<(), Failure> {
         let mut clock = self.seal_clock();
         clock.confirm();
-        self.node.store.set_seal_clock(&clock.encode()).map_err(sentence)
+        self.node.store.save(files::CLOCK, &clock.encode()).map_err(sentence)
     }
 
     /// Stores the seal clock if that is due. After a failure the next start sees a longer gap, which is safe.
     pub(super) fn save(&self, state: &State) {
         let mut clock = self.seal_clock();
         let Some(bytes) = clock.take_unsaved(|page| state.pages.contains_key(page)) else { return };
-        if let Err(error) = self.node.store.set_seal_clock(&bytes) {
+        if let Err(error) = self.node.store.save(files::CLOCK, &bytes) {
             tracing::warn!(
                 "the clock readings used to date seals could not be saved: {}",
                 sentence(error).message

@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, sync::Mutex};
 
 use tokio::sync::watch;
 
-use super::{Node, sentence};
+use super::{Node, sentence, stored_files::StoredFiles};
 use crate::{
     control::{request::Failure, services::Share},
     governance::Governance,
@@ -16,7 +16,7 @@ use crate::{
     limits::SERVICES_MAX,
     mutex::lock,
     page::name::Name,
-    store::{Store, StoreError},
+    store::{Store, files},
     web::service::{Refusal, StreamRequest},
 };
 
@@ -77,15 +77,11 @@ fn names(page: &Governance, node: &PublicKey) -> bool {
 }
 
 impl SharedServices {
-    /// Reads the file. If it is damaged, nothing is shared, and a notice is returned.
-    pub(super) fn open(store: &Store) -> Result<(SharedServices, Option<String>), StoreError> {
-        let (text, notice) = match store.shared_services() {
-            Ok(text) => (text, None),
-            Err(error @ StoreError::NoteDamaged { .. }) => (Vec::new(), Some(error.to_string())),
-            Err(error) => return Err(error),
-        };
-        let table = watch::Sender::new(Table { shares: parse(&text), pages: BTreeMap::new() });
-        Ok((SharedServices { table, writing: Mutex::default() }, notice))
+    /// Reads the file. If it is lost, nothing is shared.
+    pub(super) fn open(store: &Store) -> SharedServices {
+        let shares = parse(&store.load(files::SERVICES));
+        let table = watch::Sender::new(Table { shares, pages: BTreeMap::new() });
+        SharedServices { table, writing: Mutex::default() }
     }
 
     /// The table, with notification of its changes.
@@ -109,7 +105,7 @@ impl SharedServices {
         });
     }
 
-    /// Replaces or removes the share of a name, durably. Returns the previous share.
+    /// Replaces or removes the share of a name, durably. Returns the previous share. Access is closed also if the disk fails.
     pub fn set(
         &self,
         node: &Node,
@@ -128,14 +124,23 @@ impl SharedServices {
                  Remove a service with `djdns unshare NAME`"
             )));
         }
-        if previous != share {
-            node.store.set_shared_services(&write(&shares)).map_err(sentence)?;
+        let closes = match (&previous, &share) {
+            (Some(old), Some(new)) => {
+                old.is_public && *new == Share { is_public: false, ..old.clone() }
+            }
+            (old, _) => old.is_some(),
+        };
+        let mut stored = Ok(());
+        if closes {
+            stored = StoredFiles::of(node).save_closing(files::SERVICES, &write(&shares));
+        } else if previous != share {
+            node.store.save(files::SERVICES, &write(&shares)).map_err(sentence)?;
         }
         let state = node.state();
         let page = |share: &Share| Some((share.page, state.page(&share.page)?.clone()));
         let pages = shares.values().filter_map(page).collect();
         self.table.send_replace(Table { shares, pages });
-        Ok(previous)
+        stored.map(|()| previous)
     }
 }
 

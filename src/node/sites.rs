@@ -8,15 +8,16 @@ use std::{
 
 use tokio::sync::Notify;
 
-use super::{Node, content::Listing};
+use super::{Node, content::Listing, sentence, stored_files::StoredFiles};
 use crate::{
     config::sites::SiteSettings,
     control::request::Failure,
     governance::{Governance, State, operation::Register},
     id::Id,
     mutex::lock,
-    page::{entry::RecordSets, name::Owner, rdata::SiteRecord, record::RecordType},
-    store::sites::{PartStore, SiteStoreError},
+    page::{codec, entry::RecordSets, name::Owner, rdata::SiteRecord, record::RecordType},
+    store::files,
+    store::sites::{PartStore, SiteStoreError, decode_versions},
     web::site::{
         Manifest, Part,
         retention::{self, Listed, Priority, Version},
@@ -159,8 +160,13 @@ impl<'a> SiteLibrary<'a> {
 
     fn kept(&self) -> MutexGuard<'a, Option<Kept>> {
         let mut kept = lock(&self.state.kept);
-        kept.get_or_insert_with(|| Kept { versions: self.store().versions(), priorities: None });
+        let versions = || decode_versions(&self.node.store.load(files::SITE_VERSIONS));
+        kept.get_or_insert_with(|| Kept { versions: versions(), priorities: None });
         kept
+    }
+
+    fn save_versions(&self, versions: &[Version]) -> Result<(), Failure> {
+        self.node.store.save(files::SITE_VERSIONS, &codec::encode(&versions)).map_err(sentence)
     }
 
     /// Follows the pages: updates the list of kept versions, and removes the parts of all other versions.
@@ -168,27 +174,33 @@ impl<'a> SiteLibrary<'a> {
         // A page that is still loading would look as if it had no sites.
         self.node.wait_until_loaded();
         let too_large = self.node.damaged_pages().too_large();
+        let is_unloaded =
+            |page| too_large.contains_key(&page) || self.node.damaged_pages().is_damaged(&page);
+        // Without these files it is unknown which sites the user wants.
+        let keeps_all = self.node.store.is_lost(files::SITE_VERSIONS)
+            || !StoredFiles::of(self.node).are_choices_known();
         let mut kept = self.kept();
-        let (listed, now) = (self.listed(), self.node.now());
+        let (listed, now) = (self.listed(), self.node.clock().expiry_time());
         let hosted = retention::to_fetch(&listed, self.settings().host_bytes_max());
         let mut next_expiry = None;
         if let Some(kept) = &mut *kept {
             // It is unknown which sites a page lists that is not loaded, so its versions stay.
             let (unloaded, loaded): (Vec<Version>, Vec<Version>) =
-                kept.versions.iter().cloned().partition(|one| too_large.contains_key(&one.page));
+                kept.versions.iter().cloned().partition(|one| is_unloaded(one.page));
             let mut versions = retention::update(&loaded, &listed, now);
             versions.extend(unloaded.into_iter().filter(|one| one.unused_since == 0));
             if versions != kept.versions
-                && let Err(error) = self.store().set_versions(&versions)
+                && let Err(error) = self.save_versions(&versions)
             {
                 tracing::warn!("{error}");
             }
             let priorities: Vec<_> =
                 versions.iter().map(|one| (one.record, one.priority(&hosted, now))).collect();
             if kept.priorities.as_ref() != Some(&priorities) {
-                self.store().keep_only(&priorities);
+                self.store().keep(&priorities, keeps_all);
             }
-            next_expiry = versions.iter().filter_map(Version::expires).filter(|at| *at > now).min();
+            let expiries = versions.iter().filter_map(Version::expires).filter(|at| *at > now);
+            next_expiry = expiries.min().map(|at| at + self.node.now().saturating_sub(now));
             *kept = Kept { versions, priorities: Some(priorities) };
         }
         let proposed = listed.iter().filter(|one| one.proposal.is_some()).map(|one| one.record);
@@ -219,11 +231,11 @@ impl<'a> SiteLibrary<'a> {
                 |one: &Version| (one.page, &one.owner, one.record) == (page, &owner, record);
             let old = versions.iter().position(is_same).map(|at| versions.remove(at));
             let (was_served, unused_since) =
-                (old.is_some_and(|old| old.was_served), self.node.now());
+                (old.is_some_and(|old| old.was_served), self.node.clock().expiry_time());
             let is_own = true;
             versions.insert(0, Version { page, owner, record, is_own, was_served, unused_since });
             *priorities = None;
-            self.store().set_versions(versions).map_err(Failure::refused)?;
+            self.save_versions(versions)?;
             self.store().need(&record, &manifest);
             self.store().read(&part);
             self.write(part, manifest_bytes).map_err(Failure::refused)?;

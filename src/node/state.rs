@@ -43,6 +43,10 @@ pub(crate) struct State {
     pub is_shown: bool,
     /// The pages on which the vote journal may be outdated (S5).
     pub recall: Recall,
+    /// The pages on which this node may be behind (S5).
+    pub behind: super::behind::Uncompared,
+    /// Which pages keep their whole history (N13).
+    pub history: super::history::settings::Settings,
 }
 
 /// State of one page. A page is removed from memory by dropping it.
@@ -85,6 +89,14 @@ pub(crate) struct PageState {
     pub is_heard_unsaved: bool,
     /// Whether this node was allowed to vote on it since it started (S5).
     pub has_recalled: bool,
+    /// The highest seal that the vote journal knew of when the page first named this node (S5).
+    pub voted: Option<u64>,
+    /// Operations that arrived after they had ended, oldest first (G10).
+    pub late: std::collections::VecDeque<Statement>,
+    /// The unknown parents of open operations, since sync asked for them after the last change.
+    pub missing_parents: Option<Vec<Id>>,
+    /// The bytes of its log after the last attempt to shorten it (N13).
+    pub shortened_bytes: u64,
     /// Nodes that voted for two seals, with the last height of that.
     pub contradicting: BTreeMap<PublicKey, u64>,
     /// Whether it has changed since that was looked at.

@@ -2,6 +2,7 @@
 
 use super::{
     Node, State,
+    behind::Behind,
     forks::fork_message,
     log::{
         append::PendingAppend,
@@ -43,6 +44,12 @@ impl Node {
         let Some(present) = state.page(&first.page()) else {
             return Err(Failure::not_found(format!("there is no page {} here", first.page())));
         };
+        // A presence names the node that takes over, and its sequence is the time.
+        if statements.iter().any(|statement| statement.as_presence().is_none())
+            && let Some(message) = Behind::of(self).message(&state, present)
+        {
+            return Err(Failure::refused(message));
+        }
         check_not_overtaken(present, statements)?;
         let mut pending = PendingAppend::new(present.clone(), state.certificates(present));
         for statement in statements {

@@ -7,6 +7,7 @@ use std::{sync::Arc, time::Duration};
 
 use super::{
     Node, State,
+    behind::Behind,
     log::{
         append::PendingAppend,
         replay::{Cause, Note},
@@ -179,6 +180,9 @@ impl Updater<'_> {
                 false => WriteError::Refused(UpdateRefusal::NoSuchZone(name.clone())),
             });
         };
+        if let Some(message) = Behind::of(self.node).message(state, page) {
+            return Err(message.into());
+        }
         let roster = page.page().roster();
         if roster.len() != 1 || roster.power(&key.public()).is_none() {
             return Err(WriteError::Refused(UpdateRefusal::ChangesByVote(name.clone())));

@@ -115,7 +115,8 @@ fn verify_once(
         }
         Ok(())
     });
-    let replayed = replayed.map_err(|refusal| fault(&refusal))?;
+    let mut replayed = replayed.map_err(|refusal| fault(&refusal))?;
+    super::late::LateOperations::of(node).apply_to(&mut replayed);
     let certificates = certificates.end().map_err(|refusal| fault(&refusal))?;
     let height = replayed.page().height();
     let mut forks = evidence.iter().map(|fork| fork.seal.height);

@@ -160,8 +160,8 @@ impl Origins {
 }
 
 /// How a node gets a key of its own.
-const OWN_KEY: &str = "remove `node.key` from its data directory while it is stopped. `djdns serve` then makes a \
-                       new key";
+const OWN_KEY: &str = "remove `node.key` from its data directory while it is stopped, and run `djdns repair \
+                       --reset node.key`. `djdns serve` then makes a new key";
 
 /// Adds a time, and keeps at most `most` recent ones.
 fn count(times: &mut VecDeque<u64>, most: usize, ticks: u64) {

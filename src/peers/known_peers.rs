@@ -4,7 +4,7 @@ use super::Shared;
 use crate::{
     id::Id,
     node::Node,
-    store::StateFile,
+    store::files,
     sync::{Book, SyncEngine},
     system,
 };
@@ -12,11 +12,9 @@ use crate::{
 /// Loads the address book. It is empty if it cannot be read.
 pub fn remembered(node: &Node) -> Book {
     let ([seed, ..], me) = (system::random_words(), node.key());
-    let read = node.store.note(StateFile::Peers).map_err(anyhow::Error::from);
-    let book = read.and_then(|bytes| match bytes.is_empty() {
-        true => Ok(Book::new(me, seed)),
-        false => Ok(Book::read(&bytes, me, seed)?),
-    });
+    let bytes = node.store.load(files::PEERS);
+    let book =
+        if bytes.is_empty() { Ok(Book::new(me, seed)) } else { Book::read(&bytes, me, seed) };
     book.unwrap_or_else(|error| {
         tracing::warn!("cannot load the known peers, so they are forgotten: {error:#}");
         Book::new(me, seed)
@@ -40,7 +38,7 @@ impl Shared {
         if digest == before {
             return before;
         }
-        match self.node.store.set_note(StateFile::Peers, &book) {
+        match self.node.store.save(files::PEERS, &book) {
             Ok(()) => digest,
             Err(error) => {
                 let error = format!("{:#}", anyhow::Error::from(error));

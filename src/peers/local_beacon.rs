@@ -18,6 +18,7 @@ use crate::{
     discovery::{self, Discovery, NetworkChanges, Route, Sighting, dht::is_public},
     limits::*,
     network::Network,
+    store::files,
     sync::Input,
     system,
 };
@@ -175,7 +176,8 @@ impl Shared {
     fn renew_beacon_at(&self, addresses: &[SocketAddr]) {
         let (now, life) = (system::now(), BEACON_LIFE.as_secs());
         // Not all addresses may fit, so the old beacon is compared with a signed one.
-        let expires = next_expiry(self.node.store.beacon_expiry(), now);
+        let last = self.node.store.load(files::BEACON).try_into().ok().map(u64::from_be_bytes);
+        let expires = next_expiry(last, now);
         let Some(new) = self.sign_beacon(addresses, expires) else { return };
         let is_good = |old: &Beacon| {
             let lasts = old.expires().saturating_sub(now) >= life / 2;
@@ -186,7 +188,7 @@ impl Shared {
         }
         self.check_mapping(&new);
         self.set_beacon(new);
-        if let Err(error) = self.node.store.set_beacon_expiry(expires) {
+        if let Err(error) = self.node.store.save(files::BEACON, &expires.to_be_bytes()) {
             tracing::debug!("cannot save the beacon's expiry: {:#}", anyhow::Error::from(error));
         }
     }

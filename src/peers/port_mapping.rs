@@ -17,6 +17,7 @@ use crate::{
         Network,
         upnp::{Mapping, Routers, SERVER_PORT, Settings, State, Target, Targets},
     },
+    store::files,
     system,
 };
 
@@ -54,9 +55,9 @@ impl Shared {
         }
     }
 
-    /// The external port that was mapped to this internal port last. A damaged file counts as none.
+    /// The external port that was mapped to this internal port last.
     fn remembered_port(&self, inside: u16) -> Option<u16> {
-        let [a, b, c, d] = self.node.store.mapped_port().ok()?.try_into().ok()?;
+        let [a, b, c, d] = self.node.store.load(files::PORT).try_into().ok()?;
         (u16::from_be_bytes([a, b]) == inside).then_some(u16::from_be_bytes([c, d]))
     }
 
@@ -70,7 +71,7 @@ impl Shared {
             return;
         }
         let ports = [inside.port(), outside.port()].map(u16::to_be_bytes);
-        if let Err(error) = self.node.store.set_mapped_port(ports.as_flattened()) {
+        if let Err(error) = self.node.store.save(files::PORT, ports.as_flattened()) {
             tracing::warn!("cannot save the router's port: {:#}", anyhow::Error::from(error));
         }
     }

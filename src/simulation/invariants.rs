@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::member::Member;
 use crate::{
     dns::{Transport, View, respond},
+    governance::statement::Statement,
     governance::{Governance, seal::SealRecord},
     id::{Id, Kind},
     limits::OPEN_OPERATIONS_MAX,
@@ -231,7 +232,7 @@ fn replayed(member: &Member, node: &Node, id: &Id) -> Result<Governance, String>
     replayed.map_err(|error| told(error.to_string()))
 }
 
-/// Honest nodes that can reach each other have the same sealed state and the same ratified content.
+/// Honest nodes that can reach each other have the same sealed state, ratified content and open operations.
 ///
 /// # Errors
 /// The nodes that differ.
@@ -256,6 +257,15 @@ pub fn invariant_honest_nodes_converge(members: &[&Member]) -> Result<(), String
             }
             if held.contents() != page.contents() {
                 return Err(format!("{other} and {name} end with different answers"));
+            }
+            let open = |page: &Governance| -> BTreeSet<Id> {
+                let open = page.open_set().into_iter().filter(|it| it.as_operation().is_some());
+                open.map(Statement::id).filter(|id| page.proposal(id).is_some()).collect()
+            };
+            if let Some(operation) = open(held).symmetric_difference(&open(&page)).next() {
+                return Err(format!(
+                    "the operation {operation} is open on only one of {other} and {name}"
+                ));
             }
         }
     }

@@ -12,6 +12,9 @@ use crate::id::Id;
 /// The first bytes of a file, which identify its kind.
 pub type Magic = [u8; 8];
 
+/// Bytes before the content: the magic and the hash.
+pub const HEAD_BYTES: usize = 8 + 32;
+
 /// Suffix of temporary files.
 pub const NEW_SUFFIX: &str = ".new";
 
@@ -29,7 +32,7 @@ pub fn read(disk: &dyn Disk, path: &Path, magic: &Magic) -> Result<Option<Vec<u8
     let mut bytes = vec![0; length as usize];
     let count = file.read_at(0, &mut bytes).map_err(&io)?;
     bytes.truncate(count);
-    Ok(decode(&bytes, magic))
+    Ok(content(&bytes, magic).map(<[u8]>::to_vec))
 }
 
 /// Replaces the content durably.
@@ -43,17 +46,24 @@ pub fn write(
     magic: &Magic,
     content: &[u8],
 ) -> Result<(), StoreError> {
-    let (path, new) = (dir.join(name), dir.join(format!("{name}{NEW_SUFFIX}")));
+    replace(disk, &dir.join(name), &framed(magic, content))
+}
+
+/// Replaces all bytes of a file durably.
+///
+/// # Errors
+/// As for [`write()`].
+pub fn replace(disk: &dyn Disk, path: &Path, bytes: &[u8]) -> Result<(), StoreError> {
+    let (dir, new) = (path.parent().unwrap_or(path), path.with_added_extension(&NEW_SUFFIX[1..]));
     let file = disk.open(&new, Access::Create).map_err(failed("create", &new))?;
-    let bytes = [&magic[..], Id::hash(&[content]).as_bytes(), content].concat();
-    let written = file.write_at(0, &bytes).and_then(|()| file.sync());
+    let written = file.write_at(0, bytes).and_then(|()| file.sync());
     drop(file);
     if let Err(error) = written {
         // Frees the space on a full disk. Leftovers are removed at the next opening.
         let _ = disk.remove(&new);
         return Err(failed("write to", &new)(error));
     }
-    disk.rename(&new, &path).map_err(failed("replace", &path))?;
+    disk.rename(&new, path).map_err(failed("replace", path))?;
     disk.sync_dir(dir).map_err(failed("sync", dir))
 }
 
@@ -81,8 +91,14 @@ pub fn is_busy(error: &StoreError) -> bool {
     matches!(error, StoreError::Io { source, .. } if source.kind() == ErrorKind::ResourceBusy)
 }
 
-fn decode(bytes: &[u8], magic: &Magic) -> Option<Vec<u8>> {
+/// The bytes of a file with this content.
+pub fn framed(magic: &Magic, content: &[u8]) -> Vec<u8> {
+    [&magic[..], Id::hash(&[content]).as_bytes(), content].concat()
+}
+
+/// The content in the bytes of a file. `None` if they are damaged.
+pub fn content<'b>(bytes: &'b [u8], magic: &Magic) -> Option<&'b [u8]> {
     let rest = bytes.strip_prefix(magic)?;
     let (digest, content) = rest.split_first_chunk::<32>()?;
-    (Id::hash(&[content]).as_bytes() == digest).then(|| content.to_vec())
+    (Id::hash(&[content]).as_bytes() == digest).then_some(content)
 }

@@ -1,6 +1,6 @@
 //! The files of a data directory that belong in a backup, and restoring them into an empty directory.
 //!
-//! Logs only grow and all other files are replaced atomically. So a backup reads them while the daemon runs,
+//! Logs grow at their ends, and all files are replaced atomically. So a backup reads them while the daemon runs,
 //! without a lock. A restore writes into a directory of its own, which moves to its place when it is complete:
 //!
 //! ```text
@@ -8,6 +8,8 @@
 //! restore.whole/   all files, checked and synced. They are moved up, `pages` last
 //! restore.old/     pages without anything of a user, which these replace
 //! ```
+
+pub(crate) mod survey;
 
 use std::{
     fs::{self, File},
@@ -17,9 +19,9 @@ use std::{
 };
 
 use super::{
-    INDEX, LOCK, LOG, PAGES, Progress, Store, atomic_file,
+    INDEX, LOCK, LOG, PAGES, Progress, Store,
     disk::{RealDisk, sync_dir},
-    journal::{MAGIC_RECALL, RECALL},
+    files::{self, Saved},
     lock::{Lock, LockError},
     page_of,
     report::{StoreError, failed},
@@ -27,34 +29,27 @@ use super::{
 };
 use crate::{
     id::Id,
-    music::listening::PlayerFile,
     os::{file_system, permissions},
 };
+
+/// The content of the file `behind` after a restore.
+pub(crate) const BEHIND_ON_ALL: &[u8] = b"all";
 
 const PART: &str = "restore.part";
 const WHOLE: &str = "restore.whole";
 const REPLACED: &str = "restore.old";
 const VOTES: &str = "votes";
 const CONTENT: &str = "content";
-const NODE_KEY: &str = "node.key";
+const NODE_KEY: &str = files::NODE_KEY.name;
 
-/// Settings that a person made here, and what the node has learned.
-const SETTINGS: [&str; 9] =
-    ["anchors", "wishes", "copies", "keeps", "announced", "services", "asked", "peers", "dht"];
-/// What music players have saved.
-const PLAYERS: [&str; 4] = PlayerFile::NAMES;
 /// What the first start of a node makes, and what it learns by itself.
-const NEW: [&str; 5] = ["anchors", "asked", "peers", "dht", NODE_KEY];
-/// Name keys with their secrets for updates, the password of players, the certificate of encrypted DNS with its key, and agents with their messages.
-const SECRETS: [&str; 7] = [
-    "name-keys",
-    "update-secrets",
-    "player-password",
-    "dns-cert.pem",
-    "dns-key.pem",
-    "agents",
-    "mail",
-];
+const NEW: [&str; 6] = ["anchors", "asked", "peers", "met", "dht", NODE_KEY];
+
+/// The files at the top of a data directory that these backups have.
+fn saved_names(saved: Saved) -> impl Iterator<Item = &'static str> {
+    let saved = files::ALL.iter().filter(move |file| file.saved == saved);
+    saved.map(|file| file.name).filter(|name| !name.contains('/'))
+}
 
 /// The meaning of a file in a data directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,8 +81,8 @@ impl SavedFile {
         let mut path = PathBuf::from(name);
         let part = match name.split('/').collect::<Vec<_>>()[..] {
             [NODE_KEY] => Part::Node,
-            [name] if SETTINGS.contains(&name) || PLAYERS.contains(&name) => Part::Settings,
-            [name] if SECRETS.contains(&name) => Part::Secret,
+            [name] if saved_names(Saved::Always).any(|known| known == name) => Part::Settings,
+            [name] if saved_names(Saved::WithKeys).any(|known| known == name) => Part::Secret,
             [SITES, VERSIONS] => Part::Settings,
             [SITES, folder, part] if is_page(part) && part.get(..2) == Some(folder) => {
                 Part::Settings
@@ -115,7 +110,12 @@ impl SavedFile {
 /// # Errors
 /// The path that cannot be read, and the system's error.
 pub fn files(dir: &Path) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
-    let mut found: Vec<String> = SETTINGS.map(str::to_owned).into();
+    Ok(expected(dir)?.into_iter().filter(|file| dir.join(&file.path).exists()).collect())
+}
+
+/// [`files()`], with those that do not exist.
+fn expected(dir: &Path) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
+    let mut found: Vec<String> = saved_names(Saved::Always).map(str::to_owned).collect();
     for page in names(&dir.join(PAGES))?.into_iter().filter(|name| page_of(name).is_some()) {
         found.push(format!("{PAGES}/{page}/{LOG}"));
         for tray in ["inbox", "outbox"] {
@@ -123,14 +123,13 @@ pub fn files(dir: &Path) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
             found.extend(letters.iter().map(|letter| format!("{PAGES}/{page}/{tray}/{letter}")));
         }
     }
-    found.extend(PLAYERS.map(str::to_owned));
+    found.push(format!("{SITES}/{VERSIONS}"));
     found.extend(sites::published_files(dir));
-    found.extend(SECRETS.map(str::to_owned));
+    found.extend(saved_names(Saved::WithKeys).map(str::to_owned));
     found.push(NODE_KEY.to_owned());
     let votes = names(&dir.join(VOTES))?;
     found.extend(votes.iter().map(|vote| format!("{VOTES}/{}", vote.replace('-', "/"))));
-    let files = found.iter().filter_map(|name| SavedFile::named(name));
-    Ok(files.filter(|file| dir.join(&file.path).exists()).collect())
+    Ok(found.iter().filter_map(|name| SavedFile::named(name)).collect())
 }
 
 /// The names in a directory, sorted; none if it does not exist.
@@ -231,7 +230,8 @@ impl Restoring {
         let (pages, replaced) = (self.dir.join(PAGES), self.dir.join(REPLACED));
         // In one step: with only some of its pages the directory would count as used.
         file_system::rename(&pages, &replaced).map_err(failed("rename", &pages))?;
-        let others = NEW.into_iter().filter(|name| *name != NODE_KEY).chain([INDEX]);
+        let others = NEW.into_iter().filter(|name| *name != NODE_KEY);
+        let others = others.chain([INDEX, files::INVENTORY.name]);
         others.map(|name| self.dir.join(name)).try_for_each(|path| remove(&path))?;
         remove(&replaced)
     }
@@ -254,11 +254,13 @@ impl Restoring {
     pub fn finish(mut self, progress: &mut dyn FnMut(Progress)) -> Result<(), StoreError> {
         let (part, whole) = (self.part(), self.dir.join(WHOLE));
         // The next opening reports damaged pages. A missing index is expected here.
-        drop(Store::open(Arc::new(RealDisk), &part, "djdns restore", progress)?);
+        let (store, _) = Store::open(Arc::new(RealDisk), &part, "djdns restore", progress)?;
+        // The old node may have sealed, and its key may have voted, since the backup (S5).
+        store.save(files::BEHIND, BEHIND_ON_ALL)?;
         if part.join(NODE_KEY).exists() {
-            // This key may have voted since the backup (S5).
-            atomic_file::write(&RealDisk, &part, RECALL, &MAGIC_RECALL, &[])?;
+            store.save(files::RECALL, &[])?;
         }
+        drop(store);
         file_system::sync_tree(&part).map_err(failed("sync", &part))?;
         file_system::rename(&part, &whole).map_err(failed("rename", &part))?;
         self.is_finished = true;
@@ -313,8 +315,8 @@ impl Restored {
 
 /// What a data directory with data may have at its top. A restore moves `pages` last: they make it count as used.
 fn top_names() -> impl Iterator<Item = &'static str> {
-    let files = SETTINGS.into_iter().chain(PLAYERS).chain(SECRETS).chain([NODE_KEY]);
-    files.chain([VOTES, RECALL, CONTENT, SITES, INDEX, PAGES])
+    let saved = [Saved::Always, Saved::WithKeys, Saved::SameNode].into_iter().flat_map(saved_names);
+    saved.chain([VOTES, files::RECALL.name, files::BEHIND.name, CONTENT, SITES, INDEX, PAGES])
 }
 
 /// Whether a data directory has pages, and nothing else but what each new one has.
@@ -322,6 +324,8 @@ fn has_only_pages(dir: &Path) -> Result<bool, StoreError> {
     let found = files(dir).map_err(|(path, error)| failed("read", &path)(error))?;
     let is_initial =
         |file: &SavedFile| matches!(file.part, Part::Log(_)) || NEW.contains(&file.name.as_str());
+    // A list of sites that were only visited is no data of the user.
+    let is_initial = |file: &SavedFile| is_initial(file) || file.name == files::SITE_VERSIONS.name;
     Ok(dir.join(PAGES).exists() && !dir.join(CONTENT).exists() && found.iter().all(is_initial))
 }
 
@@ -414,7 +418,7 @@ mod tests {
         for file in found {
             assert_eq!(fs::read(data.join(&file.path)).unwrap(), file.name.as_bytes());
         }
-        assert_eq!(fs::read_dir(&data).unwrap().count(), 7, "with lock, index and recall");
+        assert_eq!(fs::read_dir(&data).unwrap().count(), 8, "with lock, index, behind and recall");
         assert!(matches!(Restoring::begin(&data), Err(RestoreError::Taken { .. })));
     }
 

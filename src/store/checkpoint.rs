@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{id::Id, limits::IMAGE_WRITE_BYTES, mutex::lock};
 
-const CHECKPOINT: &str = "checkpoint";
+pub(super) const CHECKPOINT: &str = "checkpoint";
 const MAGIC: Magic = *b"djdnscp1";
 
 impl Store {

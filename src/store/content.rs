@@ -21,9 +21,11 @@ use std::{
 use sha2::{Digest, Sha256};
 
 mod batch;
+mod mend;
 mod pinned;
 
 pub(crate) use batch::Batch;
+pub(crate) use pinned::lost_pinned;
 pub use pinned::{PinnedContent, pinned};
 
 use super::disk::sync_dir;
@@ -122,7 +124,7 @@ impl Contents {
 }
 
 impl ContentStore {
-    /// Opens the store, which is made with its first content. Files without a readable tree are left alone, and fetches that
+    /// Opens the store, which is made with its first content. A lost tree is rebuilt, and fetches that
     /// were given up are removed after [`CONTENT_UNFINISHED_KEPT`].
     ///
     /// # Errors
@@ -146,7 +148,8 @@ impl ContentStore {
                 let _ = fs::remove_file(part.with_extension("have"));
                 let _ = fs::remove_file(part);
             }
-            for file in called("tree") {
+            let rebuilt = mend::rebuild_lost_trees(&files);
+            for file in called("tree").chain(&rebuilt) {
                 let whole = file.with_extension("");
                 let content = whole.file_name().and_then(|name| Id::from_hex(name.to_str()?));
                 let size = fs::metadata(&whole).map_or(0, |meta| meta.len());
@@ -253,6 +256,11 @@ impl ContentStore {
     pub fn demote(&self, content: &Id) -> Result<(), ContentError> {
         let Some(held) = self.lock().remove(content) else { return Ok(()) };
         let path = self.path(content);
+        // Only the tree may be damaged.
+        if let Some(tree) = mend::rebuild_tree(&path, content, held.pin) {
+            self.lock().insert(*content, StoredContent { tree: Arc::new(tree), ..held });
+            return Ok(());
+        }
         let all = Pieces::all(count(held.tree.size()));
         let have = [&encode_tree(&held.tree, Pin::None)[..], all.bits()].concat();
         replace(&path.with_extension("have"), &have)?;

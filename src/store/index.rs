@@ -3,10 +3,14 @@
 //! It records how far each log is indexed, so that missing changes can be added and mismatches are detected.
 //! Callers check every result against the log. If the operating system cannot reach the disk, the index is
 //! kept in memory.
+//!
+//! The records of a log that is shortened are indexed in memory too, and again at each opening. They are few and soon
+//! gone, and the database does not give their space back.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::Path;
+use std::sync::Mutex;
 
 use in_memory::InMemory;
 use on_disk::OnDisk;
@@ -14,16 +18,18 @@ use on_disk::OnDisk;
 use super::frame::LogPosition;
 use super::log::Spot;
 use super::report::LogFault;
-use crate::id::Id;
+use crate::{id::Id, mutex::lock};
 
 mod flusher;
 mod in_memory;
 mod on_disk;
 
 /// An open index.
-pub enum Index {
-    OnDisk(OnDisk),
-    InMemory(InMemory),
+pub struct Index {
+    disk: Option<OnDisk>,
+    memory: InMemory,
+    /// The pages whose logs are shortened.
+    short: Mutex<BTreeSet<Id>>,
 }
 
 /// The database failed or panicked.
@@ -56,10 +62,20 @@ impl Index {
     /// # Errors
     /// [`IndexFault`] if it is unusable. Call [`Index::delete`] and open it again.
     pub fn open(dir: Option<&Path>) -> Result<(Index, Age), IndexFault> {
-        match dir {
-            Some(dir) => OnDisk::open(dir).map(|(index, age)| (Index::OnDisk(index), age)),
-            None => Ok((Index::InMemory(InMemory::default()), Age::New)),
-        }
+        let opened = dir.map(OnDisk::open).transpose()?;
+        let (disk, age) = opened.map_or((None, Age::New), |(disk, age)| (Some(disk), age));
+        let short = disk.as_ref().map(OnDisk::short_logs).transpose()?.unwrap_or_default();
+        Ok((Index { disk, memory: InMemory::default(), short: Mutex::new(short) }, age))
+    }
+
+    /// Whether the records of a page have to be added again at each opening.
+    pub fn is_short(&self, page: &Id) -> bool {
+        lock(&self.short).contains(page)
+    }
+
+    /// Keeps the records of a page in memory, until the page is removed from the index. It must have none yet.
+    pub fn set_short(&self, page: &Id) {
+        lock(&self.short).insert(*page);
     }
 
     /// Deletes the index, if there is one.
@@ -75,10 +91,7 @@ impl Index {
     /// # Errors
     /// [`IndexFault`], after which the index is unusable. The same holds for the other calls.
     pub fn places(&self) -> Result<BTreeMap<Id, LogPosition>, IndexFault> {
-        match self {
-            Index::OnDisk(index) => index.places(),
-            Index::InMemory(index) => Ok(index.places()),
-        }
+        self.disk.as_ref().map_or_else(|| Ok(self.memory.places()), OnDisk::places)
     }
 
     /// Adds records of `page`, whose log is then indexed up to `end`.
@@ -88,39 +101,39 @@ impl Index {
         spots: &[(Id, Spot)],
         end: &LogPosition,
     ) -> Result<(), IndexFault> {
-        match self {
-            Index::OnDisk(index) => index.add(page, spots, end),
-            Index::InMemory(index) => {
-                index.add(page, spots, end);
-                Ok(())
+        match &self.disk {
+            Some(disk) if !self.is_short(page) => disk.add(page, spots, end),
+            disk => {
+                self.memory.add(page, spots, end);
+                disk.as_ref().map_or(Ok(()), |disk| disk.set_short_place(page, Some(end)))
             }
         }
     }
 
     /// Possible locations of a record, sorted by page id.
     pub fn find(&self, id: &Id) -> Result<Vec<(Id, Spot)>, IndexFault> {
-        match self {
-            Index::OnDisk(index) => index.find(id),
-            Index::InMemory(index) => Ok(index.find(id)),
+        let mut found = self.disk.as_ref().map_or(Ok(Vec::new()), |disk| disk.find(id))?;
+        for row in self.memory.find(id) {
+            found.insert(found.partition_point(|(page, _)| *page < row.0), row);
         }
+        Ok(found)
     }
 
     /// The ids that start with these hexadecimal digits, sorted and unique.
     pub fn ids_with_prefix(&self, prefix: &str) -> Result<Vec<Id>, IndexFault> {
-        match self {
-            Index::OnDisk(index) => index.ids_with_prefix(prefix),
-            Index::InMemory(index) => Ok(index.ids_with_prefix(prefix)),
-        }
+        let on_disk =
+            self.disk.as_ref().map_or(Ok(Vec::new()), |disk| disk.ids_with_prefix(prefix));
+        let mut ids = [on_disk?, self.memory.ids_with_prefix(prefix)].concat();
+        ids.sort_unstable();
+        ids.dedup();
+        Ok(ids)
     }
 
     /// Removes a page. This scans the whole index, which is acceptable because removals are rare.
     pub fn forget(&self, page: &Id) -> Result<(), IndexFault> {
-        match self {
-            Index::OnDisk(index) => index.forget(page),
-            Index::InMemory(index) => {
-                index.forget(page);
-                Ok(())
-            }
-        }
+        self.memory.forget(page);
+        let was_short = lock(&self.short).remove(page);
+        let Some(disk) = &self.disk else { return Ok(()) };
+        if was_short { disk.set_short_place(page, None) } else { disk.forget(page) }
     }
 }

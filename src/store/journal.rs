@@ -14,9 +14,6 @@ use super::{
 use crate::{id::Id, key::RawKey, limits::JOURNAL_KEYS_MAX, mutex::lock};
 
 const VOTES: &str = "votes";
-/// The file that says on which pages the journal may be outdated. The content is opaque, and empty after a restore.
-pub(super) const RECALL: &str = "recall";
-pub(super) const MAGIC_RECALL: Magic = *b"djdnsrc1";
 const MAGIC: Magic = *b"djdnsvo2";
 /// What a key has said at the height that it votes on. The content is opaque.
 const MAGIC_HEIGHT: Magic = *b"djdnshe1";
@@ -73,27 +70,6 @@ impl Store {
         atomic_file::write(&*self.disk, &dir, &height_name(page, key), &MAGIC_HEIGHT, content)
     }
 
-    /// The content of the file `recall`, if there is one. A damaged file reads as one invalid byte.
-    ///
-    /// # Errors
-    /// A disk error.
-    pub(crate) fn recall(&self) -> Result<Option<Vec<u8>>, StoreError> {
-        let path = self.dir.join(RECALL);
-        if !self.disk.exists(&path).map_err(failed("look for", &path))? {
-            return Ok(None);
-        }
-        Ok(Some(atomic_file::read(&*self.disk, &path, &MAGIC_RECALL)?.unwrap_or_else(|| vec![0])))
-    }
-
-    /// Replaces the content of the file `recall`, durably.
-    ///
-    /// # Errors
-    /// [`StoreError`]. The earlier content remains.
-    pub(crate) fn set_recall(&self, content: &[u8]) -> Result<(), StoreError> {
-        let _one_at_a_time = lock(&self.owner()?.structure);
-        atomic_file::write(&*self.disk, &self.dir, RECALL, &MAGIC_RECALL, content)
-    }
-
     /// The directory of all journals, which is made if there is none.
     fn votes_dir(&self) -> Result<std::path::PathBuf, StoreError> {
         let dir = self.dir.join(VOTES);
@@ -135,6 +111,12 @@ impl Store {
         };
         votes.ok_or(StoreError::JournalDamaged(path))
     }
+}
+
+/// Whether the bytes of a file in `votes` are intact.
+pub(super) fn is_sound(bytes: &[u8]) -> bool {
+    let magics = [MAGIC, MAGIC_HEIGHT, MAGIC_KEYLESS];
+    magics.iter().any(|magic| atomic_file::content(bytes, magic).is_some())
 }
 
 fn height_name(page: &Id, key: &RawKey) -> String {

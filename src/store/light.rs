@@ -19,7 +19,12 @@ impl Store {
 
     /// The content of a file. None if it is missing, damaged or unreadable.
     pub(crate) fn light_file(&self, name: &str) -> Option<Vec<u8>> {
-        atomic_file::read(&*self.disk, &self.dir.join(LIGHT).join(name), &MAGIC).ok()?
+        let path = self.dir.join(LIGHT).join(name);
+        let content = atomic_file::read(&*self.disk, &path, &MAGIC).ok()?;
+        if content.is_none() {
+            tracing::warn!("{} is damaged, and is fetched again", path.display());
+        }
+        content
     }
 
     /// Replaces a file durably. The caller writes one file at a time.

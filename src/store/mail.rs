@@ -1,12 +1,13 @@
-//! The files of agents: `agents` with their keys, and `mail` with messages and tasks (A1 to A6).
+//! The file `mail`, with the messages and tasks of agents (A1 to A6).
 //!
-//! `mail` is a log like that of a page. Its last record with an id counts, and it is rewritten when most of it is out
-//! of date. The content of both files is opaque.
+//! It is a log like that of a page. Its last record with an id counts, and it is rewritten when most of it is out
+//! of date. Its records are opaque.
 
 use std::path::PathBuf;
 
 use super::{
-    FileHead, Log, Record, Scan, Store, atomic_file,
+    FileHead, Log, Record, Scan, Store,
+    files::MAIL,
     log::new_path,
     read_records,
     report::{StoreError, failed},
@@ -15,9 +16,6 @@ use super::{
 };
 use crate::id::Id;
 
-const AGENTS: &str = "agents";
-const MAIL: &str = "mail";
-const AGENTS_MAGIC: atomic_file::Magic = *b"djdnsag1";
 /// Bytes of the log that may be out of date before it is rewritten, besides as many as it had then (choice).
 const SPARE_BYTES: u64 = 4 << 20;
 
@@ -35,28 +33,6 @@ fn mail_id() -> Id {
 }
 
 impl Store {
-    /// The stored agents, or nothing.
-    ///
-    /// # Errors
-    /// [`StoreError::AgentsDamaged`], or a disk error.
-    pub fn agents(&self) -> Result<Vec<u8>, StoreError> {
-        let path = self.dir.join(AGENTS);
-        if !self.disk.exists(&path).map_err(failed("look for", &path))? {
-            return Ok(Vec::new());
-        }
-        let content = atomic_file::read(&*self.disk, &path, &AGENTS_MAGIC)?;
-        content.ok_or(StoreError::AgentsDamaged(path))
-    }
-
-    /// Replaces the stored agents durably.
-    ///
-    /// # Errors
-    /// [`StoreError`]. The old content remains, unless only the last sync failed.
-    pub fn set_agents(&self, content: &[u8]) -> Result<(), StoreError> {
-        let _one_at_a_time = super::lock(&self.owner()?.structure);
-        atomic_file::write(&*self.disk, &self.dir, AGENTS, &AGENTS_MAGIC, content)
-    }
-
     /// Whether there is a log of messages.
     ///
     /// # Errors
@@ -87,6 +63,13 @@ impl Store {
             super::read_only::optional(log.cut(&*self.disk))?;
         }
         Ok(MailLog { log, compact_bytes: 0 })
+    }
+
+    /// Reads the log of messages, and checks every byte. Returns the length without a change that is being written.
+    pub(super) fn verify_mail(&self) -> Result<u64, StoreError> {
+        let mut scan = Scan::open(&*self.disk, &self.mail_path(), &mail_id(), CHUNK_STREAM)?;
+        read_records(&mut scan, |_, _| {})?;
+        Ok(scan.place().offset)
     }
 
     /// Appends records durably, as one change.
@@ -134,7 +117,7 @@ impl Store {
     }
 
     fn mail_path(&self) -> PathBuf {
-        self.dir.join(MAIL)
+        self.dir.join(MAIL.name)
     }
 }
 

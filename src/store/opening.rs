@@ -9,7 +9,7 @@ use std::{
 use bytes::Bytes;
 
 use super::{
-    INDEX, LOCK, LOG, NEW_PREFIX, OLD_PREFIX, Owner, PAGES, Page, Progress, Store, anchors,
+    INDEX, LOCK, LOG, NEW_PREFIX, OLD_PREFIX, Owner, PAGES, Page, Progress, Store,
     atomic_file::{is_busy, unless_busy},
     disk::Disk,
     frame::LogPosition,
@@ -55,7 +55,6 @@ pub(super) fn open(
     let index_dir = disk.on_host(&dir.join(INDEX));
     let mut opening =
         Opening { disk: &*disk, pages, notices: Vec::new(), reason: None, empty: None };
-    optional(unless_busy(anchors::tidy(&*disk, dir)))?;
     optional(unless_busy(state_files::tidy(&*disk, dir)))?;
     let names = opening.tidy()?;
     let (index, known) = opening.known(Index::open(index_dir.as_deref()));
@@ -90,9 +89,11 @@ pub(super) fn open(
         extents: Mutex::default(),
         structure: Mutex::new(()),
         images: Mutex::new(()),
+        swapping: RwLock::new(()),
         is_full: AtomicBool::new(false),
     };
-    Ok((Store { disk, dir: dir.to_owned(), owner: Some(owner) }, notices))
+    let (dir, ledger) = (dir.to_owned(), Mutex::default());
+    Ok((Store { disk, dir, owner: Some(owner), ledger }, notices))
 }
 
 struct Opening<'a> {
@@ -221,7 +222,8 @@ impl Opening<'_> {
             let Some(end) = page.log().ok().map(|log| log.end()) else {
                 continue;
             };
-            let from = known.get(id).map_or(0, |place| place.offset);
+            let known = known.get(id).filter(|_| !index.is_short(id));
+            let from = known.map_or(0, |place| place.offset);
             if from < end.offset {
                 let path = self.pages.join(id.to_string()).join(LOG);
                 index_page(self.disk, &path, index, id, from, end)?;
@@ -248,7 +250,8 @@ pub(super) fn check_later(
     let end = found.log().map(|log| log.end());
     owner.insert(*page, found);
     let end = end?;
-    let from = known.filter(|_| passes).map_or(0, |place| place.offset);
+    let is_short = owner.with_index(|index| Ok(index.is_short(page))) == Some(true);
+    let from = known.filter(|_| passes && !is_short).map_or(0, |place| place.offset);
     if from < end.offset {
         owner.with_index(|index| {
             if !passes {

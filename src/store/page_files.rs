@@ -17,6 +17,8 @@ pub(crate) enum PageFile {
     Carried,
     /// The last attestation of each node.
     Heard,
+    /// Operations that arrived after they had ended (G10).
+    Late,
 }
 
 impl PageFile {
@@ -24,6 +26,7 @@ impl PageFile {
         match self {
             PageFile::Carried => ("carried", *b"djdnsca1"),
             PageFile::Heard => ("heard", *b"djdnshd1"),
+            PageFile::Late => ("late", *b"djdnsla1"),
         }
     }
 }
@@ -34,7 +37,11 @@ impl Store {
         let (name, magic) = file.name_and_magic();
         let path = self.page_dir(page).join(name);
         self.disk.exists(&path).ok().filter(|exists| *exists)?;
-        atomic_file::read(&*self.disk, &path, &magic).ok()?
+        let content = atomic_file::read(&*self.disk, &path, &magic).ok()?;
+        if content.is_none() {
+            tracing::warn!("{} is damaged, and is made again", path.display());
+        }
+        content
     }
 
     /// Replaces the content of a file durably, or removes the file.

@@ -33,7 +33,7 @@ impl PetitionBox {
         }
     }
 
-    fn magic(self) -> Magic {
+    pub(super) fn magic(self) -> Magic {
         match self {
             PetitionBox::Inbox => *b"djdnspe1",
             PetitionBox::Outbox => *b"djdnspo1",

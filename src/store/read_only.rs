@@ -10,8 +10,9 @@ use std::{
 };
 
 use super::{
-    Store, anchors,
+    Store,
     disk::{Access, Disk, DiskFile},
+    files::ANCHORS,
     report::StoreError,
 };
 
@@ -63,7 +64,7 @@ impl Disk for ReadOnlyDisk {
 
 /// Whether the file system refuses to open a file of this data directory for writing.
 pub(super) fn is_read_only(disk: &dyn Disk, dir: &Path) -> bool {
-    let opened = disk.open(&dir.join(anchors::NAME), Access::Write);
+    let opened = disk.open(&dir.join(ANCHORS.name), Access::Write);
     opened.is_err_and(|error| error.kind() == io::ErrorKind::ReadOnlyFilesystem)
 }
 

@@ -43,18 +43,17 @@ pub enum StoreError {
         "the data directory is read-only, so nothing was changed. Make it writable, then restart djdns"
     )]
     ReadOnly,
-    #[error("{} is damaged\nRestore it from a backup, or remove it to start without trusted pages",
+    #[error("{} is damaged. It holds the trusted pages",
         .0.display())]
     AnchorsDamaged(PathBuf),
     #[error("{} is damaged, so it is unknown what this node has signed\n\
          The node must not seal this page again with its current key\n\
-         Remove node.key and this file to get a new key, then have the page's participants name the new node",
+         Stop djdns, and remove node.key and this file to get a new key, then have the page's participants name the new node",
         .0.display())]
     JournalDamaged(PathBuf),
     #[error("{} is damaged and is reset: {held} are lost", path.display())]
     NoteDamaged { path: PathBuf, held: &'static str },
-    #[error("{} is damaged. It holds the keys of your agents\n\
-         Restore it from a backup, or remove it to start without agents",
+    #[error("{} is damaged. It holds the keys of your agents",
         .0.display())]
     AgentsDamaged(PathBuf),
     #[error("a state file cannot be saved: it would have {0} bytes. The limit is {NOTE_BYTES_MAX}")]

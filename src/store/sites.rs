@@ -17,8 +17,9 @@ use std::{
 };
 
 use super::{
-    atomic_file::{self, Magic},
+    atomic_file,
     disk::{RealDisk, sync_dir},
+    files::{SITE_VERSIONS, ledger::Found},
 };
 use crate::{
     id::Id,
@@ -36,7 +37,6 @@ use crate::{
 /// The directory in a data directory.
 pub(super) const SITES: &str = "sites";
 pub(super) const VERSIONS: &str = "versions";
-const VERSIONS_MAGIC: Magic = *b"djdnssv1";
 
 /// Why a part or the list of versions cannot be stored.
 #[derive(Debug, thiserror::Error)]
@@ -213,7 +213,7 @@ impl PartStore {
         Ok(write().inspect_err(|_| drop(fs::remove_file(&new)))?)
     }
 
-    /// Marks a version's manifest and parts as needed, until the next [`PartStore::keep_only`].
+    /// Marks a version's manifest and parts as needed, until the next [`PartStore::keep`].
     pub(crate) fn need(&self, record: &SiteRecord, manifest: &Manifest) {
         let roots = manifest.parts().map(|part| part.root).chain([record.root]);
         lock(&self.state).kept.extend(roots.map(|root| (root, Priority::Needed)));
@@ -236,8 +236,8 @@ impl PartStore {
         lock(&self.state).kept.contains_key(root)
     }
 
-    /// Removes all parts that belong to none of these versions.
-    pub(crate) fn keep_only(&self, versions: &[(SiteRecord, Priority)]) {
+    /// Removes all parts that belong to none of these versions. With `keeps_all` they stay until their space is needed.
+    pub(crate) fn keep(&self, versions: &[(SiteRecord, Priority)], keeps_all: bool) {
         let mut kept: HashMap<Id, Priority> = HashMap::new();
         for (record, priority) in versions {
             let manifest = self.manifest(record);
@@ -255,7 +255,11 @@ impl PartStore {
         let mut state = lock(&self.state);
         let unused = state.parts.keys().filter(|root| !kept.contains_key(root));
         for root in unused.copied().collect::<Vec<Id>>() {
-            self.remove(&mut state, &root);
+            if keeps_all {
+                kept.insert(root, Priority::Previous);
+            } else {
+                self.remove(&mut state, &root);
+            }
         }
         state.kept = kept;
     }
@@ -264,19 +268,6 @@ impl PartStore {
         state.remove(root);
         // A file that stays is found at the next start, and removed then.
         let _ = fs::remove_file(path(&self.dir, root));
-    }
-
-    /// The versions that were saved last. None if the list is missing or damaged.
-    pub(crate) fn versions(&self) -> Vec<Version> {
-        read_versions(&self.dir)
-    }
-
-    /// Saves the list of versions durably.
-    pub(crate) fn set_versions(&self, versions: &[Version]) -> Result<(), SiteStoreError> {
-        permissions::create_private_dirs(&self.dir)?;
-        let bytes = codec::encode(versions);
-        atomic_file::write(&RealDisk, &self.dir, VERSIONS, &VERSIONS_MAGIC, &bytes)
-            .map_err(|error| io::Error::other(format!("{:#}", anyhow::Error::from(error))).into())
     }
 }
 
@@ -294,9 +285,16 @@ fn read_file(dir: &Path, root: &Id) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
+/// The versions in the content of the file `sites/versions`.
+pub(crate) fn decode_versions(content: &[u8]) -> Vec<Version> {
+    codec::decode(content, NOTE_BYTES_MAX).unwrap_or_default()
+}
+
 fn read_versions(dir: &Path) -> Vec<Version> {
-    let bytes = atomic_file::read(&RealDisk, &dir.join(VERSIONS), &VERSIONS_MAGIC).ok().flatten();
-    bytes.and_then(|bytes| codec::decode(&bytes, NOTE_BYTES_MAX).ok()).unwrap_or_default()
+    match Found::at(&RealDisk, &dir.join(VERSIONS), SITE_VERSIONS) {
+        Found::Sound(bytes) => decode_versions(&bytes[atomic_file::HEAD_BYTES..]),
+        Found::Lost(_) => Vec::new(),
+    }
 }
 
 /// The paths in a data directory of the sites that were published there. Changes nothing, so a daemon may be running.
@@ -308,10 +306,9 @@ pub(super) fn published_files(data_dir: &Path) -> Vec<String> {
         roots.extend(manifest.iter().flat_map(Manifest::parts).map(|part| part.root));
         roots.insert(record.root);
     }
-    let list = (!roots.is_empty()).then(|| format!("{SITES}/{VERSIONS}"));
     let parts =
         roots.iter().map(Id::to_string).map(|name| format!("{SITES}/{}/{name}", &name[..2]));
-    list.into_iter().chain(parts).collect()
+    parts.collect()
 }
 
 #[cfg(test)]
@@ -351,7 +348,7 @@ mod tests {
         let store = PartStore::open(dir.path());
         let [cached, previous, first, second, third] = ["a", "b", "c", "d", "e"].map(site);
         write(&store, &previous, 24 * KIB).unwrap();
-        store.keep_only(&[(previous.record, Priority::Previous)]);
+        store.keep(&[(previous.record, Priority::Previous)], false);
         write(&store, &cached, 24 * KIB).unwrap();
         for (site, gone) in [(&first, &cached), (&second, &previous)] {
             assert!(has(&store, gone));
@@ -361,7 +358,7 @@ mod tests {
         }
         store.need(&third.record, &third.manifest());
         assert!(matches!(write(&store, &third, 24 * KIB), Err(SiteStoreError::Full(_))));
-        store.keep_only(&[(second.record, Priority::Cached)]);
+        store.keep(&[(second.record, Priority::Cached)], false);
         assert_eq!((PartStore::open(dir.path()).bytes(), has(&store, &second)), (12 * KIB, true));
     }
 

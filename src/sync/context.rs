@@ -22,6 +22,8 @@ pub const NEVER: u64 = u64::MAX;
 pub struct PageContext {
     pub id: Id,
     pub wish: Wish,
+    /// Whether the page names this node, so that the person's size limit does not stop it (N8).
+    pub is_sealed_here: bool,
     /// None while the page is not held.
     pub local: Option<LocalState>,
     /// Why the page is wanted, while it is not held.
@@ -39,6 +41,7 @@ impl PageContext {
         PageContext {
             id,
             wish: Wish { pace: Pace::Live, bytes_max: None, bytes_per_second_max: None },
+            is_sealed_here: false,
             local: None,
             lookup: None,
             peers: BTreeMap::new(),
@@ -59,7 +62,8 @@ impl PageContext {
 
     /// Bytes that the state may have: the person's limit, or that of a page that no person has chosen.
     pub fn bytes_max(&self) -> Option<u64> {
-        self.wish.bytes_max.or_else(|| self.lookup.as_ref()?.bytes_max())
+        let wished = self.wish.bytes_max.filter(|_| !self.is_sealed_here);
+        wished.or_else(|| self.lookup.as_ref()?.bytes_max())
     }
 
     /// Why a state that is larger than this is not fetched, and what to do.

@@ -98,7 +98,7 @@ impl Page {
         }
         future_seals::look(&mut self.context, manager);
         match &held {
-            Some(held) if self.is_too_large(held, manager) => return,
+            Some(held) if self.is_too_large(held, manager, replica) => return,
             None => self.look_up(manager, replica),
             Some(held) => {
                 self.catch_up(held, manager, replica);
@@ -138,13 +138,21 @@ impl Page {
     }
 
     /// Whether the page has grown beyond its limit. If so, no more of it is fetched, and that is reported once (N8).
-    fn is_too_large(&mut self, held: &LocalPage, manager: &mut PeerManager) -> bool {
-        let Some(max) = self.context.wish.bytes_max else { return false };
+    fn is_too_large(
+        &mut self,
+        held: &LocalPage,
+        manager: &mut PeerManager,
+        replica: &dyn Replica,
+    ) -> bool {
+        let limit = self.context.wish.bytes_max;
+        self.context.is_sealed_here = limit.is_some() && held.governance.is_named(&manager.me);
+        let Some(max) = limit.filter(|_| !self.context.is_sealed_here) else { return false };
         let page = held.governance.page();
         let seal = page.seal();
         let counted = self.size.filter(|(at, _)| *at == seal).map(|(_, bytes)| bytes);
         let bytes = counted.unwrap_or_else(|| bytes_of(page.state()));
         self.size = Some((seal, bytes));
+        let bytes = bytes.max(replica.disk_bytes(&page.id()));
         if bytes <= max {
             self.too_large = None;
             return false;
@@ -224,7 +232,7 @@ impl Page {
                 Step::Applied(peer) => {
                     let Some(next) = replica.held(&page.id) else { return };
                     self.refresh(Some(&next), manager, Some(&peer));
-                    if self.is_too_large(&next, manager) {
+                    if self.is_too_large(&next, manager, replica) {
                         return;
                     }
                     held = next;
@@ -467,6 +475,9 @@ impl Page {
         if is_in_step && !self.is_in_step {
             replica.note_in_step(&page.id);
             manager.event(Event::InStep { page: page.id });
+        }
+        if is_in_step {
+            replica.note_peers_in_step(&page.id, &mut page.peers.keys());
         }
         self.is_in_step = is_in_step;
         if is_in_step && matches!(page.wish.pace, Pace::Every(_)) {

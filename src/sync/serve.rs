@@ -66,7 +66,8 @@ pub fn answer(
     let held = request.page().and_then(|page| replica.held(&page));
     Some(match &request {
         Request::Standings(pages) => standings(pages, replica),
-        Request::Genesis(_) => {
+        Request::Genesis(page) => {
+            replica.note_fetched_by(page, peer);
             items(held.map(|held| held.governance.page().genesis().encode()), GENESIS_BYTES_MAX)
         }
         Request::Chain(above) => chain(held, above),

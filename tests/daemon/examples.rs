@@ -43,6 +43,8 @@ const ELSEWHERE: &[&str] = &[
     "--height 41",
     "gpg",
     "djdns restore",
+    // This needs a lost file: tests/files runs it.
+    "djdns repair --from",
     // Demonstration pages never leave their machine.
     "djdns page invite",
     "djdns page renew",

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use clap::Args;
+use clap::{Args, ValueEnum};
 
 use crate::{
     cli::{args, context::Context, output},
@@ -32,7 +32,8 @@ pub struct Follow {
     /// Do not update
     #[arg(long, group = "pace")]
     paused: bool,
-    /// Stop updating if the page gets larger than this: bytes, or 500K, 20M, 1G; `none` for no limit
+    /// Stop updating if the page with its history takes more disk space than this: bytes, or 500K, 20M, 1G; `none` for no
+    /// limit. A page that this node seals is never stopped
     #[arg(long, value_name = "S", value_parser = args::size)]
     max_size: Option<u64>,
     /// Bandwidth for updates, in bytes per second, with the same units
@@ -51,6 +52,19 @@ pub struct Follow {
     /// Fetch and keep the whole page, however large it is
     #[arg(long, group = "copy")]
     whole: bool,
+    /// How much of the page's history this machine keeps
+    #[arg(long, value_name = "H")]
+    history: Option<History>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum History {
+    /// Keep every change
+    Whole,
+    /// Delete old changes from time to time. The names stay as they are
+    Recent,
+    /// The default: `recent` for claimed names and for pages that you did not choose, and otherwise `whole`
+    Auto,
 }
 
 impl Follow {
@@ -70,6 +84,11 @@ impl Follow {
         };
         let FollowSettings { report: following, copy, .. } =
             context.follow_page(&self.page, &options)?;
+        if let Some(history) = self.history {
+            let is_whole = (history != History::Auto).then_some(history == History::Whole);
+            let part = if context.keep_history(&self.page, is_whole)? { "whole" } else { "recent" };
+            context.note(format!("this node keeps the page's {part} history"));
+        }
         if context.json {
             copy.into_iter().for_each(|words| context.note(format!("this node keeps {words}")));
             return output::print_json(&following);

@@ -30,6 +30,8 @@ use crate::{
 const ABOUT: &str = "djdns-backup";
 const CHECKSUM: &str = "checksum";
 pub const SETTINGS: &str = "settings/djdns.toml";
+/// What the machine had beside its files, as JSON.
+pub const MACHINE: &str = "machine";
 pub const PEOPLE: &str = "people";
 pub const KEYS: &str = "keys/";
 pub const KEY_ENDING: &str = ".key";

@@ -81,6 +81,19 @@ impl Target {
         sync_dir(dir.unwrap_or(Path::new("."))).map_err(|error| self.failed(&error))
     }
 
+    /// [`Target::finish`] that replaces no earlier backup. Returns the other path, if the file has got it.
+    ///
+    /// # Errors
+    /// The system's.
+    pub fn finish_beside(mut self) -> Result<Option<PathBuf>> {
+        if !self.replaces || self.partial.is_none() || !self.path.exists() {
+            return self.finish().map(|()| None);
+        }
+        self.path.as_mut_os_string().push(".incomplete");
+        let beside = self.path.clone();
+        self.finish().map(|()| Some(beside))
+    }
+
     /// Why the backup was not written.
     fn failed(&self, error: &io::Error) -> ClientError {
         unwritten(&self.path, error)

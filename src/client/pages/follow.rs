@@ -48,6 +48,16 @@ pub struct FollowSettings {
 }
 
 impl Client {
+    /// Sets whether this machine keeps the whole history of a page, or only the recent part. `None` returns to the default.
+    /// Returns whether the whole history is kept from here on.
+    ///
+    /// # Errors
+    /// If the page is not on this machine and `page` is not a whole id.
+    pub fn keep_history(&mut self, page: &str, is_whole: Option<bool>) -> Result<bool> {
+        let request = Request::KeepHistory { page: page.to_owned(), is_whole };
+        Ok(ask!(self, request, Answer::KeepsHistory(is_whole) => is_whole))
+    }
+
     /// Changes how a page is updated, and returns the settings. Default options change nothing.
     ///
     /// # Errors

@@ -23,6 +23,7 @@ use crate::{
         name::{Name, Owner},
         record::RecordType,
     },
+    store::files,
     time,
     update::Change,
 };
@@ -269,6 +270,8 @@ fn is_petitioned(node: &Node, page: &Id) -> bool {
 pub(super) fn notices(node: &Node) -> Vec<String> {
     let mut notices = Vec::new();
     match node.name_keys().list() {
+        // The list of lost files has this notice.
+        Err(_) if node.store.is_lost(files::NAME_KEYS) => {}
         Err(failure) => notices.push(failure.message),
         Ok(keys) => {
             for key in keys.iter().filter(|key| !node.loading.has(&key.page())) {

@@ -101,7 +101,7 @@ fn check(api: Api<'_>, name: Name, port: u16, is_public: bool) -> Result<Share, 
     Ok(Share { name, page: page.page().id(), port, is_public })
 }
 
-fn report(node: &Node, share: Share) -> ShareReport {
+pub(super) fn report(node: &Node, share: Share) -> ShareReport {
     let key = node.key().raw();
     let is_named = match look_up(node, &share.name) {
         Lookup::Found(WebName { name, page, destination: Destination::Service(record) }) => {

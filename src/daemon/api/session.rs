@@ -25,6 +25,7 @@ use crate::{
     limits::{
         BATCH_ROWS_MAX, CONTROL_PART_BYTES, FOUNDING_ENTRIES_MAX, LOG_WAIT, OPEN_OPERATIONS_MAX,
     },
+    node::history::History,
     node::{
         Node, Progress,
         export_snapshot::Records,
@@ -40,6 +41,7 @@ use crate::{
         resolve_fork::{self, Resolved},
         sentence, verify,
     },
+    node::{behind::Behind, stored_files::StoredFiles},
     os::{control_socket, platform::Platform, users},
     page::{entry::Rdata, name::Owner},
     peers::Peers,
@@ -54,6 +56,8 @@ pub struct NodeSession {
     reading: Option<Reading>,
     /// The rest of a snapshot that is being exported.
     exporting: Option<Records>,
+    /// The log that is being exported as a bundle, by its id.
+    bundled_log: Option<u64>,
     /// Files that are being added.
     importing: super::import::Importing,
     /// The user of the client, by number.
@@ -77,7 +81,17 @@ impl Session for NodeSession {
         // Answers must cover whole pages, so the session waits for their logs.
         node.wait_until_loaded();
         Ok(match request {
-            Request::Status => Answer::Status(api.status()),
+            Request::Status => {
+                StoredFiles::of(&node).check();
+                Answer::Status(api.status())
+            }
+            Request::Files(request) => Answer::Files(super::files::handle(api, request)?),
+            Request::KeepHistory { page, is_whole } => {
+                Answer::KeepsHistory(History::of(&node).set(&page, is_whole)?)
+            }
+            Request::Confirm { page } => {
+                Answer::Confirmed(Behind::of(&node).confirm(&node.select(&page)?)?)
+            }
             Request::ConfirmClock => {
                 node.clock().confirm()?;
                 Answer::Status(api.status())
@@ -128,7 +142,7 @@ impl Session for NodeSession {
             Request::ContentsAt { page, height, after } => {
                 self.contents(&page, Some(height), after, progress)?
             }
-            Request::Bundle { page, from } => bundle(&node, &node.select(&page)?, from)?,
+            Request::Bundle { page, from } => self.bundle(&node.select(&page)?, from)?,
             Request::Snapshot { page, from } => self.snapshot(&page, from)?,
             Request::Draft { page, author, owners, slots } => {
                 Answer::Draft(draft(&node, &node.select(&page)?, author, &owners, slots)?)
@@ -259,6 +273,20 @@ pub(crate) fn choose(api: Api<'_>, page: &PageSelector, digits: &str) -> Result<
 }
 
 impl NodeSession {
+    /// A part of a bundle. All parts have to come from one log.
+    fn bundle(&mut self, page: &Governance, from: u64) -> Result<Answer, Failure> {
+        let log_id = || self.node.store.log_id(&page.page().id()).map_err(sentence);
+        let first = self.bundled_log.filter(|_| from > 0).map_or_else(log_id, Ok)?;
+        let part = bundle(&self.node, page, from);
+        if log_id()? != first {
+            return Err(Failure::refused(
+                "the page's log was rewritten while it was exported\nRun the command again",
+            ));
+        }
+        self.bundled_log = Some(first);
+        part
+    }
+
     pub fn new(node: Arc<Node>, daemon: Option<Arc<DaemonHandle>>) -> NodeSession {
         let (reading, importing) = (None, Default::default());
         let user = control_socket::user_number(users::real_id());
@@ -268,6 +296,7 @@ impl NodeSession {
             staged: PageLog::default(),
             reading,
             exporting: None,
+            bundled_log: None,
             importing,
             user,
             takeover: None,

@@ -24,6 +24,7 @@ use crate::{
         Node, damage::Damage, follow_policy, forks, light::LightCopies, memory::Memory,
         petitions::inbox,
     },
+    node::{behind::Behind, stored_files::StoredFiles},
     os::platform::Platform,
     page::{genesis::Roster, name::Name},
     peers::{Peers, fetched_words},
@@ -68,8 +69,17 @@ impl Api<'_> {
             Vec::from_iter(unchosen::special_names(self)),
         ]
         .concat();
+        // After the reminders, which read the log of messages.
+        let files = StoredFiles::of(node).troubles();
+        let has_lost_files = !files.is_empty();
+        let concerning = pages.iter().filter(|page| unchosen::concerns_user(node, page));
+        let behind: Vec<String> =
+            concerning.filter_map(|page| Behind::of(node).message(&node.state(), page)).collect();
+        let restored = super::after_restore::notices(self, &pages);
+        let hidden = node.publisher().hidden();
         let notices =
-            [node.notices(), repairs, node.publisher().hidden(), reminders, unused].concat();
+            [node.notices(), files, repairs, behind.clone(), restored, hidden, reminders, unused]
+                .concat();
         let demonstration = root
             .and_then(|id| pages.iter().find(|page| page.page().id() == *id))
             .is_some_and(|page| page.page().is_demonstration());
@@ -106,7 +116,7 @@ impl Api<'_> {
             .sealer()
             .all_held_back()
             .into_iter()
-            .filter(|(id, _)| is_current(id))
+            .filter(|(id, why)| is_current(id) && !behind.contains(why))
             .map(|(_, why)| why);
         let awaited = current.iter().filter_map(|page| {
             forks::awaited(page, &node.fork_tracker().decisions(&page.page().id()))
@@ -141,6 +151,9 @@ impl Api<'_> {
             _ if node.store.is_full() => Health::Trouble(
                 "the disk is full, so changes are refused. Free up space on the data directory's disk",
             ),
+            _ if has_lost_files => {
+                Health::Trouble("a stored file is damaged, missing or not saved. See the notices")
+            }
             (None, ..) => Health::Trouble(
                 "no root page is configured: page names are sent to your upstream resolvers. Choose \
              one with `djdns page join . PAGE-ID`",
@@ -167,6 +180,9 @@ impl Api<'_> {
             ),
             _ if !forked.is_empty() => Health::Trouble(
                 "a page has two histories, and is not updated until you choose one. See the notices",
+            ),
+            _ if !behind.is_empty() => Health::Trouble(
+                "this node may be behind on a page, and takes no changes of it yet. See the notices",
             ),
             _ if forwarding.as_ref().is_some_and(|forwarding| !forwarding.works) => {
                 Health::Trouble("page names resolve, but other names do not. See below")

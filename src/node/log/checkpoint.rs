@@ -16,6 +16,7 @@ use crate::{
         snapshot::Window,
     },
     id::Id,
+    limits::CHECKPOINT_WINDOW_IDS_PER_RECORD,
     limits::*,
     page::{
         Page,
@@ -47,8 +48,10 @@ impl Checkpoint {
     /// Whether it is worth writing after a replay of so many statements and seals.
     pub fn is_due(&self, replayed: usize) -> bool {
         let page = &self.replayed.reopened.page;
-        let least =
-            CHECKPOINT_RECORDS_MIN + page.page().state().len() / CHECKPOINT_LEAVES_PER_RECORD;
+        let window = self.replayed.reopened.window.iter().flat_map(|window| &window.seals);
+        let listed: usize = window.map(|(_, contents)| contents.ids().count()).sum();
+        let least = CHECKPOINT_RECORDS_MIN.max(listed / CHECKPOINT_WINDOW_IDS_PER_RECORD)
+            + page.page().state().len() / CHECKPOINT_LEAVES_PER_RECORD;
         // Open statements are admitted again when it is written, and when it is read.
         replayed >= least && replayed >= least + 2 * page.open_statements().len()
     }

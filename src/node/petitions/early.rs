@@ -7,6 +7,7 @@ use crate::{
     mutex::lock,
     node::{Node, sentence},
     page::{codec, entry::Rdata},
+    store::files,
 };
 
 /// The most requests that wait for their pages. A further request replaces the oldest (choice).
@@ -53,9 +54,9 @@ pub(crate) fn release(node: &Node, now: u64) -> bool {
     true
 }
 
-/// The waiting requests, newest first. A damaged file has none: `djdns join` makes a request again.
+/// The waiting requests, newest first.
 fn read(node: &Node) -> Vec<Petition> {
-    let bytes = node.store.early_petitions().unwrap_or_default();
+    let bytes = node.store.load(files::JOINS);
     let rows: Vec<Rdata> = codec::reader::from_slice(&bytes).unwrap_or_default();
     rows.iter().filter_map(|row| Petition::admit(&row.0).ok()).collect()
 }
@@ -63,5 +64,5 @@ fn read(node: &Node) -> Vec<Petition> {
 fn write(node: &Node, waiting: &[Petition]) -> Result<(), Failure> {
     let rows: Vec<Rdata> = waiting.iter().map(|petition| Rdata(petition.bytes().into())).collect();
     let bytes = rmp_serde::to_vec(&rows).map_err(Failure::refused)?;
-    node.store.set_early_petitions(&bytes).map_err(sentence)
+    node.store.save(files::JOINS, &bytes).map_err(sentence)
 }

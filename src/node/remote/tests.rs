@@ -354,11 +354,14 @@ fn a_listener_is_told_of_every_change() {
     assert_eq!(heard.load(Ordering::Relaxed), 1, "nothing was new");
 }
 
+mod behind;
 mod checkpoints;
 mod clocks;
 mod covered;
 mod evicted;
 mod forks;
+mod history;
+mod late;
 mod memory;
 mod network;
 mod repair;

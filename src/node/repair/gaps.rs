@@ -12,6 +12,7 @@ use crate::{
     governance::{Governance, statement::Statement},
     id::{Id, Kind},
     limits::DUE_PER_PEER_MAX,
+    node::late::LateOperations,
     node::{
         Node, State,
         log::rewrite::{reopened, seal_of},
@@ -123,6 +124,7 @@ impl GapFiller<'_> {
             self.node.view.store(Arc::new(with_page(&self.node.view.load(), built(&page), &page)));
         }
         self.node.replace(state, page, &[]);
+        LateOperations::of(self.node).restore(state, id);
         Ok(())
     }
 }

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::{
     id::Id,
     limits::EVICTION_SAVED_EVERY,
-    store::{StateFile, Store, StoreError},
+    store::{Store, StoreError, files},
 };
 
 /// The time of the last query of each page.
@@ -28,27 +28,12 @@ pub struct LastQueried {
 impl LastQueried {
     /// Reads the stored times. If they are damaged, every page counts as queried just now, and a
     /// message is returned.
-    ///
-    /// # Errors
-    /// Disk errors.
-    pub fn open(store: &Store, ticks: u64) -> Result<(LastQueried, Option<String>), StoreError> {
-        let (rows, told) = match store.note(StateFile::Asked) {
-            Ok(text) => match read(&text) {
-                Ok(rows) => (rows, None),
-                Err(line) => (
-                    BTreeMap::new(),
-                    Some(format!(
-                        "line {line} of the file `asked` is damaged, so every page counts as \
-                         queried just now"
-                    )),
-                ),
-            },
-            Err(error @ StoreError::NoteDamaged { .. }) => {
-                (BTreeMap::new(), Some(error.to_string()))
-            }
-            Err(error) => return Err(error),
-        };
-        Ok((LastQueried { rows, saved: ticks, is_changed: false }, told))
+    pub fn open(store: &Store, ticks: u64) -> (LastQueried, Option<String>) {
+        let read = read(&store.load(files::ASKED));
+        let told = read.as_ref().err().map(|line| {
+            format!("line {line} of the file `asked` is damaged, so every page counts as queried just now")
+        });
+        (LastQueried { rows: read.unwrap_or_default(), saved: ticks, is_changed: false }, told)
     }
 
     /// Notes that the pages in `queried` were queried now. Pages in `here` without a time start with
@@ -87,7 +72,7 @@ impl LastQueried {
             return Ok(());
         }
         self.saved = ticks;
-        store.set_note(StateFile::Asked, &write(&self.rows))?;
+        store.save(files::ASKED, &write(&self.rows))?;
         self.is_changed = false;
         Ok(())
     }

@@ -10,6 +10,7 @@ use crate::{
     dns::Lacking,
     governance::{Governance, State as Standing, operation::Change},
     id::Id,
+    limits::KEPT_SUBPAGE_LOGS_BYTES_MAX,
     limits::*,
     mutex::lock,
     node::{
@@ -34,13 +35,17 @@ impl Retention<'_> {
     pub(crate) fn choose_subpages(&self, refused: &BTreeSet<Id>) -> Vec<Lacking> {
         let node = self.node;
         let (mut kept, mut missing) = (BTreeSet::new(), Vec::new());
+        let mut room = KEPT_SUBPAGE_LOGS_BYTES_MAX;
         for link in self.links_of_hosted_pages() {
             if kept.len() == KEPT_SUBPAGES_MAX {
                 break;
             }
             match node.page(&link.page) {
                 Some(held) if *held.page().name() == link.name && self.is_small(&held) => {
-                    kept.insert(link.page);
+                    let bytes = node.store.bytes(&link.page).unwrap_or_default();
+                    if bytes <= room && kept.insert(link.page) {
+                        room -= bytes;
+                    }
                 }
                 Some(_) => {}
                 None => {

@@ -17,9 +17,10 @@ use crate::{
     id::Id,
     limits::{CREDENTIAL_TYPES_MAX, CREDENTIALS_MAX, NOTE_BYTES_MAX},
     mutex::lock,
+    node::stored_files::StoredFiles,
     node::{Node, name_keys::NameKey, sentence},
     page::{codec, entry::Rdata, name::Name, record::RecordType},
-    store::StoreError,
+    store::files,
     update::{Credential, credential},
 };
 
@@ -120,7 +121,7 @@ impl Credentials<'_> {
     /// Removes a credential. Updates that it signed and that still wait are refused.
     ///
     /// # Errors
-    /// If there is no such credential, or the file cannot be written.
+    /// If there is no such credential, or the file cannot be written. The credential is then revoked in memory.
     pub(crate) fn revoke(&self, id: &str) -> Result<Arc<Credential>, Failure> {
         let _file = lock(&self.node.credentials.file);
         let mut all = self.valid()?;
@@ -129,8 +130,9 @@ impl Credentials<'_> {
                 "there is no secret with the id `{id}`\n`djdns name secrets` lists the ids"
             )));
         };
-        self.replace(all)?;
-        Ok(revoked)
+        let stored = StoredFiles::of(self.node).save_closing(files::UPDATE_SECRETS, &encode(&all));
+        self.node.credentials.all.store(Some(Arc::new(all)));
+        stored.map(|()| revoked)
     }
 
     /// The credentials whose pages have a name key. The caller holds the file's lock.
@@ -158,12 +160,10 @@ impl Credentials<'_> {
                  Take the file from a backup that was made with `--keys`. Or remove it, and run `djdns name secret` again",
             )
         };
-        let bytes = match self.node.store.update_secrets() {
-            Ok(bytes) if bytes.is_empty() => return Ok(ById::new()),
-            Ok(bytes) => Zeroizing::new(bytes),
-            Err(StoreError::NoteDamaged { .. }) => return Err(damaged()),
-            Err(error) => return Err(sentence(error)),
-        };
+        let bytes = self.node.store.load_secret(files::UPDATE_SECRETS).map_err(Failure::refused)?;
+        if bytes.is_empty() {
+            return Ok(ById::new());
+        }
         let rows: Vec<Row> = codec::decode(&bytes, NOTE_BYTES_MAX).map_err(|_| damaged())?;
         let entry = |Row { id, secret, page, zone, name, types, created }| {
             let secret = Zeroizing::new(secret.0.into_vec());
@@ -174,14 +174,17 @@ impl Credentials<'_> {
     }
 
     fn replace(&self, all: ById) -> Result<(), Failure> {
-        let row = |credential: &Arc<Credential>| {
-            let Credential { id, secret, page, zone, name, types, created } =
-                Credential::clone(credential);
-            Row { id, secret: Rdata(secret.as_slice().into()), page, zone, name, types, created }
-        };
-        let bytes = Zeroizing::new(codec::encode(&all.values().map(row).collect::<Vec<Row>>()));
-        self.node.store.set_update_secrets(&bytes).map_err(sentence)?;
+        self.node.store.save(files::UPDATE_SECRETS, &encode(&all)).map_err(sentence)?;
         self.node.credentials.all.store(Some(Arc::new(all)));
         Ok(())
     }
+}
+
+fn encode(all: &ById) -> Zeroizing<Vec<u8>> {
+    let row = |credential: &Arc<Credential>| {
+        let Credential { id, secret, page, zone, name, types, created } =
+            Credential::clone(credential);
+        Row { id, secret: Rdata(secret.as_slice().into()), page, zone, name, types, created }
+    };
+    Zeroizing::new(codec::encode(&all.values().map(row).collect::<Vec<Row>>()))
 }

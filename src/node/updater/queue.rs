@@ -18,7 +18,9 @@ use crate::{
     id::Id,
     limits::UPDATES_WAITING_MAX,
     node::Node,
+    node::stored_files::StoredFiles,
     page::{Page, name::Name},
+    store::files,
     update::{Applying, Credential, Update, UpdateRefusal, Updates},
 };
 
@@ -29,6 +31,8 @@ type Queued = (Id, Job, oneshot::Sender<Applied>);
 pub(crate) struct UpdateQueue {
     node: Arc<Node>,
     sender: SyncSender<Queued>,
+    /// Whether the node was restored without its secrets, which another backup may have.
+    were_secrets_left_out: bool,
 }
 
 impl UpdateQueue {
@@ -38,15 +42,19 @@ impl UpdateQueue {
     /// If no thread can be started.
     pub(crate) fn start(node: &Arc<Node>) -> io::Result<Arc<UpdateQueue>> {
         // Reads the credentials now, so that no listener waits for the disk.
-        if let Err(failure) = node.updater().credentials().list() {
+        if let Err(failure) = node.updater().credentials().list()
+            && !are_secrets_lost(node)
+        {
             node.notice(failure.message);
         }
+        let left_out = StoredFiles::of(node).old_machine().unwrap_or_default().left_out;
+        let were_secrets_left_out = left_out.iter().any(|name| name == files::UPDATE_SECRETS.name);
         let (sender, receiver) = mpsc::sync_channel(UPDATES_WAITING_MAX);
         let writing = node.clone();
         thread::Builder::new()
             .name("updates".to_owned())
             .spawn(move || run(&writing, &receiver))?;
-        Ok(Arc::new(UpdateQueue { node: node.clone(), sender }))
+        Ok(Arc::new(UpdateQueue { node: node.clone(), sender, were_secrets_left_out }))
     }
 }
 
@@ -71,9 +79,18 @@ fn run(node: &Node, receiver: &Receiver<Queued>) {
     }
 }
 
+fn are_secrets_lost(node: &Node) -> bool {
+    node.store.is_lost(files::UPDATE_SECRETS) || node.store.is_lost(files::NAME_KEYS)
+}
+
 impl Updates for UpdateQueue {
     fn credential(&self, id: &Name) -> Option<Arc<Credential>> {
         self.node.updater().credentials().get(id)
+    }
+
+    fn is_unavailable(&self) -> bool {
+        are_secrets_lost(&self.node)
+            || self.were_secrets_left_out && !self.node.store.has_file(files::UPDATE_SECRETS)
     }
 
     fn apply(&self, credential: Arc<Credential>, update: Update) -> Applying {

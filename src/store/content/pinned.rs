@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::{ContentError, Pin, entries, read_tree};
+use super::{ContentError, Pin, entries, mend::without_tree, read_tree};
 use crate::id::Id;
 
 /// A whole content that a person added or pinned.
@@ -26,6 +26,11 @@ pub fn pinned(data_dir: &Path) -> Result<Vec<PinnedContent>, ContentError> {
     let mut found = Vec::new();
     for folder in entries(&data_dir.join("content"))? {
         for file in entries(&folder)? {
+            let is_pinned = || !matches!(read_tree(&file.with_extension("tree")), Ok((_, pin, _)) if pin != Pin::Person);
+            if let Some(content) = without_tree(&file).filter(|_| is_pinned()) {
+                let bytes = fs::metadata(&file).map_or(0, |meta| meta.len());
+                found.push(PinnedContent { content, path: file.clone(), bytes });
+            }
             if file.extension().is_none_or(|ending| ending != "tree") {
                 continue;
             }
@@ -41,4 +46,16 @@ pub fn pinned(data_dir: &Path) -> Result<Vec<PinnedContent>, ContentError> {
     }
     found.sort_unstable();
     Ok(found)
+}
+
+/// The number of contents that a person added or pinned, and whose files are missing.
+pub(crate) fn lost_pinned(data_dir: &Path) -> usize {
+    let folders = entries(&data_dir.join("content")).unwrap_or_default();
+    let files = folders.iter().flat_map(|folder| entries(folder).unwrap_or_default());
+    let is_lost = |file: &PathBuf| {
+        file.extension().is_some_and(|ending| ending == "tree")
+            && !file.with_extension("").exists()
+            && matches!(read_tree(file), Ok((_, Pin::Person, _)))
+    };
+    files.filter(is_lost).count()
 }

@@ -6,7 +6,7 @@
 //! They are also notified of work, so these timeouts have no purpose. Every call that may start such threads runs with a
 //! long timer slack, which the threads inherit.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -29,6 +29,8 @@ pub struct OnDisk {
     spots: sled::Tree,
     /// `page id` -> the position up to which its log is indexed.
     places: sled::Tree,
+    /// The same for shortened logs, which have no rows in `spots`. Released versions do not know it, and index them again.
+    short_places: sled::Tree,
     /// Calls of [`OnDisk::add`] so far.
     additions: AtomicU64,
 }
@@ -110,7 +112,8 @@ impl OnDisk {
                     Age::New
                 }
             };
-            Ok((OnDisk { flusher, _db: db, spots, places, additions: AtomicU64::new(0) }, age))
+            let (short_places, additions) = (db.open_tree("short places")?, AtomicU64::new(0));
+            Ok((OnDisk { flusher, _db: db, spots, places, short_places, additions }, age))
         })
     }
 
@@ -125,13 +128,39 @@ impl OnDisk {
     /// The position up to which each page is indexed.
     pub fn places(&self) -> Result<BTreeMap<Id, LogPosition>, IndexFault> {
         guarded(|| {
-            let rows = self.places.iter().map(|row| {
+            let rows = self.short_places.iter().chain(&self.places).map(|row| {
                 let (page, place) = row?;
                 page_key(&page)
                     .zip(decode_place(&place))
                     .ok_or_else(|| unsupported("an index entry has an invalid log position"))
             });
             rows.collect()
+        })
+    }
+
+    /// The pages that have only a position here.
+    pub fn short_logs(&self) -> Result<BTreeSet<Id>, IndexFault> {
+        guarded(|| {
+            let mut pages = BTreeSet::new();
+            for page in self.short_places.iter().keys() {
+                let page = page?;
+                if self.places.contains_key(&page)? {
+                    self.short_places.remove(page)?;
+                } else {
+                    pages.extend(page_key(&page));
+                }
+            }
+            Ok(pages)
+        })
+    }
+
+    /// Sets or removes the position of a shortened log.
+    pub fn set_short_place(&self, page: &Id, end: Option<&LogPosition>) -> Result<(), IndexFault> {
+        self.write(&|| match end {
+            Some(end) => {
+                self.short_places.insert(page.as_bytes(), &encode_place(end)[..]).map(drop)
+            }
+            None => self.short_places.remove(page.as_bytes()).map(drop),
         })
     }
 

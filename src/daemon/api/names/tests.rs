@@ -263,11 +263,13 @@ fn named_by_stranger(node: &Node, id: &Id) {
 /// N2 refuses: sites, subpages, petitions, announcements and notices of a page that only names this node.
 #[test]
 fn a_page_gets_only_seals_until_the_user_chooses_it() {
-    let node = Machine::new().open();
+    let machine = Machine::new();
+    let node = machine.open();
     let site = SiteRecord { root: Id::hash(&[b"site"]), manifest_bytes: 90, files: 1, bytes: 9 };
     let site = ("www".to_owned(), RecordType::SITE, site.to_rdata());
     let page = found(&node, "a.far", &[site, link("absent", Id::hash(&[b"absent"]))]);
     node.join(&name("far"), &found(&node, "far", &[link("a", page)])).unwrap();
+    machine.wait(60);
     named_by_stranger(&node, &page);
     let gets = |words: &str| {
         let key = crate::key::SecretKey::from_seed(&[77; 32]);

@@ -195,6 +195,6 @@ fn a_damaged_clock_file_is_reported() {
     let (home, id, _) = host();
     home.disk.set_bytes(Path::new("/data/clock"), b"nonsense");
     let home = after(&home, LEAP);
-    assert!(home.node.notices().concat().contains("the last trusted clock readings"));
+    assert!(home.node.notices().concat().contains("the file `clock` is damaged"));
     assert!(next_seal_time(&home, &id) < BEGIN + 600);
 }

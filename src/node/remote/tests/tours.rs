@@ -238,7 +238,7 @@ fn a_restore_during_a_tour_forks_nothing() {
         let (first, id) = (friends.proposer(0), friends.id);
         let restored = (first + restored_at) % 5;
         let backup = friends.homes[restored].again();
-        backup.node.store.set_recall(&[]).unwrap();
+        backup.node.store.save(crate::store::files::RECALL, &[]).unwrap();
         let is_final = friends.change(first, 7);
         (first..first + restored_at).for_each(|n| friends.meet(&[n % 5, (n + 1) % 5]));
         friends.homes[restored] = backup;

@@ -1,0 +1,90 @@
+//! `djdns repair`: lists the lost files of the data directory, and gets them back.
+
+use std::{
+    fs::File,
+    io,
+    path::{Path, PathBuf},
+};
+
+use clap::Args;
+use serde::Serialize;
+
+use super::{context::Context, output};
+use crate::{
+    client::{ClientError, Result},
+    control::files::FilesRequest,
+    store::files::NODE_KEY,
+};
+
+/// Get back a damaged or missing file of the data directory.
+///
+/// Without options, the command checks the files and lists what is lost. Damaged files are never deleted: they are
+/// renamed to NAME.damaged-N. Pages need no command, since peers repair them.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns repair\n  djdns repair --from ~/djdns.backup")]
+#[group(multiple = false)]
+pub struct Repair {
+    /// Take the lost files from this backup; `-` is standard input. Secrets and shares that you have removed since the
+    /// backup work again
+    #[arg(long, value_name = "BACKUP")]
+    from: Option<PathBuf>,
+    /// Go on without this lost file
+    #[arg(long, value_name = "NAME")]
+    reset: Option<String>,
+    /// Stop listing the steps after a restore
+    #[arg(long)]
+    dismiss: bool,
+}
+
+/// The JSON output.
+#[derive(Serialize)]
+struct Report {
+    /// The files that were taken from the backup.
+    taken: Vec<&'static str>,
+    /// The files that are still lost or missing.
+    lost: Vec<String>,
+    notices: Vec<String>,
+}
+
+impl Repair {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let taken = self.from.map(|backup| take_from(context, &backup)).transpose()?;
+        let files = context.ask_about_files(match self.reset {
+            Some(name) => FilesRequest::Reset { name },
+            None if self.dismiss => FilesRequest::Dismiss,
+            None => FilesRequest::Check,
+        })?;
+        let report = Report {
+            taken: taken.unwrap_or_default(),
+            lost: files.wanted.into_iter().map(|(name, _)| name).collect(),
+            notices: [files.troubles, files.steps].concat(),
+        };
+        if context.json {
+            return output::print_json(&report);
+        }
+        let taken = report.taken.iter().map(|name| format!("`{name}` was taken from the backup\n"));
+        let mut text: String = taken.collect();
+        if !report.taken.is_empty() && context.daemon_runs()? {
+            text += "Restart djdns to use it\n";
+        }
+        if report.lost.is_empty() {
+            text += "no file is lost\n";
+        }
+        output::print(&text)?;
+        if report.taken.contains(&NODE_KEY.name) {
+            context.note(
+                "warning: this node has the key of the backup's node. Never run two nodes with one key: they can fork every page",
+            );
+        }
+        report.notices.iter().for_each(|notice| context.note(notice));
+        Ok(())
+    }
+}
+
+fn take_from(context: &mut Context, backup: &Path) -> Result<Vec<&'static str>> {
+    if backup.as_os_str() == "-" {
+        return context.repair_from(backup, io::stdin().lock());
+    }
+    let file = File::open(backup).map_err(|error| ClientError::file("read", backup, &error))?;
+    context.repair_from(backup, file)
+}

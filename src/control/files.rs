@@ -1,0 +1,46 @@
+//! Requests about the files of a data directory, and about the steps after a restore.
+
+use serde::{Deserialize, Serialize};
+
+use crate::id::Id;
+
+/// A request about the stored files. The response is a [`FilesReport`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum FilesRequest {
+    /// Checks the files, and mends damage from memory.
+    Check,
+    /// Goes on without a lost file.
+    Reset { name: String },
+    /// Stores what the machine of a restored backup had, as JSON.
+    Restored { machine: String },
+    /// Forgets the steps after a restore.
+    Dismiss,
+}
+
+/// What is wrong with the stored files.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct FilesReport {
+    /// A message for each file that is lost or not stored yet.
+    pub troubles: Vec<String>,
+    /// The files that may be taken from a backup, each with the hash that a key must have.
+    pub wanted: Vec<(String, Option<Id>)>,
+    /// What does not work yet after a restore, except the choice of the new node.
+    pub steps: Vec<String>,
+}
+
+/// What the machine of a backup had, beside the files in the backup.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct OldMachine {
+    /// The key of its node.
+    pub node: Option<String>,
+    pub had_daemon: bool,
+    /// Whether `djdns system enable` was in effect.
+    pub was_nameserver: bool,
+    /// Whether `djdns system https` was in effect.
+    pub had_https: bool,
+    /// The secrets that the backup does not have.
+    pub left_out: Vec<String>,
+}

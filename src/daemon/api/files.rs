@@ -1,0 +1,37 @@
+//! Handles requests about the stored files.
+
+use super::{Api, after_restore};
+use crate::{
+    control::{
+        files::{FilesReport, FilesRequest},
+        request::Failure,
+    },
+    node::{behind::Behind, sentence, stored_files::StoredFiles},
+    store::files::OLD_MACHINE,
+};
+
+pub(super) fn handle(api: Api<'_>, request: FilesRequest) -> Result<FilesReport, Failure> {
+    let (node, files) = (api.node, StoredFiles::of(api.node));
+    files.check();
+    match request {
+        FilesRequest::Check => {}
+        FilesRequest::Reset { name } => files.reset(&name)?,
+        FilesRequest::Restored { machine } => {
+            node.store.save(OLD_MACHINE, machine.as_bytes()).map_err(sentence)?;
+        }
+        FilesRequest::Dismiss => node.store.save(OLD_MACHINE, &[]).map_err(sentence)?,
+    }
+    let mut steps = Vec::new();
+    let lost = node.store.lost_files().into_iter().map(|lost| (lost.file, lost.fingerprint));
+    let mut wanted: Vec<_> = lost.collect();
+    if let Some(old) = files.old_machine() {
+        wanted.extend(after_restore::missing_secrets(api, &old).map(|file| (file, None)));
+        steps = after_restore::steps(api, &old);
+        steps.extend(super::names::notices(node));
+        let pages = node.pages();
+        let pages = pages.iter().filter(|page| super::unchosen::concerns_user(node, page));
+        steps.extend(pages.filter_map(|page| Behind::of(node).message(&node.state(), page)));
+    }
+    let wanted = wanted.into_iter().map(|(file, hash)| (file.name.to_owned(), hash)).collect();
+    Ok(FilesReport { troubles: files.troubles(), wanted, steps })
+}

@@ -1,0 +1,237 @@
+//! Keeps a node that may be behind on a page from sealing it, and from acknowledging changes of it (S5).
+//!
+//! After a restore, a peer may have later seals and statements of this node. The same holds when a log ends below a seal in
+//! the vote journal. A new seal would fork the page, and a new change would be dropped. The page is still served.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Node, State, sentence};
+use crate::{
+    control::{request::Failure, shell_word::typed},
+    governance::{Governance, height::OpenHeight},
+    id::Id,
+    key::PublicKey,
+    limits::BEHIND_NEWCOMERS_MAX,
+    store::{StoreError, backup::BEHIND_ON_ALL, files},
+    sync::Book,
+};
+
+/// Pages, each with the peers that have fetched it from this node meanwhile. Such a peer knows nothing more.
+type Pages = BTreeMap<Id, BTreeSet<PublicKey>>;
+
+/// The pages that have not been compared with a peer since a restore or a loss.
+#[derive(Debug, Default)]
+pub(crate) struct Uncompared {
+    pages: Pages,
+    /// False only if this node is known never to have had a peer.
+    has_had_peer: bool,
+}
+
+/// Decides whether a node may be behind.
+#[derive(Clone, Copy)]
+pub(crate) struct Behind<'a> {
+    node: &'a Node,
+}
+
+impl<'a> Behind<'a> {
+    pub(crate) fn of(node: &'a Node) -> Behind<'a> {
+        Behind { node }
+    }
+
+    /// Reads the stored pages of this state. In a copy of a data directory, all pages enter it.
+    pub(super) fn open(&self, is_copy: bool) -> Result<(), StoreError> {
+        let store = &self.node.store;
+        let stored = store.load(files::BEHIND);
+        let is_all = is_copy || stored == BEHIND_ON_ALL || store.is_lost(files::BEHIND);
+        let line = |line: &str| {
+            let mut words = line.split(' ');
+            let page = Id::from_hex(words.next()?)?;
+            Some((page, words.filter_map(|key| PublicKey::parse(key).ok()).collect()))
+        };
+        let mut pages: Pages = String::from_utf8_lossy(&stored).lines().filter_map(line).collect();
+        if is_all {
+            for page in store.pages()? {
+                pages.entry(page).or_default();
+            }
+        }
+        // Versions before 0.4 have only the list of peers.
+        let knows_peers = || {
+            let book = store.load(files::PEERS);
+            !book.is_empty()
+                && !Book::read(&book, self.node.key(), 0).is_ok_and(|book| book.is_empty())
+        };
+        let is_unknown = store.is_lost(files::MET) || store.is_lost(files::PEERS);
+        if is_all {
+            self.save(&pages);
+        }
+        self.node.state().behind = Uncompared { pages, has_had_peer: store.has_file(files::MET) };
+        if !store.has_file(files::MET) && (is_unknown || knows_peers()) {
+            self.note_peer();
+        }
+        Ok(())
+    }
+
+    /// Notes for good that this node has, or is told of, a peer.
+    pub(crate) fn note_peer(&self) {
+        if !std::mem::replace(&mut self.node.state().behind.has_had_peer, true)
+            && let Err(error) = self.node.store.save(files::MET, &[])
+        {
+            tracing::debug!("cannot save that this node has had a peer: {}", sentence(error));
+            self.node.store.save_later(files::MET, &[]);
+        }
+    }
+
+    /// Ends the state on all pages if no other node can have more, so that a first peer does not stop them later.
+    pub(crate) fn go_on_if_always_alone(&self) {
+        let behind = &mut self.node.state().behind;
+        if !behind.has_had_peer && !behind.pages.is_empty() {
+            behind.pages.clear();
+            self.save(&behind.pages);
+        }
+    }
+
+    /// Reads the vote journal of a page when the page first names this node.
+    pub(super) fn compare_journal(&self, state: &mut State, page: &Governance) {
+        let (id, key, store) = (page.page().id(), self.node.key(), &self.node.store);
+        if state.of(&id).voted.is_some() || !page.is_named(&key) {
+            return;
+        }
+        // Sealing reports a damaged journal.
+        let sealed = store.vote(&id, &key.raw()).ok().flatten().map(|vote| vote.height);
+        let open = store.open_height(&id, &key.raw()).ok().flatten();
+        let open = open.as_deref().and_then(OpenHeight::height_in);
+        let voted = sealed.max(open.map(|open| open.saturating_sub(1))).unwrap_or(0);
+        state.of(&id).voted = Some(voted);
+        if self.lost_seal(state, page).is_some() && !state.behind.pages.contains_key(&id) {
+            state.behind.pages.insert(id, BTreeSet::new());
+            self.save(&state.behind.pages);
+        }
+    }
+
+    /// Why this node neither seals a page nor takes changes of it.
+    pub(crate) fn message(&self, state: &State, page: &Governance) -> Option<String> {
+        let (id, name) = (page.page().id(), page.page().name());
+        let held = state.pages.get(&id)?;
+        let is_named = page.is_named(&self.node.key());
+        let is_short = self.lost_seal(state, page).filter(|_| is_named);
+        // Enough nodes of the page have answered before a node votes with them.
+        let is_uncompared =
+            state.behind.has_had_peer && state.behind.pages.contains_key(&id) && !held.has_recalled;
+        if is_short.is_none() && !is_uncompared
+            || page.page().is_demonstration()
+            || !is_named && !held.is_used
+        {
+            return None;
+        }
+        if let Some(voted) = is_short {
+            return Some(format!(
+                "this node has signed a seal of {name} at height {voted} already, but the page is at height {} here\n\
+                 It seals nothing and takes no changes of the page until a peer has supplied the missing seals\n\
+                 Without a peer, import the page's newer history with `djdns page carry FILE`\n\
+                 If no node has it, stop djdns and remove `node.key`. `djdns status` then shows how to name the new node",
+                page.page().height()
+            ));
+        }
+        let mut message = format!(
+            "this node may be behind on {name}: its data was restored or copied, has changed its owner, or had lost its end\n\
+             It seals nothing and takes no changes of the page until it has been connected to a peer of the page"
+        );
+        if !is_named || self.seals_alone(page) {
+            let page = typed(name);
+            message +=
+                &format!("\nIf no other node has later changes, run `djdns page confirm {page}`");
+        }
+        Some(message)
+    }
+
+    /// Notes that a peer fetches a page from this node.
+    pub(super) fn note_newcomer(&self, id: &Id, peer: &PublicKey) {
+        let pages = &mut self.node.state().behind.pages;
+        if pages
+            .get_mut(id)
+            .is_some_and(|known| known.len() < BEHIND_NEWCOMERS_MAX && known.insert(*peer))
+        {
+            self.save(pages);
+        }
+    }
+
+    /// Ends the state if one of these peers, which have nothing more for the page, has a copy of its own.
+    pub(super) fn note_in_step(&self, id: &Id, peers: &mut dyn Iterator<Item = &PublicKey>) {
+        let mut state = self.node.state();
+        let (Some(newcomers), Some(page)) = (state.behind.pages.get(id), state.page(id)) else {
+            return;
+        };
+        let counts = |peer: &&PublicKey| {
+            !newcomers.contains(*peer)
+                && (newcomers.len() < BEHIND_NEWCOMERS_MAX || page.is_named(peer))
+        };
+        if peers.filter(counts).count() > 0 && self.lost_seal(&state, page).is_none() {
+            state.behind.pages.remove(id);
+            self.save(&state.behind.pages);
+        }
+    }
+
+    /// Ends the state, because the user says that no other node has more.
+    ///
+    /// # Errors
+    /// If the journal knows better, or other nodes seal the page too.
+    pub(crate) fn confirm(&self, page: &Governance) -> Result<bool, Failure> {
+        let (mut state, id) = (self.node.state(), page.page().id());
+        let (message, is_named) = (self.message(&state, page), page.is_named(&self.node.key()));
+        match &message {
+            Some(message) if is_named && self.lost_seal(&state, page).is_some() => {
+                return Err(Failure::refused(message));
+            }
+            Some(_) if is_named && !self.seals_alone(page) => {
+                return Err(Failure::refused(format!(
+                    "other nodes seal {} too, so only they can show that this node is up to date\n\
+                     Start djdns, and keep it running until another node of the page is online",
+                    page.page().name()
+                )));
+            }
+            Some(_) => {
+                state.behind.pages.remove(&id);
+                self.save(&state.behind.pages);
+                state.of(&id).seal_at(Some(0));
+                self.node.sealer().seal_in(&mut state, &id, self.node.now());
+            }
+            None => {}
+        }
+        Ok(message.is_some())
+    }
+
+    /// The height of a seal that the vote journal knows of and the log lacks.
+    fn lost_seal(&self, state: &State, page: &Governance) -> Option<u64> {
+        let (id, height) = (page.page().id(), page.page().height());
+        let voted = state.pages.get(&id)?.voted.filter(|voted| *voted > height)?;
+        // The vote may belong to a history that the user has rejected (T4). Then other nodes seal the page.
+        let forks = state.forks_of(&id);
+        let is_rejected = forks.decisions().any(|decision| decision.height <= voted)
+            && (forks.decided(height + 1).is_some() || !self.seals_alone(page));
+        (!is_rejected).then_some(voted)
+    }
+
+    fn seals_alone(&self, page: &Governance) -> bool {
+        let height = OpenHeight::new(page, &self.node.key());
+        let electorate = height.electorate();
+        electorate
+            .power
+            .get(&self.node.key().raw())
+            .is_some_and(|power| *power >= electorate.quorum)
+    }
+
+    fn save(&self, pages: &Pages) {
+        let line = |(page, newcomers): (&Id, &BTreeSet<PublicKey>)| {
+            let words =
+                [page.to_string()].into_iter().chain(newcomers.iter().map(ToString::to_string));
+            words.collect::<Vec<String>>().join(" ") + "\n"
+        };
+        let lines: String = pages.iter().map(line).collect();
+        if let Err(error) = self.node.store.save(files::BEHIND, lines.as_bytes()) {
+            tracing::debug!(
+                "cannot save on which pages this node may be behind: {}",
+                sentence(error)
+            );
+        }
+    }
+}

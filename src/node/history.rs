@@ -1,0 +1,149 @@
+//! Decides which pages keep their whole history, and when the logs of the others are shortened (N13).
+
+pub(super) mod settings;
+mod shorten;
+
+use std::{sync::Arc, time::Duration};
+
+use super::{
+    Node, State, follow_policy, retention::choice::Choice, sentence, stored_files::StoredFiles,
+};
+use crate::{
+    control::request::Failure,
+    governance::snapshot::Window,
+    id::Id,
+    limits::{HISTORY_CUT_DELAY, HISTORY_GROWTH_BYTES_MIN, WISHES_MAX},
+    store::files,
+    system,
+};
+
+/// How often a log's growth is checked while it waits to be shortened.
+const GROWTH_POLL: Duration = Duration::from_millis(100);
+
+/// Bounds the history of a node's pages.
+#[derive(Clone, Copy)]
+pub(crate) struct History<'a> {
+    node: &'a Node,
+}
+
+impl<'a> History<'a> {
+    pub(crate) fn of(node: &'a Node) -> History<'a> {
+        History { node }
+    }
+
+    /// Sets whether a page keeps its whole history, or returns to the default. Returns whether it does from here on.
+    ///
+    /// # Errors
+    /// For an unknown page, at the limit of settings, or if the file cannot be written.
+    pub(crate) fn set(&self, selector: &str, is_whole: Option<bool>) -> Result<bool, Failure> {
+        let (id, _) = follow_policy::meant(self.node, selector)?;
+        let mut state = self.node.state();
+        let mut rows = state.history.is_whole.clone();
+        rows.remove(&id);
+        rows.extend(is_whole.map(|is_whole| (id, is_whole)));
+        if rows.len() > WISHES_MAX {
+            return Err(Failure::refused(format!(
+                "{WISHES_MAX} pages already have a setting for history, which is the limit\n\
+                 Reset a page first: `djdns page follow PAGE --history auto`"
+            )));
+        }
+        let line = |(page, is_whole): (&Id, &bool)| {
+            format!("{page} {}\n", if *is_whole { "whole" } else { "recent" })
+        };
+        let text: String = rows.iter().map(line).collect();
+        self.node.store.save(files::HISTORY, text.as_bytes()).map_err(sentence)?;
+        state.history.is_whole = rows;
+        state.history.note_change(id);
+        drop(state);
+        self.node.retention().choice_changed(&id);
+        Ok(self.keeps_whole(&id))
+    }
+
+    fn keeps_whole(&self, id: &Id) -> bool {
+        if !StoredFiles::of(self.node).are_choices_known() {
+            return true;
+        }
+        let setting = self.node.state().history.is_whole.get(id).copied();
+        setting.unwrap_or_else(|| {
+            self.node.name_keys().get(id).is_none()
+                && self.node.retention().choice(id) == Choice::User
+        })
+    }
+
+    /// Starts a thread that shortens the logs that are due, unless it runs already.
+    pub(crate) fn shorten_due(node: &Arc<Node>) {
+        let due = History::of(node).take_due();
+        if due.is_empty() {
+            return;
+        }
+        node.state().history.is_busy = true;
+        let working = node.clone();
+        let started = std::thread::Builder::new().name("history".to_owned()).spawn(move || {
+            History::of(&working).shorten_all(&due);
+            working.state().history.is_busy = false;
+        });
+        if started.is_err() {
+            node.state().history.is_busy = false;
+        }
+    }
+
+    /// The changed pages whose logs have grown enough.
+    pub(crate) fn take_due(&self) -> Vec<Id> {
+        let mut state = self.node.state();
+        if state.history.is_busy || state.history.changed.is_empty() {
+            return Vec::new();
+        }
+        let changed = std::mem::take(&mut state.history.changed);
+        let mut due: Vec<Id> =
+            changed.into_iter().filter(|id| self.has_grown(&state, id)).collect();
+        drop(state);
+        due.retain(|id| !self.keeps_whole(id));
+        due
+    }
+
+    fn has_grown(&self, state: &State, id: &Id) -> bool {
+        let (Some(held), Some(page), Some(bytes)) =
+            (state.pages.get(id), state.page(id), self.node.store.bytes(id))
+        else {
+            return false;
+        };
+        // A page must not reach its size limit only because of history.
+        let growth_max = self.node.wishes.of(id).bytes_max.map_or(u64::MAX, |max| max / 4);
+        let exceeds =
+            |base: u64| bytes >= base + HISTORY_GROWTH_BYTES_MIN.max(base / 4 * 3).min(growth_max);
+        // What a short log would have, since its size before a restart is not known.
+        let needed = || {
+            let (leaves, is_alone) = (page.page().state(), page.page().roster().len() == 1);
+            let window = held.window.as_deref().map_or(0, Window::bytes);
+            let window = if is_alone { window.min(Window::ENOUGH_BYTES) } else { window };
+            (leaves.bytes() + leaves.len() * size_of::<Id>() + window) as u64
+        };
+        exceeds(held.shortened_bytes) && exceeds(needed())
+    }
+
+    /// Cuts each log at its present seal, but only after connected peers have had time to fetch that seal.
+    fn shorten_all(&self, due: &[Id]) {
+        let cuts: Vec<_> = due.iter().filter_map(|id| self.cut(id)).collect();
+        let size = || -> u64 { due.iter().filter_map(|id| self.node.store.bytes(id)).sum() };
+        let (before, mut waited) = (size(), Duration::ZERO);
+        while !cuts.is_empty()
+            && waited < HISTORY_CUT_DELAY
+            && size() < before + HISTORY_GROWTH_BYTES_MIN
+        {
+            system::pause(GROWTH_POLL);
+            waited += GROWTH_POLL;
+        }
+        for cut in cuts {
+            let id = cut.id();
+            if self.keeps_whole(&id) {
+                continue;
+            }
+            if let Err(error) = self.shorten(cut) {
+                tracing::info!(page = %id, "the page's log was not shortened this time: {error:#}");
+                let bytes = self.node.store.bytes(&id).unwrap_or_default();
+                // The next attempt follows the least growth.
+                self.node.state().update(&id, |held| held.shortened_bytes = bytes / 3 * 2);
+            }
+        }
+    }
+}

@@ -1,0 +1,40 @@
+//! The user's settings for history, and the pages whose logs have to be measured (N13).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::{
+    id::Id,
+    store::{Store, files},
+};
+
+/// What the user said about the history of pages, and which logs have grown.
+#[derive(Default)]
+pub(crate) struct Settings {
+    /// Whether each page keeps its whole history.
+    pub(super) is_whole: BTreeMap<Id, bool>,
+    /// The pages that have changed since their logs were measured.
+    pub(super) changed: BTreeSet<Id>,
+    /// Whether a thread shortens logs.
+    pub(super) is_busy: bool,
+}
+
+impl Settings {
+    /// Reads lines of page id and `whole` or `recent`.
+    pub(crate) fn open(store: &Store) -> Settings {
+        let line = |line: &str| {
+            let (page, word) = line.split_once(' ')?;
+            Some((Id::from_hex(page)?, word != "recent"))
+        };
+        let is_whole =
+            String::from_utf8_lossy(&store.load(files::HISTORY)).lines().filter_map(line).collect();
+        Settings { is_whole, ..Settings::default() }
+    }
+
+    pub(crate) fn has(&self, page: &Id) -> bool {
+        self.is_whole.contains_key(page)
+    }
+
+    pub(crate) fn note_change(&mut self, page: Id) {
+        self.changed.insert(page);
+    }
+}

@@ -1,0 +1,138 @@
+//! Replaces a log by a snapshot of its page and the records after it, atomically (N13).
+//!
+//! The new log is what a node has that installed this snapshot (N5), so released versions read it.
+
+use std::{collections::HashSet, sync::Arc};
+
+use anyhow::{Context, ensure};
+
+use super::History;
+use crate::{
+    governance::{Governance, chain::certificate_chain::CertificateChain, statement::Statement},
+    id::{Id, Kind},
+    node::{
+        State,
+        install_snapshot::Snapshots,
+        log::{
+            replay::{self, Cause, NOTE, Note},
+            rewrite::{reopened, seal_of},
+        },
+    },
+    store::{Mark, Record},
+};
+
+/// A page, and the end of its log at that moment.
+pub(crate) struct Cut {
+    page: Governance,
+    certificates: CertificateChain,
+    mark: Mark,
+}
+
+impl Cut {
+    pub(super) fn id(&self) -> Id {
+        self.page.page().id()
+    }
+}
+
+impl History<'_> {
+    /// Notes where a log can be cut now.
+    pub(crate) fn cut(&self, id: &Id) -> Option<Cut> {
+        let state = self.node.state();
+        let page = settled(&state, id).filter(|page| page.page().height() > 0)?.clone();
+        Some(Cut {
+            certificates: state.certificates(&page),
+            page,
+            mark: self.node.store.mark(id).ok()?,
+        })
+    }
+
+    /// Drops the history before a cut. The node is locked only while the last records are read and the new log is written.
+    ///
+    /// # Errors
+    /// The log is unchanged then.
+    pub(crate) fn shorten(&self, cut: Cut) -> anyhow::Result<()> {
+        let (id, store) = (cut.id(), &self.node.store);
+        let window = self.node.snapshots().window_of(cut.page.page());
+        let snapshot = Snapshots::records(&cut.page, cut.certificates, window.clone());
+        let mut records: Vec<Record> =
+            snapshot.map_err(|failure| anyhow::anyhow!(failure.message))?.collect();
+        let snapshot_bytes: usize = records.iter().map(|record| record.bytes.len()).sum();
+        let is_claimed = self.node.name_keys().get(&id).is_some();
+        let (served, mark) = {
+            let state = self.node.state();
+            let served = settled(&state, &id).context("the page is busy")?.clone();
+            (served, self.append_since(&id, &cut.mark, &mut records)?)
+        };
+        let (mut replayed, ..) = reopened(&records)?;
+        super::super::late::LateOperations::of(self.node).apply_to(&mut replayed.page);
+        ensure!(is_same(&replayed.page, &served), "the short log would lead to another state");
+        let mut state = self.node.state();
+        settled(&state, &id).context("the page is busy")?;
+        self.append_since(&id, &mark, &mut records)?;
+        records.splice(1..1, self.local_records(&state, &id, is_claimed));
+        store.shorten(&id, self.node.nonce(), records)?;
+        let held = state.of(&id);
+        held.window = Some(Arc::new(window));
+        held.shortened_bytes = snapshot_bytes as u64;
+        // The page may be below its size limit again.
+        self.node.tell_change(&id);
+        Ok(())
+    }
+
+    /// Appends the log's records after a mark, and the earlier statements that their seals list. Returns the new end.
+    fn append_since(
+        &self,
+        id: &Id,
+        mark: &Mark,
+        records: &mut Vec<Record>,
+    ) -> anyhow::Result<Mark> {
+        let mut later = Vec::new();
+        let end = self.node.store.read_after(id, Some(mark), &mut |record| later.push(record))?;
+        let mut present: HashSet<Id> = records.iter().map(|record| record.id).collect();
+        for record in later {
+            let is_plain =
+                record.kind == NOTE || Kind::from_tag(record.kind).is_some_and(replay::is_said);
+            ensure!(is_plain, "a snapshot or a fork has arrived meanwhile");
+            let listed = seal_of(&record).map(|seal| seal.contents).unwrap_or_default();
+            for missing in listed.ids().filter(|listed| present.insert(**listed)) {
+                records.push(self.node.store.find_in(id, missing)?.context("the log has a gap")?);
+            }
+            present.insert(record.id);
+            records.push(record);
+        }
+        Ok(end)
+    }
+
+    /// The records that say how the page came here, and what the user decided about its forks.
+    fn local_records(&self, state: &State, id: &Id, is_claimed: bool) -> Vec<Record> {
+        let (is_fetched, is_used) =
+            state.pages.get(id).map_or((false, false), |held| (held.is_fetched, held.is_used));
+        let origin = match (is_fetched, is_claimed) {
+            (true, _) => Cause::Fetched,
+            (false, true) => Cause::Founded,
+            (false, false) => Cause::Imported,
+        };
+        let causes = [origin].into_iter().chain(is_used.then_some(Cause::Submitted));
+        let notes = causes.map(|cause| Note::new(self.node.now(), cause).record());
+        notes
+            .chain(state.forks_of(id).decisions().map(|decision| replay::decision(&decision)))
+            .collect()
+    }
+}
+
+/// The page, unless something else is going on that needs its log.
+fn settled<'s>(state: &'s State, id: &Id) -> Option<&'s Governance> {
+    let is_busy = state.is_forked(id) || state.is_in_repair(id) || state.download(id).is_some();
+    state.page(id).filter(|_| !is_busy)
+}
+
+/// Whether two copies have the same seal, open statements and answers.
+fn is_same(replayed: &Governance, served: &Governance) -> bool {
+    let open = |page: &Governance| -> HashSet<Id> {
+        page.open_statements().iter().map(Statement::id).collect()
+    };
+    replayed.page().head() == served.page().head()
+        && open(replayed).is_superset(&open(served))
+        && replayed.soft_owners().eq(served.soft_owners())
+        && served.soft_owners().all(|owner| replayed.ratified(owner) == served.ratified(owner))
+}

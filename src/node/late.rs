@@ -1,0 +1,133 @@
+//! Keeps operations that arrived after they had ended, so that the operations that build on them end too (G10).
+//!
+//! The log has only statements that counted. So these operations have a file of their own, and are applied after each replay.
+
+use std::collections::{BTreeSet, VecDeque};
+
+use super::{Node, State, log::rewrite::seal_of, sentence};
+use crate::{
+    governance::{Governance, statement::Statement},
+    id::Id,
+    limits::{LATE_OPERATIONS_BYTES_MAX, MISSING_PARENTS_MAX},
+    page::{codec, entry::Rdata},
+    store::page_files::PageFile,
+};
+
+/// The late operations of a node's pages.
+#[derive(Clone, Copy)]
+pub(super) struct LateOperations<'a> {
+    node: &'a Node,
+}
+
+impl<'a> LateOperations<'a> {
+    pub(super) fn of(node: &'a Node) -> LateOperations<'a> {
+        LateOperations { node }
+    }
+
+    /// Ends the refused statements that are operations and can never count. Checks their signatures.
+    pub(super) fn take<'b>(
+        &self,
+        state: &mut State,
+        id: &Id,
+        refused: impl Iterator<Item = &'b [u8]>,
+    ) {
+        let Some(mut page) = state.page(id).filter(|_| !state.is_forked(id)).cloned() else {
+            return;
+        };
+        let (mut changed, mut ended) = (Vec::new(), Vec::new());
+        let mut awaited: Option<BTreeSet<Id>> = None;
+        for statement in refused.filter_map(|bytes| Statement::reopen(bytes).ok()) {
+            if statement.page() != *id
+                || statement.as_operation().is_none()
+                || page.proposal(&statement.id()).is_some()
+            {
+                continue;
+            }
+            // Other keys cost nothing to make, and an old operation may have been sealed.
+            let awaited = awaited.get_or_insert_with(|| page.missing_parents().collect());
+            let is_awaited = awaited.contains(&statement.id());
+            if !is_awaited && page.page().roster().power(&statement.author()).is_none() {
+                continue;
+            }
+            let base_time = is_awaited.then(|| self.base_time(&page, &statement)).flatten();
+            let mut next = page.clone();
+            if let Some(owners) = next.end_late(&statement, base_time)
+                && Statement::admit(statement.bytes()).is_ok()
+            {
+                page = next;
+                changed.extend(owners);
+                ended.push(statement);
+            }
+        }
+        if ended.is_empty() {
+            return;
+        }
+        let late = &mut state.of(id).late;
+        late.extend(ended);
+        let mut bytes: usize = late.iter().map(|statement| statement.bytes().len()).sum();
+        while bytes > LATE_OPERATIONS_BYTES_MAX {
+            bytes -= late.pop_front().map_or(bytes, |oldest| oldest.bytes().len());
+        }
+        self.save(id, late);
+        self.node.replace(state, page, &changed);
+    }
+
+    /// Applies the stored operations to a page that was replayed from its log.
+    pub(super) fn restore(&self, state: &mut State, id: &Id) {
+        let Some(stored) = self.node.store.page_file(id, PageFile::Late) else { return };
+        let Some(mut page) = state.page(id).cloned() else { return };
+        let rows: Vec<Rdata> = codec::reader::from_slice(&stored).unwrap_or_default();
+        let mut late: VecDeque<Statement> =
+            rows.iter().filter_map(|row| Statement::reopen(&row.0).ok()).collect();
+        let mut changed = Vec::new();
+        late.retain(|statement| {
+            let owners = page.end_late(statement, self.base_time(&page, statement));
+            changed.extend(owners.iter().flatten().cloned());
+            owners.is_some()
+        });
+        state.of(id).late = late;
+        self.node.replace(state, page, &changed);
+    }
+
+    /// Applies the operations to a replayed copy of a page, so that it can be compared with the served page.
+    pub(super) fn apply_to(&self, page: &mut Governance) {
+        let held = self.node.state().pages.get(&page.page().id()).map(|held| held.late.clone());
+        for statement in held.iter().flatten() {
+            page.end_late(statement, self.base_time(page, statement));
+        }
+    }
+
+    /// The parents that open operations wait for. A peer may know that they have ended.
+    pub(super) fn missing_parents(&self, id: &Id) -> Vec<Id> {
+        let mut state = self.node.state();
+        let Some(held) = state.pages.get(id) else { return Vec::new() };
+        if let Some(missing) = &held.missing_parents {
+            return missing.clone();
+        }
+        let missing: BTreeSet<Id> =
+            held.governance.iter().flat_map(Governance::missing_parents).collect();
+        let missing: Vec<Id> = missing.into_iter().take(MISSING_PARENTS_MAX).collect();
+        state.of(id).missing_parents = Some(missing.clone());
+        missing
+    }
+
+    /// The time of an operation's base, by the log.
+    fn base_time(&self, page: &Governance, statement: &Statement) -> Option<u64> {
+        let (base, page) = (statement.as_operation()?.base, page.page());
+        if base == page.id() {
+            return Some(page.genesis().raw().created);
+        }
+        Some(seal_of(&self.node.store.find_in(&page.id(), &base).ok()??)?.seal.time)
+    }
+
+    fn save(&self, id: &Id, late: &VecDeque<Statement>) {
+        let rows: Vec<Rdata> =
+            late.iter().map(|statement| Rdata(statement.bytes().into())).collect();
+        if let Err(error) =
+            self.node.store.set_page_file(id, PageFile::Late, Some(&codec::encode(&rows)))
+        {
+            // After a restart they are requested from peers.
+            tracing::debug!(page = %id, "cannot save the proposals that arrived late: {}", sentence(error));
+        }
+    }
+}

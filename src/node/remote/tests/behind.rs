@@ -1,0 +1,93 @@
+//! A node that may be behind seals nothing and takes no changes (S5).
+
+use super::*;
+use crate::store::{backup::BEHIND_ON_ALL, files};
+
+/// A node that seals a page alone, and has sealed it once.
+fn sole_sealer(has_had_peer: bool) -> (Home, Home, Id) {
+    let (a, b, id, _) = two();
+    a.host(&id);
+    b.node.follow(&id, &a.node.key(), vec![a.sealed(&id)]).unwrap();
+    if has_had_peer {
+        a.node.note_page_peers(&id, &[b.node.key()]);
+    }
+    a.clock.fetch_add(3600, Ordering::Relaxed);
+    (a, b, id)
+}
+
+fn in_step(home: &Home, id: &Id, peer: &PublicKey) {
+    home.node.note_peers_in_step(id, &mut [peer].into_iter());
+}
+
+fn restored(home: &Home) -> Home {
+    home.node.store.save(files::BEHIND, BEHIND_ON_ALL).unwrap();
+    home.again()
+}
+
+/// S5 accepts: a change after a peer was in step, or the user has confirmed.
+/// S5 refuses: a change or a seal before that, also after a restart, or with a peer that got the page from this node.
+#[test]
+fn a_restored_sole_sealer_waits() {
+    for is_confirmed in [false, true] {
+        let (a, b, id) = sole_sealer(true);
+        let said = b.pass(&id, 7, &[1, 2, 3]);
+        let (a, newcomer) = (restored(&a), key(99).public());
+        a.node.note_fetched_by(&id, &newcomer);
+        let a = a.again();
+        in_step(&a, &id, &newcomer);
+        assert!(a.node.submit(&said).unwrap_err().message.contains("djdns page confirm"));
+        a.node.admit(&id, &b.node.key(), bytes(&said));
+        a.clock.fetch_add(3600, Ordering::Relaxed);
+        a.node.sealer().run_due();
+        assert_eq!(a.page(&id).page().height(), 1);
+        match is_confirmed {
+            true => assert!(Behind::of(&a.node).confirm(&a.page(&id)).unwrap()),
+            false => in_step(&a, &id, &b.node.key()),
+        }
+        let a = a.again();
+        a.node.sealer().run_due();
+        assert_eq!(a.page(&id).page().height(), 2);
+    }
+}
+
+/// S5 refuses: a participant's change on a restored node that the page does not name.
+#[test]
+fn a_restored_participant_waits_too() {
+    let (a, b, id) = sole_sealer(true);
+    b.node.note_page_peers(&id, &[a.node.key()]);
+    b.pass(&id, 7, &[1]);
+    let (said, b) = (a.pass(&id, 8, &[2]), restored(&b));
+    assert!(b.node.submit(&said[1..]).unwrap_err().message.contains("may be behind"));
+    in_step(&b, &id, &a.node.key());
+    b.node.submit(&said[1..]).unwrap();
+}
+
+/// S5 accepts: a seal at once by a restored node that has never had a peer.
+#[test]
+fn a_node_that_was_always_alone_goes_on() {
+    let (a, _, id) = sole_sealer(false);
+    let a = restored(&a);
+    a.pass(&id, 7, &[1, 2, 3]);
+    assert_eq!(a.page(&id).page().height(), 2);
+}
+
+/// S5 refuses: changes and the user's confirmation while the log is shorter than the vote journal.
+#[test]
+fn a_short_log_waits_for_the_missing_seals() {
+    let (a, b, id) = sole_sealer(true);
+    let log = a.node.store.log_path(&id);
+    let short = a.disk.bytes(&log);
+    a.pass(&id, 7, &[1, 2, 3]);
+    let lost = a.sealed(&id);
+    a.disk.set_bytes(&log, &short);
+    let a = a.again();
+    let is_behind = || Behind::of(&a.node).message(&a.node.state(), &b.page(&id)).is_some();
+    assert!(Behind::of(&a.node).confirm(&a.page(&id)).is_err());
+    in_step(&a, &id, &b.node.key());
+    assert!(is_behind(), "the peer lacks the seal too");
+    let said = b.pass(&id, 8, &[1]);
+    assert!(a.node.submit(&said).unwrap_err().message.contains("at height 2 already"));
+    a.node.follow(&id, &b.node.key(), vec![lost]).unwrap();
+    in_step(&a, &id, &b.node.key());
+    a.pass(&id, 9, &[1]);
+}

@@ -1,0 +1,98 @@
+//! What a node does about its small files: it checks them, and reports those that are lost or not stored yet.
+
+use super::{Node, sentence};
+use crate::{
+    control::files::OldMachine,
+    control::request::Failure,
+    store::files::{self, Declared},
+};
+
+/// The small files of a node.
+#[derive(Clone, Copy)]
+pub(crate) struct StoredFiles<'a> {
+    node: &'a Node,
+}
+
+impl<'a> StoredFiles<'a> {
+    pub(crate) fn of(node: &'a Node) -> StoredFiles<'a> {
+        StoredFiles { node }
+    }
+
+    /// Checks every file, and mends damage from memory.
+    pub(crate) fn check(&self) {
+        for message in self.node.store.check_files() {
+            tracing::warn!("{message}");
+            if !self.node.notices().contains(&message) {
+                self.node.notice(message);
+            }
+        }
+    }
+
+    /// Whether it is known which pages the user chose. Otherwise nothing may be deleted for being unwanted.
+    pub(crate) fn are_choices_known(&self) -> bool {
+        let choices =
+            [files::ANCHORS, files::WISHES, files::COPIES, files::ANNOUNCED, files::HISTORY];
+        !choices.iter().any(|file| self.node.store.is_lost(file))
+    }
+
+    /// What the machine of a restored backup had, until all of it works here or the user dismisses it.
+    pub(crate) fn old_machine(&self) -> Option<OldMachine> {
+        serde_json::from_slice(&self.node.store.load(files::OLD_MACHINE)).ok()
+    }
+
+    /// Stores a change that closes access. The caller applies the change even if this fails.
+    ///
+    /// # Errors
+    /// The change is not stored yet. It is written when the disk allows.
+    pub(crate) fn save_closing(
+        &self,
+        file: &'static Declared,
+        content: &[u8],
+    ) -> Result<(), Failure> {
+        self.node.store.save(file, content).map_err(|error| {
+            self.node.store.save_later(file, content);
+            Failure::refused(format!(
+                "the change is in effect while djdns runs, but it is not stored yet: {}\n\
+                 A running daemon stores it as soon as it can. A restart before that undoes the change",
+                sentence(error)
+            ))
+        })
+    }
+
+    /// Goes on without a lost file.
+    ///
+    /// # Errors
+    /// If no such file is lost, or the disk fails.
+    pub(crate) fn reset(&self, name: &str) -> Result<(), Failure> {
+        let lost = self.node.store.lost_files().into_iter().find(|lost| lost.file.name == name);
+        let lost = lost.ok_or_else(|| {
+            Failure::not_found(format!(
+                "no file named `{name}` is lost\n`djdns repair` lists the lost files"
+            ))
+        })?;
+        self.node.store.reset_file(lost.file).map_err(sentence)?;
+        if lost.file == files::ANCHORS {
+            let _state = self.node.state();
+            self.node.view.store(self.node.view.load().with_lost_anchors(false).into());
+        }
+        Ok(())
+    }
+
+    /// A message for each file that is lost, and for each change that is not stored yet.
+    pub(crate) fn troubles(&self) -> Vec<String> {
+        let store = &self.node.store;
+        let lost =
+            store.lost_files().into_iter().map(|lost| match store.is_repair_waiting(lost.file) {
+                true => format!("{}\nRestart djdns to use the file from the backup", lost.title()),
+                false => lost.to_string(),
+            });
+        let unsaved = store.save_pending().into_iter().map(|file| {
+            format!(
+                "the file `{}` is not stored yet: it holds {}\n\
+                 Free up space on the data directory's disk before you restart djdns",
+                file.name, file.holds
+            )
+        });
+        lost.chain(unsaved).collect()
+    }
+}

@@ -1,0 +1,44 @@
+//! Rebuilds the tree of a content from its bytes, so that damage of the tree does not cost the content.
+
+use std::{
+    fs::{self, File},
+    io::Read,
+    path::{Path, PathBuf},
+};
+
+use super::{Pin, read_tree, write_tree};
+use crate::{
+    content::tree::{Digester, Tree},
+    id::Id,
+    limits::CONTENT_PIECE_BYTES,
+};
+
+/// The content that a file is named after, if the file has no tree that fits its size.
+pub(super) fn without_tree(file: &Path) -> Option<Id> {
+    let content = Id::from_hex(file.file_name()?.to_str()?)?;
+    let size = fs::metadata(file).ok()?.len();
+    let tree = read_tree(&file.with_extension("tree"));
+    (!tree.is_ok_and(|(tree, ..)| tree.size() == size)).then_some(content)
+}
+
+/// Rebuilds the lost trees of the contents among these files, and returns the trees' files. The contents are pinned, since
+/// it is unknown whether a person wanted them.
+pub(super) fn rebuild_lost_trees(files: &[PathBuf]) -> Vec<PathBuf> {
+    let rebuild = |file: &PathBuf| {
+        rebuild_tree(file, &without_tree(file)?, Pin::Person).map(|_| file.with_extension("tree"))
+    };
+    files.iter().filter_map(rebuild).collect()
+}
+
+/// Writes the tree of a file again, if the file has the right bytes.
+pub(super) fn rebuild_tree(file: &Path, content: &Id, pin: Pin) -> Option<Tree> {
+    let (mut opened, mut digester) = (File::open(file).ok()?, Digester::default());
+    let mut piece = vec![0; CONTENT_PIECE_BYTES];
+    while let count @ 1.. = opened.read(&mut piece).ok()? {
+        digester.update(&piece[..count]);
+    }
+    let tree = digester.finish().filter(|digested| digested.content == *content)?.tree;
+    write_tree(file, &tree, pin).ok()?;
+    tracing::warn!(content = %content.short(), "the lost list of a stored file's pieces was rebuilt");
+    Some(tree)
+}

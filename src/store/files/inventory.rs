@@ -1,0 +1,85 @@
+//! The file `inventory`: which small files exist, and which were lost. Without it a deleted file would look unused.
+//!
+//! ```text
+//! has anchors -
+//! lost node.key missing <fingerprint>
+//! ```
+
+use std::{collections::BTreeMap, path::Path};
+
+use super::{Declared, INVENTORY, Loss, LostFile};
+use crate::{
+    id::Id,
+    store::{
+        atomic_file::{self, Magic},
+        disk::Disk,
+        report::StoreError,
+    },
+};
+
+const MAGIC: Magic = *b"djdnsin1";
+const LOSSES: [(&str, Loss); 3] =
+    [("damaged", Loss::Damaged), ("missing", Loss::Missing), ("changed", Loss::Changed)];
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(in crate::store) struct Inventory {
+    /// The files that exist, with their fingerprints.
+    pub has: BTreeMap<&'static str, Option<Id>>,
+    pub lost: BTreeMap<&'static str, LostFile>,
+}
+
+impl Inventory {
+    /// `None` if the file is missing, damaged or unreadable. Lines about files of a later version are skipped.
+    pub fn read(disk: &dyn Disk, dir: &Path) -> Option<Inventory> {
+        let text = atomic_file::read(disk, &dir.join(INVENTORY.name), &MAGIC).ok()??;
+        let mut inventory = Inventory::default();
+        for line in String::from_utf8_lossy(&text).lines() {
+            let words: Vec<&str> = line.split(' ').collect();
+            let Some(file) = words.get(1).and_then(|name| Declared::of(name)) else { continue };
+            match words[..] {
+                ["has", _, hash] => _ = inventory.has.insert(file.name, Id::from_hex(hash)),
+                ["lost", _, word, hash] => {
+                    let known = LOSSES.into_iter().find(|(known, _)| *known == word);
+                    let loss = known.map_or(Loss::Damaged, |(_, loss)| loss);
+                    let lost = LostFile { file, loss, fingerprint: Id::from_hex(hash) };
+                    inventory.lost.insert(file.name, lost);
+                }
+                _ => {}
+            }
+        }
+        Some(inventory)
+    }
+
+    pub fn write(&self, disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
+        let hash = |hash: &Option<Id>| hash.map_or_else(|| "-".to_owned(), |id| id.to_string());
+        let has = self.has.iter().map(|(name, id)| format!("has {name} {}\n", hash(id)));
+        let lost = self.lost.iter().map(|(name, lost)| {
+            let word = LOSSES.iter().find(|(_, loss)| *loss == lost.loss).map(|(word, _)| *word);
+            format!("lost {name} {} {}\n", word.unwrap_or("damaged"), hash(&lost.fingerprint))
+        });
+        let text: String = has.chain(lost).collect();
+        atomic_file::write(disk, dir, INVENTORY.name, &MAGIC, text.as_bytes())
+    }
+
+    /// Records a loss. An earlier loss of the file stays, since it has the fingerprint of the right key.
+    pub fn note_lost(&mut self, file: &'static Declared, loss: Loss) {
+        let fingerprint = self.has.remove(file.name).flatten();
+        self.lost.entry(file.name).or_insert(LostFile { file, loss, fingerprint });
+    }
+
+    /// The loss of a file that is not recorded yet.
+    pub fn loss(&self, file: &'static Declared, loss: Loss) -> LostFile {
+        let recorded = self.lost.get(file.name).and_then(|lost| lost.fingerprint);
+        LostFile {
+            file,
+            loss,
+            fingerprint: recorded.or(self.has.get(file.name).copied().flatten()),
+        }
+    }
+
+    /// Whether a sound file has another key than before.
+    pub fn is_changed(&self, file: &Declared, bytes: &[u8]) -> bool {
+        let known = self.has.get(file.name).copied().flatten();
+        known.is_some_and(|known| Some(known) != file.fingerprint(bytes))
+    }
+}

@@ -1,0 +1,402 @@
+//! Reads, writes and checks the small files beside the logs, by the [`Class`] of each.
+//!
+//! The ledger keeps the bytes of secrets and choices in memory. So damage is mended while the process runs, and a change that
+//! closes access can wait there for disk space.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    io,
+    path::{Path, PathBuf},
+    sync::MutexGuard,
+};
+
+use zeroize::Zeroizing;
+
+use super::{Class, Declared, Format, INVENTORY, Loss, LostFile, inventory::Inventory};
+use crate::{
+    limits::{DAMAGED_FILES_KEPT, NOTE_BYTES_MAX},
+    mutex::lock,
+    store::{
+        Store, atomic_file,
+        disk::{Access, Disk},
+        report::{StoreError, failed},
+    },
+};
+
+/// The ending of a file that `djdns repair` has taken from a backup. It replaces the lost file at the next start.
+pub(in crate::store) const REPAIRED: &str = ".repaired";
+
+type Bytes = Zeroizing<Vec<u8>>;
+
+/// What a process knows about the small files.
+#[derive(Default)]
+pub(in crate::store) struct Ledger {
+    inventory: Inventory,
+    /// The inventory as the disk has it. `None` before the first check.
+    written: Option<Inventory>,
+    /// The right bytes of secrets and choices.
+    sound: BTreeMap<&'static str, Bytes>,
+    /// The files whose right bytes are not on the disk yet.
+    unsaved: BTreeSet<&'static str>,
+    /// Unusable files that are still in their places, and must not be overwritten.
+    blocked: BTreeMap<&'static str, LostFile>,
+    /// The caches that this process has found damaged or missing.
+    dropped: BTreeSet<&'static str>,
+}
+
+/// A file as it is on the disk.
+pub(in crate::store) enum Found {
+    Sound(Bytes),
+    Lost(Loss),
+}
+
+impl Found {
+    pub fn at(disk: &dyn Disk, path: &Path, file: &Declared) -> Found {
+        let read = || -> io::Result<Found> {
+            if !disk.exists(path)? {
+                return Ok(Found::Lost(Loss::Missing));
+            }
+            if file.format == Format::Mail {
+                return Ok(Found::Sound(Bytes::default()));
+            }
+            let opened = disk.open(path, Access::Read)?;
+            let length = opened.length()?;
+            if length > NOTE_BYTES_MAX as u64 {
+                return Ok(Found::Lost(Loss::Damaged));
+            }
+            let mut bytes = Zeroizing::new(vec![0; length as usize]);
+            let count = opened.read_at(0, &mut bytes)?;
+            bytes.truncate(count);
+            Ok(match file.is_sound(&bytes) {
+                true => Found::Sound(bytes),
+                // An empty password is made again, like a missing password.
+                false if file.format == Format::Password && count == 0 => {
+                    Found::Lost(Loss::Missing)
+                }
+                false => Found::Lost(Loss::Damaged),
+            })
+        };
+        read().unwrap_or_else(|error| Found::Lost(Loss::Unreadable(error.to_string())))
+    }
+}
+
+impl Ledger {
+    /// Why a secret cannot be used. A key without a checksum is made again by its owner, so only its damage counts.
+    fn refusal(&self, file: &Declared) -> Option<&LostFile> {
+        let recorded = self.inventory.lost.get(file.name);
+        self.blocked.get(file.name).or(recorded.filter(|_| file.class == Class::Secret))
+    }
+}
+
+impl Store {
+    fn ledger(&self) -> MutexGuard<'_, Ledger> {
+        lock(&self.ledger)
+    }
+
+    /// The content of a choice or a cache. It is empty if the file was never written, or is lost.
+    pub(crate) fn load(&self, file: &'static Declared) -> Vec<u8> {
+        self.load_secret(file).map_or_else(|_| Vec::new(), |content| content.to_vec())
+    }
+
+    /// The content of a secret. It is empty if the file was never written.
+    ///
+    /// # Errors
+    /// The file is lost.
+    pub(crate) fn load_secret(&self, file: &'static Declared) -> Result<Bytes, LostFile> {
+        let ledger = self.ledger();
+        let content = |bytes: &[u8]| Zeroizing::new(bytes[atomic_file::HEAD_BYTES..].to_vec());
+        if let Some(bytes) = ledger.sound.get(file.name) {
+            return Ok(content(bytes));
+        }
+        if let Some(lost) = ledger.refusal(file) {
+            return Err(lost.clone());
+        }
+        match Found::at(&*self.disk, &self.dir.join(file.name), file) {
+            Found::Sound(bytes) => Ok(content(&bytes)),
+            Found::Lost(Loss::Missing) => Ok(Bytes::default()),
+            Found::Lost(loss) => Err(ledger.inventory.loss(file, loss)),
+        }
+    }
+
+    /// Replaces the content of a file durably.
+    ///
+    /// # Errors
+    /// [`StoreError`]. The old content remains, unless only the last sync failed.
+    pub(crate) fn save(&self, file: &'static Declared, content: &[u8]) -> Result<(), StoreError> {
+        self.owner()?;
+        let (mut ledger, bytes) = (self.ledger(), framed(file, content)?);
+        if let Some(lost) = ledger.blocked.get(file.name) {
+            return Err(failed("replace", &self.dir.join(file.name))(io::Error::other(
+                lost.title(),
+            )));
+        }
+        self.write_file(file, &bytes)?;
+        ledger.unsaved.remove(file.name);
+        if ledger.written.is_some() {
+            self.note_sound(&mut ledger, file, bytes);
+            // The next check tries again.
+            let _ = self.write_inventory(&mut ledger);
+        }
+        Ok(())
+    }
+
+    /// Keeps a content that [`Store::save`] could not write. [`Store::save_pending`] tries again.
+    pub(crate) fn save_later(&self, file: &'static Declared, content: &[u8]) {
+        let Ok(bytes) = framed(file, content) else { return };
+        let mut ledger = self.ledger();
+        ledger.sound.insert(file.name, bytes);
+        ledger.unsaved.insert(file.name);
+    }
+
+    /// Writes what waits for disk space. Returns the files that still wait.
+    pub(crate) fn save_pending(&self) -> Vec<&'static Declared> {
+        let Ledger { sound, unsaved, .. } = &mut *self.ledger();
+        let waiting = std::mem::take(unsaved).into_iter().filter_map(Declared::of);
+        let fails = |file: &&Declared| {
+            sound.get(file.name).is_some_and(|bytes| self.write_file(file, bytes).is_err())
+        };
+        let waiting: Vec<_> = waiting.filter(fails).collect();
+        unsaved.extend(waiting.iter().map(|file| file.name));
+        waiting
+    }
+
+    /// Checks all small files, and handles each loss by its class. Returns a message for each file that was mended or
+    /// dropped. [`Store::lost_files`] has the other losses.
+    pub(crate) fn check_files(&self) -> Vec<String> {
+        let (mut ledger, mut messages) = (self.ledger(), Vec::new());
+        if ledger.written.is_none() {
+            let read = Inventory::read(&*self.disk, &self.dir);
+            if read.is_none() && self.disk.exists(&self.dir.join(INVENTORY.name)).unwrap_or(true) {
+                messages.push(dropped(INVENTORY, &Loss::Damaged));
+            }
+            ledger.inventory = read.unwrap_or_default();
+            ledger.written = Some(ledger.inventory.clone());
+            for file in Declared::checked() {
+                if let Err(error) = self.take_repaired(&mut ledger, file) {
+                    messages.push(format!("the file `{}` was not repaired: {error}", file.name));
+                }
+            }
+        }
+        for file in Declared::checked() {
+            messages.extend(self.check_file(&mut ledger, file));
+        }
+        // On a full or read-only disk the next start finds the same losses again.
+        let _ = self.write_inventory(&mut ledger);
+        messages
+    }
+
+    fn check_file(&self, ledger: &mut Ledger, file: &'static Declared) -> Option<String> {
+        // The node has started without this choice, so a later change would overwrite it.
+        let stays_blocked = file.class == Class::Choice && ledger.blocked.contains_key(file.name);
+        if stays_blocked || ledger.unsaved.contains(file.name) {
+            return None;
+        }
+        let loss = match Found::at(&*self.disk, &self.dir.join(file.name), file) {
+            Found::Sound(bytes) if !ledger.inventory.is_changed(file, &bytes) => {
+                self.note_sound(ledger, file, bytes);
+                return None;
+            }
+            Found::Sound(bytes) if !ledger.sound.contains_key(file.name) => {
+                ledger.inventory.note_lost(file, Loss::Changed);
+                self.note_sound(ledger, file, bytes);
+                return None;
+            }
+            Found::Sound(_) => Loss::Changed,
+            Found::Lost(Loss::Missing) if !ledger.inventory.has.contains_key(file.name) => {
+                ledger.blocked.remove(file.name);
+                return None;
+            }
+            Found::Lost(loss) => loss,
+        };
+        let is_unreadable = matches!(loss, Loss::Unreadable(_));
+        if let Some(bytes) = ledger.sound.get(file.name) {
+            // The process may only have too many open files.
+            if is_unreadable {
+                return None;
+            }
+            if self.set_aside(file).and_then(|()| self.write_file(file, bytes)).is_err() {
+                ledger.unsaved.insert(file.name);
+            }
+            return Some(format!(
+                "the file `{}` {loss}, and is written again from memory",
+                file.name
+            ));
+        }
+        match file.class {
+            Class::Cache => {
+                ledger.inventory.has.remove(file.name);
+                if loss == Loss::Damaged {
+                    // If it stays, its next version replaces it.
+                    let _ = self.disk.remove(&self.dir.join(file.name));
+                }
+                return ledger.dropped.insert(file.name).then(|| dropped(file, &loss));
+            }
+            _ if loss == Loss::Missing => {
+                ledger.blocked.remove(file.name);
+                ledger.inventory.note_lost(file, loss);
+            }
+            Class::Choice if !is_unreadable && self.give_up(ledger, file).is_ok() => {}
+            _ => _ = ledger.blocked.insert(file.name, ledger.inventory.loss(file, loss)),
+        }
+        None
+    }
+
+    fn note_sound(&self, ledger: &mut Ledger, file: &'static Declared, bytes: Bytes) {
+        let fingerprint = file.fingerprint(&bytes);
+        ledger.blocked.remove(file.name);
+        ledger.inventory.has.insert(file.name, fingerprint);
+        // The user has put the secret back.
+        let is_back = |lost: &LostFile| match file.format {
+            Format::Framed(_) => file.class == Class::Secret,
+            _ => fingerprint.is_some() && lost.fingerprint == fingerprint,
+        };
+        if ledger.inventory.lost.get(file.name).is_some_and(is_back) {
+            ledger.inventory.lost.remove(file.name);
+        }
+        // A password that the user deletes must not return.
+        if file.class != Class::Cache && !matches!(file.format, Format::Password | Format::Mail) {
+            ledger.sound.insert(file.name, bytes);
+        }
+    }
+
+    /// Sets aside a choice that its owner has found damaged.
+    ///
+    /// # Errors
+    /// A disk error. The file is then still in its place.
+    pub(crate) fn give_up_file(&self, file: &'static Declared) -> Result<(), StoreError> {
+        self.give_up(&mut self.ledger(), file)
+    }
+
+    /// Records the loss before the file is moved, so that a crash cannot hide the loss.
+    fn give_up(&self, ledger: &mut Ledger, file: &'static Declared) -> Result<(), StoreError> {
+        ledger.sound.remove(file.name);
+        ledger.inventory.note_lost(file, Loss::Damaged);
+        self.write_inventory(ledger).and_then(|()| self.set_aside(file))
+    }
+
+    /// Goes on without a lost file. A damaged file is set aside.
+    ///
+    /// # Errors
+    /// A disk error.
+    pub(crate) fn reset_file(&self, file: &'static Declared) -> Result<(), StoreError> {
+        let mut ledger = self.ledger();
+        if ledger.blocked.contains_key(file.name) {
+            self.set_aside(file)?;
+            ledger.blocked.remove(file.name);
+            ledger.inventory.has.remove(file.name);
+        }
+        ledger.inventory.lost.remove(file.name);
+        self.write_inventory(&mut ledger)
+    }
+
+    /// Puts a file from `djdns repair` in the place of the present file.
+    fn take_repaired(
+        &self,
+        ledger: &mut Ledger,
+        file: &'static Declared,
+    ) -> Result<(), StoreError> {
+        let (path, repaired) = (self.dir.join(file.name), self.beside(file, REPAIRED));
+        if file.class == Class::Cache
+            || matches!(Found::at(&*self.disk, &repaired, file), Found::Lost(_))
+        {
+            return Ok(());
+        }
+        self.set_aside(file)?;
+        ledger.inventory.has.remove(file.name);
+        ledger.inventory.lost.remove(file.name);
+        self.write_inventory(ledger)?;
+        self.make_folder(&path)?;
+        self.disk.rename(&repaired, &path).map_err(failed("rename", &repaired))?;
+        self.disk.sync_dir(&self.dir).map_err(failed("sync", &self.dir))
+    }
+
+    /// The secrets and choices that are lost.
+    pub(crate) fn lost_files(&self) -> Vec<LostFile> {
+        let ledger = self.ledger();
+        let lost = |file: &Declared| {
+            ledger.blocked.get(file.name).or_else(|| ledger.inventory.lost.get(file.name)).cloned()
+        };
+        Declared::checked().filter_map(lost).collect()
+    }
+
+    /// Whether a secret or a choice is lost, or this process has dropped a cache.
+    pub(crate) fn is_lost(&self, file: &Declared) -> bool {
+        let Ledger { inventory, blocked, dropped, .. } = &*self.ledger();
+        let name = file.name;
+        blocked.contains_key(name) || inventory.lost.contains_key(name) || dropped.contains(name)
+    }
+
+    /// Whether a file exists, by the last check.
+    pub(crate) fn has_file(&self, file: &Declared) -> bool {
+        self.ledger().inventory.has.contains_key(file.name)
+    }
+
+    /// Whether a file from `djdns repair` waits for the next start.
+    pub(crate) fn is_repair_waiting(&self, file: &Declared) -> bool {
+        self.disk.exists(&self.beside(file, REPAIRED)).unwrap_or(false)
+    }
+
+    fn write_inventory(&self, ledger: &mut Ledger) -> Result<(), StoreError> {
+        if ledger.written.as_ref() != Some(&ledger.inventory) {
+            self.owner()?;
+            ledger.inventory.write(&*self.disk, &self.dir)?;
+            ledger.written = Some(ledger.inventory.clone());
+        }
+        Ok(())
+    }
+
+    fn write_file(&self, file: &Declared, bytes: &[u8]) -> Result<(), StoreError> {
+        let path = self.dir.join(file.name);
+        self.make_folder(&path)?;
+        atomic_file::replace(&*self.disk, &path, bytes)
+    }
+
+    fn make_folder(&self, path: &Path) -> Result<(), StoreError> {
+        let Some(folder) = path.parent().filter(|folder| *folder != self.dir) else {
+            return Ok(());
+        };
+        if !self.disk.exists(folder).map_err(failed("look for", folder))? {
+            self.disk.create_dir(folder).map_err(failed("create", folder))?;
+        }
+        Ok(())
+    }
+
+    /// Renames a file to `NAME.damaged-N`, if it exists. The last number is reused when all are taken.
+    fn set_aside(&self, file: &Declared) -> Result<(), StoreError> {
+        let exists = |path: &Path| self.disk.exists(path).map_err(failed("look for", path));
+        let path = self.dir.join(file.name);
+        if !exists(&path)? {
+            return Ok(());
+        }
+        let aside = |number| self.dir.join(format!("{}.damaged-{number}", file.name));
+        let mut free = (1..DAMAGED_FILES_KEPT).filter(|n| exists(&aside(*n)).is_ok_and(|is| !is));
+        let aside = aside(free.next().unwrap_or(DAMAGED_FILES_KEPT));
+        self.disk.rename(&path, &aside).map_err(failed("rename", &path))
+    }
+
+    fn beside(&self, file: &Declared, ending: &str) -> PathBuf {
+        beside(&self.dir, file, ending)
+    }
+}
+
+/// A path at the top of a data directory that has the name of a file and an ending.
+pub(in crate::store) fn beside(dir: &Path, file: &Declared, ending: &str) -> PathBuf {
+    dir.join(file.name.replace('/', "-") + ending)
+}
+
+fn framed(file: &Declared, content: &[u8]) -> Result<Bytes, StoreError> {
+    if content.len() + atomic_file::HEAD_BYTES > NOTE_BYTES_MAX {
+        return Err(StoreError::NoteTooLarge(content.len()));
+    }
+    Ok(Zeroizing::new(match file.format {
+        Format::Framed(magic) => atomic_file::framed(&magic, content),
+        _ => content.to_vec(),
+    }))
+}
+
+fn dropped(file: &Declared, loss: &Loss) -> String {
+    format!(
+        "the file `{}` {loss}, and is made again: it held {}\n{}",
+        file.name, file.holds, file.lost
+    )
+}

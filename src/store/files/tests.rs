@@ -1,0 +1,90 @@
+//! Tests of the table of files, and of what the ledger does while a process runs.
+
+use std::{fmt::Write, path::Path, sync::Arc};
+
+use super::*;
+use crate::store::{Store, fake::FakeDisk};
+
+fn open(disk: &FakeDisk) -> Store {
+    let opened = Store::open(Arc::new(disk.clone()), Path::new("/data"), "a test", &mut |_| {});
+    let (store, _) = opened.unwrap();
+    assert_eq!(store.check_files(), [""; 0]);
+    store
+}
+
+/// With `DJDNS_BLESS=1` in the environment it writes the table instead.
+#[test]
+fn the_docs_have_every_declared_file() {
+    const HEAD: &str =
+        "| file | class | in backups | holds | if it is lost |\n|---|---|---|---|---|\n";
+    let mut table = HEAD.to_owned();
+    for Declared { name, class, saved, holds, lost, .. } in ALL {
+        let class = format!("{class:?}").to_lowercase();
+        let saved = match saved {
+            Saved::Always => "always",
+            Saved::WithKeys => "with `--keys`",
+            Saved::SameNode => "with `--keys`, for `--same-node`",
+            Saved::Own => "your own",
+            Saved::Never => "never",
+        };
+        writeln!(table, "| `{name}` | {class} | {saved} | {holds} | {lost} |").unwrap();
+    }
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/files.md");
+    let docs = std::fs::read_to_string(&path).unwrap();
+    let expect = docs.split(HEAD).next().unwrap().to_owned() + &table;
+    if std::env::var_os("DJDNS_BLESS").is_some() {
+        return std::fs::write(path, expect).unwrap();
+    }
+    assert!(docs == expect, "docs/files.md differs from the table: run this with DJDNS_BLESS=1");
+}
+
+#[test]
+fn paths_find_their_declarations() {
+    let class = |path| Declared::of(path).map(|file| file.class);
+    assert_eq!(class("pages/ab/log"), Some(Class::Data));
+    assert_eq!(class("sites/versions"), Some(Class::Choice));
+    assert_eq!(class("index/blobs/7"), Some(Class::Cache));
+    assert_eq!(class("anchors.damaged-2"), Some(Class::Other));
+    assert_eq!(class("pages/ab/other"), None);
+}
+
+#[test]
+fn damage_is_mended_from_memory() {
+    let (disk, path) = (FakeDisk::new(), Path::new("/data/name-keys"));
+    let store = open(&disk);
+    store.save(NAME_KEYS, b"keys").unwrap();
+    let sound = disk.bytes(path);
+    disk.set_bytes(path, b"garbage");
+    assert!(store.check_files()[0].contains("written again from memory"));
+    assert_eq!((disk.bytes(path), store.lost_files()), (sound, Vec::new()));
+    assert_eq!(disk.bytes(Path::new("/data/name-keys.damaged-1")), b"garbage");
+}
+
+#[test]
+fn a_damaged_secret_is_never_overwritten() {
+    let (disk, path) = (FakeDisk::new(), Path::new("/data/agents"));
+    open(&disk).save(AGENTS, b"keys").unwrap();
+    disk.set_bytes(path, b"garbage");
+    let store = open(&disk);
+    assert_eq!(store.load_secret(AGENTS).unwrap_err().loss, Loss::Damaged);
+    assert!(store.save(AGENTS, b"new").is_err());
+    assert_eq!(disk.bytes(path), b"garbage");
+    store.reset_file(AGENTS).unwrap();
+    store.save(AGENTS, b"new").unwrap();
+    assert_eq!(disk.bytes(Path::new("/data/agents.damaged-1")), b"garbage");
+}
+
+#[test]
+fn a_change_waits_in_memory_for_disk_space() {
+    let disk = FakeDisk::new();
+    let store = open(&disk);
+    store.save(SERVICES, b"shared").unwrap();
+    disk.set_space(Some(0));
+    assert!(store.save(SERVICES, b"").is_err());
+    store.save_later(SERVICES, b"");
+    assert_eq!((store.load(SERVICES), store.save_pending()), (Vec::new(), vec![SERVICES]));
+    disk.set_space(None);
+    assert!(store.save_pending().is_empty());
+    drop(store);
+    assert_eq!(open(&disk).load(SERVICES), b"");
+}

@@ -1,0 +1,92 @@
+//! Replaces the whole log of a page, atomically and durably.
+
+use std::sync::PoisonError;
+
+use super::{
+    FileHead, Log, Record, Store, image, log,
+    report::{StoreError, failed},
+};
+use crate::{id::Id, mutex::lock};
+
+/// Why a log is replaced.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Reason {
+    Rewritten,
+    Damaged,
+    Shortened,
+}
+
+impl Store {
+    /// Replaces all records of a page, atomically and durably, and removes its image.
+    ///
+    /// `nonce` has to be random and new. A [`Cursor`](super::Cursor) of the old log does not fit the new log.
+    ///
+    /// # Errors
+    /// [`StoreError::NoSuchPage`], [`StoreError::TooLarge`], [`StoreError::DiskFull`] and other disk errors.
+    /// The page is unchanged then. If the last sync fails, the page accepts no changes until the store is
+    /// opened again.
+    pub fn replace(
+        &self,
+        page: &Id,
+        nonce: [u8; 8],
+        records: impl IntoIterator<Item = Record>,
+    ) -> Result<(), StoreError> {
+        self.note_room(self.try_replace(page, nonce, records, Reason::Rewritten))
+    }
+
+    /// [`Store::replace`] for a log that is shortened again and again. It also removes the checkpoint. A full disk does not
+    /// count for [`Store::is_full`], since smaller changes may still fit.
+    ///
+    /// # Errors
+    /// As for [`Store::replace`].
+    pub(crate) fn shorten(
+        &self,
+        page: &Id,
+        nonce: [u8; 8],
+        records: Vec<Record>,
+    ) -> Result<(), StoreError> {
+        self.remove_checkpoint(page)?;
+        self.try_replace(page, nonce, records, Reason::Shortened)
+    }
+
+    pub(super) fn try_replace(
+        &self,
+        page: &Id,
+        nonce: [u8; 8],
+        records: impl IntoIterator<Item = Record>,
+        reason: Reason,
+    ) -> Result<(), StoreError> {
+        let owner = self.owner()?;
+        let _one_at_a_time = lock(&owner.structure);
+        let _no_image = lock(&owner.images);
+        let found = owner.page(page)?;
+        let mut old = match found.log() {
+            Err(StoreError::Damaged(_)) if reason == Reason::Damaged => None,
+            log => Some(log?),
+        };
+        let (dir, path) = (self.page_dir(page), self.log_path(page));
+        let new = log::new_path(&dir);
+        let written = Log::found(&*self.disk, &new, FileHead { page: *page, nonce }, records);
+        let _no_reader = owner.swapping.write().unwrap_or_else(PoisonError::into_inner);
+        let (log, named) = written
+            .and_then(|written| {
+                image::remove(&*self.disk, &dir)?;
+                self.disk.rename(&new, &path).map_err(failed("replace", &path))?;
+                Ok(written)
+            })
+            .inspect_err(|_| self.discard(&new))?;
+        if let Err(error) = self.disk.sync_dir(&dir) {
+            old.iter_mut().for_each(|old| old.poison());
+            return Err(failed("sync", &dir)(error));
+        }
+        let end = self.publish(owner, page, log);
+        owner.with_index(|index| {
+            index.forget(page)?;
+            if reason == Reason::Shortened {
+                index.set_short(page);
+            }
+            index.add(page, &named, &end)
+        });
+        Ok(())
+    }
+}
