@@ -2,17 +2,21 @@
 
     updates.py PORT KEY-NAME SECRET UPDATES NAMES UNANSWERED SECONDS
 
+$ZONE names the zone [bench], and $FIRST the number of the first update [0].
+
 dnsperf 2.10 pauses between updates when only one may be unanswered, and then measures itself.
 """
 
 import base64
 import hmac
+import os
 import socket
 import struct
 import sys
 import time
 
 A, SOA, TSIG, IN, ANY, UPDATE, FUDGE = 1, 6, 250, 1, 255, 5 << 11, 300
+ZONE, FIRST = os.environ.get("ZONE", "bench"), int(os.environ.get("FIRST", 0))
 
 
 def wire(name):
@@ -26,7 +30,7 @@ def record(name, rtype, rclass, ttl, data):
 def signed_update(number, name, key_name, secret):
     """Replaces the address of a name (RFC 2136), signed with HMAC-SHA256 (RFC 8945)."""
     ident = number % 65536
-    body = wire("bench") + struct.pack("!HH", SOA, IN)
+    body = wire(ZONE) + struct.pack("!HH", SOA, IN)
     body += record(name, A, ANY, 0, b"") + record(name, A, IN, 60, struct.pack("!I", 0x0A000000 + number))
     header = struct.pack("!5H", ident, UPDATE, 1, 0, 2)
     signing = wire("hmac-sha256") + struct.pack("!HIH", 0, int(time.time()), FUDGE)
@@ -38,7 +42,7 @@ def signed_update(number, name, key_name, secret):
 
 def main(port, key_name, secret, *numbers):
     updates, names, unanswered, seconds = map(int, numbers)
-    messages = [signed_update(n, f"n{n % names}.bench", key_name, base64.b64decode(secret)) for n in range(updates)]
+    messages = [signed_update(FIRST + n, f"n{n % names}.{ZONE}", key_name, base64.b64decode(secret)) for n in range(updates)]
     with socket.socket(type=socket.SOCK_DGRAM) as server:
         server.connect(("127.0.0.1", int(port)))
         server.settimeout(10)

@@ -1,11 +1,17 @@
-//! Five daemons seal one page while people change it, and while processes and the network fail.
+//! Five daemons seal one page while people change it, and while processes, disks and the network fail.
+//!
+//! The first node also keeps a claimed name current, and publishes a site. It alone is restored from old backups, and loses the
+//! end of its logs: a second such node would be more than the seals tolerate (S2).
 //!
 //! A spell of faults lasts 20 s and ends with healing. `DJDNS_FULL=1` runs thirty spells. The seed
 //! fixes the random numbers, but not the timing. Odd seeds turn discovery on the local network on.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
-    net::Ipv4Addr,
+    fs::{self, File},
+    io::{Read, Write},
+    net::{Ipv4Addr, TcpStream},
+    path::PathBuf,
     time::Duration,
 };
 
@@ -15,7 +21,7 @@ use serde_json::Value;
 
 use super::{
     firewall,
-    node::{Node, PATIENCE, contacts, share_page},
+    node::{Node, PATIENCE, contacts, share_page, share_page_named},
 };
 use crate::support::{
     daemon::Resolver,
@@ -28,6 +34,9 @@ use crate::support::{
 const PEOPLE: [&str; 5] = ["demo:alice", "demo:bob", "demo:carol", "demo:dave", "demo:erin"];
 const NODES: usize = PEOPLE.len();
 const SPELL_MILLISECONDS: u64 = 20_000;
+const HTTP: &str = "127.0.0.1:8053";
+/// The page of the claimed name, and the page with the site. The first node seals both alone.
+const OWN_PAGES: [&str; 2] = ["homelab", "blogs"];
 /// Words that no log of an honest node among honest peers may have.
 const ALARMS: [&str; 5] = ["violated", "provably false", "damaged", "ERROR", "panicked"];
 /// How often a person tries to vote on a change that has not arrived, or has ended.
@@ -41,10 +50,20 @@ enum Fault {
     Partition,
     OneWay,
     Loss,
+    Restore,
+    ShortLogs,
 }
 
-const FAULTS: [Fault; 6] =
-    [Fault::Kill, Fault::Restart, Fault::Stop, Fault::Partition, Fault::OneWay, Fault::Loss];
+const FAULTS: [Fault; 8] = [
+    Fault::Kill,
+    Fault::Restart,
+    Fault::Stop,
+    Fault::Partition,
+    Fault::OneWay,
+    Fault::Loss,
+    Fault::Restore,
+    Fault::ShortLogs,
+];
 
 /// A proposal that its node has acknowledged.
 struct Change {
@@ -72,6 +91,13 @@ struct Soak<'a> {
     voting: VecDeque<Change>,
     /// The names that every node has to answer in the end.
     won: BTreeMap<String, Ipv4Addr>,
+    /// The last address that the claimed name was acknowledged to have, and the number of the last site.
+    claimed: Option<Ipv4Addr>,
+    site: u32,
+    /// The user name and password for updates of the claimed name.
+    login: String,
+    /// The logs of the first node, with their lengths at the time of its backup.
+    logs: Vec<(PathBuf, u64)>,
 }
 
 impl<'a> Soak<'a> {
@@ -79,7 +105,10 @@ impl<'a> Soak<'a> {
     fn start(machines: &'a [Machine], seed: u64) -> Soak<'a> {
         let start = |machine: &Machine| {
             let others = machines.iter().filter(|other| other.address != machine.address);
-            Node::start(machine, &format!("lan = {}\n{}", seed % 2 == 1, contacts(others)))
+            let mut node =
+                Node::new(machine, &format!("lan = {}\n{}", seed % 2 == 1, contacts(others)));
+            node.run_with_http(machine, HTTP);
+            node
         };
         let mut soak = Soak {
             machines,
@@ -92,6 +121,10 @@ impl<'a> Soak<'a> {
             proposed: 0,
             voting: VecDeque::new(),
             won: BTreeMap::new(),
+            claimed: None,
+            site: 0,
+            login: String::new(),
+            logs: Vec::new(),
         };
         share_page(&soak.nodes, &PEOPLE);
         for (node, person) in soak.nodes.iter().zip(PEOPLE) {
@@ -99,7 +132,98 @@ impl<'a> Soak<'a> {
             soak.node_keys.push(hosted["node"].as_str().expect("a key").to_owned());
         }
         soak.wait_for_seal_above(0);
+        soak.found_own_pages();
         soak
+    }
+
+    /// Gives the first node a claimed name and a page for its site. All nodes follow both.
+    fn found_own_pages(&mut self) {
+        let (first, [name, site]) = (&self.nodes[0], OWN_PAGES);
+        let claimed = first.json(&["name", "claim", "--page", name]);
+        let secret = first.json(&["name", "secret", name]);
+        let text = |value: &Value| value.as_str().expect("a text").to_owned();
+        self.login = format!("{}:{}", text(&secret["id"]), text(&secret["secret"]));
+        for node in &self.nodes[1..] {
+            node.types(&["page", "join", name, &text(&claimed["page_id"])]);
+        }
+        share_page_named(site, &self.nodes, &PEOPLE[..1]);
+        first.types(&["host", site, "--as", PEOPLE[0]]);
+    }
+
+    /// Updates the claimed name or publishes a site. The node refuses both while it may be behind.
+    fn change_own_pages(&mut self) {
+        if !self.is_up(0) {
+            return;
+        }
+        self.proposed += 1;
+        if self.random.percent(30) {
+            let folder = self.nodes[0].file("site");
+            fs::create_dir_all(&folder).expect("a folder");
+            fs::write(format!("{folder}/index.html"), self.proposed.to_string()).expect("a file");
+            match self.nodes[0].try_types(&[
+                "site",
+                "publish",
+                &folder,
+                "www.blogs",
+                "--as",
+                PEOPLE[0],
+            ]) {
+                Ok(_) => self.site = self.proposed,
+                Err(error) => assert!(is_about_being_behind(&error), "{error}"),
+            }
+            return;
+        }
+        let (address, login) =
+            (address(self.proposed), data_encoding::BASE64.encode(self.login.as_bytes()));
+        let path = format!("/nic/update?hostname=homelab&myip={address}");
+        let response = self.get(0, HTTP, &path, &format!("Authorization: Basic {login}"));
+        match response.split_whitespace().next() {
+            Some("good") => self.claimed = Some(address),
+            word => assert_eq!(word, Some("911"), "{response}"),
+        }
+    }
+
+    /// The body of the response to an HTTP request on a node's machine.
+    fn get(&self, n: usize, server: &'static str, path: &str, header: &str) -> String {
+        let stream =
+            self.machines[n].spawn(move || TcpStream::connect(server)).join().expect("a socket");
+        let (mut stream, mut response) = (stream.expect("it listens"), String::new());
+        let request = format!("GET {path} HTTP/1.0\r\n{header}\r\n\r\n");
+        stream.write_all(request.as_bytes()).expect("it reads");
+        stream.read_to_string(&mut response).expect("it responds");
+        response.split_once("\r\n\r\n").expect("a response").1.to_owned()
+    }
+
+    /// Backs up the first node.
+    fn back_up(&mut self) {
+        self.nodes[0].types(&["backup", "--keys", "--force", &self.nodes[0].file("backup")]);
+        let pages = fs::read_dir(self.nodes[0].file("data/pages")).expect("it has pages");
+        let logs = pages.map(|page| page.expect("a page").path().join("log"));
+        self.logs =
+            logs.map(|log| (log.clone(), fs::metadata(log).expect("a log").len())).collect();
+    }
+
+    /// Takes the first node back to its backup, or cuts its logs there. Before that its peers get all that it has
+    /// acknowledged: a disk that loses the only copy is no fault of djdns.
+    fn roll_back(&mut self, fault: Fault) {
+        self.heal();
+        self.wait_for_one_state();
+        self.kill(0);
+        if let Fault::Restore = fault {
+            fs::remove_dir_all(self.nodes[0].file("data")).expect("it is removed");
+            self.nodes[0].types(&["restore", "--same-node", &self.nodes[0].file("backup")]);
+        } else {
+            for (log, length) in &self.logs {
+                let log = File::options().write(true).open(log).expect("a log");
+                let present = log.metadata().expect("a log").len();
+                log.set_len(present.min(*length)).expect("it is cut");
+            }
+        }
+        self.heights[0] = 0;
+        // It starts without a peer, so that changes arrive while it is behind.
+        firewall::partition(self.machines, &[0]);
+        self.revive(0);
+        (0..3).for_each(|_| self.change_own_pages());
     }
 
     fn is_up(&self, n: usize) -> bool {
@@ -147,7 +271,12 @@ impl<'a> Soak<'a> {
         };
         let address = address(self.proposed);
         let words = ["propose", "club", "set", &owner, "A", &address.to_string()];
-        let proposal = self.nodes[author].json(&[&words[..], &["--as", PEOPLE[author]]].concat());
+        let proposal = self.nodes[author]
+            .try_types(&[&words[..], &["--as", PEOPLE[author], "--json"]].concat());
+        let proposal: Value = match proposal {
+            Ok(report) => serde_json::from_str(&report).expect("it prints JSON"),
+            Err(error) => return assert!(author == 0 && is_about_being_behind(&error), "{error}"),
+        };
         self.voting.push_back(Change {
             operation: proposal["id"].as_str().expect("an id").to_owned(),
             owner,
@@ -195,6 +324,7 @@ impl<'a> Soak<'a> {
         let end = system::ticks() + milliseconds;
         while system::ticks() < end {
             self.propose();
+            self.change_own_pages();
             (0..3).for_each(|_| self.vote());
             if self.random.percent(30) {
                 self.replace_presence();
@@ -229,14 +359,16 @@ impl<'a> Soak<'a> {
         if self.stopped.remove(&n) {
             self.signal(n, Signal::CONT);
         } else if self.nodes[n].daemon.is_none() {
-            self.nodes[n].run(&self.machines[n]);
+            self.nodes[n].run_with_http(&self.machines[n], HTTP);
             self.observe(n);
         }
     }
 
     fn inject(&mut self, fault: Fault) {
         let count = *self.random.pick(&[1, 1, 2]);
-        let victims = &self.shuffled()[..count];
+        let shuffled = self.shuffled();
+        let is_of_first = matches!(fault, Fault::Restore | Fault::ShortLogs);
+        let victims = if is_of_first { &[0] } else { &shuffled[..count] };
         println!("{fault:?} of {victims:?} at heights {:?}", self.heights);
         let machines = self.machines;
         for &n in victims {
@@ -251,11 +383,16 @@ impl<'a> Soak<'a> {
                     self.signal(n, Signal::STOP);
                 }
                 Fault::OneWay => firewall::block(&machines[n], machines),
-                Fault::Stop | Fault::Partition | Fault::Loss => {}
+                Fault::Stop
+                | Fault::Partition
+                | Fault::Loss
+                | Fault::Restore
+                | Fault::ShortLogs => {}
             }
         }
         match fault {
             Fault::Partition => firewall::partition(machines, victims),
+            Fault::Restore | Fault::ShortLogs => self.roll_back(fault),
             Fault::Loss => {
                 let percent = *self.random.pick(&[10, 25, 40]);
                 machines.iter().for_each(|machine| firewall::lose(machine, percent));
@@ -272,6 +409,8 @@ impl<'a> Soak<'a> {
     /// Injects every kind of fault once, in a random order. Some faults overlap.
     fn spell(&mut self) {
         let mut faults = FAULTS.to_vec();
+        self.back_up();
+        self.work(1000);
         while !faults.is_empty() {
             let fault = faults.swap_remove(self.random.below(faults.len()));
             if self.random.percent(60) {
@@ -311,7 +450,17 @@ impl<'a> Soak<'a> {
             let fields = ["soft_entries", "seal", "state_root", "open_operations"];
             let pages = (0..NODES).map(|n| soak.observe(n));
             let states: Vec<_> = pages.map(|page| fields.map(|it| page[it].clone())).collect();
-            states[0][0] == 0 && states.iter().all(|state| *state == states[0])
+            let is_one = |page: &&str| {
+                let shown = soak.nodes.iter().map(|node| node.json(&["page", "show", page]));
+                let shown: Vec<Value> = shown.collect();
+                assert!(shown.iter().all(|page| page["forked"].is_null()), "{shown:?}");
+                shown
+                    .iter()
+                    .all(|page| page["soft_entries"] == 0 && page["seal"] == shown[0]["seal"])
+            };
+            states[0][0] == 0
+                && states.iter().all(|state| *state == states[0])
+                && OWN_PAGES.iter().all(is_one)
         });
     }
 
@@ -341,9 +490,28 @@ impl<'a> Soak<'a> {
                 let answer = resolver.addresses(&format!("{owner}.club."));
                 assert_eq!(answer, [*address], "{owner} on node {n}\n{}", self.report());
             }
-            node.types(&["page", "verify", "club", "--full"]);
+            assert_eq!(resolver.addresses("homelab."), Vec::from_iter(self.claimed), "on node {n}");
+            for page in ["club"].iter().chain(&OWN_PAGES) {
+                node.types(&["page", "verify", page, "--full"]);
+            }
         }
     }
+
+    /// Checks that the first node publishes again, and that another node gets that site.
+    fn verify_site(&mut self) {
+        let before = self.site;
+        self.wait_until("a site is published", |soak| {
+            soak.change_own_pages();
+            soak.site > before
+        });
+        self.wait_for_one_state();
+        let site = self.get(1, "127.0.0.1:8055", "/", "Host: www.blogs.localhost:8055");
+        assert_eq!(site, self.site.to_string());
+    }
+}
+
+fn is_about_being_behind(error: &str) -> bool {
+    error.contains("It seals nothing and takes no changes of the page")
 }
 
 /// S2 accepts: one seal of each height, and a new seal after every spell of faults.
@@ -354,11 +522,10 @@ fn five_nodes_seal_one_history_under_faults() {
     let mut soak = Soak::start(&lan.machines, Random::seed(2));
     let spells = if std::env::var_os("DJDNS_FULL").is_some() { 30 } else { 1 };
     for _ in 0..spells {
-        soak.work(1000);
         soak.spell();
         soak.recover();
     }
-    soak.wait_for_one_state();
+    soak.verify_site();
     println!(
         "{} proposals, {} must win, heights {:?}",
         soak.proposed,

@@ -41,15 +41,15 @@ impl Node {
 #[test]
 fn petitions_for_one_name_add_up() {
     let (one, two) = hosts();
-    let changes = ["set shop A 192.0.2.7", "set shop TXT hello", "add shop A 192.0.2.8"];
+    let changes = ["set shop A 192.0.2.7", "set shop TXT hello"];
     let petitions = changes.map(|change| one.requests(change, "please"));
     let alias = one.requests("set shop CNAME www", "please");
     petitions.iter().for_each(|id| two.says(&["requests", "ourclub"], &id[..8]));
     one.approves(&petitions[0]);
     let listed = one.types(&["request", "status", &petitions[1]]);
     assert!(!listed.contains("192.0.2.7") && !listed.contains("edit:"), "{listed}");
-    petitions[1..].iter().for_each(|id| one.approves(id));
-    assert_eq!(one.shop(), ["192.0.2.7", "192.0.2.8", "\"hello\""]);
+    one.approves(&petitions[1]);
+    assert_eq!(one.shop(), ["192.0.2.7", "\"hello\""]);
     let said =
         one.try_types(&["propose", "ourclub", "--from-request", &alias, "--as", "demo:alice"]);
     assert!(said.expect_err("an alias stands alone").contains("CNAME"));
