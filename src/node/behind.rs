@@ -112,14 +112,13 @@ impl<'a> Behind<'a> {
     pub(crate) fn message(&self, state: &State, page: &Governance) -> Option<String> {
         let (id, name) = (page.page().id(), page.page().name());
         let held = state.pages.get(&id)?;
-        let is_named = page.is_named(&self.node.key());
-        let is_short = self.lost_seal(state, page).filter(|_| is_named);
+        let is_short = self.lost_seal(state, page);
         // Enough nodes of the page have answered before a node votes with them.
         let is_uncompared =
             state.behind.has_had_peer && state.behind.pages.contains_key(&id) && !held.has_recalled;
         if is_short.is_none() && !is_uncompared
             || page.page().is_demonstration()
-            || !is_named && !held.is_used
+            || !page.is_named(&self.node.key())
         {
             return None;
         }
@@ -136,7 +135,7 @@ impl<'a> Behind<'a> {
             "this node may be behind on {name}: its data was restored or copied, has changed its owner, or had lost its end\n\
              It seals nothing and takes no changes of the page until it has been connected to a peer of the page"
         );
-        if !is_named || self.seals_alone(page) {
+        if self.seals_alone(page) {
             let page = typed(name);
             message +=
                 &format!("\nIf no other node has later changes, run `djdns page confirm {page}`");
@@ -177,12 +176,12 @@ impl<'a> Behind<'a> {
     /// If the journal knows better, or other nodes seal the page too.
     pub(crate) fn confirm(&self, page: &Governance) -> Result<bool, Failure> {
         let (mut state, id) = (self.node.state(), page.page().id());
-        let (message, is_named) = (self.message(&state, page), page.is_named(&self.node.key()));
+        let message = self.message(&state, page);
         match &message {
-            Some(message) if is_named && self.lost_seal(&state, page).is_some() => {
+            Some(message) if self.lost_seal(&state, page).is_some() => {
                 return Err(Failure::refused(message));
             }
-            Some(_) if is_named && !self.seals_alone(page) => {
+            Some(_) if !self.seals_alone(page) => {
                 return Err(Failure::refused(format!(
                     "other nodes seal {} too, so only they can show that this node is up to date\n\
                      Start djdns, and keep it running until another node of the page is online",

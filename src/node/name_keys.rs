@@ -194,7 +194,10 @@ impl<'a> NameKeys<'a> {
             beacons: named.map(|_| OLD_NODE_LOST.to_owned()).into_iter().collect(),
             ..Presence::new(author.raw(), page.next_presence(&author).max(self.node.milliseconds()))
         };
-        self.node.submit(&[key.sign(Body::Presence(presence)).map_err(Failure::refused)?])
+        self.node.submit(&[key.sign(Body::Presence(presence)).map_err(Failure::refused)?])?;
+        // The user says that the name goes on from here (S5).
+        let page = self.page_of(key).map_err(Failure::refused)?;
+        super::behind::Behind::of(self.node).confirm(&page).map(drop)
     }
 
     /// The page of a key, if this node seals it. After a restore, two machines may have the key.
@@ -209,6 +212,7 @@ impl<'a> NameKeys<'a> {
         let is_whole = self.node.anchors().get(&key.name) == Some(&key.page);
         Err(format!(
             "this machine has the key of {0}, but another node seals its page\n\
+             First let djdns connect to a peer of the page, if there is one: it may have later changes\n\
              If that node never runs again, move the name here: `djdns name claim {1}{0}`",
             typed_page(&key.name),
             if is_whole { "--page " } else { "" }

@@ -27,7 +27,8 @@ use crate::{
     id::{Id, Kind},
     limits::{
         BALLOT_ROWS_MAX, BATCH_ROWS_MAX, BATCH_SLOTS, SOFT_CHAIN_MAX, UPDATE_GROUP_NAMES,
-        UPDATE_SEAL_LEAD, UPDATE_UNSEALED_MAX, UPDATE_UNSEALED_TARGET, UPDATE_WAITS_MAX,
+        UPDATE_PEER_WAIT, UPDATE_SEAL_LEAD, UPDATE_UNSEALED_MAX, UPDATE_UNSEALED_TARGET,
+        UPDATE_WAITS_MAX,
     },
     page::{Changes, Page, name::Name},
     store::Record,
@@ -156,6 +157,18 @@ impl Updater<'_> {
             });
         }
         let entries = edits.finish();
+        if results.iter().any(Result::is_ok)
+            && let Some(message) = Behind::of(self.node).message(&state, page)
+        {
+            // A peer that is on is in step within moments of the start.
+            let uptime =
+                Duration::from_millis(self.node.ticks().saturating_sub(self.node.opened_at));
+            return Err(if uptime < UPDATE_PEER_WAIT {
+                WriteError::TooEarly
+            } else {
+                message.into()
+            });
+        }
         if !entries.is_empty() {
             self.seal_if_needed(&mut state, &key, &entries)?;
             self.write(&mut state, &key, entries)?;
@@ -180,9 +193,6 @@ impl Updater<'_> {
                 false => WriteError::Refused(UpdateRefusal::NoSuchZone(name.clone())),
             });
         };
-        if let Some(message) = Behind::of(self.node).message(state, page) {
-            return Err(message.into());
-        }
         let roster = page.page().roster();
         if roster.len() != 1 || roster.power(&key.public()).is_none() {
             return Err(WriteError::Refused(UpdateRefusal::ChangesByVote(name.clone())));

@@ -12,7 +12,7 @@ use crate::{
 /// Confirm that no other node has later changes of a page.
 ///
 /// After a restore, a node seals nothing and takes no changes of a page until it has been connected to a peer of the page.
-/// If no peer will come, this command ends the wait. It is refused if this node seals the page together with other nodes.
+/// If this node seals the page alone and no peer will come, this command ends the wait.
 ///
 /// If another node does have later changes, the page forks. So start that node instead, if you can.
 #[derive(Args)]

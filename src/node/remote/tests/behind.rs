@@ -50,18 +50,6 @@ fn a_restored_sole_sealer_waits() {
     }
 }
 
-/// S5 refuses: a participant's change on a restored node that the page does not name.
-#[test]
-fn a_restored_participant_waits_too() {
-    let (a, b, id) = sole_sealer(true);
-    b.node.note_page_peers(&id, &[a.node.key()]);
-    b.pass(&id, 7, &[1]);
-    let (said, b) = (a.pass(&id, 8, &[2]), restored(&b));
-    assert!(b.node.submit(&said[1..]).unwrap_err().message.contains("may be behind"));
-    in_step(&b, &id, &a.node.key());
-    b.node.submit(&said[1..]).unwrap();
-}
-
 /// S5 accepts: a seal at once by a restored node that has never had a peer.
 #[test]
 fn a_node_that_was_always_alone_goes_on() {
