@@ -5,8 +5,8 @@
 #     UPDATES=100000 benches/history.sh
 #     HOST=path/to/djdns benches/history.sh     the host runs another version
 #
-# It prints the peak and the final size of each page's directory. Then it stops the owner, and checks that the host still has
-# the name. Everything uses loopback in a network namespace. Needs python3 and dig.
+# It prints the peak and the final size of each page's directory. Then the host fetches the page again from the short log,
+# and has to keep the name without the owner. Everything uses loopback in a network namespace. Needs python3 and dig.
 . "$(dirname "$0")/common.sh"
 
 updates=${UPDATES:-1000000}
@@ -17,18 +17,14 @@ need_djdns
 in_own_namespace "$@"
 make_scratch
 
-# on MACHINE WORDS...
-on() {
-    local program=$djdns
-    [ "$1" = owner ] || program=${HOST:-$djdns}
-    env -i HOME="$scratch/$1" "$program" "${@:2}"
-}
+program() { [ "$1" = owner ] && echo "$djdns" || echo "${HOST:-$djdns}"; }
+on() { env -i HOME="$scratch/$1" "$(program "$1")" "${@:2}"; }
 
 # start MACHINE NUMBER PEER-NUMBER
 start() {
     mkdir -p "$scratch/$1/.config/djdns"
     printf '[peers]\nlan = false\nport-mapping = false\ndht = "off"\n' > "$scratch/$1/.config/djdns/djdns.toml"
-    on "$1" serve --dns "127.0.0.1:2532$2" --http off --upstream 127.0.0.1:9 --listen "127.0.0.1:3142$2" \
+    env -i HOME="$scratch/$1" "$(program "$1")" serve --dns "127.0.0.1:2532$2" --http off --upstream 127.0.0.1:9 --listen "127.0.0.1:3142$2" \
         --peer "127.0.0.1:3142$3" > "$scratch/$1.log" 2>&1 &
     retry grep -q 'answers DNS' "$scratch/$1.log"
 }
@@ -76,6 +72,8 @@ awk '$1 > owner { owner = $1 } $2 > host { host = $2 } END {
     printf "%-6s %8.1f %8.1f\n%-6s %8.1f %8.1f\n", "owner", owner / 1e6, $1 / 1e6, "host", host / 1e6, $2 / 1e6
 }' "$scratch/sizes"
 du -sm "$scratch"/{owner,host}/.local/share/djdns | awk '{ print "data directory of the " (NR == 1 ? "owner" : "host") ": " $1 " MiB" }'
+on host page forget "$name" --yes > /dev/null 2>&1
+retry agree
 stop owner
 sleep 5
 [ "$(address 1)" = "$last" ] || fail "the host has lost the name"

@@ -653,8 +653,8 @@ pub(crate) const UPDATE_PEER_WAIT: Duration = Duration::from_secs(3);
 /// Copies of one damaged file that are set aside (choice: more only come from a failing disk). The last copy is replaced.
 pub(crate) const DAMAGED_FILES_KEPT: usize = 9;
 
-/// The least growth of a log before it is shortened (choice: some 800 updates). A larger log grows by three quarters, so that
-/// each byte is written about twice.
+/// The least growth of a log before it is shortened (choice: some 800 updates). A larger log grows by a quarter, so that
+/// the old and the new log of a claimed name together stay below 30 MB.
 pub(crate) const HISTORY_GROWTH_BYTES_MIN: u64 = MIB as u64;
 /// How long a shortened log still has the seals after its snapshot (choice: connected peers have fetched the earlier seals).
 pub(crate) const HISTORY_CUT_DELAY: Duration = Duration::from_secs(5);

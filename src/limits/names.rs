@@ -27,7 +27,7 @@ pub(crate) const LOST_NAMES_LISTED: usize = 8;
 pub(crate) const KEPT_SUBPAGES_MAX: usize = 64;
 /// Bytes of a kept subpage's state (choice: about 2,000 names).
 pub(crate) const KEPT_SUBPAGE_BYTES_MAX: u64 = 256 * KIB as u64;
-/// Bytes of its log (choice: twice what a log with the shortest window reaches before it is shortened).
+/// Bytes of its log (choice: about three times what a log with the shortest window reaches before it is shortened).
 pub(crate) const KEPT_SUBPAGE_LOG_BYTES_MAX: u64 = 32 * MIB as u64;
 /// Bytes of the logs of all kept subpages (choice: half of the space for fetched pages).
 pub(crate) const KEPT_SUBPAGE_LOGS_BYTES_MAX: u64 = ASKED_BYTES_MAX / 2;

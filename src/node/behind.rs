@@ -166,6 +166,7 @@ impl<'a> Behind<'a> {
         };
         if peers.filter(counts).count() > 0 && self.lost_seal(&state, page).is_none() {
             state.behind.pages.remove(id);
+            state.of(id).held_back = None;
             self.save(&state.behind.pages);
         }
     }

@@ -110,7 +110,7 @@ impl<'a> History<'a> {
         // A page must not reach its size limit only because of history.
         let growth_max = self.node.wishes.of(id).bytes_max.map_or(u64::MAX, |max| max / 4);
         let exceeds =
-            |base: u64| bytes >= base + HISTORY_GROWTH_BYTES_MIN.max(base / 4 * 3).min(growth_max);
+            |base: u64| bytes >= base + HISTORY_GROWTH_BYTES_MIN.max(base / 4).min(growth_max);
         // What a short log would have, since its size before a restart is not known.
         let needed = || {
             let (leaves, is_alone) = (page.page().state(), page.page().roster().len() == 1);
@@ -141,8 +141,7 @@ impl<'a> History<'a> {
             if let Err(error) = self.shorten(cut) {
                 tracing::info!(page = %id, "the page's log was not shortened this time: {error:#}");
                 let bytes = self.node.store.bytes(&id).unwrap_or_default();
-                // The next attempt follows the least growth.
-                self.node.state().update(&id, |held| held.shortened_bytes = bytes / 3 * 2);
+                self.node.state().update(&id, |held| held.shortened_bytes = bytes);
             }
         }
     }

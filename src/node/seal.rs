@@ -179,6 +179,10 @@ impl Sealer<'_> {
         let id = page.page().id();
         let held = state.of(&id);
         held.below = held.governance.as_ref().map(|before| before.page().clone());
+        // The seal may be one that the log had lost (S5).
+        if held.voted > held.below.as_ref().map(crate::page::Page::height) {
+            held.held_back = None;
+        }
         held.attestations.sealed(&page, seal, certificate);
         if state.is_shown {
             let (serial, absence_ttl) =

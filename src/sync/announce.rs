@@ -3,6 +3,8 @@
 //! Peers that this node connected to are told immediately. Inbound peers are told after a moment, unless they
 //! have announced the same by then. So a change crosses most connections once, and changes that follow each other
 //! quickly are announced together.
+//!
+//! A peer refuses a node that sends too many notices. So a very busy page is announced after that moment, and without ids.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -50,7 +52,8 @@ pub fn announce(
             state.news = None;
             continue;
         }
-        if n >= NEWS_AT_ONCE && giver != Some(peer) && !needs_seal {
+        let can_wait = n >= NEWS_AT_ONCE && giver != Some(peer) || manager.has_told_much(peer);
+        if can_wait && !needs_seal {
             let waiting = Waiting { at: waits_until, seal, open: open.clone() };
             let at = state.news.get_or_insert(waiting).at;
             page.wake(at);
@@ -72,7 +75,10 @@ pub fn run(held: &LocalPage, page: &mut PageContext, manager: &mut PeerManager) 
     for (peer, state) in &mut page.peers {
         match state.news.take_if(|news| news.at <= now || state.standing == standing) {
             Some(before) if state.standing != standing => {
-                let ids = new_ids(before.seal, &before.open, held);
+                let ids = match manager.has_told_much(peer) {
+                    true => Vec::new(),
+                    false => new_ids(before.seal, &before.open, held),
+                };
                 manager.tell(peer, &Notice::News(News { standing, ids }));
             }
             _ => next = next.into_iter().chain(state.news.as_ref().map(|news| news.at)).min(),

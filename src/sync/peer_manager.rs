@@ -61,6 +61,8 @@ pub struct Peer {
     silent_at: u64,
     /// Bytes of notices that it may still send.
     notice_bytes: RateLimiter,
+    /// The same limit for the notices that it gets from this node.
+    told_bytes: RateLimiter,
     /// When it gets the standings and the greeting of this node again.
     pub tell_again: u64,
     pub greet_again: u64,
@@ -256,9 +258,18 @@ impl PeerManager {
     }
 
     pub fn tell(&mut self, peer: &PublicKey, notice: &Notice) {
-        if self.peers.contains_key(peer) {
-            self.push(Output::Tell { peer: *peer, notice: notice.encode() });
+        let Some(found) = self.peers.get_mut(peer) else { return };
+        let notice = notice.encode();
+        if found.told_bytes.has(notice.len() as u64, self.now.ticks) {
+            found.told_bytes.spend(notice.len() as u64);
         }
+        self.push(Output::Tell { peer: *peer, notice });
+    }
+
+    /// Whether this node has used half of the bytes of notices that a peer accepts.
+    pub fn has_told_much(&mut self, peer: &PublicKey) -> bool {
+        let now = self.now.ticks;
+        self.peers.get_mut(peer).is_some_and(|peer| !peer.told_bytes.is_over_half_full(now))
     }
 
     pub fn tell_all(&mut self, notice: &Notice) {
@@ -382,6 +393,7 @@ impl PeerManager {
             usual: None,
             silent_at: 0,
             notice_bytes: RateLimiter::new(NOTICE_RATE, now.ticks),
+            told_bytes: RateLimiter::new(NOTICE_RATE, now.ticks),
             tell_again,
             greet_again,
         };

@@ -52,13 +52,13 @@ fn a_forgotten_page_is_not_signed_again_at_a_height() {
     );
     let trusted = Request::Join { name: name("own.ct"), page: page.id() };
     home.ask(trusted).unwrap();
-    let change = home.propose("own.ct", &key(1), "brick", &["60 A 192.0.2.77"]);
-    home.vote("own.ct", &key(2), change, Approve);
-    let unsealed = home.operation("own.ct", change).unsealed.unwrap();
-    let why = home.explain("brick.own.ct").why;
-    assert!(unsealed.contains("at height 1 already") && why.contains(&unsealed), "{why:?}");
+    let change = home.change("own.ct", &key(1), "brick", &["60 A 192.0.2.77"]);
+    let refusal = home.submit(&[&change]).unwrap_err().message;
+    assert!(refusal.contains("at height 1 already"), "{refusal}");
     let carried = home.carry(&newer).unwrap();
     assert_eq!((carried.outcome.as_str(), carried.page.height), ("newer", 1));
+    let change = home.propose("own.ct", &key(1), "brick", &["60 A 192.0.2.77"]);
+    home.vote("own.ct", &key(2), change, Approve);
     home.node.seal_due();
     assert_eq!(held(&home), "", "it is past that height");
 }
