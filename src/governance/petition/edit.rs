@@ -1,7 +1,7 @@
 //! The change that a petition requests, as opposed to the whole entry that it holds (G13).
 //!
 //! The entry may change while the petition waits. So a petition says in its words which record sets its author changed,
-//! and only these changes are applied to the present entry. [`Edit::infer`] finds them for a petition that does not say so.
+//! and only these changes are applied to the present entry. `Edit::infer` finds them for a petition that does not say so.
 
 use std::{collections::BTreeSet, fmt};
 
