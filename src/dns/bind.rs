@@ -75,8 +75,10 @@ pub(super) fn bind_both(address: SocketAddr) -> Result<(Vec<UdpSocket>, TcpListe
     for _ in 1..PORT_TRIES {
         let (udp, port) = bind_udp(address)?;
         match bind_tcp(SocketAddr::new(address.ip(), port)) {
-            // Windows reserves other ranges for TCP than for UDP.
-            Err(ListenError::Taken { .. } | ListenError::NotAllowed(_)) if address.port() == 0 => {}
+            // This process can have the TCP port too, and Windows reserves other ranges for TCP than for UDP.
+            Err(
+                ListenError::Taken { .. } | ListenError::Twice { .. } | ListenError::NotAllowed(_),
+            ) if address.port() == 0 => {}
             tcp => return Ok((udp, tcp?)),
         }
     }
@@ -186,6 +188,17 @@ fn listen_error(error: io::Error, address: SocketAddr, transport: &'static str) 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// With 400 of about 28,000 ports in use, 400 attempts meet such a port almost surely.
+    #[test]
+    fn port_0_avoids_tcp_ports_of_this_process() {
+        let any = SocketAddr::from(([127, 0, 0, 1], 0));
+        let _taken: Vec<TcpListener> = (0..400).map(|_| bind_tcp(any).unwrap()).collect();
+        for _ in 0..400 {
+            let (udp, tcp) = bind_both(any).unwrap();
+            assert_eq!(udp[0].local_addr().unwrap(), tcp.local_addr().unwrap());
+        }
+    }
 
     #[test]
     fn a_forbidden_port_is_explained_by_its_number() {
