@@ -7,8 +7,8 @@
 //! # For contributors: the layers
 //!
 //! The source has nine layers: a file imports from its own
-//! layer or from a lower one, and modules on layers 2 and 3 do not import each other. `tests/tidy.rs` checks
-//! this, and the rule index.
+//! layer or from a lower one, and modules on layers 2 and 3 do not import each other, except for `control`, `api` and `text`.
+//! `tests/tidy.rs` checks this, and the rule index.
 //!
 //! ```text
 //! layer 8  main, cli, client, simulation      commands, their library, and many nodes in one process
@@ -20,6 +20,7 @@
 //! layer 5  node                               pages of one data directory
 //! layer 4  config, console, demo, system      settings; the only real clock and randomness; pages for browsers
 //! layer 3  dns, http, control                 interfaces: read an immutable view, submit statements
+//!          api, text                          the data that calls return; the sentences made from it
 //! layer 2  network, discovery                 drivers: execute what the pure machines decide
 //! layer 1  store, os                          disk; the operating system
 //! layer 0  limits, time, id, key, text_file,  pure: no clock, no randomness, no runtime, no files,
@@ -125,6 +126,7 @@
 
 #[doc(hidden)]
 pub mod agent;
+pub(crate) mod api;
 #[doc(hidden)]
 pub mod beacon;
 pub(crate) mod chunks;
@@ -184,6 +186,7 @@ pub mod store;
 pub mod sync;
 #[doc(hidden)]
 pub mod system;
+pub(crate) mod text;
 #[doc(hidden)]
 pub mod text_file;
 #[doc(hidden)]

@@ -34,7 +34,7 @@ pub const LAYERS: [&[&str]; 9] = [
     ],
     &["store", "os"],
     &["network", "discovery"],
-    &["dns", "http", "control"],
+    &["dns", "http", "control", "api", "text"],
     &["config", "console", "demo", "system"],
     &["node"],
     &["peers"],
@@ -47,6 +47,9 @@ const FREE_TESTS: usize = 5;
 
 /// Layers whose modules do not import each other.
 const APART: [usize; 2] = [2, 3];
+
+/// The modules of the control interface, which may import each other: its messages, their data, and their sentences.
+const CONTROL: [&str; 3] = ["control", "api", "text"];
 
 /// The layer of a top-level module.
 pub fn layer_of(module: &str) -> Option<usize> {
@@ -92,6 +95,7 @@ fn refusal(from: &str, to: &str) -> Option<String> {
             "{from} (layer {layer}) imports {to} (layer {above}): \
              move the import up to layer {above}, or the imported item down to layer {layer}"
         )),
+        Some(_) if CONTROL.contains(&from) && CONTROL.contains(&to) => None,
         Some(same) if same == layer && from != to && APART.contains(&layer) => Some(format!(
             "{from} imports {to}, its sibling on layer {layer}: \
              move what both need to layer {}, or connect them on layer 4",
@@ -279,7 +283,7 @@ mod tests {
     fn a_map_that_differs_from_the_layers_is_refused() {
         let map = "//! Text.\n//! layer 8  main, cli, client, console_server, mcp, simulation, fuzzing  commands\n//! layer 7  daemon\n//! layer 6  peers\n\
             //! layer 5  node  pages\n//! layer 4  config, console, demo, system   settings\n\
-            //! layer 3  dns, http, control  faces\n//! layer 2  network, discovery\n\
+            //! layer 3  dns, http, control, api, text  faces\n//! layer 2  network, discovery\n\
             //! layer 1  store, os  disk\n//! layer 0  limits, time, id, key, text_file, beacon,   pure\n\
             //!          chunks, octets, forwarding, page, governance, sync, content, agent, pasted, mutex, plural, rate_limiter, music, update, web  more\n//! ```\n//! layer 1  other\n";
         assert_eq!(check_map(map), [""; 0]);

@@ -1,0 +1,1 @@
+//! Turns the data of [`crate::api`] into sentences, for the command line, the console and MCP alike.
