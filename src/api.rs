@@ -1,3 +1,5 @@
 //! Plain typed data that the daemon returns to the command line, the console and MCP.
 //!
 //! It holds no sentences: [`crate::text`] makes them.
+
+pub mod calls;

@@ -100,7 +100,7 @@ pub(crate) mod session;
 mod sign_options;
 pub(crate) mod signing;
 mod sites;
-mod status;
+pub(crate) mod status;
 pub(crate) mod system;
 pub(crate) mod text;
 mod ui;
@@ -109,7 +109,6 @@ mod vote;
 pub use error::{ClientError, ErrorKind, Result};
 pub use options::Options;
 pub use session::Client;
-pub(crate) use session::ask;
 pub(crate) use ui::Progress;
 pub use ui::{Passphrase, Silent, Ui};
 

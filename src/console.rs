@@ -49,21 +49,13 @@ use zeroize::Zeroize;
 
 use self::frame::Frame;
 use crate::{
+    api::calls::{self, Call, Transport},
     control::{
         report::PageSummary,
-        request::{Answer, Failure, FailureKind, Request},
+        request::{Failure, FailureKind},
     },
     demo,
 };
-
-/// What answers the requests of the console: a session of the daemon, or a connection to it.
-pub trait Source {
-    /// Executes a request.
-    ///
-    /// # Errors
-    /// A [`Failure`] with a sentence for the user.
-    fn ask(&mut self, request: Request) -> Result<Answer, Failure>;
-}
 
 /// A key with which the user of the console signs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -76,7 +68,8 @@ pub struct OwnKey {
 
 /// A visit to the console.
 pub struct Console<'s> {
-    pub source: &'s mut dyn Source,
+    /// The client, or a session of the daemon at the daemon's own address.
+    pub transport: &'s mut dyn Transport,
     pub people: &'s People,
     /// The user's keys. `None`: the console only shows.
     pub keys: Option<&'s [OwnKey]>,
@@ -251,6 +244,11 @@ impl Console<'_> {
         Page { status: 400, html: frame.around(&view).into_string(), media: None }
     }
 
+    /// Sends a call to the node.
+    fn call<T>(&mut self, call: Call<T>) -> Result<T, Failure> {
+        call.send(|request| self.transport.execute(request))
+    }
+
     /// The user's keys that are participants of a page.
     fn seats(&mut self, page: &str) -> Vec<OwnKey> {
         let keys = self.keys.unwrap_or_default().iter().take(KEYS_ASKED).cloned();
@@ -271,9 +269,8 @@ impl Console<'_> {
 
     fn takes_part(&mut self, page: &str, key: &str) -> bool {
         let Ok(author) = crate::key::PublicKey::parse(key) else { return false };
-        let (page, author) = (page.to_owned(), author.raw());
-        let draft = Request::Draft { page, author, owners: Vec::new(), slots: 0 };
-        matches!(self.source.ask(draft), Ok(Answer::Draft(draft)) if draft.takes_part)
+        self.call(calls::draft(page, author.raw(), Vec::new(), 0))
+            .is_ok_and(|draft| draft.takes_part)
     }
 }
 
@@ -295,21 +292,4 @@ fn failed(failure: &Failure) -> View {
         p { a .button .secondary href="./" { "Go to Home" } }
     };
     View::new("Failed", main)
-}
-
-/// Takes the expected answer out of a result, or returns the failure.
-macro_rules! answer {
-    ($console:expr, $request:expr, $pattern:pat => $value:expr) => {
-        match $console.source.ask($request)? {
-            $pattern => $value,
-            _ => return Err($crate::console::other_answer()),
-        }
-    };
-}
-pub(crate) use answer;
-
-fn other_answer() -> Failure {
-    Failure::refused(
-        "the daemon sent an unexpected response. It may run another version: restart it",
-    )
 }

@@ -9,9 +9,8 @@ use clap_complete::{ArgValueCandidates, CompletionCandidate};
 
 use super::output::clean;
 use crate::{
-    client::{Client, Options, text::short},
+    client::{Client, Options, pages::lookup, text::short},
     config::paths,
-    control::request::{Answer, Request},
 };
 
 /// The environment variable by which the script requests completions. Its value is the name of the shell.
@@ -58,7 +57,7 @@ fn value_of<'a>(words: &'a [String], option: &str) -> Option<&'a str> {
 
 /// The names of the stored pages, as people type them.
 fn page_names(client: &mut Client) -> Vec<String> {
-    let Ok(Answer::Pages(pages)) = client.ask(Request::Pages) else { return Vec::new() };
+    let Ok(pages) = lookup::all(client) else { return Vec::new() };
     let typed = |name: &str| {
         name.strip_suffix('.').filter(|name| !name.is_empty()).unwrap_or(name).to_owned()
     };
@@ -80,13 +79,11 @@ fn proposals(words: &[String]) -> Vec<CompletionCandidate> {
         names.iter().any(|name| word.strip_suffix('.') == Some(name) || *word == name)
     };
     let Some(page) = words.iter().find(is_page).cloned() else { return Vec::new() };
-    let Ok(Answer::Proposals { batches, operations, .. }) =
-        client.ask(Request::Proposals { page, all: false, after: 0 })
-    else {
-        return Vec::new();
-    };
-    let batches = batches.iter().map(|batch| (&batch.id, "a batch of changes".to_owned()));
-    let operations = operations.iter().map(|operation| (&operation.id, clean(&operation.change)));
+    let Ok(open) = client.proposals_after(&page, false, 0) else { return Vec::new() };
+    let batches =
+        open.batches.iter().map(|batch| (&batch.report.id, "a batch of changes".to_owned()));
+    let operations =
+        open.proposals.iter().map(|proposal| (&proposal.report.id, clean(&proposal.report.change)));
     let candidate = |(id, summary): (&String, String)| {
         CompletionCandidate::new(short(id)).help(Some(summary.into()))
     };

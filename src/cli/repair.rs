@@ -12,7 +12,6 @@ use serde::Serialize;
 use super::{context::Context, output};
 use crate::{
     client::{ClientError, Result},
-    control::files::FilesRequest,
     store::files::NODE_KEY,
 };
 
@@ -49,11 +48,11 @@ struct Report {
 impl Repair {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let taken = self.from.map(|backup| take_from(context, &backup)).transpose()?;
-        let files = context.ask_about_files(match self.reset {
-            Some(name) => FilesRequest::Reset { name },
-            None if self.dismiss => FilesRequest::Dismiss,
-            None => FilesRequest::Check,
-        })?;
+        let files = match self.reset {
+            Some(name) => context.reset_file(name)?,
+            None if self.dismiss => context.dismiss_restore()?,
+            None => context.check_files()?,
+        };
         let report = Report {
             taken: taken.unwrap_or_default(),
             lost: files.wanted.into_iter().map(|(name, _)| name).collect(),

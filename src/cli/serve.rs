@@ -16,7 +16,7 @@ use super::{Global, context::Context};
 use crate::{
     client::{
         ClientError, Options, Result,
-        session::{LOCK_PAUSE, LOCK_TRIES},
+        session::{LOCK_PAUSE, LOCK_TRIES, daemon_status},
         system::service::{self, DAEMON_LOG, Service},
     },
     config::{
@@ -26,11 +26,7 @@ use crate::{
         peers::{Contact, Listen, PeerDoor},
         public_address::{PublicAddress, PublicAddressSetting},
     },
-    control::{
-        client::Client,
-        report::Status,
-        request::{Answer, FailureKind, Request},
-    },
+    control::{report::Status, request::FailureKind},
     daemon::{self, ServeOptions, Startup, log_output, sockets, suffixes},
     dns::{Places, Upstream},
     node::Node,
@@ -121,9 +117,9 @@ fn is_held_by_a_command(error: &anyhow::Error) -> bool {
 
 /// Refuses to start if another daemon uses the same data directory.
 fn check_none_runs(data_dir: &Path) -> Result<()> {
-    let Ok(Some(mut other)) = Client::connect(data_dir) else { return Ok(()) };
-    let process = match other.ask(&Request::Status, &mut |_, _, _| {}) {
-        Ok(Answer::Status(Status { daemon: Some(process), .. })) => format!(", process {process}"),
+    let Some(status) = daemon_status(data_dir) else { return Ok(()) };
+    let process = match status {
+        Ok(Status { daemon: Some(process), .. }) => format!(", process {process}"),
         _ => String::new(),
     };
     Err(ClientError::refused(format!(
@@ -136,8 +132,7 @@ fn check_none_runs(data_dir: &Path) -> Result<()> {
 
 /// Whether a daemon responds. Its control socket accepts connections earlier, when its start can still fail.
 fn is_ready(data_dir: &Path) -> bool {
-    let Ok(Some(mut daemon)) = Client::connect(data_dir) else { return false };
-    let response = daemon.ask(&Request::Status, &mut |_, _, _| {});
+    let Some(response) = daemon_status(data_dir) else { return false };
     !response.is_err_and(|failure| failure.kind == FailureKind::Unreachable)
 }
 

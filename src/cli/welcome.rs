@@ -2,11 +2,8 @@
 
 use super::{context::Context, output};
 use crate::{
-    client::{Result, keys::ring::Keyring, participant},
-    control::{
-        request::{Answer, Request},
-        shell_word::typed_page,
-    },
+    client::{Result, keys::ring::Keyring, pages::lookup, participant},
+    control::shell_word::typed_page,
     plural::counted,
 };
 
@@ -54,7 +51,7 @@ fn of_member(context: &mut Context) -> Result<Option<(String, Vec<Step>)>> {
     if !context.daemon_runs()? {
         steps.push(step("djdns serve", "start the daemon, which is not running"));
     }
-    let Answer::Pages(pages) = context.ask(Request::Pages)? else { return Ok(None) };
+    let pages = lookup::all(context)?;
     let mut own = Vec::new();
     for page in pages.iter().filter(|page| !page.demonstration && page.damaged.is_none()) {
         let members = participant::members(context, &page.page_id)?;

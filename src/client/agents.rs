@@ -5,24 +5,15 @@ use std::{path::PathBuf, time::Duration};
 use super::{
     error::{ClientError, Result},
     report_fields as field,
-    session::{Client, ask},
+    session::Client,
 };
 use crate::{
-    control::{
-        agents::{AgentAnswer, AgentReport, AgentRequest, NewAgent, NewProgram, Offer},
-        request::{Answer, Request},
-    },
+    api::calls,
+    control::agents::{AgentReport, NewAgent, NewProgram, Offer},
     key::PublicKey,
     limits::{JOB_MEMORY, JOB_OUTPUT, JOB_TIME},
     os::file_names,
 };
-
-/// Sends a request about agents, and matches the response that belongs to it.
-macro_rules! ask_agents {
-    ($client:expr, $request:expr, $answer:pat => $value:expr) => {
-        ask!($client, Request::Agent($request), Answer::Agent($answer) => $value)
-    };
-}
 
 mod attachment;
 mod listing;
@@ -148,14 +139,10 @@ impl Client {
             program: options.program.as_ref().map(AgentProgram::request).transpose()?,
         };
         let Some(program) = &options.program else {
-            return ask_agents!(self, AgentRequest::New(new), AgentAnswer::Agent(report) => agent(*report));
+            return agent(self.call(calls::agents::create(new))?);
         };
-        let request = AgentRequest::NewWithPolicy(new, self.policy(&program.permissions)?);
-        let created = match self.ask(Request::Agent(request)) {
-            Ok(Answer::Agent(AgentAnswer::Agent(report))) => agent(*report)?,
-            Ok(_) => return Err(ClientError::UnexpectedResponse),
-            Err(error) => return Err(self.explain_old_daemon(error, "cannot confine tasks")),
-        };
+        let call = calls::agents::create_with_policy(new, self.policy(&program.permissions)?);
+        let created = agent(self.call_or_explain(call, "cannot confine tasks")?)?;
         let report = self.policy_request(name, None)?;
         self.warn_about(&created.name, &report);
         let home = std::env::home_dir().and_then(|home| file_names::real_path(&home).ok());
@@ -174,7 +161,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn agents(&mut self) -> Result<Vec<Agent>> {
-        ask_agents!(self, AgentRequest::List, AgentAnswer::Agents(all) => all.into_iter().map(agent).collect())
+        self.call(calls::agents::list())?.into_iter().map(agent).collect()
     }
 
     /// Returns the agents that stored pages list: all, or only agents with this capability.
@@ -182,8 +169,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn find_agents(&mut self, capability: Option<&str>) -> Result<Vec<AgentOffer>> {
-        let request = AgentRequest::Find { capability: capability.map(str::to_owned) };
-        ask_agents!(self, request, AgentAnswer::Offers(all) => all.into_iter().map(offer).collect())
+        self.call(calls::agents::find(capability))?.into_iter().map(offer).collect()
     }
 
     /// Deletes an agent with its key, messages and tasks. Asks the user first, unless `is_confirmed`.
@@ -205,7 +191,8 @@ impl Client {
         }
         let mut listed = self.find_agents(None)?;
         listed.retain(|offer| Some(offer.key) == key);
-        ask_agents!(self, AgentRequest::Remove { name: name.to_owned() }, AgentAnswer::Done => Ok(listed))
+        self.call(calls::agents::remove(name))?;
+        Ok(listed)
     }
 }
 

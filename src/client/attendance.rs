@@ -1,17 +1,14 @@
 //! The participants of the user's pages, and who is online.
 
 use super::{
-    error::Result,
-    keys::ring::Keyring,
-    report_fields as field,
-    session::{Client, ask},
+    error::Result, keys::ring::Keyring, report_fields as field, session::Client,
     signing::Acquaintances,
 };
 use crate::{
+    api::calls,
     control::{
         connections::Connections,
         report::{self, Kept, PageSummary},
-        request::{Answer, Request},
     },
     id::Id,
     key::PublicKey,
@@ -91,7 +88,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn attendance(&mut self) -> Result<Attendance> {
-        let all = ask!(self, Request::Pages, Answer::Pages(pages) => pages);
+        let all = self.call(calls::pages())?;
         let demonstration_pages = all.iter().filter(|page| page.demonstration).count();
         let mut chosen: Vec<PageSummary> = all.into_iter().filter(is_users_page).collect();
         let count = chosen.len();
@@ -103,7 +100,7 @@ impl Client {
             let observer = Observer::of(self);
             for page in chosen {
                 // The page may have been removed meanwhile.
-                if let Ok(Answer::Page(report)) = self.ask(Request::Page { page: page.page_id }) {
+                if let Ok(report) = self.call(calls::page(&page.page_id)) {
                     pages.push(observer.page(&report)?);
                 }
             }

@@ -17,17 +17,13 @@ use self::{
     target::Target,
 };
 use crate::{
+    api::calls,
     client::{
         Client, ClientError, Progress, Result,
         keys::{people::People, ring::Keyring},
     },
     config::file,
-    control::{
-        attention::SYSTEM_RECORD,
-        files::{FilesRequest, OldMachine},
-        https::HttpsRequest,
-        request::{Answer, Request},
-    },
+    control::{attention::SYSTEM_RECORD, files::OldMachine},
     id::Id,
     node,
     os::platform::Platform,
@@ -215,10 +211,10 @@ fn describe_machine(client: &mut Client, dir: &Path) -> OldMachine {
     let had_daemon = client.daemon_runs().unwrap_or(false);
     let mut had_https = false;
     if had_daemon {
-        let https = client.ask_daemon(&Request::Https(HttpsRequest::Report));
-        had_https = matches!(https, Ok(Answer::Https(https)) if !https.labels.is_empty());
+        had_https =
+            client.call_daemon(calls::sites::https()).is_ok_and(|https| !https.labels.is_empty());
         // A daemon of an older version closes the connection.
-        if client.ask_daemon(&Request::Files(FilesRequest::Check)).is_err() {
+        if client.call_daemon(calls::check_files()).is_err() {
             client.disconnect();
         }
     }

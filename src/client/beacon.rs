@@ -8,15 +8,12 @@ use super::{
     participant,
     propose::entry,
     report_fields as field,
-    session::{Client, ask},
+    session::Client,
 };
 use crate::{
+    api::calls,
     beacon::{Code, Short},
-    control::{
-        peers::ARE_OFF,
-        report::BeaconReport,
-        request::{Answer, Request},
-    },
+    control::{peers::ARE_OFF, report::BeaconReport},
     key::PublicKey,
     limits::{BEACON_RECORD_LETTERS, PEERS_PORT, PRESENCE_BEACON_BYTES_MAX},
     page::{entry::RecordSet, record::RecordType},
@@ -159,8 +156,7 @@ impl Client {
 fn own(client: &mut Client, letters: usize) -> Result<BeaconReport> {
     let listen = client.config()?.peers.listen.unwrap_or_default();
     let port = listen.addresses().first().map_or(PEERS_PORT, SocketAddr::port);
-    let request = Request::Beacon { port, letters };
-    ask!(client, request, Answer::Beacon(report) => Ok(report))
+    client.call(calls::beacon(port, letters))
 }
 
 /// Whether a daemon runs without peers.
@@ -169,7 +165,7 @@ fn has_no_peers(client: &mut Client, report: &BeaconReport) -> Result<bool> {
     if !report.daemon || report.long.is_some() {
         return Ok(false);
     }
-    ask!(client, Request::Status, Answer::Status(status) => Ok(status.peers.is_none()))
+    Ok(client.call(calls::status())?.peers.is_none())
 }
 
 /// Why there is no long form.

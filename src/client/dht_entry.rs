@@ -1,21 +1,17 @@
 //! Tells the node that the user has done something that concerns other machines, which permits the public DHT (D3).
 
 use super::Client;
-use crate::{
-    control::request::{Answer, Request},
-    id::Id,
-};
+use crate::{api::calls, id::Id};
 
 /// Permits the DHT, and prints the notice if this is the first time. Returns whether the DHT is joined, or about to be.
 ///
 /// `is_shared`: the page is announced there. A failure does not stop the command, which can do without the DHT.
 pub fn permit(client: &mut Client, page: Option<Id>, is_shared: bool) -> bool {
-    match client.ask(Request::EnterDht { page, is_shared }) {
-        Ok(Answer::EnteredDht { notice, is_joined }) => {
+    match client.call(calls::enter_dht(page, is_shared)) {
+        Ok((notice, is_joined)) => {
             notice.into_iter().for_each(|notice| client.note(format!("note: {notice}")));
             is_joined
         }
-        Ok(_) => false,
         Err(error) => {
             tracing::debug!("could not tell the daemon that it may use the DHT: {error}");
             // A daemon of an earlier version has closed the connection.

@@ -7,6 +7,7 @@ use std::{
 };
 
 use crate::{
+    api::calls::UnexpectedAnswer,
     control::request::{Failure, FailureKind},
     store::StoreError,
     system::path_error,
@@ -30,10 +31,7 @@ pub enum ClientError {
         data_dir: PathBuf,
     },
     /// The daemon's response does not belong to the request.
-    #[error(
-        "the daemon sent an unexpected response\n\
-             It may be a different version of djdns. Restart it"
-    )]
+    #[error("{}", UnexpectedAnswer)]
     UnexpectedResponse,
     /// The key is encrypted, and the [`Ui`](super::Ui) has no passphrase for it.
     #[error("the key `{key}` needs a passphrase")]
@@ -227,6 +225,12 @@ impl ClientError {
         let cause = path_error::cause(path, error).unwrap_or_else(|| error.to_string());
         let (action, path) = (action.to_owned(), path.to_owned());
         ClientError::File { action, path, io_kind: error.kind(), cause }
+    }
+}
+
+impl From<UnexpectedAnswer> for ClientError {
+    fn from(_: UnexpectedAnswer) -> ClientError {
+        ClientError::UnexpectedResponse
     }
 }
 

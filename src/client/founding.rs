@@ -5,14 +5,14 @@ pub(crate) mod newcomer;
 pub(crate) mod reminders;
 
 use super::{
-    Client, ClientError, HostOptions, Invitation, NewPage, Result, ask, pages::join, participant,
+    Client, ClientError, HostOptions, Invitation, NewPage, Result, pages::join, participant,
     signing::Acquaintances,
 };
 use crate::{
+    api::calls,
     control::{
         admissions::{self, Admissions},
         excerpt::{ExcerptOf, Subject},
-        request::{Answer, Request},
         shell_word::typed_page,
     },
     governance::founding::{self, FRIENDS_MAX},
@@ -116,7 +116,7 @@ impl Client {
     pub(crate) fn founding_notice(&mut self, page: &str) -> Option<String> {
         // The two most powerful participants show it, however large the page is.
         let strongest = ExcerptOf { participants: 2, ..ExcerptOf::only(page, Subject::Overview) };
-        let Ok(Answer::Excerpt(excerpt)) = self.ask(Request::Excerpt(strongest)) else {
+        let Ok(excerpt) = self.call(calls::excerpt(strongest)) else {
             // A daemon of version 0.1 has closed the connection.
             self.disconnect();
             return None;
@@ -135,16 +135,12 @@ impl Client {
 
     /// The open operations that admit participants or end the founding.
     pub(super) fn admissions(&mut self, page: &str) -> Result<Admissions> {
-        match self.ask(Request::Admissions { page: page.to_owned() }) {
-            Ok(Answer::Admissions(admissions)) => Ok(admissions),
-            Ok(_) => Err(ClientError::UnexpectedResponse),
-            Err(error) => Err(self.explain_old_daemon(error, "cannot admit participants")),
-        }
+        self.call_or_explain(calls::admissions(page), "cannot admit participants")
     }
 
     /// The page of this name that the user is founding: its id, the founder's key and the number of friends.
     fn unfinished_founding(&mut self, name: &Name) -> Result<Option<(String, String, u32)>> {
-        let pages = ask!(self, Request::Pages, Answer::Pages(pages) => pages);
+        let pages = self.call(calls::pages())?;
         let mut in_use = None;
         for page in pages.into_iter().filter(|page| page.name == name.to_string()) {
             let report = self.page_report(&page.page_id)?;

@@ -6,11 +6,7 @@ use super::{
     error::{ClientError, Result},
     session::Client,
 };
-use crate::{
-    control::request::{Answer, Request},
-    page::name::Name,
-    web::host,
-};
+use crate::{api::calls, page::name::Name, web::host};
 
 impl Client {
     /// Returns the URL at which a browser on this machine opens a site or a service, such as
@@ -20,10 +16,9 @@ impl Client {
     /// [`ClientError::NoDaemon`], if the name leads to no site or service, or if the daemon runs with `--web off`.
     pub fn web_url(&mut self, name: &Name) -> Result<String> {
         let is_introduction = host::of_name(name) == "djdns";
-        let request = Request::Gateway { name: (!is_introduction).then(|| name.clone()) };
-        let answer = self.ask_daemon(&request);
-        let answer = answer.map_err(|error| self.explain_old_daemon(error, "opens no sites"))?;
-        let Answer::Gateway(report) = answer else { return Err(ClientError::UnexpectedResponse) };
+        let report =
+            self.call_daemon(calls::sites::gateway((!is_introduction).then(|| name.clone())));
+        let report = report.map_err(|error| self.explain_old_daemon(error, "opens no sites"))?;
         let Some(address) = report.address else {
             return Err(ClientError::refused(
                 "the daemon has no port for sites\n\
@@ -43,7 +38,7 @@ impl Client {
 
     /// The address of the gateway's own port, if the daemon has one.
     pub(super) fn gateway_address(&mut self) -> Option<SocketAddr> {
-        if let Ok(Answer::Gateway(report)) = self.ask_daemon(&Request::Gateway { name: None }) {
+        if let Ok(report) = self.call_daemon(calls::sites::gateway(None)) {
             return report.address;
         }
         // An older daemon closes the connection on an unknown request.

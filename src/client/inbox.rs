@@ -1,16 +1,14 @@
 //! Everything that waits for a participant, on all pages.
 
 use super::{
-    Batch, Client, Petition, Proposal, Result, ask,
+    Batch, Client, Petition, Proposal, Result,
     keys::ring::Keyring,
     proposal::{reported_id, reported_key},
     signing,
 };
 use crate::{
-    control::{
-        report::{InboxPage, InboxReport},
-        request::{Answer, Request},
-    },
+    api::calls,
+    control::report::{InboxPage, InboxReport},
     id::Id,
     key::PublicKey,
 };
@@ -103,12 +101,12 @@ impl Client {
         };
         let mut inboxes = Vec::new();
         for key in &keys {
-            let request = Request::Inbox { key: key.raw() };
-            inboxes.push(ask!(self, request, Answer::Inbox(inbox) => inbox));
+            inboxes.push(self.call(calls::inbox(key.raw()))?);
         }
         // A daemon of an earlier version does not know this request.
-        let request = Request::OfferedPages { keys: keys.iter().map(PublicKey::raw).collect() };
-        if let Ok(Answer::OfferedPages(offered)) = self.ask(request) {
+        if let Ok(offered) =
+            self.call(calls::offered_pages(keys.iter().map(PublicKey::raw).collect()))
+        {
             for page in offered {
                 let inbox =
                     inboxes.iter_mut().find(|inbox: &&mut InboxReport| inbox.key == page.key);

@@ -4,11 +4,11 @@
 //! has to be typed in full.
 
 use super::{
-    Client, ClientError, Result, ask,
+    Client, ClientError, Result,
     keys::ring::{Keyring, StoredKey},
 };
 use crate::{
-    control::request::{Answer, Request},
+    api::calls,
     demo,
     key::{PublicKey, STUB_CHARS},
 };
@@ -48,8 +48,7 @@ pub(crate) fn too_short(text: &str) -> Option<ClientError> {
 /// When no known key has the prefix, or several have it.
 pub(crate) fn meant(client: &mut Client, text: &str) -> Result<Option<PublicKey>> {
     let Some(prefix) = beginning(text) else { return Ok(None) };
-    let request = Request::Keys { prefix: prefix.to_owned() };
-    let node = ask!(client, request, Answer::Keys(keys) => keys);
+    let node = client.call(calls::keys(prefix))?;
     let own = Keyring::open(client)?.all()?.0.into_iter().map(|stored| stored.file.public());
     let demo = demo::NAMES.iter().filter_map(|name| Some(demo::key(name)?.public()));
     let known = node.iter().filter_map(|key| PublicKey::parse(key).ok()).chain(own).chain(demo);

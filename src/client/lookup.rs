@@ -3,12 +3,12 @@
 use super::{
     error::{ClientError, Result},
     report_fields as field,
-    session::{Client, ask},
+    session::Client,
 };
 use crate::{
+    api::calls,
     control::{
         report::{self, PageStep},
-        request::{Answer, Request},
         states::NameStatus,
     },
     dns::Source,
@@ -145,8 +145,7 @@ impl Client {
                 "{rtype} is not a type that records can have"
             )));
         }
-        let request = Request::Resolve { name: name.clone(), rtype, offline };
-        let report = ask!(self, request, Answer::Resolved(report) => report);
+        let report = self.call(calls::resolve(name.clone(), rtype, offline))?;
         let forwarded = report.forwarded.as_ref();
         Ok(Resolution {
             code: response_code(&report.rcode),
@@ -167,8 +166,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn explain(&mut self, name: &Name) -> Result<Explanation> {
-        let request = Request::Explain { name: name.clone() };
-        let report = ask!(self, request, Answer::Explained(report) => report);
+        let report = self.call(calls::explain(name.clone()))?;
         let proposals = report.operations.iter().map(|operation| field::id(&operation.id));
         Ok(Explanation {
             status: answer_status(&report.status),

@@ -4,16 +4,9 @@ use std::io;
 
 use super::{
     error::{ClientError, Result},
-    session::{Client, ask},
+    session::Client,
 };
-use crate::{
-    control::{
-        client::Client as Connection,
-        request::{Answer, Request},
-    },
-    os::signals,
-    system,
-};
+use crate::{api::calls, control::client::Client as Connection, os::signals, system};
 
 impl Client {
     /// Removes all answers of upstream resolvers from the daemon's cache, and returns their number.
@@ -21,10 +14,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::NoDaemon`], or if the daemon cannot be reached.
     pub fn flush_cache(&mut self) -> Result<u64> {
-        match self.ask_daemon(&Request::FlushCache)? {
-            Answer::CacheFlushed { removed } => Ok(removed),
-            _ => Err(ClientError::UnexpectedResponse),
-        }
+        self.call_daemon(calls::flush_cache())
     }
 
     /// Stops the daemon of this client's data directory, and waits until it has ended.
@@ -73,7 +63,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn confirm_clock(&mut self) -> Result<u64> {
-        ask!(self, Request::ConfirmClock, Answer::Status(_) => ());
+        self.call(calls::confirm_clock())?;
         Ok(system::now())
     }
 }

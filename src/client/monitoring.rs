@@ -6,9 +6,9 @@ use super::{
     error::{ClientError, ErrorKind, Result},
     session::Client,
 };
-use crate::control::{
-    request::{Answer, Failure, Request},
-    running,
+use crate::{
+    api::calls,
+    control::{request::Failure, running},
 };
 
 /// Counters since the start of the daemon. Nothing is counted by name or by client.
@@ -75,9 +75,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::NoDaemon`], or if the daemon cannot be reached.
     pub fn stats(&mut self) -> Result<Stats> {
-        let Answer::Stats(report) = self.ask_daemon(&Request::Stats)? else {
-            return Err(ClientError::UnexpectedResponse);
-        };
+        let report = self.call_daemon(calls::stats())?;
         Ok(Stats {
             uptime: Duration::from_secs(report.uptime_seconds),
             memory_bytes: report.memory_bytes,
@@ -113,9 +111,7 @@ impl Client {
     }
 
     fn read_log(&mut self, from: u64, wait: bool) -> Result<Log> {
-        let Answer::Log(part) = self.ask_daemon(&Request::Log { from, wait })? else {
-            return Err(ClientError::UnexpectedResponse);
-        };
+        let part = self.call_daemon(calls::log(from, wait))?;
         Ok(Log { lines: part.lines.into_iter().map(LogLine::of).collect(), next: part.next })
     }
 }

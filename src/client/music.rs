@@ -10,7 +10,6 @@ mod folders;
 mod import;
 mod listing;
 mod lookup;
-mod requests;
 mod storing;
 pub(crate) mod tags;
 mod unlist;
@@ -21,10 +20,10 @@ use std::net::SocketAddr;
 pub use add::AddOptions;
 pub use catalog::{Album, Catalog, Selection, Track, TrackState};
 
-use self::requests::{content, done};
 use super::{Client, ClientError, Result};
 use crate::{
-    control::content::{self as reports, ContentAnswer, ContentRequest},
+    api::calls::{self, Call},
+    control::content as reports,
     id::Id,
     limits::CONTENT_STORE_BYTES,
 };
@@ -68,12 +67,8 @@ impl Client {
     /// # Errors
     /// If no peer delivers it, or it does not fit.
     pub fn fetch_track(&mut self, track: &Track) -> Result<Download> {
-        match content(self, ContentRequest::Fetch { content: track.hash, pin: false })? {
-            ContentAnswer::Fetched(fetched) => {
-                Ok(Download { size: fetched.size, faulty_peers: fetched.liars })
-            }
-            _ => Err(ClientError::UnexpectedResponse),
-        }
+        let fetched = self.call(calls::content::fetch(track.hash))?;
+        Ok(Download { size: fetched.size, faulty_peers: fetched.liars })
     }
 
     /// Passes the bytes of a downloaded track to `write`, in order. Pieces that are damaged on disk are downloaded
@@ -89,10 +84,7 @@ impl Client {
     ) -> Result<()> {
         let (mut at, mut was_damaged) = (0, false);
         while at < download.size {
-            let request = ContentRequest::Read { content: track.hash, at };
-            let ContentAnswer::Bytes(bytes) = content(self, request)? else {
-                return Err(ClientError::UnexpectedResponse);
-            };
+            let bytes = self.call(calls::content::read(track.hash, at))?;
             if bytes.0.is_empty() {
                 if was_damaged {
                     let title = &track.title;
@@ -127,10 +119,10 @@ impl Client {
         }
         let mut verification = Verification::default();
         for track in tracks {
-            match content(self, ContentRequest::Verify { content: track.hash })? {
-                ContentAnswer::Verified(true) => verification.correct.push(track),
-                ContentAnswer::Verified(false) => verification.damaged.push(track),
-                _ => return Err(ClientError::UnexpectedResponse),
+            if self.call(calls::content::verify(track.hash))? {
+                verification.correct.push(track);
+            } else {
+                verification.damaged.push(track);
             }
         }
         Ok(verification)
@@ -141,7 +133,7 @@ impl Client {
     /// # Errors
     /// As [`Client::find_music`], or if it is not on this machine.
     pub fn forget_music(&mut self, name: &str) -> Result<Vec<Track>> {
-        self.for_stored_tracks(name, |content| ContentRequest::Forget { content })
+        self.for_stored_tracks(name, calls::content::forget)
     }
 
     /// Pins or unpins an album or track. Pinned tracks are kept when disk space is needed. Returns the affected tracks.
@@ -149,21 +141,21 @@ impl Client {
     /// # Errors
     /// As [`Client::find_music`], or if it is not on this machine.
     pub fn pin_music(&mut self, name: &str, pin: bool) -> Result<Vec<Track>> {
-        self.for_stored_tracks(name, |content| ContentRequest::Pin { content, pin })
+        self.for_stored_tracks(name, |content| calls::content::pin(content, pin))
     }
 
-    /// Sends a request for each named track that is on this machine.
+    /// Sends a call for each named track that is on this machine.
     fn for_stored_tracks(
         &mut self,
         name: &str,
-        request: impl Fn(Id) -> ContentRequest,
+        call: impl Fn(Id) -> Call<()>,
     ) -> Result<Vec<Track>> {
         let mut tracks = self.find_music(name)?.tracks;
         tracks.retain(|track| track.state != TrackState::Absent);
         if tracks.is_empty() {
             return Err(absent(name));
         }
-        tracks.iter().try_for_each(|track| done(self, request(track.hash)))?;
+        tracks.iter().try_for_each(|track| self.call(call(track.hash)))?;
         Ok(tracks)
     }
 
@@ -179,7 +171,7 @@ impl Client {
             Some(0) => u64::MAX,
             Some(bytes) => bytes,
         };
-        done(self, ContentRequest::Keep { page: page.to_owned(), copies, bytes_max })?;
+        self.call(calls::content::keep(page, copies, bytes_max))?;
         Ok(bytes_max)
     }
 
@@ -188,9 +180,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn music_player(&mut self) -> Result<PlayerLogin> {
-        let ContentAnswer::Player(report) = content(self, ContentRequest::Player)? else {
-            return Err(ClientError::UnexpectedResponse);
-        };
+        let report = self.call(calls::content::player())?;
         let address = report.address.as_deref().and_then(|address| address.parse().ok());
         Ok(PlayerLogin {
             address,

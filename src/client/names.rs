@@ -5,15 +5,18 @@ use super::{
     pages::join, participant, propose::entry, signing,
 };
 use crate::{
+    api::calls::{self, Call},
     control::{
-        names::{ClaimReport, ClaimState, FollowedName, NameRequest, Scope},
-        request::{Answer, Request},
+        names::{ClaimReport, ClaimState, FollowedName, Scope},
         shell_word::{typed, typed_page},
     },
     id::Id,
     key::{PublicKey, SecretKey},
     page::{name::Name, record::RecordType},
 };
+
+/// Describes a daemon that does not know these calls.
+const UNSUPPORTED: &str = "cannot keep names current";
 
 /// A name whose page has only one participant: a name key that this machine keeps.
 #[derive(Clone, Debug)]
@@ -115,7 +118,7 @@ impl Client {
     /// If the page above is not on this machine, or the name is taken.
     pub fn claim_name(&mut self, name: &Name, options: &ClaimOptions) -> Result<Claim> {
         let parent = self.parent_page(name)?;
-        let request = NameRequest::Claim { name: name.clone(), parent: Some(parent.clone()) };
+        let claim = calls::updates::claim(name.clone(), Some(parent.clone()));
         let is_settled = |claimed: &ClaimedName| match claimed.name == *name {
             true => claimed.state == ClaimState::Granted,
             false => name.is_at_or_below(&claimed.name),
@@ -123,7 +126,7 @@ impl Client {
         // The node finishes or refuses such a claim without an identity key.
         if self.claimed_names()?.iter().any(is_settled) {
             return Ok(Claim {
-                claimed: self.ask_about_name(request)?,
+                claimed: self.call_about_name(claim)?,
                 proposal: None,
                 petition: None,
             });
@@ -132,7 +135,7 @@ impl Client {
             true => participant::signer(self, &parent, options.key.as_deref())?,
             false => join::signer_or_new_key(self, None, None)?.0,
         };
-        let page = self.ask_about_name(request)?.page;
+        let page = self.call_about_name(claim)?.page;
         let reason = options.reason.as_deref().unwrap_or(DEFAULT_REASON);
         let (proposal, petition) = self.request_link(&parent, name, page, key, reason)?;
         dht_entry::permit(self, Some(page), false);
@@ -145,8 +148,7 @@ impl Client {
     /// If the name comes from another page.
     pub fn claim_page(&mut self, name: &Name) -> Result<ClaimedName> {
         self.allow_creating();
-        let claimed =
-            self.ask_about_name(NameRequest::Claim { name: name.clone(), parent: None })?;
+        let claimed = self.call_about_name(calls::updates::claim(name.clone(), None))?;
         self.warn_of_takeover(name);
         Ok(claimed)
     }
@@ -156,7 +158,8 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached, or cannot read its name keys.
     pub fn claimed_names(&mut self) -> Result<Vec<ClaimedName>> {
-        self.ask_about_names(NameRequest::List)
+        let claims = self.call_or_explain(calls::updates::claims(), UNSUPPORTED)?;
+        claims.into_iter().map(ClaimedName::of).collect()
     }
 
     /// Lets the A and AAAA records of a claimed name, or of a name below it, follow this machine's addresses.
@@ -166,7 +169,7 @@ impl Client {
     /// # Errors
     /// If the name is not claimed, or cannot have addresses.
     pub fn follow_name(&mut self, name: &Name, scope: Option<Scope>) -> Result<ClaimedName> {
-        let claimed = self.ask_about_name(NameRequest::Follow { name: name.clone(), scope })?;
+        let claimed = self.call_about_name(calls::updates::follow(name.clone(), scope))?;
         if scope == Some(Scope::Public) {
             // DHT nodes report the public address (D9).
             dht_entry::permit(self, Some(claimed.page), false);
@@ -185,7 +188,7 @@ impl Client {
         if !options.force {
             self.confirm_release(&claimed)?;
         }
-        let released = self.ask_about_name(NameRequest::Release { name: name.clone() })?;
+        let released = self.call_about_name(calls::updates::release(name.clone()))?;
         let proposal = self.give_back(&released, options.key.clone()).unwrap_or_else(|error| {
             self.note(format!("warning: the page above was not changed: {error}"));
             None
@@ -304,15 +307,7 @@ impl Client {
         })
     }
 
-    fn ask_about_name(&mut self, request: NameRequest) -> Result<ClaimedName> {
-        self.ask_about_names(request)?.pop().ok_or(ClientError::UnexpectedResponse)
-    }
-
-    fn ask_about_names(&mut self, request: NameRequest) -> Result<Vec<ClaimedName>> {
-        match self.ask(Request::Name(request)) {
-            Ok(Answer::Claims(claims)) => claims.into_iter().map(ClaimedName::of).collect(),
-            Ok(_) => Err(ClientError::UnexpectedResponse),
-            Err(error) => Err(self.explain_old_daemon(error, "cannot keep names current")),
-        }
+    fn call_about_name(&mut self, call: Call<ClaimReport>) -> Result<ClaimedName> {
+        ClaimedName::of(self.call_or_explain(call, UNSUPPORTED)?)
     }
 }

@@ -1,14 +1,14 @@
 //! The identity that signs for a page.
 
 use super::{
-    Client, ClientError, Result, ask,
+    Client, ClientError, Result,
     keys::ring::{Keyring, StoredKey},
     signing,
 };
 use crate::{
+    api::calls,
     control::{
         report::PetitionReport,
-        request::{Answer, Request},
         states::{OperationState, PetitionState},
     },
     key::SecretKey,
@@ -51,7 +51,7 @@ pub(crate) fn waiting(
     page_id: &str,
     is_author: impl Fn(&str) -> bool,
 ) -> Result<Option<PetitionReport>> {
-    let own = ask!(client, Request::OwnPetitions, Answer::Petitions { petitions, .. } => petitions);
+    let own = client.call(calls::own_petitions())?;
     let waits = |one: &PetitionReport| {
         let operation = one.operation_state.as_deref().and_then(OperationState::parse);
         let is_open = match PetitionState::parse(&one.state) {

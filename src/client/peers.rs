@@ -10,13 +10,10 @@ use super::{
     signing::{self, Acquaintances},
 };
 use crate::{
+    api::calls,
     beacon::Code,
     config::peers::Contact,
-    control::{
-        connections::Connections,
-        peers as report,
-        request::{Answer, Request},
-    },
+    control::{connections::Connections, peers as report},
     id::Id,
     key::PublicKey,
     pasted,
@@ -81,9 +78,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::NoDaemon`], or if the daemon cannot be reached.
     pub fn peers(&mut self) -> Result<Peers> {
-        let Answer::Peers(report) = self.ask_daemon(&Request::Peers)? else {
-            return Err(ClientError::UnexpectedResponse);
-        };
+        let report = self.call_daemon(calls::peers())?;
         let known = Acquaintances::of(self);
         let connections = self.connections(&known);
         let connected = report.peers.iter().map(|one| peer(one, connections.as_ref()));
@@ -121,9 +116,7 @@ impl Client {
         if self.daemon_runs()? {
             dht_entry::permit(self, None, false);
         }
-        let Answer::Connected(report) = self.ask_daemon(&Request::Connect { to })? else {
-            return Err(ClientError::UnexpectedResponse);
-        };
+        let report = self.call_daemon(calls::connect(to))?;
         Ok(Connected {
             key: field::key(&report.key)?,
             address: direct_address(&report.address),
@@ -134,7 +127,7 @@ impl Client {
 
     /// The daemon's connections, with the names that this user knows. `None` if the daemon is too old to report them.
     pub(super) fn connections(&mut self, known: &Acquaintances) -> Option<Connections> {
-        if let Ok(Answer::Connections(connections)) = self.ask_daemon(&Request::Connections) {
+        if let Ok(connections) = self.call_daemon(calls::connections()) {
             return Some(connections.named(|key| known.name(key).map(str::to_owned)));
         }
         // An older daemon closes the connection on an unknown request.

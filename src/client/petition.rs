@@ -3,18 +3,14 @@
 use std::time::Duration;
 
 use super::{
-    Change, Client, ClientError, NewRecord, ProposalState, Result, ask, parse,
+    Change, Client, ClientError, NewRecord, ProposalState, Result, parse,
     proposal::{reported_id, reported_key},
     propose::entry,
     signing,
 };
 use crate::{
-    control::{
-        report::PetitionReport,
-        request::{Answer, Request},
-        shell_word::typed,
-        states,
-    },
+    api::calls,
+    control::{report::PetitionReport, shell_word::typed, states},
     governance::petition::{Asking, Petition as SignedPetition, Refusal, Refusing, edit::Edit},
     id::Id,
     key::{PublicKey, SecretKey},
@@ -221,8 +217,7 @@ impl Client {
         let refusal = Refusal::sign(&petition.page(), &refusing, key).map_err(|refusal| {
             ClientError::refused(format!("the petition cannot be refused: {refusal}"))
         })?;
-        let request = Request::Refuse { refusal: Rdata(refusal.bytes().into()) };
-        ask!(self, request, Answer::Petition { petition, .. } => Petition::of(petition))
+        Petition::of(self.call(calls::refuse_petition(Rdata(refusal.bytes().into())))?)
     }
 
     /// Lists the waiting petitions to a page. With `all`, also the decided and expired petitions.
@@ -230,9 +225,9 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine.
     pub fn petitions(&mut self, page: &str, all: bool) -> Result<PetitionList> {
-        ask!(self, Request::Petitions { page: page.to_owned(), all }, Answer::Petitions { page, petitions } => {
-            Ok(PetitionList { page, petitions: petitions.into_iter().map(Petition::of).collect::<Result<_>>()? })
-        })
+        let (page, petitions) = self.call(calls::petitions(page, all))?;
+        let petitions = petitions.into_iter().map(Petition::of).collect::<Result<_>>()?;
+        Ok(PetitionList { page, petitions })
     }
 
     /// Lists the petitions that were made on this machine.
@@ -240,9 +235,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn own_petitions(&mut self) -> Result<Vec<Petition>> {
-        let own =
-            ask!(self, Request::OwnPetitions, Answer::Petitions { petitions, .. } => petitions);
-        own.into_iter().map(Petition::of).collect()
+        self.call(calls::own_petitions())?.into_iter().map(Petition::of).collect()
     }
 
     /// Finds a petition by its id, or the first six or more digits.
@@ -256,12 +249,15 @@ impl Client {
     /// Finds a petition, and verifies its author's signature.
     pub(super) fn signed_petition(&mut self, id: &str) -> Result<(PetitionReport, SignedPetition)> {
         let prefix = parse::prefix(id).map_err(ClientError::invalid)?;
-        ask!(self, Request::Petition { prefix }, Answer::Petition { petition, signed } => {
-            let signed = SignedPetition::admit(&signed.0)
-                .map_err(|refusal| ClientError::refused(format!("the petition {} is not valid: \
-                 {refusal}", petition.id)))?;
-            Ok((petition, signed))
-        })
+        let (petition, signed) = self.call(calls::petition(&prefix))?;
+        let signed = SignedPetition::admit(&signed.0).map_err(|refusal| {
+            ClientError::refused(format!(
+                "the petition {} is not valid: \
+                 {refusal}",
+                petition.id
+            ))
+        })?;
+        Ok((petition, signed))
     }
 }
 
@@ -313,8 +309,7 @@ impl Petitioner<'_> {
             SignedPetition::sign(&draft.page, &asking, &self.key).map_err(|refusal| {
                 ClientError::refused(format!("the petition is not valid: {refusal}"))
             })?;
-        let request = Request::Ask { petition: Rdata(petition.bytes().into()) };
-        ask!(client, request, Answer::Petition { petition, .. } => Petition::of(petition))
+        Petition::of(client.call(calls::send_petition(Rdata(petition.bytes().into())))?)
     }
 }
 

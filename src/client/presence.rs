@@ -3,16 +3,17 @@
 use std::collections::BTreeMap;
 
 use super::{
-    Client, ClientError, KeyRef, Result, ask, dht_entry,
+    Client, ClientError, KeyRef, Result, dht_entry,
     keys::ring::Keyring,
     participant,
     signing::{self, Acquaintances},
 };
 use crate::{
+    api::calls,
     control::{
         plain_text::clean,
         report::{PageReport, Participant},
-        request::{Answer, Draft, Request},
+        request::Draft,
         shares::Shares,
         shell_word::typed,
     },
@@ -116,8 +117,7 @@ impl Client {
             }
             name_node(draft, presence, node, options.old_node_lost).map_err(ClientError::refused)
         })?;
-        let request = Request::Page { page: page.to_owned() };
-        let report = ask!(self, request, Answer::Page(report) => report);
+        let report = self.call(calls::page(page))?;
         dht_entry::permit(self, Id::from_hex(&report.summary.page_id), false);
         if options.old_node_lost {
             self.note("warning: if the old node still runs, both may vote, and the page can fork");
@@ -205,8 +205,7 @@ impl Client {
             Ok(())
         })?;
         if updated.until.is_some() {
-            let request = Request::Page { page: page.to_owned() };
-            let report = ask!(self, request, Answer::Page(report) => report);
+            let report = self.call(calls::page(page))?;
             if report.hosted < report.quorum {
                 self.note(format!(
                     "warning: the delegation ends only with a final change after that time\n\
@@ -268,8 +267,7 @@ fn name_node(
 
 /// Refuses the key of a person as a node: it would never sign.
 fn check_is_node(client: &mut Client, page: &str, named: &PublicKey) -> Result<()> {
-    let request = Request::Page { page: page.to_owned() };
-    let report = ask!(client, request, Answer::Page(report) => report);
+    let report = client.call(calls::page(page))?;
     let key = named.to_string();
     let is_person = report.roster.iter().any(|seat| seat.key == key)
         || signing::names(client).iter().any(|(person, _)| *person == key);

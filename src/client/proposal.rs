@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use super::{Client, ClientError, Result, ask, parse};
+use super::{Client, ClientError, Result, parse};
 use crate::{
+    api::calls::{self, Call},
     control::{
         report::{BallotReport, BatchReport, OperationReport, Power, ROSTER},
-        request::{Answer, Request},
         states::OperationState,
     },
     governance::ballot::Choice,
@@ -252,7 +252,7 @@ impl Client {
         all: bool,
         after: usize,
     ) -> Result<ProposalList> {
-        self.proposal_list(Request::Proposals { page: page.to_owned(), all, after })
+        self.proposal_list(calls::proposals(page, all, after))
     }
 
     /// Lists one batch and its proposals. `id` is the batch's id, or its first six or more digits.
@@ -261,14 +261,13 @@ impl Client {
     /// If the page has no such batch.
     pub fn batch(&mut self, page: &str, id: &str) -> Result<ProposalList> {
         let prefix = parse::prefix(id).map_err(ClientError::invalid)?;
-        self.proposal_list(Request::Batch { page: page.to_owned(), prefix })
+        self.proposal_list(calls::batch(page, &prefix))
     }
 
-    fn proposal_list(&mut self, request: Request) -> Result<ProposalList> {
-        ask!(self, request, Answer::Proposals { page, batches, operations, more, batch } => {
-            let batches = batches.into_iter().chain(batch).map(Batch::of).collect::<Result<_>>()?;
-            let proposals = operations.into_iter().map(Proposal::of).collect::<Result<_>>()?;
-            Ok(ProposalList { page, batches, proposals, more })
-        })
+    fn proposal_list(&mut self, call: Call<calls::Proposals>) -> Result<ProposalList> {
+        let calls::Proposals { page, batches, operations, more, batch } = self.call(call)?;
+        let batches = batches.into_iter().chain(batch).map(Batch::of).collect::<Result<_>>()?;
+        let proposals = operations.into_iter().map(Proposal::of).collect::<Result<_>>()?;
+        Ok(ProposalList { page, batches, proposals, more })
     }
 }

@@ -16,14 +16,10 @@ use self::{
     proposer::Proposer,
 };
 use super::{
-    Client, ClientError, Proposal, ProposeOptions, Result, SignOptions, ask, parse, participant,
+    Client, ClientError, Proposal, ProposeOptions, Result, SignOptions, parse, participant,
 };
 use crate::{
-    control::{
-        report::OperationReport,
-        request::{Answer, Request},
-        shell_word::typed,
-    },
+    control::{report::OperationReport, shell_word::typed},
     governance::operation::{NewParticipant, Power, Replacement, RosterChange},
     id::Id,
     key::SecretKey,
@@ -95,8 +91,7 @@ impl Client {
         let key = participant::signer(self, page, options.key.as_deref())?;
         let proposer =
             Proposer::of(self, page, key, Some(options.reason.clone().unwrap_or_default()))?;
-        let request = Request::Page { page: proposer.page.clone() };
-        if ask!(self, request, Answer::Page(report) => report.roster.len()) == 1 {
+        if self.page_report(&proposer.page)?.roster.len() == 1 {
             return Err(ClientError::refused(format!(
                 "you are the only participant of {}, so you cannot leave\n\
                  A page without participants could never change\n\

@@ -5,14 +5,12 @@ use std::{io::Read, path::Path};
 use zeroize::Zeroizing;
 
 use super::{
-    Client, ClientError, Result, ask,
+    Client, ClientError, Result,
     backup::archive::{self, Member},
 };
 use crate::{
-    control::{
-        files::{FilesReport, FilesRequest},
-        request::{Answer, PageSelector, Request},
-    },
+    api::calls,
+    control::{files::FilesReport, request::PageSelector},
     limits::REPAIRED_FILE_BYTES_MAX,
     os::privileges,
     store::{
@@ -21,13 +19,22 @@ use crate::{
     },
 };
 
+/// Describes a daemon that does not know these calls.
+const UNSUPPORTED: &str = "did not check its files";
+
 impl Client {
-    pub(crate) fn ask_about_files(&mut self, request: FilesRequest) -> Result<FilesReport> {
-        match self.ask(Request::Files(request)) {
-            Ok(Answer::Files(report)) => Ok(report),
-            Ok(_) => Err(ClientError::UnexpectedResponse),
-            Err(error) => Err(self.explain_old_daemon(error, "did not check its files")),
-        }
+    pub(crate) fn check_files(&mut self) -> Result<FilesReport> {
+        self.call_or_explain(calls::check_files(), UNSUPPORTED)
+    }
+
+    /// Goes on without a lost file.
+    pub(crate) fn reset_file(&mut self, name: String) -> Result<FilesReport> {
+        self.call_or_explain(calls::reset_file(name), UNSUPPORTED)
+    }
+
+    /// Forgets the steps after a restore.
+    pub(crate) fn dismiss_restore(&mut self) -> Result<FilesReport> {
+        self.call_or_explain(calls::dismiss_restore(), UNSUPPORTED)
     }
 
     /// Takes the lost files from a backup, and returns their names. A running daemon uses them after its next start.
@@ -41,7 +48,7 @@ impl Client {
         from: impl Read,
     ) -> Result<Vec<&'static str>> {
         let dir = self.dir_with_pages()?;
-        let wanted = self.ask_about_files(FilesRequest::Check)?.wanted;
+        let wanted = self.check_files()?.wanted;
         if wanted.is_empty() {
             return Err(ClientError::refused(
                 "no file is lost, so nothing was taken from the backup",
@@ -95,6 +102,6 @@ impl Client {
     /// # Errors
     /// If other nodes seal the page too, or this node knows of seals that it lacks.
     pub fn confirm_page(&mut self, page: &PageSelector) -> Result<bool> {
-        Ok(ask!(self, Request::Confirm { page: page.clone() }, Answer::Confirmed(waited) => waited))
+        self.call(calls::confirm_page(page))
     }
 }

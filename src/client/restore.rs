@@ -16,8 +16,9 @@ use zeroize::Zeroizing;
 
 use self::untouched::is_untouched;
 use crate::{
+    api::calls,
     client::{
-        BackupContents, Client, ClientError, Progress, Result, ask,
+        BackupContents, Client, ClientError, Progress, Result,
         backup::archive::{self, About, Member},
         keys::{
             file::{KeyFile, TEXT_BYTES_MAX},
@@ -29,13 +30,7 @@ use crate::{
         signing::Acquaintances,
     },
     config::{self, Config},
-    control::files::{FilesRequest, OldMachine},
-    control::names::NameRequest,
-    control::{
-        report::PageSummary,
-        request::{Answer, Request},
-        shell_word::typed,
-    },
+    control::{files::OldMachine, report::PageSummary, shell_word::typed},
     demo,
     id::Id,
     key::{PublicKey, SecretKey},
@@ -149,8 +144,8 @@ impl Client {
             _ => Ok(Vec::new()),
         });
         let machine = serde_json::to_string(&machine).map_err(ClientError::refused)?;
-        match self.ask(Request::Files(FilesRequest::Restored { machine })) {
-            Ok(Answer::Files(report)) => {
+        match self.call(calls::record_restore(machine)) {
+            Ok(report) => {
                 report.troubles.iter().chain(&report.steps).for_each(|step| self.note(step));
             }
             _ if host.is_err() => {}
@@ -455,9 +450,9 @@ fn put_settings(
 
 /// Opens every page, which checks its log, and warns of pages that are too large for this machine.
 fn open_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
-    let pages = ask!(client, Request::Pages, Answer::Pages(pages) => pages);
+    let pages = client.call(calls::pages())?;
     for page in pages.iter().filter(|page| page.is_too_large()) {
-        if let Err(refusal) = client.ask(Request::Page { page: page.page_id.clone() }) {
+        if let Err(refusal) = client.call(calls::page(&page.page_id)) {
             client.note(format!("warning: {refusal}"));
         }
     }
@@ -483,15 +478,11 @@ fn hosting(
     let known = Acquaintances::of(client);
     let mut found = Vec::new();
     // `djdns name claim` moves a claimed name.
-    let claims = match client.ask(Request::Name(NameRequest::List)) {
-        Ok(Answer::Claims(claims)) => claims,
-        _ => Vec::new(),
-    };
+    let claims = client.call(calls::updates::claims()).unwrap_or_default();
     let is_claimed =
         |page: &PageSummary| claims.iter().any(|claim| claim.page.to_string() == page.page_id);
     for page in pages.into_iter().filter(|page| page.damaged.is_none() && !is_claimed(page)) {
-        let request = Request::Page { page: page.page_id };
-        let report = ask!(client, request, Answer::Page(report) => report);
+        let report = client.call(calls::page(&page.page_id))?;
         let chosen = report.roster.into_iter().filter(|seat| {
             [&seat.node, &seat.voting_node].into_iter().flatten().any(|node| node == old)
         });

@@ -3,14 +3,7 @@
 use std::collections::HashMap;
 
 use super::Client;
-use crate::{
-    control::{
-        request::{Answer, Request},
-        review::{Review, ReviewAnswer, ReviewRequest},
-    },
-    id::Id,
-    limits::REVIEWS_MAX,
-};
+use crate::{api::calls, control::review::Review, id::Id, limits::REVIEWS_MAX};
 
 /// Reviews by the id of their proposal, batch or petition.
 #[derive(Clone, Debug, Default)]
@@ -39,9 +32,8 @@ impl Client {
         let ids: Vec<Id> = ids.into_iter().filter_map(|id| Id::from_hex(id)).collect();
         let mut all = Reviews::default();
         for ids in ids.chunks(REVIEWS_MAX) {
-            let (page, ids, viewers) = (page.to_owned(), ids.to_vec(), Vec::new());
-            match self.ask(Request::Review(ReviewRequest::Describe { page, ids, viewers })) {
-                Ok(Answer::Review(ReviewAnswer::Reviews(reviews))) => {
+            match self.call(calls::reviews(page, ids.to_vec(), Vec::new())) {
+                Ok(reviews) => {
                     all.0.extend(reviews.into_iter().map(|review| (review.id, review)));
                 }
                 _ => {

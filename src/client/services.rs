@@ -7,10 +7,8 @@ use super::{
     propose::entry::{self, Sets},
 };
 use crate::{
-    control::{
-        request::{Answer, Request},
-        services::{PipeEnd, PipeMessage, ServiceRequest, ShareReport},
-    },
+    api::calls::{self, Call},
+    control::services::{PipeEnd, PipeMessage, ShareReport},
     id::Id,
     key::PublicKey,
     limits::SERVICE_BUFFER_BYTES,
@@ -83,8 +81,8 @@ impl Client {
     /// # Errors
     /// If no page has the name, if the port belongs to djdns, or as [`Client::propose`]. Nothing is shared then.
     pub fn share(&mut self, port: u16, name: &Name, options: &ShareOptions) -> Result<ShareChange> {
-        let check = ServiceRequest::Check { name: name.clone(), port, is_public: options.public };
-        let checked = self.ask_about_share(check)?;
+        let checked =
+            self.call_about_shares(calls::services::check(name.clone(), port, options.public))?;
         let data = Rdata(ServiceRecord { node: checked.node }.to_rdata().into());
         let edit = |sets: &mut Sets, _: &Name| {
             if sets.iter().any(|set| set.rtype == RecordType::SITE) {
@@ -99,7 +97,7 @@ impl Client {
             true => None,
             false => Some(self.edit_record(&checked, options, &edit)?),
         };
-        let shared = self.ask_about_share(ServiceRequest::Share(checked.share))?;
+        let shared = self.call_about_shares(calls::services::share(checked.share))?;
         Ok(ShareChange { service: SharedService::of(shared)?, proposal })
     }
 
@@ -109,7 +107,7 @@ impl Client {
     /// # Errors
     /// If nothing is shared under the name.
     pub fn unshare(&mut self, name: &Name, options: &ShareOptions) -> Result<ShareChange> {
-        let removed = self.ask_about_share(ServiceRequest::Unshare { name: name.clone() })?;
+        let removed = self.call_about_shares(calls::services::unshare(name.clone()))?;
         let edit = |sets: &mut Sets, _: &Name| entry::delete(sets, Some(RecordType::SERVICE));
         let mut proposal = None;
         if removed.is_named && !options.no_propose {
@@ -128,7 +126,10 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn shared_services(&mut self) -> Result<Vec<SharedService>> {
-        self.ask_about_shares(ServiceRequest::List)?.into_iter().map(SharedService::of).collect()
+        self.call_about_shares(calls::services::list())?
+            .into_iter()
+            .map(SharedService::of)
+            .collect()
     }
 
     /// Opens a byte stream to the service of a name. Its two halves may be used by different threads.
@@ -137,7 +138,7 @@ impl Client {
     /// If no daemon runs, the name is no service, or the service cannot be reached or does not admit this node.
     pub fn pipe(&mut self, name: &Name) -> Result<(PipeReader, PipeWriter)> {
         self.require_daemon()?;
-        self.ask_about_shares(ServiceRequest::Pipe { name: name.clone() })?;
+        self.call_about_shares(calls::services::pipe(name.clone()))?;
         let connection = self.take_daemon_connection().ok_or(ClientError::UnexpectedResponse)?;
         let ends = connection.into_pipe().and_then(|end| Ok((end.try_clone()?, end)));
         let (reading, writing) = ends.map_err(ClientError::refused)?;
@@ -162,25 +163,18 @@ impl Client {
         self.edit_with(&page, &report.share.name.to_string(), &options.propose, &key, edit)
     }
 
-    fn ask_about_share(&mut self, request: ServiceRequest) -> Result<ShareReport> {
-        self.ask_about_shares(request)?.pop().ok_or(ClientError::UnexpectedResponse)
-    }
-
-    fn ask_about_shares(&mut self, request: ServiceRequest) -> Result<Vec<ShareReport>> {
-        match self.ask(Request::Service(request)) {
-            Ok(Answer::Services(reports)) => Ok(reports),
-            Ok(_) => Err(ClientError::UnexpectedResponse),
+    fn call_about_shares<T>(&mut self, call: Call<T>) -> Result<T> {
+        match self.call(call) {
             Err(error) if self.is_connection_lost() => {
                 Err(self.explain_old_daemon(error, "does not know shared services"))
             }
-            Err(error) => Err(error),
+            result => result,
         }
     }
 
     /// Whether the daemon has closed the connection, as it does after a request that it does not know.
     fn is_connection_lost(&mut self) -> bool {
-        self.daemon_runs().unwrap_or(false)
-            && self.ask(Request::Service(ServiceRequest::List)).is_err()
+        self.daemon_runs().unwrap_or(false) && self.call(calls::services::list()).is_err()
     }
 }
 

@@ -14,9 +14,11 @@ use super::{
     ui::{Progress, Silent, Ui},
 };
 use crate::{
+    api::calls::{self, Call, Transport},
     config::{self, Config, paths, sites::SiteSettings},
     control::{
         client::{self, Client as Connection},
+        report::Status,
         request::{Answer, Failure, FailureKind, Request},
         server::Session,
         socket_path,
@@ -113,16 +115,36 @@ enum Link {
     Direct(Box<dyn Session>),
 }
 
-/// Sends a request and matches the one kind of answer that belongs to it.
-macro_rules! ask {
-    ($client:expr, $request:expr, $answer:pat => $value:expr) => {
-        match $client.ask($request)? {
-            $answer => $value,
-            _ => return Err($crate::client::ClientError::UnexpectedResponse),
-        }
-    };
+/// Sends a call to the daemon of a data directory, and never opens that directory. `None` if no daemon can be reached.
+pub(crate) fn call_daemon_at<T>(data_dir: &Path, call: Call<T>) -> Option<Result<T, Failure>> {
+    let mut connection = Connection::connect(data_dir).ok()??;
+    Some(call.send(|request| connection.ask(&request, &mut |_, _, _| {})))
 }
-pub(crate) use ask;
+
+/// The status of the daemon of a data directory. `None` if no daemon can be reached.
+pub(crate) fn daemon_status(data_dir: &Path) -> Option<Result<Status, Failure>> {
+    call_daemon_at(data_dir, calls::status())
+}
+
+/// Executes the calls of the console's views.
+impl Transport for Client {
+    fn execute(&mut self, request: Request) -> Result<Answer, Failure> {
+        let invites = matches!(request, Request::EnterDht { .. } | Request::Invite { .. });
+        self.ask(request).map_err(|mut error| {
+            if invites {
+                error = self.explain_old_daemon(error, "made no invitation");
+            }
+            // An older daemon closes the connection on an unknown request. The view's next call needs a new connection.
+            if error.kind() == ErrorKind::Unreachable {
+                self.disconnect();
+            }
+            match error {
+                ClientError::Failed(failure) => failure,
+                other => Failure::refused(other),
+            }
+        })
+    }
+}
 
 /// The source of a setting that the configuration file has.
 pub(crate) const CONFIGURATION: &str = "the configuration";
@@ -219,10 +241,14 @@ impl Client {
         }
     }
 
-    /// Sends a request to the daemon; when none runs, opens the data directory itself.
+    /// Sends a call to the daemon; when none runs, opens the data directory itself.
     ///
     /// # Errors
     /// The node's refusal, or why there is no node to ask.
+    pub(crate) fn call<T>(&mut self, call: Call<T>) -> Result<T> {
+        call.send(|request| self.ask(request))
+    }
+
     pub(crate) fn ask(&mut self, request: Request) -> Result<Answer> {
         let mut progress = self.progress();
         let tell = &mut |label: &str, done, total| progress.tell(label, done, total);
@@ -237,16 +263,18 @@ impl Client {
         })
     }
 
-    /// Sends a request that only a running daemon can answer.
+    /// Sends a call that only a running daemon can answer.
     ///
     /// # Errors
-    /// As [`Client::ask`], and when no daemon runs.
-    pub(crate) fn ask_daemon(&mut self, request: &Request) -> Result<Answer> {
+    /// As [`Client::call`], and when no daemon runs.
+    pub(crate) fn call_daemon<T>(&mut self, call: Call<T>) -> Result<T> {
         self.require_daemon()?;
-        match &mut *lock(&self.link) {
-            Some(Link::Daemon(client)) => Ok(client.ask(request, &mut |_, _, _| {})?),
-            _ => Err(ClientError::UnexpectedResponse),
-        }
+        self.call(call)
+    }
+
+    /// Sends a call that a daemon of an older version does not know. `outcome` is for [`Client::explain_old_daemon`].
+    pub(crate) fn call_or_explain<T>(&mut self, call: Call<T>, outcome: &str) -> Result<T> {
+        self.call(call).map_err(|error| self.explain_old_daemon(error, outcome))
     }
 
     /// Connects to the daemon, or fails with [`ClientError::NoDaemon`].
@@ -264,7 +292,7 @@ impl Client {
             return error;
         }
         self.disconnect();
-        match self.ask_daemon(&Request::Status) {
+        match self.call_daemon(calls::status()) {
             Ok(_) => ClientError::refused(format!(
                 "the daemon {outcome}\nIt may be an older version of djdns. Restart it, then run this command again"
             )),
@@ -292,10 +320,7 @@ impl Client {
 
     /// The node key as reports write it. `None` if the node has no usable key or cannot be reached.
     pub(crate) fn node_key(&mut self) -> Option<String> {
-        match self.ask(Request::Beacon { port: PEERS_PORT, letters: BEACON_RECORD_LETTERS }) {
-            Ok(Answer::Beacon(beacon)) => Some(beacon.key),
-            _ => None,
-        }
+        Some(self.call(calls::beacon(PEERS_PORT, BEACON_RECORD_LETTERS)).ok()?.key)
     }
 
     /// Allows this command to create the data directory.

@@ -3,17 +3,18 @@
 //! Identity keys are used only here: the node sees signed statements, never keys (P4).
 
 use super::{
-    Client, ClientError, Result, ask, key_prefix,
+    Client, ClientError, Result, key_prefix,
     keys::{people::People, ring::Keyring},
     participant,
     text::percent,
 };
 use crate::{
+    api::calls,
     control::{
         excerpt::{ExcerptOf, Subject},
         people,
         report::{BatchReport, OperationReport, PageReport},
-        request::{Answer, Draft, Failure, FailureKind, Request},
+        request::{Draft, Failure, FailureKind},
         shares::Shares,
         shell_word::typed,
         states::OperationState,
@@ -146,10 +147,7 @@ fn unconfirmed_among(name: &str, keys: &[String]) -> Option<String> {
 
 /// The names that participants of stored pages give themselves, with their keys.
 pub(crate) fn names(client: &mut Client) -> Vec<(String, String)> {
-    match client.ask(Request::Names) {
-        Ok(Answer::Names(names)) => names,
-        _ => Vec::new(),
-    }
+    client.call(calls::names()).unwrap_or_default()
 }
 
 fn no_key(text: &str, refusal: &KeyRefusal) -> ClientError {
@@ -215,8 +213,7 @@ impl Acquaintances {
     ) -> Acquaintances {
         // A change of participants may name a person who is known only from another page.
         if operations.iter().all(|operation| operation.track == 1)
-            && let Ok(Answer::Excerpt(excerpt)) =
-                client.ask(Request::Excerpt(ExcerptOf::only(page, Subject::People)))
+            && let Ok(excerpt) = client.call(calls::excerpt(ExcerptOf::only(page, Subject::People)))
             && let Some(names) = excerpt.people
         {
             return Acquaintances::with(client, names);
@@ -348,8 +345,7 @@ pub(crate) fn drafted(
     owners: Vec<Owner>,
     slots: usize,
 ) -> Result<Draft> {
-    let request = Request::Draft { page: page.to_owned(), author: author.raw(), owners, slots };
-    ask!(client, request, Answer::Draft(draft) => Ok(draft))
+    client.call(calls::draft(page, author.raw(), owners, slots))
 }
 
 /// One of the page's parameters.
@@ -370,8 +366,7 @@ pub(crate) fn more_slots(page: &str, draft: &Draft, slots: u32) -> String {
 
 /// The refusal when no slot is free: what occupies the slots, and the remedies.
 fn full(client: &mut Client, page: &str, draft: &Draft) -> Result<ClientError> {
-    let request = Request::Page { page: page.to_owned() };
-    let report = ask!(client, request, Answer::Page(report) => report);
+    let report = client.call(calls::page(page))?;
     Ok(ClientError::NoFreeSlot {
         slots: parameter(draft, "open_operations_max"),
         message: no_slot(page, draft, &report),
@@ -516,13 +511,12 @@ fn sign(page: &Id, body: Body, key: &SecretKey) -> Result<Statement> {
 /// Submits statements. When this returns, all are on disk, or none was accepted.
 fn submit_for(client: &mut Client, petition: Option<Id>, statements: &[Statement]) -> Result<()> {
     let statements = statements.iter().map(|statement| Rdata(statement.bytes().into())).collect();
-    let request = match petition {
-        Some(petition) => Request::TakeUp { petition, statements },
-        None => Request::Submit { statements },
+    let call = match petition {
+        Some(petition) => calls::take_up(petition, statements),
+        None => calls::submit(statements),
     };
-    match client.ask(request) {
-        Ok(Answer::Submitted { .. }) => Ok(()),
-        Ok(_) => Err(ClientError::UnexpectedResponse),
+    match client.call(call) {
+        Ok(()) => Ok(()),
         // The node knows only the keys of people.
         Err(ClientError::Failed(failure)) if failure.message.contains("did:key:") => {
             let message = Acquaintances::of(client).named(&failure.message);
@@ -574,12 +568,8 @@ pub(crate) struct Named {
 /// # Errors
 /// The node's refusal.
 pub(crate) fn named(client: &mut Client, page: &str, prefix: &str) -> Result<Named> {
-    let request = Request::Proposal { page: page.to_owned(), prefix: prefix.to_owned() };
-    ask!(
-        client,
-        request,
-        Answer::Proposals { operations, batch, .. } => Ok(Named { operations, batch })
-    )
+    let calls::Proposals { operations, batch, .. } = client.call(calls::proposal(page, prefix))?;
+    Ok(Named { operations, batch })
 }
 
 #[cfg(test)]

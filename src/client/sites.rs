@@ -14,11 +14,11 @@ use super::{
     signing,
 };
 use crate::{
+    api::calls,
     control::{
         plain_text::clean,
-        request::{Answer, Request},
         shell_word::{typed, typed_page},
-        sites::{SiteAnswer, SitePlace, SiteRequest, SitesReport},
+        sites::{SitePlace, SitesReport},
     },
     id::Id,
     limits::{SITE_LEFT_OUT_NAMED, SITE_PART_BYTES_MAX},
@@ -31,6 +31,9 @@ use crate::{
     plural::{counted, size},
     web::site::layout::Layout,
 };
+
+/// Describes a daemon that does not know these calls.
+const UNSUPPORTED: &str = "does not support sites";
 
 /// Options of [`Client::publish_site`].
 #[derive(Clone, Debug, Default)]
@@ -191,9 +194,7 @@ impl Client {
     /// # Errors
     /// If the data directory cannot be opened.
     pub fn sites(&mut self) -> Result<SiteList> {
-        let SiteAnswer::List(report) = self.ask_about_sites(SiteRequest::List)? else {
-            return Err(ClientError::UnexpectedResponse);
-        };
+        let report = self.call_or_explain(calls::sites::list(), UNSUPPORTED)?;
         let mut sites = Vec::new();
         for row in &report.sites {
             sites.push(Site {
@@ -211,30 +212,22 @@ impl Client {
 
     /// The page that is authoritative for a name, and the name's records.
     pub(crate) fn site_place(&mut self, name: &Name) -> Result<SitePlace> {
-        match self.ask_about_sites(SiteRequest::Locate(name.clone()))? {
-            SiteAnswer::Located(place) => Ok(place),
-            _ => Err(ClientError::UnexpectedResponse),
-        }
+        self.call_or_explain(calls::sites::locate(name.clone()), UNSUPPORTED)
     }
 
     fn set_claimed_site(&mut self, name: &Name, record: Option<Rdata>) -> Result<()> {
         let result = if record.is_some() { "is served" } else { "is removed" };
-        self.ask_about_sites(SiteRequest::Set { name: name.clone(), record })?;
+        self.call_or_explain(calls::sites::set_record(name.clone(), record), UNSUPPORTED)?;
         self.note(format!("the site of {name} {result}. A claimed name needs no vote"));
         Ok(())
     }
 
     /// Sends the parts that the node is missing. Returns their size.
     fn store_site(&mut self, folder: &Folder, layout: &Layout, place: &SitePlace) -> Result<u64> {
-        let begin = SiteRequest::Begin {
-            page: place.page,
-            owner: place.owner.clone(),
-            record: Rdata(layout.record.to_rdata().into()),
-            manifest: Rdata(layout.manifest.clone().into()),
-        };
-        let SiteAnswer::Missing(missing) = self.ask_about_sites(begin)? else {
-            return Err(ClientError::UnexpectedResponse);
-        };
+        let record = Rdata(layout.record.to_rdata().into());
+        let manifest = Rdata(layout.manifest.clone().into());
+        let begin = calls::sites::begin_version(place.page, place.owner.clone(), record, manifest);
+        let missing = self.call_or_explain(begin, UNSUPPORTED)?;
         let mut missing: HashSet<Id> = missing.into_iter().collect();
         let parts: Vec<_> =
             layout.parts.iter().filter(|(part, _)| missing.remove(&part.root)).collect();
@@ -247,19 +240,11 @@ impl Client {
             if !part.proves(&bytes) {
                 return Err(ClientError::refused(folder::changed()));
             }
-            self.ask_about_sites(SiteRequest::Part(Rdata(bytes.into())))?;
+            self.call_or_explain(calls::sites::store_part(Rdata(bytes.into())), UNSUPPORTED)?;
             done += u64::from(part.size);
             progress.tell("storing", done, total);
         }
         Ok(total)
-    }
-
-    fn ask_about_sites(&mut self, request: SiteRequest) -> Result<SiteAnswer> {
-        match self.ask(Request::Site(request)) {
-            Ok(Answer::Site(answer)) => Ok(answer),
-            Ok(_) => Err(ClientError::UnexpectedResponse),
-            Err(error) => Err(self.explain_old_daemon(error, "does not support sites")),
-        }
     }
 }
 

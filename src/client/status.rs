@@ -9,18 +9,13 @@ use super::{
     error::Result,
     keys::ring::Keyring,
     report_fields as field,
-    session::{Client, ask, environment},
+    session::{Client, environment},
     signing::Acquaintances,
 };
 use crate::{
+    api::calls,
     config::paths,
-    control::{
-        attention,
-        connections::Connections,
-        https::{HttpsReport, HttpsRequest},
-        report,
-        request::{Answer, Request},
-    },
+    control::{attention, connections::Connections, https::HttpsReport, report},
     id::Id,
     page::name::Name,
 };
@@ -64,12 +59,17 @@ pub struct Status {
 }
 
 impl Client {
+    /// The status as the node reports it, without what depends on the user's keys and settings.
+    pub(crate) fn node_status(&mut self) -> Result<report::Status> {
+        self.call(calls::status())
+    }
+
     /// Returns the state of the node. Works without a daemon.
     ///
     /// # Errors
     /// If there is no data directory, or the daemon cannot be reached.
     pub fn status(&mut self) -> Result<Status> {
-        let report = ask!(self, Request::Status, Answer::Status(report) => report);
+        let report = self.node_status()?;
         let mut report = with_own_keys(self, report);
         report.notices.extend(unused_settings(self, &report));
         let known = Acquaintances::of(self);
@@ -105,8 +105,8 @@ impl Client {
 }
 
 /// What the daemon serves by https, if anything.
-fn https(client: &mut Client) -> Option<HttpsReport> {
-    if let Ok(Answer::Https(https)) = client.ask_daemon(&Request::Https(HttpsRequest::Report)) {
+pub(crate) fn https(client: &mut Client) -> Option<HttpsReport> {
+    if let Ok(https) = client.call_daemon(calls::sites::https()) {
         return https.address.map(|_| https);
     }
     // An older daemon closes the connection on an unknown request.
@@ -120,8 +120,7 @@ fn with_own_keys(client: &mut Client, mut status: report::Status) -> report::Sta
     let (keys, errors) = Keyring::open(client).and_then(|ring| ring.all()).unwrap_or_default();
     status.notices.extend(errors.iter().map(ToString::to_string));
     for key in keys.iter().take(KEYS_MAX) {
-        let request = Request::Inbox { key: key.file.public().raw() };
-        if let Ok(Answer::Inbox(own)) = client.ask(request) {
+        if let Ok(own) = client.call(calls::inbox(key.file.public().raw())) {
             status.superseded.extend(own.pages.into_iter().flat_map(|page| page.superseded));
             status.notices.extend(own.unhosted.iter().map(|page| super::inbox::unhosted(page)));
             status.removed.extend(own.removed);

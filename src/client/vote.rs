@@ -7,9 +7,10 @@ use super::{
     text::short,
 };
 use crate::{
+    api::calls,
     control::{
         report::PetitionReport,
-        request::{Answer, FailureKind, Request},
+        request::FailureKind,
         shell_word::typed,
         states::{OperationState, PetitionState, state_text},
     },
@@ -84,11 +85,8 @@ impl Client {
 fn find(client: &mut Client, page: &str, prefix: &str) -> Result<Id> {
     let named = match signing::named(client, page, prefix) {
         Err(ClientError::Failed(failure)) if failure.kind == FailureKind::NotFound => {
-            let petition = client.ask(Request::Petition { prefix: prefix.to_owned() });
-            return Err(match petition {
-                Ok(Answer::Petition { petition, .. }) => {
-                    ClientError::not_found(instead_of(&petition))
-                }
+            return Err(match client.call(calls::petition(prefix)) {
+                Ok((petition, _)) => ClientError::not_found(instead_of(&petition)),
                 _ => failure.into(),
             });
         }

@@ -3,16 +3,17 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, OwnKey, answer, founding,
+    Console, OwnKey, founding,
     markup::{Tone, badge, bare, command, counted, link, plain},
     proposals::{hidden, signature},
     ui::{self, Icon},
 };
 use crate::{
+    api::calls,
     control::{
         admissions,
         report::{PageSummary, PetitionReport, SENT},
-        request::{Answer, Failure, Request},
+        request::Failure,
     },
     key::PublicKey,
 };
@@ -23,9 +24,8 @@ const REQUESTS_SHOWN: usize = 30;
 /// The card next to the invitation.
 pub fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup, Failure> {
     let id = &page.page_id;
-    let request = Request::Petitions { page: id.clone(), all: false };
-    let mut asking = answer!(console, request, Answer::Petitions { petitions, .. } => petitions);
-    let open = answer!(console, Request::Admissions { page: id.clone() }, Answer::Admissions(open) => open);
+    let (_, mut asking) = console.call(calls::petitions(id, false))?;
+    let open = console.call(calls::admissions(id))?;
     let report = founding::small_page(console, page);
     let seats = console.seats(id);
     let founder = report.as_ref().and_then(admissions::founder);

@@ -6,14 +6,15 @@ use maud::{Markup, html};
 use plot::{Chart, Series, Unit};
 
 use super::{
-    Console, View, answer,
+    Console, View,
     markup::{Tone, command, counted, number, plain},
     ui::{self, Icon},
 };
 use crate::{
+    api::calls,
     control::{
         day::HourReport,
-        request::{Answer, Failure, Request},
+        request::Failure,
         running::{Stats, UpstreamReport},
     },
     plural::size,
@@ -44,7 +45,7 @@ struct Day {
 
 impl Day {
     fn ask(console: &mut Console<'_>) -> Result<Day, Failure> {
-        let reports = answer!(console, Request::Day, Answer::Day(hours) => hours);
+        let reports = console.call(calls::day())?;
         let newest = reports.last().map_or(console.now / HOUR * HOUR, |hour| hour.start);
         let starts = (0..HOURS_SHOWN).rev().map(|ago| newest.saturating_sub(ago * HOUR)).collect();
         Ok(Day { starts, reports })
@@ -155,10 +156,7 @@ pub fn summary(console: &mut Console<'_>) -> Markup {
 }
 
 pub fn view(console: &mut Console<'_>) -> View {
-    let stats = match console.source.ask(Request::Stats) {
-        Ok(Answer::Stats(stats)) => Some(stats),
-        _ => None,
-    };
+    let stats = console.call(calls::stats()).ok();
     let content = match (&stats, Day::ask(console)) {
         (Some(stats), Ok(day)) => charts(&day, stats, console.now),
         (Some(_), Err(_)) => ui::empty(

@@ -10,10 +10,10 @@ use super::{
     ui, welcome,
 };
 use crate::{
+    api::calls,
     control::{
         admissions,
         report::{PageReport, PageSummary},
-        request::{Answer, Request},
     },
     governance::founding::FRIENDS_MAX,
     key::PublicKey,
@@ -144,10 +144,7 @@ pub fn small_page(console: &mut Console<'_>, page: &PageSummary) -> Option<PageR
     if page.demonstration || page.participants > PARTICIPANTS_MAX {
         return None;
     }
-    match console.source.ask(Request::Page { page: page.page_id.clone() }) {
-        Ok(Answer::Page(report)) => Some(report),
-        _ => None,
-    }
+    console.call(calls::page(&page.page_id)).ok()
 }
 
 /// The user's key that founded the page. Empty if there is none, or the founding has ended.

@@ -3,18 +3,21 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, Fields, OwnKey, answer,
+    Console, Fields, OwnKey,
     markup::{Tone, bare, command, counted, link, number, plain, short, time},
     proposals::{Reviews, Voice, details, hidden},
     ui::{Icon, avatar, card, icon, notice, row, tile},
 };
-use crate::control::{
-    excerpt::{ExcerptOf, HistoryOf, HistoryPart, Position, Subject},
-    history::Event,
-    report::PageSummary,
-    request::{Answer, Failure, Request},
-    review::{FinalChange, Review, ReviewAnswer, ReviewRequest, Timeline, Votes},
-    sentence::Tense,
+use crate::{
+    api::calls,
+    control::{
+        excerpt::{ExcerptOf, HistoryOf, HistoryPart, Position, Subject},
+        history::Event,
+        report::PageSummary,
+        request::Failure,
+        review::{FinalChange, Review, Timeline, Votes},
+        sentence::Tense,
+    },
 };
 
 /// Changes or events in one view (choice: some screens).
@@ -31,8 +34,7 @@ fn timeline(
     count: usize,
     is_recent: bool,
 ) -> Result<Timeline, Failure> {
-    let request = ReviewRequest::Timeline { page: page.to_owned(), below, count, is_recent };
-    Ok(answer!(console, Request::Review(request), Answer::Review(ReviewAnswer::Timeline(it)) => it))
+    console.call(calls::timeline(page, below, count, is_recent))
 }
 
 /// A list of the newest final changes of a page. Empty if there are none.
@@ -166,14 +168,13 @@ fn events(
         Some(Position { log, end, sent: usize::try_from(sent).ok()? })
     };
     let of = HistoryOf { from: position(query.get("events")), count: SHOWN, diff: false };
-    let request = Request::Excerpt(ExcerptOf::only(&page.page_id, Subject::History(of)));
-    let part = answer!(console, request, Answer::Excerpt(excerpt) => excerpt.history);
+    let part =
+        console.call(calls::excerpt(ExcerptOf::only(&page.page_id, Subject::History(of))))?.history;
     let part = match part {
         Some(part) => part,
         // An older daemon sends the whole history.
         None => {
-            let request = Request::History { page: page.page_id.clone() };
-            let mut events = answer!(console, request, Answer::History(events) => events);
+            let mut events = console.call(calls::history(&page.page_id))?;
             events.truncate(SHOWN);
             HistoryPart { events, next: None }
         }

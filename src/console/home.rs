@@ -3,18 +3,21 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, OwnKey, View, answer, charts, founding, history, inbox, joining,
+    Console, OwnKey, View, charts, founding, history, inbox, joining,
     machines::Network,
     markup::{Tone, counted, link, plain},
     pages, this_machine,
     ui::{self, Icon, icon},
     welcome,
 };
-use crate::control::{
-    gateway::WebLink,
-    machines::MachinesOf,
-    report::{PageReport, PageSummary, Participant},
-    request::{Answer, Failure, Request},
+use crate::{
+    api::calls,
+    control::{
+        gateway::WebLink,
+        machines::MachinesOf,
+        report::{PageReport, PageSummary, Participant},
+        request::Failure,
+    },
 };
 
 /// The most pages that are shown, and that are searched for the user's seats (choice: each costs several requests).
@@ -27,8 +30,8 @@ const LINKS_SHOWN: usize = 8;
 const CHANGES_SHOWN: usize = 5;
 
 pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
-    let status = answer!(console, Request::Status, Answer::Status(status) => status);
-    let pages = answer!(console, Request::Pages, Answer::Pages(pages) => pages);
+    let status = console.call(calls::status())?;
+    let pages = console.call(calls::pages())?;
     let has_demonstration = pages.iter().any(|page| page.demonstration);
     let is_pending =
         |page: &PageSummary| console.joins.iter().any(|join| join.page == page.page_id);
@@ -38,9 +41,10 @@ pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
     let mut shown: Vec<(&PageSummary, Vec<OwnKey>)> = seated.collect();
     shown.sort_by_key(|(page, seats)| (seats.is_empty(), !page.linked));
     shown.truncate(PAGES_SHOWN);
-    let links = match (!own.is_empty()).then(|| console.source.ask(Request::WebNames)) {
-        Some(Ok(Answer::WebNames(links))) => links,
-        _ => Vec::new(),
+    let links = if own.is_empty() {
+        Vec::new()
+    } else {
+        console.call(calls::sites::web_names()).unwrap_or_default()
     };
     let example = shown.first().map(|(page, _)| {
         let first = links.iter().find(|link| link.page == page.page_id && !link.is_service);

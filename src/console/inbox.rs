@@ -5,16 +5,19 @@ use std::collections::HashSet;
 use maud::{Markup, html};
 
 use super::{
-    Console, Fields, KEYS_ASKED, OwnKey, View, answer,
+    Console, Fields, KEYS_ASKED, OwnKey, View,
     markup::{Tone, badge, bare, command, counted, link, number, plain, short},
     proposals::{self, Item, Place, Reviews, Voice, advice, details, hidden, signature, viewers},
     ui::{Icon, avatar, card, copy_box, empty, fold, icon, notice, page_header, row},
 };
-use crate::control::{
-    report::{InboxPage, InboxReport, PetitionReport},
-    request::{Answer, Failure, Request},
-    review::{ReviewAnswer, ReviewRequest, VotedPage},
-    states::{OperationState, PetitionState},
+use crate::{
+    api::calls,
+    control::{
+        report::{InboxPage, InboxReport, PetitionReport},
+        request::Failure,
+        review::VotedPage,
+        states::{OperationState, PetitionState},
+    },
 };
 
 /// The user's requests that are listed (choice: a screen).
@@ -29,7 +32,7 @@ fn own_keys<'s>(console: &Console<'s>) -> &'s [OwnKey] {
 fn all(console: &mut Console<'_>) -> Result<Vec<InboxReport>, Failure> {
     let mut inboxes = Vec::new();
     for key in viewers(own_keys(console)) {
-        inboxes.push(answer!(console, Request::Inbox { key }, Answer::Inbox(inbox) => inbox));
+        inboxes.push(console.call(calls::inbox(key))?);
     }
     Ok(inboxes)
 }
@@ -40,10 +43,7 @@ pub fn waiting(console: &mut Console<'_>) -> usize {
     if viewers.is_empty() {
         return 0;
     }
-    match console.source.ask(Request::Review(ReviewRequest::Waiting { viewers })) {
-        Ok(Answer::Review(ReviewAnswer::Waiting(count))) => count,
-        _ => 0,
-    }
+    console.call(calls::count_waiting(viewers)).unwrap_or(0)
 }
 
 /// What waits on one page for any of the user's keys.
@@ -110,8 +110,7 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
         return Ok(View::new("Votes", main));
     }
     let inboxes = all(console)?;
-    let requests = answer!(console, Request::OwnPetitions,
-        Answer::Petitions { petitions, .. } => petitions);
+    let requests = console.call(calls::own_petitions())?;
     let pages = by_page(&inboxes);
     let count: usize = pages.iter().map(|page| page.items.len() + page.more).sum();
     let shown: HashSet<&str> =
@@ -192,8 +191,7 @@ fn notices(console: &mut Console<'_>, inbox: &InboxReport) -> Markup {
 /// The proposals that the user has voted on, unless they are `shown` already: cards while the vote can be
 /// changed, and then rows.
 fn voted(console: &mut Console<'_>, shown: &HashSet<&str>) -> Markup {
-    let request = Request::Review(ReviewRequest::Voted { viewers: viewers(own_keys(console)) });
-    let Ok(Answer::Review(ReviewAnswer::Voted(pages))) = console.source.ask(request) else {
+    let Ok(pages) = console.call(calls::voted(viewers(own_keys(console)))) else {
         return html! {};
     };
     let (mut cards, mut rows) = (Vec::new(), Vec::new());

@@ -4,16 +4,14 @@ use maud::{Markup, html};
 use qrcode::{Color, EcLevel, QrCode};
 
 use super::{
-    Console, Source, applicants,
+    Console, applicants,
     markup::{Tone, bare, command, sentence},
     ui, welcome,
 };
 use crate::{
+    api::calls::{self, UnexpectedAnswer},
     beacon::{Beacon, Invitation},
-    control::{
-        report::PageSummary,
-        request::{Answer, Failure, Request},
-    },
+    control::{report::PageSummary, request::Failure},
     id::Id,
     limits::DOORBELL_EAGER_TIME,
     page::name::Name,
@@ -25,17 +23,6 @@ const RENEWED_SECONDS: u64 = 600;
 /// How often an open view tells the daemon to expect friends (choice: before the daemon stops expecting them).
 const DHT_RENEWED_SECONDS: u64 = DOORBELL_EAGER_TIME.as_secs() / 3;
 
-/// The line that invites to a page, and whether it has an address of this node.
-///
-/// # Errors
-/// When the daemon cannot be asked.
-pub fn line(source: &mut dyn Source, page: &PageSummary) -> Result<(String, bool), Failure> {
-    match source.ask(Request::Invite { page: page.page_id.clone() })? {
-        Answer::Invitation { line, has_address } => Ok((line, has_address)),
-        _ => Err(super::other_answer()),
-    }
-}
-
 /// The line that invites to a page, with this beacon.
 ///
 /// # Errors
@@ -43,7 +30,7 @@ pub fn line(source: &mut dyn Source, page: &PageSummary) -> Result<(String, bool
 pub fn to(page: &PageSummary, beacon: Option<Beacon>) -> Result<String, Failure> {
     let invitation = Invitation {
         name: Name::parse(&page.name).map_err(Failure::refused)?,
-        page: Id::from_hex(&page.page_id).ok_or_else(super::other_answer)?,
+        page: Id::from_hex(&page.page_id).ok_or(UnexpectedAnswer)?,
         beacon,
     };
     Ok(invitation.to_string())
@@ -52,7 +39,7 @@ pub fn to(page: &PageSummary, beacon: Option<Beacon>) -> Result<String, Failure>
 /// The invitation, to be copied or scanned, and the people who have answered it.
 pub fn section(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup, Failure> {
     let notice = enter_dht(console, page)?;
-    let (line, has_address) = line(console.source, page)?;
+    let (line, has_address) = console.call(calls::invite(&page.page_id))?;
     let daemon_runs = welcome::daemon_runs(console);
     let invitation = html! {
         p { "Send this line to your friends. They open their console, choose “Join a club” and paste it." }
@@ -89,13 +76,9 @@ fn enter_dht(console: &mut Console<'_>, page: &PageSummary) -> Result<Option<Str
     if console.keys.is_none() || is_recent {
         return Ok(None);
     }
-    let request = Request::EnterDht { page: Id::from_hex(&page.page_id), is_shared: true };
-    let answer = console.source.ask(request)?;
+    let (notice, _) = console.call(calls::enter_dht(Id::from_hex(&page.page_id), true))?;
     console.dht_entered_at = Some(now);
-    Ok(match answer {
-        Answer::EnteredDht { notice, .. } => notice,
-        _ => None,
-    })
+    Ok(notice)
 }
 
 /// A QR code with its quiet zone of four squares (ISO/IEC 18004). `None` if the text is too long.

@@ -3,19 +3,20 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, Fields, OwnKey, View, answer, founding, invite,
+    Console, Fields, OwnKey, View, founding, invite,
     markup::{Tone, bare, clean, command, link, plain, sentence},
     proposals::{hidden, signature},
     ui::{self, Icon, icon},
     welcome,
 };
 use crate::{
+    api::calls,
     beacon::Invitation,
     control::{
         admissions,
         excerpt::{ExcerptOf, Subject},
         report::{PageReport, PetitionReport},
-        request::{Answer, Failure, Request},
+        request::Failure,
         states::{OperationState, PetitionState},
     },
     key::PublicKey,
@@ -156,11 +157,9 @@ impl Joining {
             return Ok(Joining { page: None, progress });
         };
         let author = PublicKey::parse(&join.key).map_err(Failure::refused)?.raw();
-        let request =
-            Request::Draft { page: join.page.clone(), author, owners: Vec::new(), slots: 0 };
-        let draft = answer!(console, request, Answer::Draft(draft) => draft);
+        let draft = console.call(calls::draft(&join.page, author, Vec::new(), 0))?;
         let progress = if !draft.takes_part {
-            let own = answer!(console, Request::OwnPetitions, Answer::Petitions { petitions, .. } => petitions);
+            let own = console.call(calls::own_petitions())?;
             let is_meant = |one: &&PetitionReport| {
                 one.page_id == join.page && one.author == join.key && one.joins_as.is_some()
             };
@@ -187,10 +186,7 @@ impl Joining {
 fn stored(console: &mut Console<'_>, page: &str) -> Option<PageReport> {
     let participants = founding::PARTICIPANTS_MAX;
     let of = ExcerptOf { participants, ..ExcerptOf::only(page, Subject::Overview) };
-    match console.source.ask(Request::Excerpt(of)) {
-        Ok(Answer::Excerpt(excerpt)) => excerpt.page,
-        _ => None,
-    }
+    console.call(calls::excerpt(of)).ok()?.page
 }
 
 /// The request for a page. A completed request is no longer pending, and is found by the user's seat.

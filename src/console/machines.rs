@@ -10,12 +10,14 @@ use super::{
     proposals::{Voice, advice},
     ui::{Icon, avatar, progress, row, status, tile},
 };
-use crate::control::{
-    connections::{Connections, Route},
-    machines::{Machines, MachinesOf, NextSeal},
-    report::Participant,
-    request::{Answer, Request},
-    sentence::{Text, Word, words},
+use crate::{
+    api::calls,
+    control::{
+        connections::{Connections, Route},
+        machines::{Machines, MachinesOf, NextSeal},
+        report::Participant,
+        sentence::{Text, Word, words},
+    },
 };
 
 /// A machine that signed within this many seconds without being connected has only just left (choice: the daemon counts
@@ -31,16 +33,10 @@ pub struct Network {
 
 impl Network {
     pub fn ask(console: &mut Console<'_>, of: MachinesOf) -> Network {
-        let connections = match console.source.ask(Request::Connections) {
-            Ok(Answer::Connections(found)) => {
-                Some(found.named(|key| console.people.known(key).map(str::to_owned)))
-            }
-            _ => None,
-        };
-        let machines = match console.source.ask(Request::Machines(of)) {
-            Ok(Answer::Machines(machines)) => machines,
-            _ => Machines::default(),
-        };
+        let connections = console.call(calls::connections()).ok();
+        let connections = connections
+            .map(|found| found.named(|key| console.people.known(key).map(str::to_owned)));
+        let machines = console.call(calls::machines(of)).unwrap_or_default();
         Network { machines, connections }
     }
 

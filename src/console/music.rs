@@ -3,15 +3,16 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, Fields, View, answer,
+    Console, Fields, View,
     markup::{Tone, bare, command, counted, link, plain},
     player::{self, Song, clock, cover},
     ui::{Icon, back_link, empty, icon, notice, page_header},
 };
 use crate::{
+    api::calls,
     control::{
-        content::{AlbumDetails, AlbumRow, ContentAnswer, ContentRequest, TrackRow},
-        request::{Answer, Failure, Request},
+        content::{AlbumDetails, AlbumRow, TrackRow},
+        request::Failure,
     },
     music::search::Query,
 };
@@ -45,25 +46,16 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
 }
 
 fn library(console: &mut Console<'_>) -> Result<Vec<(AlbumRow, AlbumDetails)>, Failure> {
-    let request = Request::Content(ContentRequest::AlbumDetails { page: None });
-    if let Ok(Answer::Content(ContentAnswer::AlbumDetails(albums, details))) =
-        console.source.ask(request)
-    {
-        return Ok(albums.albums.into_iter().zip(details).collect());
-    }
-    // A daemon of an earlier version does not know that request.
-    let request = Request::Content(ContentRequest::Albums { page: None });
-    let albums =
-        answer!(console, request, Answer::Content(ContentAnswer::Albums(albums)) => albums.albums);
-    let details: Vec<AlbumDetails> = albums.iter().map(AlbumDetails::assumed).collect();
-    Ok(albums.into_iter().zip(details).collect())
+    // A daemon of an earlier version does not know the first call.
+    let (albums, details) = console
+        .call(calls::content::albums(None))
+        .or_else(|_| console.call(calls::content::albums_with_assumed_details(None)))?;
+    Ok(albums.albums.into_iter().zip(details).collect())
 }
 
 /// Leads to the form of each page in which the user votes.
 fn add_button(console: &mut Console<'_>) -> Markup {
-    let (true, Ok(Answer::Pages(pages))) =
-        (console.keys.is_some(), console.source.ask(Request::Pages))
-    else {
+    let (true, Ok(pages)) = (console.keys.is_some(), console.call(calls::pages())) else {
         return html! {};
     };
     let own = pages.iter().filter(|page| !page.demonstration).take(PAGES_ASKED);

@@ -9,7 +9,7 @@ mod upload;
 use maud::{Markup, html};
 
 use super::{
-    Console, Fields, OwnKey, View, answer,
+    Console, Fields, OwnKey, View,
     form::Form,
     founding, history, invite,
     markup::{Tone, bare, clean, counted, link, sentence},
@@ -18,10 +18,11 @@ use super::{
     ui::{self, Icon, icon},
 };
 use crate::{
+    api::calls,
     control::{
         excerpt::{Excerpt, ExcerptOf, Subject},
         report::PageReport,
-        request::{Answer, Failure, Request},
+        request::Failure,
         sync_status,
     },
     page::name::{Name, Owner},
@@ -95,7 +96,7 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
         participants: PARTICIPANTS_SHOWN,
         subject: Subject::Overview,
     };
-    let excerpt = answer!(console, Request::Excerpt(of), Answer::Excerpt(excerpt) => excerpt);
+    let excerpt = console.call(calls::excerpt(of))?;
     let Excerpt { page, names, more, sealed_by, sealed_by_count, .. } = *excerpt;
     let report = page.ok_or_else(|| Failure::refused("the daemon sent no overview: restart it"))?;
     let name = Name::parse(&report.summary.name).map_err(Failure::refused)?;

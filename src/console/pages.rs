@@ -3,16 +3,17 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, Fields, KEYS_ASKED, View, answer, founding,
+    Console, Fields, KEYS_ASKED, View, founding,
     markup::{Tone, badge, bare, command, counted, link, number, plain, short},
     proposals::hidden,
     ui::{self, Icon, icon},
 };
 use crate::{
+    api::calls,
     control::{
-        light::{LightAnswer, LightReport, LightRequest},
+        light::LightReport,
         report::{Kept, PageSummary},
-        request::{Answer, Failure, Request},
+        request::Failure,
         sync_status,
     },
     key::PublicKey,
@@ -41,11 +42,8 @@ pub(super) fn replace_box(name: &str) -> Markup {
 fn offered(console: &mut Console<'_>) -> Markup {
     let keys = console.keys.unwrap_or_default().iter().take(KEYS_ASKED);
     let keys = keys.filter_map(|own| Some(PublicKey::parse(&own.key).ok()?.raw())).collect();
-    let offered = match console.source.ask(Request::OfferedPages { keys }) {
-        Ok(Answer::OfferedPages(offered)) => offered,
-        // There are no peers, or the daemon has another version.
-        _ => Vec::new(),
-    };
+    // The call fails if there are no peers, or the daemon has another version.
+    let offered = console.call(calls::offered_pages(keys)).unwrap_or_default();
     html! {
         // The list is left alone, because each update would query the peers again.
         section .offered .stack data-still {
@@ -88,7 +86,7 @@ pub(super) fn title(page: &PageSummary) -> &str {
 }
 
 pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> {
-    let pages = answer!(console, Request::Pages, Answer::Pages(pages) => pages);
+    let pages = console.call(calls::pages())?;
     let find = query.get("find").to_lowercase();
     let is_meant = |page: &&PageSummary| {
         page.name.to_lowercase().contains(&find) || page.page_id.starts_with(&find)
@@ -97,11 +95,8 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
         pages.iter().filter(is_meant).partition(|page| is_own(page));
     let (demonstration, fetched): (Vec<_>, Vec<_>) =
         rest.into_iter().partition(|page| page.demonstration);
-    let copies = match console.source.ask(Request::Light(LightRequest::Report { page: None })) {
-        Ok(Answer::Light(LightAnswer::Copies(copies))) => copies,
-        // The daemon has an earlier version.
-        _ => Vec::new(),
-    };
+    // The call fails if the daemon has an earlier version.
+    let copies = console.call(calls::light_copies(None)).unwrap_or_default();
     let light: Vec<&LightReport> = copies.iter().filter(|copy| is_meant(&&copy.summary)).collect();
     let begin = html! {
         a .button href="found" { (icon(Icon::Plus)) "Found a club" }

@@ -10,11 +10,12 @@ use super::{
     ui::{Icon, card, copy_box, empty, field, fold, notice, page_header, row, status, tile},
 };
 use crate::{
+    api::calls,
     control::{
         connections::Reachability,
         machines::{MachinesOf, PageMachines},
         peers::{Peer, Peers},
-        request::{Answer, Failure, Request},
+        request::Failure,
     },
     key::PublicKey,
     time::lasted,
@@ -26,9 +27,8 @@ const ROWS_SHOWN: usize = 100;
 pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
     let header =
         html! { (page_header("Network", html! {}, html! {})) (super::charts::tabs(false)) };
-    let peers = match console.source.ask(Request::Peers) {
-        Ok(Answer::Peers(peers)) => peers,
-        Ok(_) => return Err(super::other_answer()),
+    let peers = match console.call(calls::peers()) {
+        Ok(peers) => peers,
         // Peers are off because the user wants that, or no daemon runs.
         Err(why) => {
             let main = html! {

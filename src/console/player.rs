@@ -9,10 +9,7 @@ use super::{
     markup::clean,
     ui::{Icon, hue, icon},
 };
-use crate::control::{
-    content::{ContentAnswer, ContentRequest},
-    request::{Answer, Request},
-};
+use crate::api::calls;
 
 /// A song for the player. `content` and `cover` are hashes.
 #[derive(Clone, Copy, Debug)]
@@ -27,10 +24,7 @@ pub struct Song<'a> {
 impl Console<'_> {
     /// The content server, as the browser reaches it. `None` if it is off, or listens only on another address.
     pub(super) fn media(&mut self) -> Option<String> {
-        let request = Request::Content(ContentRequest::Player);
-        let Ok(Answer::Content(ContentAnswer::Player(player))) = self.source.ask(request) else {
-            return None;
-        };
+        let player = self.call(calls::content::player()).ok()?;
         reached(self.host, player.address?.parse().ok()?)
     }
 }

@@ -15,15 +15,16 @@ use maud::{Markup, html};
 pub use words::{Voice, advice};
 
 use super::{
-    Console, Fields, OwnKey, View, answer,
+    Console, Fields, OwnKey, View,
     markup::{bare, command, link, number},
     ui::{Icon, back_link, icon, page_header},
 };
 use crate::{
+    api::calls,
     control::{
         report::{BatchReport, OperationReport, PageSummary, PetitionReport},
-        request::{Answer, Failure, Request},
-        review::{Review, ReviewAnswer, ReviewRequest},
+        request::Failure,
+        review::Review,
     },
     id::Id,
     key::{PublicKey, RawKey},
@@ -89,12 +90,7 @@ impl Reviews {
         if ids.is_empty() {
             return Reviews::default();
         }
-        let request =
-            ReviewRequest::Describe { page: page.to_owned(), ids, viewers: viewers(seats) };
-        match console.source.ask(Request::Review(request)) {
-            Ok(Answer::Review(ReviewAnswer::Reviews(reviews))) => Reviews::of(reviews),
-            _ => Reviews::default(),
-        }
+        Reviews::of(console.call(calls::reviews(page, ids, viewers(seats))).unwrap_or_default())
     }
 
     pub fn get(&self, id: &str) -> Option<&Review> {
@@ -138,11 +134,9 @@ pub fn section(
     page: &PageSummary,
     seats: &[OwnKey],
 ) -> Result<Markup, Failure> {
-    let request = Request::Proposals { page: page.page_id.clone(), all: false, after: 0 };
-    let (batches, operations, more) = answer!(console, request,
-        Answer::Proposals { batches, operations, more, .. } => (batches, operations, more));
-    let request = Request::Petitions { page: page.page_id.clone(), all: false };
-    let petitions = answer!(console, request, Answer::Petitions { petitions, .. } => petitions);
+    let calls::Proposals { batches, operations, more, .. } =
+        console.call(calls::proposals(&page.page_id, false, 0))?;
+    let (_, petitions) = console.call(calls::petitions(&page.page_id, false))?;
     let items = Item::first(&batches, &operations, &petitions);
     let unlisted = batches.len() + operations.len() + more + petitions.len() - items.len();
     let place = Place { page: &page.name, id: &page.page_id, back: "", seats };
@@ -165,10 +159,7 @@ pub fn batch_view(console: &mut Console<'_>, query: &Fields) -> Result<View, Fai
     let (page, id) = (query.get("page"), query.get("batch"));
     let batch = Id::from_hex(id).ok_or_else(|| Failure::not_found("there is no such batch"))?;
     let from: usize = query.get("from").parse().unwrap_or(0);
-    let request =
-        ReviewRequest::Members { page: page.to_owned(), batch, from, count: MEMBERS_SHOWN };
-    let (reviews, total) = answer!(console, Request::Review(request),
-        Answer::Review(ReviewAnswer::Members { reviews, total }) => (reviews, total));
+    let (reviews, total) = console.call(calls::batch_members(page, batch, from, MEMBERS_SHOWN))?;
     let (voice, next) = (Voice::of(console), from.saturating_add(MEMBERS_SHOWN));
     let starting =
         |from: usize| link("inbox", &[("page", page), ("batch", id), ("from", &from.to_string())]);

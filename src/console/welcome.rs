@@ -3,12 +3,12 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, View, answer,
+    Console, View,
     markup::{Tone, command, link},
     proposals::hidden,
     ui::{self, Icon, icon},
 };
-use crate::control::request::{Answer, Failure, Request};
+use crate::{api::calls, control::request::Failure};
 
 /// The demonstration's page with the most kinds of records, and one of its names.
 const DEMONSTRATION_PAGE: &str = "ff.ct.";
@@ -52,7 +52,7 @@ pub fn demonstration_card() -> Markup {
 
 /// What to try in the demonstration.
 pub fn demonstration_view(console: &mut Console<'_>) -> Result<View, Failure> {
-    let pages = answer!(console, Request::Pages, Answer::Pages(pages) => pages);
+    let pages = console.call(calls::pages())?;
     let page = pages.iter().find(|page| page.demonstration && page.name == DEMONSTRATION_PAGE);
     let lead = html! {
         "alice, bob, carol, dave and erin are a made-up club. Their keys are public, so you can act as each of them. "
@@ -92,7 +92,7 @@ pub fn demonstration_view(console: &mut Console<'_>) -> Result<View, Failure> {
 
 /// Whether a daemon runs. Only a daemon counts queries.
 pub fn daemon_runs(console: &mut Console<'_>) -> bool {
-    console.source.ask(Request::Stats).is_ok()
+    console.call(calls::stats()).is_ok()
 }
 
 /// For a form that needs the daemon: says that the form starts it, if none runs.

@@ -3,15 +3,16 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, Fields, OwnKey, View, answer, history,
+    Console, Fields, OwnKey, View, history,
     markup::{Tone, badge, bare, command, link, plain, sentence, short},
     proposals::{Item, Place, cards, hidden, signature},
     ui::{Icon, card, empty, field, fold, notice, page_header, row, tile},
 };
 use crate::{
+    api::calls,
     control::{
         report::{Explanation, ForwardedStep, PageStep, Resolution},
-        request::{Answer, Failure, Request},
+        request::Failure,
         states::NameStatus,
     },
     page::{name::Name, record::RecordType},
@@ -76,10 +77,8 @@ fn host(typed: &str) -> &str {
 fn explained(console: &mut Console<'_>, name: Name, rtype: RecordType) -> Result<Markup, Failure> {
     // Other resolvers are not asked on behalf of a page that only shows: its visitors may be others.
     let offline = console.keys.is_none();
-    let request = Request::Resolve { name: name.clone(), rtype, offline };
-    let resolved = answer!(console, request, Answer::Resolved(resolved) => resolved);
-    let explanation =
-        answer!(console, Request::Explain { name }, Answer::Explained(found) => found);
+    let resolved = console.call(calls::resolve(name.clone(), rtype, offline))?;
+    let explanation = console.call(calls::explain(name))?;
     let seats =
         explanation.page.as_ref().map_or_else(Vec::new, |page| console.seats(&page.page_id));
     Ok(html! {

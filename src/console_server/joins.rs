@@ -15,7 +15,6 @@ use crate::{
         founding::{newcomer::POLL_INTERVAL, reminders::Reminder},
     },
     console::PendingJoin,
-    control::request::Request,
     mutex::lock,
     system,
 };
@@ -177,7 +176,7 @@ pub fn untrust_if_missing(client: &mut Client, page: Id) -> Result<bool> {
         Err(error) if is_missing(&error) => {}
         found => return found.map(|_| false),
     }
-    match client.ask(Request::Forget { page: page.to_string(), untrust: true }) {
+    match client.forget_page_unchecked(&page.to_string(), true) {
         Err(error) if !is_missing(&error) => Err(error),
         _ => Ok(true),
     }

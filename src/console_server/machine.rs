@@ -3,12 +3,8 @@
 use std::{env, net::SocketAddr, path::Path};
 
 use crate::{
-    client::{Client, SystemOptions, session::DEFAULT, system as machine},
+    client::{self, Client, SystemOptions, session::DEFAULT, system as machine},
     console::{Machine, typed_line},
-    control::{
-        https::HttpsRequest,
-        request::{Answer, Request},
-    },
     os::{autostart, platform::Platform},
 };
 
@@ -34,7 +30,7 @@ struct Setup {
 
 /// `None` without a daemon, or if the machine's resolver is unknown.
 pub fn of(client: &mut Client) -> Option<Machine> {
-    let Ok(Answer::Status(status)) = client.ask(Request::Status) else { return None };
+    let status = client.node_status().ok()?;
     let (process, asks_djdns) = (status.daemon?, machine::asks(&status.dns)?);
     let options = SystemOptions::default();
     let has_port_53 =
@@ -52,8 +48,8 @@ pub fn of(client: &mut Client) -> Option<Machine> {
         restart: autostart::restart_command(process),
         labels: labels.iter().map(crate::web::host::of_name).collect(),
     };
-    let https_labels = match client.ask(Request::Https(HttpsRequest::Report)) {
-        Ok(Answer::Https(report)) if report.address.is_some() && asks_djdns => report.labels,
+    let https_labels = match client::status::https(client) {
+        Some(report) if asks_djdns => report.labels,
         _ => Vec::new(),
     };
     let (root_line, needs_restart) = setup.line();

@@ -23,9 +23,8 @@ use super::{
     uploads::Uploads,
 };
 use crate::{
-    client::{Client, ClientError, ErrorKind, Options, signing::Acquaintances},
-    console::{ActionReport, Console, Fields, OwnKey, Page, People, RefusedForm, Source, response},
-    control::request::{Answer, Failure, Request},
+    client::{Client, Options, signing::Acquaintances},
+    console::{ActionReport, Console, Fields, OwnKey, Page, People, RefusedForm, response},
     http::{Site, host_of, plain, refusal},
     limits::{HTTP_BODY_BYTES_MAX, UPLOAD_REQUEST_BYTES_MAX},
     mutex::lock,
@@ -46,24 +45,6 @@ pub struct ConsoleSite {
     /// [`Console::dht_entered_at`], for live updates.
     dht_entered_at: Mutex<Option<u64>>,
     uploads: Uploads,
-}
-
-impl Source for Client {
-    fn ask(&mut self, request: Request) -> Result<Answer, Failure> {
-        let invites = matches!(request, Request::EnterDht { .. } | Request::Invite { .. });
-        let answer = Client::ask(self, request).map_err(|error| match invites {
-            true => self.explain_old_daemon(error, "made no invitation"),
-            false => error,
-        });
-        // An older daemon closes the connection on an unknown request. The view's next request needs a new connection.
-        if answer.as_ref().is_err_and(|error| error.kind() == ErrorKind::Unreachable) {
-            self.disconnect();
-        }
-        answer.map_err(|error| match error {
-            ClientError::Failed(failure) => failure,
-            other => Failure::refused(other),
-        })
-    }
 }
 
 impl ConsoleSite {
@@ -111,7 +92,7 @@ impl ConsoleSite {
             report.map(|report| ActionReport { result: people.named(&report.result), ..report });
         let dht_entered_at = *lock(&self.dht_entered_at);
         let mut console = Console {
-            source: &mut *client,
+            transport: &mut *client,
             people: &people,
             keys: Some(&keys),
             machine,

@@ -10,7 +10,8 @@ use super::{
     handle::DaemonHandle,
 };
 use crate::{
-    console::{Console, Fields, People, Source, response},
+    api::calls::Transport,
+    console::{Console, Fields, People, response},
     control::{
         request::{Answer, Failure, Request},
         server::Session,
@@ -22,8 +23,8 @@ use crate::{
 };
 
 /// Executes the requests of a page in this process.
-impl Source for NodeSession {
-    fn ask(&mut self, request: Request) -> Result<Answer, Failure> {
+impl Transport for NodeSession {
+    fn execute(&mut self, request: Request) -> Result<Answer, Failure> {
         self.handle(request, &mut |_, _, _| {})
     }
 }
@@ -38,7 +39,7 @@ pub fn answer(
         return Some(file);
     }
     let mut console = Console {
-        source: &mut NodeSession::new(node.clone(), Some(daemon.clone())),
+        transport: &mut NodeSession::new(node.clone(), Some(daemon.clone())),
         people: &people(node),
         keys: None,
         machine: None,

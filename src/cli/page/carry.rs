@@ -7,10 +7,9 @@ use clap::Args;
 use super::import;
 use crate::{
     cli::{anchor, context::Context, output, zone},
-    client::{ClientError, Result, ask, pages::anchor::NewAnchor},
+    client::{ClientError, Result, pages::anchor::NewAnchor},
     control::{
         report::{Carried, PageSummary},
-        request::{Answer, Request},
         shell_word::typed,
         states::CarryOutcome,
     },
@@ -53,8 +52,7 @@ impl Carry {
         let (name, page) = name_and_id(&carried.page)?;
         let anchor = NewAnchor { name: &name, page, replaces: true };
         let trusted = anchor.trust(context)?;
-        let request = Request::Page { page: page.to_string() };
-        carried.page = ask!(context, request, Answer::Page(report) => report.summary);
+        carried.page = context.page_report(&page.to_string())?.summary;
         report(context, &carried)?;
         if context.json { Ok(()) } else { anchor::report(context, &trusted) }
     }

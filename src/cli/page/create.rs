@@ -12,13 +12,13 @@ use crate::{
         output, zone,
     },
     client::{
-        ClientError, CreatedPage, NewPage, Result, ZoneFile, ask,
+        ClientError, CreatedPage, NewPage, Result, ZoneFile,
         pages::{lookup, summary::id_of, survival::Survival},
         participant, signing,
     },
     control::{
         report::PageSummary,
-        request::{Answer, PageSelector, Request},
+        request::PageSelector,
         shell_word::{typed, typed_page},
     },
     key::PublicKey,
@@ -212,13 +212,7 @@ fn propose_link(
     author: &Author,
 ) -> Result<String> {
     let key = signing::signer(context, author.key.as_deref())?;
-    let request = Request::Draft {
-        page: parent.to_owned(),
-        author: key.public().raw(),
-        owners: Vec::new(),
-        slots: 0,
-    };
-    let draft = ask!(context, request, Answer::Draft(draft) => draft);
+    let draft = signing::drafted(context, parent, &key.public(), Vec::new(), 0)?;
     let owner = name.relative_to(&draft.name).map_err(ClientError::refused)?;
     if owner.label_count() != 1 {
         return Err(ClientError::refused(format!(

@@ -7,15 +7,12 @@ use crate::{
         Attachment,
         attachment::{Chunks, PLAIN_BYTES_MAX, SealedContent},
     },
+    api::calls,
     client::{
-        Client, ClientError, Result, ask,
+        Client, ClientError, Result,
         input::{Input, Limit},
     },
-    control::{
-        agents::{AgentAnswer, AgentRequest},
-        content::{ContentAnswer, ContentRequest},
-        request::{Answer, FailureKind, Request},
-    },
+    control::request::FailureKind,
     limits::{ATTACHMENT_INLINE_BYTES_MAX, CONTENT_PIECE_BYTES, JOB_OUTPUT},
     page::entry::Rdata,
     system,
@@ -83,21 +80,19 @@ pub(super) fn attach(
     input.check(total, limit)?;
     let key: Zeroizing<[u8; 32]> = Zeroizing::new(system::random());
     let mut chunks = Chunks::seal(&key);
-    client.ask_daemon(&Request::Content(ContentRequest::Add))?;
+    client.call_daemon(calls::content::begin_file())?;
     while !part.is_empty() {
         for piece in part.chunks(CONTENT_PIECE_BYTES) {
             let sealed = chunks.push(piece).map_err(ClientError::refused)?;
-            content(client, ContentRequest::Part(Rdata(sealed.into())))?;
+            client.call(calls::content::append(Rdata(sealed.into())))?;
         }
         part.clear();
         total += input.append(&mut part, CONTENT_PIECE_BYTES as u64)?;
         input.check(total, limit)?;
     }
     let last = chunks.finish().map_err(ClientError::refused)?;
-    content(client, ContentRequest::Part(Rdata(last.into())))?;
-    let ContentAnswer::Stored(stored) = content(client, ContentRequest::Finish)? else {
-        return Err(ClientError::UnexpectedResponse);
-    };
+    client.call(calls::content::append(Rdata(last.into())))?;
+    let stored = client.call(calls::content::finish_file())?;
     let key = Rdata((*key).into());
     let (content, size, root) = (stored.content, stored.size, stored.root);
     Ok(Attachment::Content(SealedContent { content, size, root, key }))
@@ -105,16 +100,13 @@ pub(super) fn attach(
 
 /// Asks the daemon for the largest input that an agent for this task accepts.
 fn input_limit(client: &mut Client, capability: &str, to: Option<&str>) -> Result<u64> {
-    let (to, capability) = (to.map(str::to_owned), capability.to_owned());
-    match client.ask(Request::Agent(AgentRequest::InputLimit { to, capability })) {
-        Ok(Answer::Agent(AgentAnswer::InputLimit(bytes))) => Ok(bytes),
-        Ok(_) => Err(ClientError::UnexpectedResponse),
+    match client.call(calls::agents::input_limit(to, capability)) {
         // An older daemon closes the connection on an unknown request.
         Err(ClientError::Failed(failure)) if failure.kind == FailureKind::Unreachable => {
             client.disconnect();
-            client.ask_daemon(&Request::Status).map(|_| PLAIN_BYTES_MAX)
+            client.call_daemon(calls::status()).map(|_| PLAIN_BYTES_MAX)
         }
-        Err(error) => Err(error),
+        result => result,
     }
 }
 
@@ -133,10 +125,7 @@ pub(super) fn read(
             let key = <[u8; 32]>::try_from(&*sealed.key.0).map_err(ClientError::refused)?;
             let (mut chunks, mut at) = (Chunks::open(&Zeroizing::new(key)), 0);
             while at < sealed.size {
-                let request = ContentRequest::Read { content: sealed.content, at };
-                let ContentAnswer::Bytes(bytes) = content(client, request)? else {
-                    return Err(ClientError::UnexpectedResponse);
-                };
+                let bytes = client.call(calls::content::read(sealed.content, at))?;
                 if bytes.0.is_empty() {
                     return Err(ClientError::refused(
                         "the result is damaged on disk. Submit the task again",
@@ -148,8 +137,4 @@ pub(super) fn read(
             write(&chunks.finish().map_err(ClientError::refused)?)
         }
     }
-}
-
-fn content(client: &mut Client, request: ContentRequest) -> Result<ContentAnswer> {
-    ask!(client, Request::Content(request), Answer::Content(answer) => Ok(answer))
 }

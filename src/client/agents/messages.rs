@@ -2,11 +2,9 @@
 
 use super::POLL_INTERVAL;
 use crate::{
-    client::{Client, ClientError, Result, ask, report_fields as field},
-    control::{
-        agents::{self, AgentAnswer, AgentInbox, AgentRequest, Letter},
-        request::{Answer, Request},
-    },
+    api::calls,
+    client::{Client, ClientError, Result, report_fields as field},
+    control::agents::{self, AgentInbox, Letter},
     id::Id,
     key::PublicKey,
     pasted, system,
@@ -87,18 +85,14 @@ impl Client {
             return Err(ClientError::invalid("the message is empty"));
         }
         let (to, from) = (pasted::key(to), from.map(str::to_owned));
-        let request = AgentRequest::Send { from, to: to.clone(), text: text.to_owned() };
-        let mut sent =
-            ask_agents!(self, request, AgentAnswer::Delivery(report) => Delivery::of(report)?);
+        let mut sent = Delivery::of(self.call(calls::agents::send(from, &to, text))?)?;
         let deadline = system::ticks() + DELIVERY_WAIT_MS;
         while sent.state == DeliveryState::Pending
             && system::ticks() < deadline
             && self.daemon_runs()?
         {
             system::pause(POLL_INTERVAL);
-            let request = AgentRequest::Delivery { id: sent.id };
-            sent =
-                ask_agents!(self, request, AgentAnswer::Delivery(report) => Delivery::of(report)?);
+            sent = Delivery::of(self.call(calls::agents::delivery(sent.id))?)?;
         }
         match sent.to.is_empty() {
             true => Delivery::of(agents::Delivery { to, ..sent.report }),
@@ -111,8 +105,7 @@ impl Client {
     /// # Errors
     /// If there is no such agent.
     pub fn messages(&mut self, agent: Option<&str>, include_read: bool) -> Result<Mailbox> {
-        let request = AgentRequest::Inbox { agent: agent.map(str::to_owned), all: include_read };
-        let report = ask_agents!(self, request, AgentAnswer::Inbox(report) => report);
+        let report = self.call(calls::agents::messages(agent, include_read))?;
         let mut messages = report.messages.iter().map(message).collect::<Result<Vec<_>>>()?;
         let unnamed: Vec<&mut AgentMessage> =
             messages.iter_mut().filter(|message| message.from_name.is_none()).collect();
@@ -136,8 +129,7 @@ impl Client {
     /// # Errors
     /// If there is no such agent.
     pub fn clear_messages(&mut self, agent: Option<&str>) -> Result<usize> {
-        let request = AgentRequest::Clear { agent: agent.map(str::to_owned) };
-        ask_agents!(self, request, AgentAnswer::Cleared(count) => Ok(count))
+        self.call(calls::agents::clear_messages(agent))
     }
 }
 

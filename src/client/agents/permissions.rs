@@ -4,11 +4,9 @@ use std::{fs, path::PathBuf};
 
 use crate::{
     agent::policy::{Policy, Sender},
-    client::{Client, ClientError, Result, ask, signing},
-    control::{
-        agents::{AgentAnswer, AgentRequest, PolicyReport},
-        request::{Answer, Request},
-    },
+    api::calls,
+    client::{Client, ClientError, Result, signing},
+    control::agents::PolicyReport,
     key::PublicKey,
 };
 
@@ -61,12 +59,10 @@ impl Client {
         name: &str,
         new: Option<Policy>,
     ) -> Result<PolicyReport> {
-        let request = Request::Agent(AgentRequest::Policy { name: name.to_lowercase(), new });
-        match self.ask(request) {
-            Ok(Answer::Agent(AgentAnswer::Policy(report))) => Ok(report),
-            Ok(_) => Err(ClientError::UnexpectedResponse),
-            Err(error) => Err(self.explain_old_daemon(error, "cannot confine tasks")),
-        }
+        self.call_or_explain(
+            calls::agents::policy(name.to_lowercase(), new),
+            "cannot confine tasks",
+        )
     }
 
     /// Tells the owner what the policy does not prevent.
@@ -133,11 +129,8 @@ impl Client {
 
     /// The names of senders that no page lists: their people, or else their names on this node.
     pub(super) fn sender_names(&mut self, senders: &[PublicKey]) -> Vec<Option<String>> {
-        let request = |client: &mut Client| -> Result<_> {
-            let request = AgentRequest::Senders(senders.iter().map(PublicKey::raw).collect());
-            ask_agents!(client, request, AgentAnswer::Senders(reports) => Ok(reports))
-        };
-        let reports = if senders.is_empty() { Ok(Vec::new()) } else { request(self) };
+        let call = calls::agents::senders(senders.iter().map(PublicKey::raw).collect());
+        let reports = if senders.is_empty() { Ok(Vec::new()) } else { self.call(call) };
         let Ok(reports) = reports else {
             // An older daemon closes the connection on an unknown request.
             self.disconnect();

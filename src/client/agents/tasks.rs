@@ -5,11 +5,9 @@ use std::{io::Write, path::Path, time::Duration};
 use super::{POLL_INTERVAL, attachment};
 use crate::{
     agent::{Attachment, task::TaskState},
-    client::{Client, ClientError, Result, ask, input::Input, report_fields as field},
-    control::{
-        agents::{AgentAnswer, AgentRequest, NewTask, TaskReport},
-        request::{Answer, Request},
-    },
+    api::calls,
+    client::{Client, ClientError, Result, input::Input, report_fields as field},
+    control::agents::{NewTask, TaskReport},
     id::Id,
     key::PublicKey,
     limits::TASK_TIME,
@@ -122,7 +120,7 @@ impl Client {
         let input = attachment::attach(self, source, capability, to.as_deref())?;
         let (from, within) = (options.from.clone(), options.within.unwrap_or(TASK_TIME).as_secs());
         let new = NewTask { from, to, capability: capability.to_owned(), input, within };
-        self.task_request(AgentRequest::Ask(new))
+        task(self.call(calls::agents::start_task(new))?)
     }
 
     /// Returns the task that the user gave, by id prefix.
@@ -130,7 +128,7 @@ impl Client {
     /// # Errors
     /// If no task or several tasks have the prefix.
     pub fn task(&mut self, id: &str) -> Result<Task> {
-        self.task_request(AgentRequest::Task { prefix: id.to_owned() })
+        task(self.call(calls::agents::task(id))?)
     }
 
     /// Waits until a task has ended. Calls `on_poll` with the task's state until then.
@@ -175,7 +173,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn tasks(&mut self) -> Result<Vec<Task>> {
-        let reports = ask_agents!(self, AgentRequest::Tasks, AgentAnswer::Tasks(all) => all);
+        let reports = self.call(calls::agents::tasks())?;
         let mut tasks = reports.into_iter().map(task).collect::<Result<Vec<_>>>()?;
         let received = tasks.iter_mut().filter(|task| !task.is_outgoing);
         let (senders, unnamed): (Vec<PublicKey>, Vec<&mut Task>) = received
@@ -191,7 +189,7 @@ impl Client {
     /// # Errors
     /// As [`Client::task`].
     pub fn cancel_task(&mut self, id: &str) -> Result<Task> {
-        self.task_request(AgentRequest::Cancel { prefix: id.to_owned() })
+        task(self.call(calls::agents::cancel_task(id))?)
     }
 
     /// Deletes the tasks that have ended, with their results, and returns their number.
@@ -199,11 +197,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn clear_tasks(&mut self) -> Result<usize> {
-        ask_agents!(self, AgentRequest::ClearTasks, AgentAnswer::Cleared(count) => Ok(count))
-    }
-
-    fn task_request(&mut self, request: AgentRequest) -> Result<Task> {
-        ask_agents!(self, request, AgentAnswer::Task(report) => task(*report))
+        self.call(calls::agents::clear_tasks())
     }
 }
 

@@ -3,11 +3,9 @@
 use std::{fs::File, path::Path};
 
 use crate::{
-    client::{Client, ClientError, Result, ask},
-    control::{
-        report::{Kept, PageSummary, Participant},
-        request::{Answer, Request},
-    },
+    api::calls,
+    client::{Client, ClientError, Result},
+    control::report::{Kept, PageSummary, Participant},
     demo,
     key::PublicKey,
 };
@@ -39,17 +37,15 @@ pub(super) fn is_key_elsewhere(client: &mut Client, own: &[PublicKey]) -> bool {
     let pages = real_pages(client).unwrap_or_default();
     let Some(node) = pages.first().and_then(|_| client.node_key()) else { return false };
     let kept = pages.into_iter().filter(|page| page.kept.is_none_or(Kept::is_users_choice));
-    kept.take(PAGES_MAX).any(|page| match client.ask(Request::Page { page: page.page_id }) {
-        Ok(Answer::Page(page)) => {
-            page.roster.iter().any(|one| is_hosted_without_key(one, &node, own))
-        }
+    kept.take(PAGES_MAX).any(|page| match client.call(calls::page(&page.page_id)) {
+        Ok(page) => page.roster.iter().any(|one| is_hosted_without_key(one, &node, own)),
         _ => false,
     })
 }
 
 /// The stored pages without the demonstration.
 fn real_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
-    let pages = ask!(client, Request::Pages, Answer::Pages(pages) => pages);
+    let pages = client.call(calls::pages())?;
     Ok(pages.into_iter().filter(|page| !page.demonstration).collect())
 }
 

@@ -5,14 +5,12 @@ use std::time::Duration;
 use super::{
     file_name::file_name,
     lookup::{self, Match},
-    requests::content,
 };
 use crate::{
-    client::{Client, ClientError, ErrorKind, Result, proposal::reported_id},
+    api::calls,
+    client::{Client, ErrorKind, Result, proposal::reported_id},
     control::{
-        content::{
-            AlbumDetails, AlbumRow, Albums, ContentAnswer, ContentRequest, SongDetails, TrackRow,
-        },
+        content::{AlbumDetails, AlbumRow, Albums, SongDetails, TrackRow},
         plain_text::clean,
     },
     id::Id,
@@ -227,19 +225,12 @@ pub(crate) fn minutes(seconds: u32) -> String {
 }
 
 fn albums(client: &mut Client, page: Option<&str>) -> Result<(Albums, Vec<AlbumDetails>)> {
-    let page = page.map(str::to_owned);
-    let mut response = content(client, ContentRequest::AlbumDetails { page: page.clone() });
-    // A daemon of an earlier version closes the connection.
-    if response.as_ref().is_err_and(|error| error.kind() == ErrorKind::Unreachable) {
-        client.disconnect();
-        response = content(client, ContentRequest::Albums { page });
-    }
-    match response? {
-        ContentAnswer::AlbumDetails(albums, details) => Ok((albums, details)),
-        ContentAnswer::Albums(albums) => {
-            let details = albums.albums.iter().map(AlbumDetails::assumed).collect();
-            Ok((albums, details))
+    match client.call(calls::content::albums(page)) {
+        // A daemon of an earlier version closes the connection.
+        Err(error) if error.kind() == ErrorKind::Unreachable => {
+            client.disconnect();
+            client.call(calls::content::albums_with_assumed_details(page))
         }
-        _ => Err(ClientError::UnexpectedResponse),
+        result => result,
     }
 }

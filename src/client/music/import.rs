@@ -2,11 +2,11 @@
 
 use std::{io::Read, path::Path};
 
-use super::requests::{content, done};
 use crate::{
+    api::calls,
     client::{Client, ClientError, Result},
     content::tree::Digester,
-    control::content::{ContentAnswer, ContentRequest, ImportRequest, Stored},
+    control::content::Stored,
     limits::{CONTENT_BYTES_MAX, CONTENT_PIECE_BYTES},
     os::file_system,
     page::entry::Rdata,
@@ -52,7 +52,7 @@ impl Import {
     pub fn finish(self, client: &mut Client) -> Result<()> {
         match self.files {
             0 => Ok(()),
-            files => done(client, ContentRequest::Import(ImportRequest::Commit { files })),
+            files => client.call(calls::content::commit_import(files)),
         }
     }
 
@@ -102,14 +102,11 @@ impl Import {
         is_last: bool,
     ) -> Result<Option<Stored>> {
         let (file, bytes) = (self.files, Rdata(part.into()));
-        let request =
-            ContentRequest::Import(ImportRequest::Part { file, is_first, is_last, bytes });
-        match content(client, request) {
-            Ok(ContentAnswer::Stored(stored)) if is_last => {
-                self.files += 1;
-                Ok(Some(stored))
+        match client.call(calls::content::import_part(file, is_first, is_last, bytes)) {
+            Ok(stored) if stored.is_some() == is_last => {
+                self.files += u64::from(is_last);
+                Ok(stored)
             }
-            Ok(ContentAnswer::Done) if !is_last => Ok(None),
             Ok(_) => Err(ClientError::UnexpectedResponse),
             Err(error) if file == 0 && is_first => {
                 Err(client.explain_old_daemon(error, "did not store the music"))

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::requests::content;
 use crate::{
+    api::calls,
     client::{
         Client, ClientError, ErrorKind, Result,
         pages::export,
@@ -13,7 +13,7 @@ use crate::{
         },
         signing,
     },
-    control::content::{ContentAnswer, ContentRequest, ProposedEntry},
+    control::content::ProposedEntry,
     id::Id,
     key::PublicKey,
     music::{
@@ -63,11 +63,8 @@ impl Listing {
             Listing { name: contents.name, entries, open: BTreeMap::new(), free_bytes: None };
         loop {
             let after = listing.open.keys().next_back().cloned();
-            let request =
-                ContentRequest::Proposed { page: page.to_owned(), user: user.raw(), after };
-            let part = match content(client, request) {
-                Ok(ContentAnswer::Proposed(part)) => part,
-                Ok(_) => return Err(ClientError::UnexpectedResponse),
+            let part = match client.call(calls::content::proposed(page, user.raw(), after)) {
+                Ok(part) => part,
                 // A daemon of an earlier version closes the connection.
                 Err(error) if error.kind() == ErrorKind::Unreachable => {
                     client.disconnect();

@@ -1,8 +1,7 @@
 //! Signs a new participant's consent (G4).
 
 use crate::{
-    client::{Client, Result, ask, signing},
-    control::request::{Answer, Request},
+    client::{Client, Result, signing},
     governance::operation,
     id::Id,
     key::PublicKey,
@@ -33,9 +32,8 @@ impl Client {
         let (page, name) = match Id::from_hex(page) {
             Some(id) => (id, None),
             None => {
-                let (page, author) = (page.to_owned(), key.public().raw());
-                let request = Request::Draft { page, author, owners: Vec::new(), slots: 0 };
-                ask!(self, request, Answer::Draft(draft) => (draft.page, Some(draft.name)))
+                let draft = signing::drafted(self, page, &key.public(), Vec::new(), 0)?;
+                (draft.page, Some(draft.name))
             }
         };
         let code = operation::write_acceptance(&operation::accept(&page, &key));

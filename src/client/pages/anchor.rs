@@ -3,11 +3,11 @@
 mod question;
 
 use crate::{
-    client::{Client, ClientError, Result, ask, dht_entry, participant, signing::Acquaintances},
+    api::calls,
+    client::{Client, ClientError, Result, dht_entry, participant, signing::Acquaintances},
     control::{
         peers::Joining,
         replacement::{Comparison, NameSource},
-        request::{Answer, Request},
     },
     id::Id,
     limits::{CANDIDATE_KEPT, JOIN_LOOKED_EVERY, JOIN_PATIENCE, MEETING_TIME},
@@ -133,8 +133,7 @@ impl NewAnchor<'_> {
         let Comparison { current, source, .. } = comparison;
         let joining = if comparison.needs_consent {
             self.get_consent(client, &comparison)?;
-            let request = Request::Replace { name: self.name.clone(), page: self.page, current };
-            ask!(client, request, Answer::Joined => ());
+            client.call(calls::replace(self.name.clone(), self.page, current))?;
             comparison.fetch
         } else {
             self.join(client)?
@@ -157,15 +156,9 @@ impl NewAnchor<'_> {
     pub fn compare(&self, client: &mut Client) -> Result<Option<Comparison>> {
         let mut last_progress = None;
         loop {
-            let request = Request::Compare { name: self.name.clone(), page: self.page };
-            let comparison = match client.ask(request) {
-                Ok(Answer::Compared(comparison)) => comparison,
-                Ok(_) => return Err(ClientError::UnexpectedResponse),
-                Err(error) => {
-                    let outcome = "did not compare the pages, so nothing was trusted";
-                    return Err(client.explain_old_daemon(error, outcome));
-                }
-            };
+            let call = calls::compare(self.name.clone(), self.page);
+            let comparison = client
+                .call_or_explain(call, "did not compare the pages, so nothing was trusted")?;
             let fetch = comparison.as_ref().and_then(|comparison| comparison.fetch.clone());
             let progress = fetch.filter(|fetch| fetch.state == "fetching");
             if progress.is_none() || progress == last_progress {
@@ -217,7 +210,7 @@ impl NewAnchor<'_> {
         };
         if comparison.is_temporary {
             // If this fails, the daemon removes the page later.
-            let _ = client.ask(Request::Forget { page: self.page.to_string(), untrust: false });
+            let _ = client.call(calls::forget(&self.page.to_string(), false));
         }
         Err(unconfirmed(refusal))
     }
@@ -257,10 +250,6 @@ impl NewAnchor<'_> {
     }
 
     fn join(&self, client: &mut Client) -> Result<Option<Joining>> {
-        match client.ask(Request::Join { name: self.name.clone(), page: self.page })? {
-            Answer::Joined => Ok(None),
-            Answer::Joining(joining) => Ok(Some(joining)),
-            _ => Err(ClientError::UnexpectedResponse),
-        }
+        client.call(calls::trust(self.name.clone(), self.page))
     }
 }

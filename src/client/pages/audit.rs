@@ -8,12 +8,9 @@ use std::{
 };
 
 use crate::{
-    client::json,
-    client::{Client, ClientError, Result, ask, input::Limit},
-    control::{
-        history::AuditRow,
-        request::{Answer, Request},
-    },
+    api::calls,
+    client::{Client, ClientError, Result, input::Limit, json},
+    control::history::AuditRow,
     limits::AUDIT_EXCESS_BYTES_MAX,
     text_file, time,
 };
@@ -70,8 +67,7 @@ impl Client {
         let mut rows: Vec<AuditRow> = Vec::new();
         loop {
             let after = rows.last().map_or(0, |row| row.number);
-            let request = Request::Audit { page: page.to_owned(), after };
-            let (part, more) = ask!(self, request, Answer::Audit { rows, more } => (rows, more));
+            let (part, more) = self.call(calls::audit(page, after))?;
             rows.extend(part);
             if !more {
                 return Ok(AuditLog { rows });

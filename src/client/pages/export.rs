@@ -5,12 +5,9 @@ use std::io::{self, Write};
 use serde::Serialize;
 
 use crate::{
-    client::{Client, ClientError, Page, Result, ask},
-    control::{
-        report::AnswerRow,
-        request::{Answer, PageSelector, Request},
-        shell_word::typed,
-    },
+    api::calls::{self, ContentsPart},
+    client::{Client, ClientError, Page, Result},
+    control::{report::AnswerRow, request::PageSelector, shell_word::typed},
     governance::{covered::is_covered, seal::SealRecord},
     id::Kind,
     page::{
@@ -111,18 +108,8 @@ struct Source {
 
 impl Source {
     /// The records after this owner, and whether more follow.
-    fn part(&self, client: &mut Client, after: Option<Owner>) -> Result<(Part, bool)> {
-        let page = self.page.clone();
-        let request = match self.height {
-            None => Request::Contents { page, after },
-            Some(height) => Request::ContentsAt { page, height, after },
-        };
-        ask!(
-            client,
-            request,
-            Answer::Contents { name, serial, entries, refused, more }
-                => Ok((Part { name, serial, entries, refused }, more))
-        )
+    fn part(&self, client: &mut Client, after: Option<Owner>) -> Result<(ContentsPart, bool)> {
+        client.call(calls::contents(&self.page, self.height, after))
     }
 }
 
@@ -137,15 +124,6 @@ pub struct Contents {
 struct Exported {
     page: String,
     serial: u64,
-}
-
-/// Some of a page's entries, in canonical order.
-struct Part {
-    name: Name,
-    serial: u64,
-    entries: Vec<(Owner, Vec<RecordSet>)>,
-    /// Records that only other entries make useless: number of the entry, type, and number of the record.
-    refused: Vec<(usize, RecordType, usize)>,
 }
 
 /// All records of a page that are served now.
@@ -186,7 +164,7 @@ pub(crate) fn some_records(
 fn each_part<T>(
     client: &mut Client,
     source: &Source,
-    take: &mut dyn FnMut(&Client, Part) -> Result<T>,
+    take: &mut dyn FnMut(&Client, ContentsPart) -> Result<T>,
 ) -> Result<T> {
     let mut after = None;
     loop {
@@ -286,7 +264,7 @@ fn encode(value: &impl Serialize) -> Result<Vec<u8>> {
         .map_err(|error| ClientError::refused(format!("cannot write the page as JSON: {error}")))
 }
 
-fn rows(part: &Part) -> Result<Vec<AnswerRow>> {
+fn rows(part: &ContentsPart) -> Result<Vec<AnswerRow>> {
     let mut rows = Vec::new();
     for (owner, sets) in &part.entries {
         let name = owner.at(&part.name).map_err(ClientError::refused)?.to_string();
@@ -316,12 +294,10 @@ fn export_bundle(
     let mut writer = bundle::Writer::begin(&mut bytes);
     let (mut from, mut has_short_forms) = (Some(0), false);
     while let Some(start) = from {
-        let request = match format {
-            ExportFormat::Snapshot => Request::Snapshot { page: page.to_owned(), from: start },
-            _ => Request::Bundle { page: page.to_owned(), from: start },
-        };
-        let (records, next) =
-            ask!(client, request, Answer::Bundle { records, next } => (records, next));
+        let (records, next) = client.call(match format {
+            ExportFormat::Snapshot => calls::snapshot(page, start),
+            _ => calls::bundle(page, start),
+        })?;
         for (kind, record) in &records {
             has_short_forms = has_short_forms || is_short_form(*kind, &record.0);
             writer.record(*kind, &record.0, &mut bytes).map_err(ClientError::refused)?;
@@ -364,7 +340,8 @@ mod tests {
             ttl: 60,
             rdata: vec![Rdata(Box::new([192, 0, 2, 1])), Rdata(Box::new([192, 0, 2, 2]))],
         }];
-        let part = Part { name, serial: 7, entries: vec![(owner, sets)], refused: Vec::new() };
+        let part =
+            ContentsPart { name, serial: 7, entries: vec![(owner, sets)], refused: Vec::new() };
         let text = encode(&rows(&part).unwrap()).unwrap();
         let expect = concat!(
             r#"[{"name":"www.ct.","type":"A","ttl":60,"data":"192.0.2.1"},"#,

@@ -3,11 +3,9 @@
 use std::time::Duration;
 
 use crate::{
-    client::{Client, Result, ask, pages::summary::id_of},
-    control::{
-        report::Following,
-        request::{Answer, Request, WishChange},
-    },
+    api::calls,
+    client::{Client, Result, pages::summary::id_of},
+    control::{report::Following, request::WishChange},
     id::Id,
     sync::Pace,
 };
@@ -54,8 +52,7 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine and `page` is not a whole id.
     pub fn keep_history(&mut self, page: &str, is_whole: Option<bool>) -> Result<bool> {
-        let request = Request::KeepHistory { page: page.to_owned(), is_whole };
-        Ok(ask!(self, request, Answer::KeepsHistory(is_whole) => is_whole))
+        self.call(calls::keep_history(page, is_whole))
     }
 
     /// Changes how a page is updated, and returns the settings. Default options change nothing.
@@ -71,14 +68,13 @@ impl Client {
         let announce = announce.filter(|_| !announces_last);
         let change =
             WishChange { pace, bytes_max: max_size, bytes_per_second_max: max_rate, announce };
-        let follow = |change| Request::Follow { page: page.to_owned(), change };
-        let mut report = ask!(self, follow(change), Answer::Following(following) => following);
+        let mut report = self.call(calls::follow(page, change))?;
         if light == Some(false) {
             copy = Some(self.change_copy(page, false)?);
         }
         if announces_last {
             let change = WishChange { announce: Some(true), ..WishChange::default() };
-            report = ask!(self, follow(change), Answer::Following(following) => following);
+            report = self.call(calls::follow(page, change))?;
         }
         let pace = match report.pace.as_str() {
             "live" => Pace::Live,

@@ -1,10 +1,10 @@
 //! Deletes a page from this machine, with consent if this may be the only copy.
 
 use crate::{
-    client::{Client, ClientError, Result, ask, pages::summary::id_of},
+    api::calls,
+    client::{Client, ClientError, Result, pages::summary::id_of},
     control::{
         report::{Forgotten, PageSummary},
-        request::{Answer, Request},
         shell_word::typed,
     },
     id::Id,
@@ -39,6 +39,11 @@ pub struct ForgottenPage {
 }
 
 impl Client {
+    /// Removes a page without checking whether it is the only copy.
+    pub(crate) fn forget_page_unchecked(&mut self, page: &str, untrust: bool) -> Result<Forgotten> {
+        self.call(calls::forget(page, untrust))
+    }
+
     /// Deletes a page from this machine. A page that is still trusted is fetched again.
     ///
     /// # Errors
@@ -47,8 +52,7 @@ impl Client {
         if !options.force {
             confirm_loss(self, page)?;
         }
-        let request = Request::Forget { page: page.to_owned(), untrust: options.untrust };
-        let report = ask!(self, request, Answer::Forgotten(forgotten) => forgotten);
+        let report = self.forget_page_unchecked(page, options.untrust)?;
         let name = |name: &Option<String>| name.as_deref().and_then(|name| Name::parse(name).ok());
         Ok(ForgottenPage {
             page: id_of(&report.page_id)?,
@@ -76,11 +80,10 @@ fn confirm_loss(client: &mut Client, page: &str) -> Result<()> {
 
 /// What would be lost with a page, and how to make a copy; `None` if other nodes have all of it.
 fn lost(client: &mut Client, page: &str) -> Result<Option<(String, String)>> {
-    let report = match client.ask(Request::Page { page: page.to_owned() }) {
-        Ok(Answer::Page(report)) => report.summary,
-        Ok(_) => return Err(ClientError::UnexpectedResponse),
+    let report = match client.call(calls::page(page)) {
+        Ok(report) => report.summary,
         Err(ClientError::Failed(_)) => {
-            let pages = ask!(client, Request::Pages, Answer::Pages(pages) => pages);
+            let pages = client.call(calls::pages())?;
             return Ok(pages.iter().find_map(|one| lost_of_damaged(one, page)));
         }
         Err(error) => return Err(error),

@@ -1,14 +1,15 @@
 //! Reads the history of a page, newest first.
 
 use crate::{
+    api::calls,
     client::{
-        Client, Result, ask,
+        Client, Result,
         pages::summary::{id_of, key_of},
     },
     control::{
         excerpt::{ExcerptOf, HistoryOf, HistoryPart, Subject},
         history::Event,
-        request::{Answer, PageSelector, Request},
+        request::PageSelector,
     },
     id::Id,
     key::PublicKey,
@@ -135,9 +136,8 @@ impl Parts {
 
     pub fn next(&mut self, client: &mut Client) -> Result<Vec<Event>> {
         let of = HistoryOf { count: self.next.count.min(self.left), ..self.next };
-        let request = Request::Excerpt(ExcerptOf::only(&self.page, Subject::History(of)));
-        let HistoryPart { mut events, next } = match ask!(client, request, Answer::Excerpt(excerpt) => excerpt.history)
-        {
+        let call = calls::excerpt(ExcerptOf::only(&self.page, Subject::History(of)));
+        let HistoryPart { mut events, next } = match client.call(call)?.history {
             Some(part) => part,
             None => HistoryPart { events: self.whole(client)?, next: None },
         };
@@ -152,8 +152,7 @@ impl Parts {
         if self.next.diff {
             return with_diff(client, &self.page);
         }
-        let request = Request::History { page: self.page.clone() };
-        ask!(client, request, Answer::History(events) => Ok(events))
+        client.call(calls::history(&self.page))
     }
 }
 
@@ -161,9 +160,7 @@ impl Parts {
 fn with_diff(client: &mut Client, page: &str) -> Result<Vec<Event>> {
     let mut all: Vec<Event> = Vec::new();
     loop {
-        let request = Request::HistoryDiff { page: page.to_owned(), after: all.len() };
-        let (part, more) =
-            ask!(client, request, Answer::HistoryDiff { events, more } => (events, more));
+        let (part, more) = client.call(calls::history_diff(page, all.len()))?;
         let is_last = !more || part.is_empty();
         all.extend(part);
         if is_last {

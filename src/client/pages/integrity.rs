@@ -1,11 +1,9 @@
 //! Checks that the stored copy of a page is correct and current, and resolves forks (T4, T6).
 
 use crate::{
-    client::{Client, Page, Result, ask, pages::summary::id_of},
-    control::{
-        report::{Chosen, FieldReport, Verified},
-        request::{Answer, Request},
-    },
+    api::calls,
+    client::{Client, Page, Result, pages::summary::id_of},
+    control::report::{Chosen, FieldReport, Verified},
     id::Id,
 };
 
@@ -68,8 +66,7 @@ impl Client {
     /// # Errors
     /// If the page is missing or damaged. A fork is reported in the result.
     pub fn verify_page(&mut self, page: &str, full: bool) -> Result<Verification> {
-        let request = Request::Verify { page: page.to_owned(), full };
-        let report = ask!(self, request, Answer::Verified(verified) => verified);
+        let report = self.call(calls::verify(page, full))?;
         let Verified { height, statements, signatures, certificates, .. } = report;
         let (page, fork) = (id_of(&report.page_id)?, report.forked.clone());
         Ok(Verification { page, height, statements, signatures, certificates, fork, report })
@@ -80,8 +77,7 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine.
     pub fn attestations(&mut self, page: &str) -> Result<Freshness> {
-        let report =
-            ask!(self, Request::Field { page: page.to_owned() }, Answer::Field(report) => report);
+        let report = self.call(calls::attestations(page))?;
         let FieldReport { fresh: is_fresh, height, strength_bp, coherence_bp, .. } = report;
         let (reason, seal) = (report.freshness.clone(), id_of(&report.seal)?);
         Ok(Freshness { is_fresh, reason, seal, height, strength_bp, coherence_bp, report })
@@ -92,8 +88,7 @@ impl Client {
     /// # Errors
     /// If the page has no fork with such a seal.
     pub fn choose_seal(&mut self, page: &str, seal: &str) -> Result<ChosenSeal> {
-        let request = Request::Choose { page: page.to_owned(), seal: seal.to_owned() };
-        let report = ask!(self, request, Answer::Chosen(chosen) => chosen);
+        let report = self.call(calls::choose_seal(page, seal))?;
         let (page, seal) = (Page::of(report.page.clone())?, id_of(&report.at.seal)?);
         Ok(ChosenSeal { page, seal, height: report.at.height, removed_seals: report.gone, report })
     }

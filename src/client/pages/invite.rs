@@ -1,16 +1,13 @@
 //! Makes the line with which people join a page.
 
 use crate::{
+    api::calls,
     client::{
         Client, ClientError, HostOptions, Result, dht_entry,
         pages::summary::{id_of, name_of},
         participant,
     },
-    control::{
-        report::PageSummary,
-        request::{Answer, Request},
-        shell_word::typed,
-    },
+    control::{report::PageSummary, shell_word::typed},
     id::Id,
     page::name::Name,
 };
@@ -75,11 +72,8 @@ impl Client {
 pub fn invitation(client: &mut Client, page: &PageSummary) -> Result<Invitation> {
     let (name, id) = (name_of(&page.name)?, id_of(&page.page_id)?);
     dht_entry::permit(client, Some(id), true);
-    let (line, has_address) = match client.ask(Request::Invite { page: page.page_id.clone() }) {
-        Ok(Answer::Invitation { line, has_address }) => (line, has_address),
-        Ok(_) => return Err(ClientError::UnexpectedResponse),
-        Err(error) => return Err(client.explain_old_daemon(error, "made no invitation")),
-    };
+    let (line, has_address) =
+        client.call_or_explain(calls::invite(&page.page_id), "made no invitation")?;
     if !has_address {
         client.note(
             "note: no address of this node is known, so your friends find the page only in the DHT or on this network",

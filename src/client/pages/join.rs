@@ -1,9 +1,10 @@
 //! Accepts an invitation: trusts and fetches the page, and asks to become a participant.
 
 use crate::{
+    api::calls,
     beacon::{Code, Invitation, InvitationRefusal, hints::Hints},
     client::{
-        Client, ClientError, HostOptions, Result, Silent, TrustedPage, ask, dht_entry,
+        Client, ClientError, HostOptions, Result, Silent, TrustedPage, dht_entry,
         keys::{file::KeyFile, people::People, ring::Keyring},
         pages::{
             anchor::{NewAnchor, check_name},
@@ -11,10 +12,7 @@ use crate::{
         },
         participant, signing,
     },
-    control::{
-        request::{Answer, Request},
-        shell_word::typed,
-    },
+    control::shell_word::typed,
     governance::{
         operation,
         petition::{Joining, Petition},
@@ -176,7 +174,7 @@ impl Client {
         let Invitation { name, page, .. } = &invitation;
         check_name(name)?;
         self.require_daemon()?;
-        let pages = ask!(self, Request::Pages, Answer::Pages(pages) => pages);
+        let pages = self.call(calls::pages())?;
         if pages.iter().any(|stored| stored.page_id == page.to_string()) {
             return Ok(None);
         }
@@ -205,14 +203,11 @@ impl Client {
         let asking = Joining { acceptance, name }.asking(key.public().raw(), system::now());
         let petition = Petition::sign(&page, &asking, &key).map_err(ClientError::refused)?;
         let signed = Rdata(petition.bytes().into());
-        let request = match is_here {
-            true => Request::Ask { petition: signed },
-            false => Request::AskOnArrival { petition: signed },
-        };
-        if let Err(error) = self.ask(request) {
-            return Err(
-                self.explain_old_daemon(error, "cannot keep a request until the page arrives")
-            );
+        let outcome = "cannot keep a request until the page arrives";
+        if is_here {
+            self.call_or_explain(calls::send_petition(signed), outcome)?;
+        } else {
+            self.call_or_explain(calls::send_petition_on_arrival(signed), outcome)?;
         }
         self.remind_to_host(page_name, page, key.public(), None);
         Ok(JoinRequest { key: key.public(), petition: petition.id() })
@@ -225,14 +220,14 @@ fn look_for_inviter(client: &mut Client, invitation: &Invitation, line: &str) ->
         client.note("looking for the node that invited you");
     }
     let line = format!("{invitation} {}", Hints::find(line));
-    match client.ask(Request::Accept { line }) {
-        Ok(Answer::Accepted { is_searching: true }) => return true,
-        Ok(_) => {}
+    match client.call(calls::accept_invitation(line)) {
+        Ok(true) => return true,
+        Ok(false) => {}
         // A daemon of version 0.2 has closed the connection.
         Err(_) => client.disconnect(),
     }
     let Some(beacon) = &invitation.beacon else { return false };
-    let connected = client.ask(Request::Connect { to: Code::Long(beacon.clone()).to_string() });
+    let connected = client.call(calls::connect(Code::Long(beacon.clone()).to_string()));
     if let Err(error) = &connected {
         client.note(format!(
             "note: the node that invited you cannot be reached ({error}). Other nodes may have the page"

@@ -1,8 +1,9 @@
 //! Light copies: pages of which this node fetches only the parts that queries need.
 
 use crate::{
+    api::calls,
     client::{
-        Client, ClientError, ErrorKind, Result, TrustedPage, ask,
+        Client, ClientError, ErrorKind, Result, TrustedPage,
         keys::ring::Keyring,
         pages::{
             anchor::check_name,
@@ -10,13 +11,13 @@ use crate::{
         },
         participant,
     },
-    control::{
-        light::{LightAnswer, LightReport, LightRequest},
-        request::{Answer, Request},
-    },
+    control::light::LightReport,
     id::Id,
     page::name::Name,
 };
+
+/// Describes a daemon that does not know these calls.
+const UNSUPPORTED: &str = "does not know light copies";
 
 /// A light copy of a page: its newest seal, and the buckets of names that queries needed.
 ///
@@ -52,13 +53,12 @@ impl Client {
 
     /// All light copies, or the copy of one page. A daemon of an earlier version has none.
     pub(crate) fn find_light_copies(&mut self, page: Option<&str>) -> Result<Vec<LightCopy>> {
-        let request = LightRequest::Report { page: page.map(str::to_owned) };
-        let reports = match self.ask(Request::Light(request)) {
-            Ok(Answer::Light(LightAnswer::Copies(reports))) => reports,
-            Ok(_) => return Err(ClientError::UnexpectedResponse),
+        let reports = match self.call(calls::light_copies(page)) {
+            Ok(reports) => reports,
             Err(_) => {
                 self.disconnect();
-                ask!(self, Request::Status, Answer::Status(_) => Vec::new())
+                self.call(calls::status())?;
+                Vec::new()
             }
         };
         if !reports.is_empty() {
@@ -88,7 +88,7 @@ impl Client {
             return;
         }
         // A daemon of an earlier version closes the connection.
-        let answer = self.ask(Request::Light(LightRequest::OwnKeys { keys }));
+        let answer = self.call(calls::report_own_keys(keys));
         if answer.is_err_and(|error| error.kind() == ErrorKind::Unreachable) {
             self.disconnect();
         }
@@ -107,14 +107,14 @@ impl Client {
         self.allow_creating();
         check_name(name)?;
         let (before, words) =
-            self.choose_copy(LightRequest::BeforeJoin { name: name.clone(), page })?;
+            self.call_or_explain(calls::choose_light_copy(name.clone(), page), UNSUPPORTED)?;
         if !words.is_empty() {
             self.note(words);
         }
         let trusted = self.trust_page(name, page, replace);
         if trusted.is_err() {
             // The first error is the one to report.
-            let _ = self.choose_copy(LightRequest::Restore { page, is_light: before });
+            let _ = self.call_or_explain(calls::restore_copy_choice(page, before), UNSUPPORTED);
         }
         trusted
     }
@@ -126,14 +126,6 @@ impl Client {
                 "{page} stays whole: you are a participant, and voting needs the whole page"
             )));
         }
-        Ok(self.choose_copy(LightRequest::Follow { page: page.to_owned(), is_light })?.1)
-    }
-
-    fn choose_copy(&mut self, request: LightRequest) -> Result<(Option<bool>, String)> {
-        match self.ask(Request::Light(request)) {
-            Ok(Answer::Light(LightAnswer::Chosen { before, words })) => Ok((before, words)),
-            Ok(_) => Err(ClientError::UnexpectedResponse),
-            Err(error) => Err(self.explain_old_daemon(error, "does not know light copies")),
-        }
+        self.call_or_explain(calls::change_copy(page, is_light), UNSUPPORTED)
     }
 }

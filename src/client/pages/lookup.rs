@@ -1,11 +1,9 @@
 //! Finds pages by their id, or by its first digits if the page is on this machine.
 
 use crate::{
-    client::{Client, ClientError, Result, ask, pages::summary::id_of},
-    control::{
-        report::{PageSummary, UNKNOWN_NAME},
-        request::{Answer, Request},
-    },
+    api::calls,
+    client::{Client, ClientError, Result, pages::summary::id_of},
+    control::report::{PageSummary, UNKNOWN_NAME},
     id::Id,
 };
 
@@ -30,7 +28,7 @@ pub fn meant(client: &mut Client, digits: &str) -> Result<Meant> {
 /// # Errors
 /// The node's refusal.
 pub fn all(client: &mut Client) -> Result<Vec<PageSummary>> {
-    ask!(client, Request::Pages, Answer::Pages(pages) => Ok(pages))
+    client.call(calls::pages())
 }
 
 fn among(pages: &[PageSummary], digits: &str) -> Result<Meant> {

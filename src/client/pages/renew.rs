@@ -1,15 +1,12 @@
 //! Founds a page again, after keys were lost or a seal was dated far ahead.
 
 use crate::{
+    api::calls,
     client::{
-        Client, ClientError, Page, Result, ask,
+        Client, ClientError, Page, Result,
         pages::{anchor::NewAnchor, create, export, stage, summary::id_of},
     },
-    control::{
-        report::PageReport,
-        request::{Answer, Request},
-        shell_word::typed,
-    },
+    control::{report::PageReport, shell_word::typed},
     governance::{seal::quorum, sealing::is_far_ahead},
     id::Id,
     key::PublicKey,
@@ -67,8 +64,7 @@ impl Client {
         let entries = contents.entries.into_iter().map(entry).collect::<Result<Vec<Rdata>>>()?;
         let renewed = stage::found(self, Rdata(genesis.encode().into()), entries)?;
         let id = id_of(&renewed.page_id)?;
-        let request = Request::Join { name: name.clone(), page: id };
-        ask!(self, request, Answer::Joined => ());
+        self.call(calls::trust(name.clone(), id))?;
         self.warn_of_takeover(&name);
         Ok(RenewedPage { page: Page::of(renewed)?, previous: page })
     }

@@ -1,11 +1,9 @@
 //! Sends a whole page to the node, in parts that fit a message.
 
 use crate::{
-    client::{Client, Result, ask},
-    control::{
-        report::{Carried, PageSummary},
-        request::{Answer, Request},
-    },
+    api::calls,
+    client::{Client, Result},
+    control::report::{Carried, PageSummary},
     limits::CONTROL_PART_BYTES,
     page::entry::Rdata,
 };
@@ -24,7 +22,7 @@ pub fn carry(
     in_parts(said, |(_, bytes)| bytes.0.len() + 7, &mut |said| {
         stage(client, None, Vec::new(), said)
     })?;
-    ask!(client, Request::Carry, Answer::Carried(carried) => Ok(carried))
+    client.call(calls::import_staged())
 }
 
 /// Sends a new page, whose genesis has no state root yet, and has the node found it.
@@ -37,7 +35,7 @@ pub fn found(
     entries: impl IntoIterator<Item = Rdata>,
 ) -> Result<PageSummary> {
     contents(client, genesis, entries)?;
-    ask!(client, Request::Found, Answer::Committed { page } => Ok(page))
+    client.call(calls::found_staged())
 }
 
 fn contents(
@@ -57,8 +55,7 @@ fn stage(
     entries: Vec<Rdata>,
     said: Vec<(u8, Rdata)>,
 ) -> Result<()> {
-    let request = Request::Stage { genesis, entries, said };
-    ask!(client, request, Answer::Staged => Ok(()))
+    client.call(calls::stage(genesis, entries, said))
 }
 
 /// Sends items in parts of at most [`CONTROL_PART_BYTES`]; a larger item is a part of its own.

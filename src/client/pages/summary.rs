@@ -1,11 +1,9 @@
 //! The pages on this machine and their participants, converted from the reports of the node.
 
 use crate::{
-    client::{Client, ClientError, Result, ask},
-    control::{
-        report::{self, PageReport, PageSummary},
-        request::{Answer, Request},
-    },
+    api::calls,
+    client::{Client, ClientError, Result},
+    control::report::{self, PageReport, PageSummary},
     id::Id,
     key::PublicKey,
     page::{genesis::Parameters, name::Name},
@@ -158,7 +156,7 @@ impl Client {
     /// # Errors
     /// If the data directory does not exist or cannot be opened.
     pub fn pages(&mut self) -> Result<Vec<Page>> {
-        ask!(self, Request::Pages, Answer::Pages(pages) => pages.into_iter().map(Page::of).collect())
+        self.call(calls::pages())?.into_iter().map(Page::of).collect()
     }
 
     /// Returns a page with its participants. `page` is the page's name, or at least six digits of its id.
@@ -171,7 +169,7 @@ impl Client {
 
     /// The node's report, which spares the check of every participant's key.
     pub(crate) fn page_report(&mut self, page: &str) -> Result<PageReport> {
-        ask!(self, Request::Page { page: page.to_owned() }, Answer::Page(report) => Ok(report))
+        self.call(calls::page(page))
     }
 }
 

@@ -1,11 +1,9 @@
 //! Asks or warns before a page takes over a name of the public DNS, or a special name (T2).
 
 use crate::{
-    client::{Client, ClientError, Result, ask},
-    control::{
-        request::{Answer, Request},
-        shell_word::typed,
-    },
+    api::calls,
+    client::{Client, ClientError, Result},
+    control::shell_word::typed,
     page::{name::Name, outside_use::OutsideUse},
 };
 
@@ -60,7 +58,7 @@ impl Client {
         if name.is_root() {
             return Ok(false);
         }
-        let status = ask!(self, Request::Status, Answer::Status(status) => status);
+        let status = self.call(calls::status())?;
         let mut anchors = status.anchors.iter().filter_map(|anchor| Name::parse(&anchor.name).ok());
         Ok(anchors.any(|anchor| !anchor.is_root() && name.is_at_or_below(&anchor)))
     }

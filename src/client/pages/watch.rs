@@ -6,13 +6,13 @@
 use std::{collections::BTreeMap, ops::ControlFlow, time::Duration};
 
 use crate::{
+    api::calls,
     client::{
-        Client, Result, ask,
+        Client, Result,
         pages::summary::{id_of, key_of},
     },
     control::{
         excerpt::{ExcerptOf, HistoryOf, Subject},
-        request::{Answer, Request},
         states::OperationState,
     },
     id::Id,
@@ -157,8 +157,7 @@ impl Client {
 /// The kind and id of the newest event. `None` from an older daemon that sends no parts of the history.
 fn newest_event(client: &mut Client, page: &str) -> Result<Option<(String, String)>> {
     let of = HistoryOf { from: None, count: 1, diff: false };
-    let request = Request::Excerpt(ExcerptOf::only(page, Subject::History(of)));
-    let part = ask!(client, request, Answer::Excerpt(excerpt) => excerpt.history);
+    let part = client.call(calls::excerpt(ExcerptOf::only(page, Subject::History(of))))?.history;
     Ok(part.and_then(|part| part.events.into_iter().next()).map(|event| (event.kind, event.id)))
 }
 
@@ -183,12 +182,8 @@ impl Snapshot {
         let (mut proposals, mut after) = (BTreeMap::new(), 0);
         loop {
             // With ended proposals, so that a proposal that is made and sealed between two polls is not missed.
-            let request = Request::Proposals { page: page.to_owned(), all: true, after };
-            let (batches, operations, more) = ask!(
-                client,
-                request,
-                Answer::Proposals { batches, operations, more, .. } => (batches, operations, more)
-            );
+            let calls::Proposals { batches, operations, more, .. } =
+                client.call(calls::proposals(page, true, after))?;
             let is_last = more == 0 || operations.is_empty();
             after += operations.len();
             for batch in batches {

@@ -2,11 +2,9 @@
 
 use super::{entry::Sets, proposer::Proposer};
 use crate::{
-    client::{Client, ClientError, Proposal, ProposeOptions, Result, ask, participant, signing},
-    control::{
-        excerpt::{ExcerptOf, Subject},
-        request::{Answer, Request},
-    },
+    api::calls,
+    client::{Client, ClientError, Proposal, ProposeOptions, Result, participant, signing},
+    control::excerpt::{ExcerptOf, Subject},
     id::Id,
     page::name::{Name, Owner},
 };
@@ -20,8 +18,7 @@ pub(crate) enum Submitted {
 impl Client {
     /// The name of a page, in a time that does not grow with the page.
     pub(crate) fn page_name(&mut self, page: &str) -> Result<Name> {
-        let request = Request::Excerpt(ExcerptOf::only(page, Subject::Overview));
-        let report = ask!(self, request, Answer::Excerpt(excerpt) => excerpt.page);
+        let report = self.call(calls::excerpt(ExcerptOf::only(page, Subject::Overview)))?.page;
         report
             .and_then(|report| Name::parse(&report.summary.name).ok())
             .ok_or(ClientError::UnexpectedResponse)

@@ -2,11 +2,10 @@
 
 use super::{entry, proposer::Proposer};
 use crate::{
+    api::calls,
     client::{Client, ClientError, Result, signing, text::short},
     control::{
         report::OperationReport,
-        request::{Answer, Request},
-        review::{ReviewAnswer, ReviewRequest},
         shell_word::typed,
         states::{OperationState, PetitionState},
     },
@@ -84,12 +83,8 @@ fn requested_edit(client: &mut Client, petition: &Petition) -> Result<Edit> {
     if let (_, Some(edit)) = Edit::read(petition.asking()) {
         return Ok(edit);
     }
-    let request = ReviewRequest::Requested { page: petition.page(), petition: petition.id() };
-    match client.ask(Request::Review(request)) {
-        Ok(Answer::Review(ReviewAnswer::Requested(edit))) => edit.map_err(ClientError::refused),
-        Ok(_) => Err(ClientError::UnexpectedResponse),
-        Err(error) => {
-            Err(client.explain_old_daemon(error, "cannot tell what the petition changes"))
-        }
-    }
+    let call = calls::requested_edit(petition.page(), petition.id());
+    client
+        .call_or_explain(call, "cannot tell what the petition changes")?
+        .map_err(ClientError::refused)
 }

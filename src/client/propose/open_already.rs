@@ -2,6 +2,7 @@
 
 use super::{diff::Differing, proposer::Proposer};
 use crate::{
+    api::calls,
     client::{
         Client, ProposeOptions, Result,
         signing::{self, Acquaintances},
@@ -10,7 +11,6 @@ use crate::{
     control::{
         effect::{OpenAlready, fingerprint},
         report::OperationReport,
-        request::{Answer, Request},
         shell_word::typed,
     },
     governance::{
@@ -25,8 +25,8 @@ use crate::{
 fn find(client: &mut Client, page: &str, changes: &[Change]) -> OpenAlready {
     let changes: Vec<Id> = changes.iter().map(fingerprint).collect();
     let none = OpenAlready { operations: vec![None; changes.len()], batch: None };
-    match client.ask(Request::OpenAlready { page: page.to_owned(), changes }) {
-        Ok(Answer::OpenAlready(open)) => open,
+    match client.call(calls::open_already(page, changes)) {
+        Ok(open) => open,
         _ => {
             // A daemon of an earlier version closes the connection. It never looked for equal proposals.
             client.disconnect();

@@ -9,8 +9,9 @@ use super::{
     proposer::Proposer,
 };
 use crate::{
+    api::calls,
     client::{
-        Client, ClientError, Proposal, ProposeOptions, Result, ask, parse,
+        Client, ClientError, Proposal, ProposeOptions, Result, parse,
         signing::{self, Acquaintances},
         text::short,
     },
@@ -18,7 +19,6 @@ use crate::{
         effect::{ChangedEntry, Effect},
         plain_text::clean,
         report::Rival,
-        request::{Answer, Request},
         shell_word::typed,
     },
     page::{
@@ -105,10 +105,7 @@ fn revert(
 
 /// The whole effect of an operation or a batch.
 fn effect(client: &mut Client, page: &str, prefix: &str) -> Result<Effect> {
-    let mut part = |after: usize| -> Result<Effect> {
-        let request = Request::Effect { page: page.to_owned(), prefix: prefix.to_owned(), after };
-        ask!(client, request, Answer::Effect(effect) => Ok(effect))
-    };
+    let mut part = |after| client.call(calls::effect(page, prefix, after));
     let mut effect = part(0)?;
     while let Some(after) = effect.next {
         let more = part(after)?;

@@ -25,8 +25,8 @@ use super::{
     show::{self, ChangedFile},
 };
 use crate::{
+    api::calls,
     client::{Client, ClientError, Result},
-    control::https::HttpsRequest,
     daemon::https::{
         authority::{Authority, check_label},
         settings::{Settings, key_file},
@@ -236,7 +236,7 @@ impl Client {
             return Ok(done);
         }
         let wanted = settings.labels();
-        match daemon::ask(&settings.data_dir, HttpsRequest::Reload) {
+        match daemon::call(&settings.data_dir, calls::sites::reload_https()) {
             Some(Ok(report)) if report.labels == wanted => done.notes.extend(report.problems),
             Some(Ok(report)) if report.problems.is_empty() => {
                 done.failed.push(format!("the daemon cannot read the files in {RECORD_DIR}"));
@@ -284,7 +284,7 @@ impl Client {
             return Ok(None);
         }
         let failed = runner(self, root)(&plan.commands);
-        daemon::ask(&held.settings.data_dir, HttpsRequest::Reload);
+        daemon::call(&held.settings.data_dir, calls::sites::reload_https());
         finish(self, &Done { failed, ..Done::default() })?;
         let (labels, address) = (held.settings.labels(), held.settings.address);
         Ok(Some(SystemChange::HttpsEnabled { labels, address, already: false }))
@@ -384,7 +384,7 @@ pub(super) fn status(root: &Root) -> Result<Option<(HttpsStatus, Vec<String>)>> 
     } else if !running.helper || running.address != Some(*address) {
         advice.push(format!("the gateway's address or its port helper is missing\nRun `{repair}`"));
     } else if root.is_real() {
-        match daemon::ask(data_dir, HttpsRequest::Report) {
+        match daemon::call(data_dir, calls::sites::https()) {
             Some(Ok(report)) => advice.extend(report.problems),
             Some(Err(why)) => advice.push(why),
             // Other users may not be able to reach the daemon.

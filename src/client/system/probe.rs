@@ -12,16 +12,13 @@ use std::{
 
 use super::plan::Wish;
 use crate::{
+    api::calls,
     client::{
         Client, ClientError, Result,
-        session::{SERVICE, environment},
+        session::{SERVICE, daemon_status, environment},
     },
     config::{self, Config},
-    control::{
-        client::Client as Connection,
-        report::Status,
-        request::{Answer, Request},
-    },
+    control::{client::Client as Connection, report::Status},
     os::users,
     system,
 };
@@ -52,29 +49,22 @@ pub fn sudo_data_dir() -> Option<PathBuf> {
 
 /// The status of the daemon of a data directory, if it runs.
 pub fn status_at(data_dir: &Path) -> Option<Status> {
-    match Connection::connect(data_dir).ok()??.ask(&Request::Status, &mut |_, _, _| {}) {
-        Ok(Answer::Status(status)) => Some(status),
-        _ => None,
-    }
+    daemon_status(data_dir)?.ok()
 }
 
 /// [`daemon`] for one data directory.
 pub fn daemon_at(data_dir: &Path) -> Option<(Status, Vec<String>)> {
     let status = status_at(data_dir)?;
     let mut client = Connection::connect(data_dir).ok()??;
-    let mut silent = |_: &str, _, _| {};
+    let mut send = |request| client.ask(&request, &mut |_, _, _| {});
     let anchors = status.anchors.iter().map(|anchor| anchor.name.trim_end_matches('.').to_owned());
     let mut domains: Vec<String> = anchors.filter(|name| !name.is_empty()).collect();
     let mut after = None;
-    loop {
-        let request = Request::Contents { page: ".".to_owned(), after };
-        let Ok(Answer::Contents { entries, more, .. }) = client.ask(&request, &mut silent) else {
-            break;
-        };
-        for (owner, _) in entries.iter().filter(|(owner, _)| !owner.is_apex()) {
+    while let Ok((part, more)) = calls::contents(".", None, after).send(&mut send) {
+        for (owner, _) in part.entries.iter().filter(|(owner, _)| !owner.is_apex()) {
             domains.extend(owner.to_string().rsplit('.').next().map(str::to_owned));
         }
-        after = entries.last().map(|(owner, _)| owner.clone());
+        after = part.entries.last().map(|(owner, _)| owner.clone());
         if !more || after.is_none() {
             break;
         }

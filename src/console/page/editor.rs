@@ -4,16 +4,16 @@ use maud::{Markup, html};
 
 use super::{OpenPage, table};
 use crate::{
+    api::calls::{self, UnexpectedAnswer},
     console::{
-        Console, Fields, View, answer,
+        Console, Fields, View,
         form::{Form, Input},
         markup::{Tone, bare, clean, command, link, plain},
-        other_answer,
         proposals::hidden,
         records::{self, Kind},
         ui::{self, Icon, icon},
     },
-    control::request::{Answer, Failure, Request},
+    control::request::Failure,
     demo,
     page::{entry::RecordSet, name::Owner, record::RecordType, zonefile::TTL_DEFAULT},
     time::lasted,
@@ -210,14 +210,10 @@ pub(super) fn name_view(
 ) -> Result<View, Failure> {
     let owner = Owner::parse(query.get("name"), &page.name).map_err(Failure::refused)?;
     // A draft has the whole entry, for any author.
-    let author = demo::key(demo::NAMES[0]).ok_or_else(other_answer)?;
-    let draft = Request::Draft {
-        page: page.id().to_owned(),
-        author: author.public().raw(),
-        owners: vec![owner.clone()],
-        slots: 0,
-    };
-    let entries = answer!(console, draft, Answer::Draft(draft) => draft.entries);
+    let author = demo::key(demo::NAMES[0]).ok_or(UnexpectedAnswer)?;
+    let entries = console
+        .call(calls::draft(page.id(), author.public().raw(), vec![owner.clone()], 0))?
+        .entries;
     let sets: Vec<RecordSet> = entries.into_iter().flat_map(|(_, sets)| sets).collect();
     let port = table::gateway_port(console);
     let (title, word) = (records::full_name(&owner, &page.name), owner.to_string());

@@ -6,6 +6,7 @@ use maud::{Markup, html};
 
 use super::OpenPage;
 use crate::{
+    api::calls,
     console::{
         Console, Fields,
         markup::{Tone, badge, clean, command, counted, link, number, plain},
@@ -13,11 +14,7 @@ use crate::{
         records::{self, Description},
         ui::{self, Icon, icon},
     },
-    control::{
-        excerpt::NameRow,
-        request::{Answer, Request},
-        states::OperationState,
-    },
+    control::{excerpt::NameRow, states::OperationState},
     page::{name::Name, rdata, record::RecordType},
     web::host,
 };
@@ -118,8 +115,9 @@ fn proposed_names(console: &mut Console<'_>, page: &OpenPage) -> BTreeSet<String
     if page.report.summary.open_operations == 0 {
         return BTreeSet::new();
     }
-    let request = Request::Proposals { page: page.id().to_owned(), all: false, after: 0 };
-    let Ok(Answer::Proposals { operations, .. }) = console.source.ask(request) else {
+    let Ok(calls::Proposals { operations, .. }) =
+        console.call(calls::proposals(page.id(), false, 0))
+    else {
         return BTreeSet::new();
     };
     let open = operations.into_iter().filter(|one| {
@@ -133,10 +131,7 @@ pub(super) fn gateway_port(console: &mut Console<'_>) -> Option<u16> {
     if !["127.0.0.1", "localhost", "[::1]"].contains(&console.host) {
         return None;
     }
-    match console.source.ask(Request::Gateway { name: None }) {
-        Ok(Answer::Gateway(report)) => report.address.map(|address| address.port()),
-        _ => None,
-    }
+    Some(console.call(calls::sites::gateway(None)).ok()?.address?.port())
 }
 
 /// The link that opens a site or an app in a new tab.

@@ -5,12 +5,13 @@
 use std::path::{Path, PathBuf};
 
 use crate::{
-    client::{Client, ClientError, Result, session::SERVICE, system::probe},
-    control::{
-        client::Client as Connection,
-        https::{HttpsReport, HttpsRequest},
-        request::{Answer, Request},
+    api::calls::Call,
+    client::{
+        Client, ClientError, Result,
+        session::{SERVICE, call_daemon_at},
+        system::probe,
     },
+    control::https::HttpsReport,
     node,
     os::permissions,
 };
@@ -78,13 +79,11 @@ pub fn find(client: &Client, present: Option<&Path>, labels: &[String]) -> Resul
     })
 }
 
-/// Sends a request to the daemon of a data directory. `None` if it is not running.
-pub fn ask(data_dir: &Path, request: HttpsRequest) -> Option<Result<HttpsReport, String>> {
-    let mut connection = Connection::connect(data_dir).ok()??;
-    Some(match connection.ask(&Request::Https(request), &mut |_, _, _| {}) {
-        Ok(Answer::Https(report)) => Ok(report),
-        _ => Err("the daemon did not respond to a request about https\n\
-                  It may be an older version of djdns. Restart it"
-            .to_owned()),
-    })
+/// Sends a call to the daemon of a data directory. `None` if it is not running.
+pub fn call(data_dir: &Path, call: Call<HttpsReport>) -> Option<Result<HttpsReport, String>> {
+    Some(call_daemon_at(data_dir, call)?.map_err(|_| {
+        "the daemon did not respond to a request about https\n\
+         It may be an older version of djdns. Restart it"
+            .to_owned()
+    }))
 }

@@ -13,6 +13,7 @@ use std::{
 
 use super::daemon;
 use crate::{
+    api::calls,
     beacon::scope::is_shared,
     client::{
         ClientError, Result,
@@ -22,7 +23,6 @@ use crate::{
             plan::Plan,
         },
     },
-    control::https::HttpsRequest,
     daemon::{
         https::settings::{HELPER_SOCKET, SETTINGS_FILE, Settings},
         systemd::notify,
@@ -227,7 +227,7 @@ pub fn serve() -> Result<()> {
     let helper = Helper::bind(socket).map_err(failed)?;
     notify::ready(&format!("opening ports 80 and 443 of {address} for the daemon"));
     // A daemon that started first has no ports yet. It requests them before it responds.
-    std::thread::spawn(move || daemon::ask(&data_dir, HttpsRequest::Reload));
+    std::thread::spawn(move || daemon::call(&data_dir, calls::sites::reload_https()));
     let open = || open(address).map_err(|(address, error)| explain(address, &error));
     helper.serve(user, &open).map_err(failed)
 }

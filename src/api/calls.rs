@@ -1,0 +1,292 @@
+//! The table of calls: each row pairs a request with its answer, and gives the reply a type.
+//!
+//! `calls::page("club")` is a [`Call`] whose reply is a [`PageReport`]. `Client::call` sends it, and so does `Console::call`
+//! in a view. The calls of a feature are in that feature's module. `daemon::api::session` handles the requests.
+
+pub mod agents;
+pub mod content;
+pub mod services;
+pub mod sites;
+pub mod updates;
+
+use crate::{
+    control::{
+        admissions::Admissions,
+        connections::Connections,
+        day::HourReport,
+        effect::{Effect, OpenAlready},
+        excerpt::{Excerpt, ExcerptOf},
+        files::{FilesReport, FilesRequest},
+        history::{AuditRow, Event},
+        light::{LightAnswer, LightReport, LightRequest},
+        machines::{Machines, MachinesOf},
+        peers::{Connected, Joining, OfferedPage, Peers},
+        replacement::Comparison,
+        report::*,
+        request::{Answer, Draft, Failure, Request, WishChange},
+        review::{Review, ReviewAnswer, ReviewRequest, Timeline, VotedPage},
+        running::{LogPart, Stats},
+    },
+    governance::petition::edit::Edit,
+    id::Id,
+    key::RawKey,
+    page::{
+        entry::{Rdata, RecordSet},
+        name::{Name, Owner},
+        record::RecordType,
+    },
+};
+
+/// A request whose reply has the type `T`.
+#[must_use = "a call does nothing until it is sent"]
+pub struct Call<T> {
+    request: Request,
+    reply: fn(Answer) -> Option<T>,
+}
+
+impl<T> Call<T> {
+    /// Pairs a request with the function that takes the reply out of its answer. Only [`declare_calls`] uses this.
+    pub fn new(request: Request, reply: fn(Answer) -> Option<T>) -> Call<T> {
+        Call { request, reply }
+    }
+
+    /// Sends the request with `send`, and returns the reply.
+    pub fn send<E: From<UnexpectedAnswer>>(
+        self,
+        send: impl FnOnce(Request) -> Result<Answer, E>,
+    ) -> Result<T, E> {
+        (self.reply)(send(self.request)?).ok_or_else(|| UnexpectedAnswer.into())
+    }
+}
+
+/// Executes requests: a session in this process, or a connection to the daemon.
+pub trait Transport {
+    /// Executes a request, and discards its progress.
+    fn execute(&mut self, request: Request) -> Result<Answer, Failure>;
+}
+
+/// The answer does not belong to the request.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "the daemon sent an unexpected response\nIt may be a different version of djdns. Restart it"
+)]
+pub struct UnexpectedAnswer;
+
+impl From<UnexpectedAnswer> for Failure {
+    fn from(error: UnexpectedAnswer) -> Failure {
+        Failure::refused(error)
+    }
+}
+
+/// Declares one function for each row `name(arguments) -> Reply = request, answer => reply;`.
+///
+/// A row may list several answers. After `within Request::X, Answer::Y;` the rows name the nested requests and answers.
+macro_rules! declare_calls {
+    (within $outer_request:path, $outer_answer:path; $(
+        $(#[$doc:meta])* $name:ident $arguments:tt -> $type:ty = $request:expr, $($answer:pat => $reply:expr),+;
+    )*) => {
+        $crate::api::calls::declare_calls! {$(
+            $(#[$doc])* $name $arguments -> $type = $outer_request($request), $($outer_answer($answer) => $reply),+;
+        )*}
+    };
+    ($(
+        $(#[$doc:meta])* $name:ident $arguments:tt -> $type:ty = $request:expr, $($answer:pat => $reply:expr),+;
+    )*) => {$(
+        $(#[$doc])*
+        pub fn $name $arguments -> $crate::api::calls::Call<$type> {
+            $crate::api::calls::Call::new($request, |answer| match answer {
+                $($answer => Some($reply),)+
+                _ => None,
+            })
+        }
+    )*};
+}
+pub(crate) use declare_calls;
+
+/// Some of a page's entries, in canonical order.
+pub struct ContentsPart {
+    pub name: Name,
+    pub serial: u64,
+    pub entries: Vec<(Owner, Vec<RecordSet>)>,
+    /// Records that only other entries make useless: number of the entry, type, and number of the record.
+    pub refused: Vec<(usize, RecordType, usize)>,
+}
+
+/// Proposals of a page. Operations in `batches` are not repeated in `operations`.
+pub struct Proposals {
+    pub page: String,
+    pub batches: Vec<BatchReport>,
+    pub operations: Vec<OperationReport>,
+    /// The number of operations that are left out.
+    pub more: usize,
+    /// Set if the requested id was that of a batch.
+    pub batch: Option<BatchReport>,
+}
+
+// The node and its peers.
+declare_calls! {
+    status() -> Status = Request::Status, Answer::Status(status) => status;
+    confirm_clock() -> () = Request::ConfirmClock, Answer::Status(_) => ();
+    stats() -> Box<Stats> = Request::Stats, Answer::Stats(stats) => stats;
+    day() -> Vec<HourReport> = Request::Day, Answer::Day(hours) => hours;
+    log(from: u64, wait: bool) -> LogPart = Request::Log { from, wait }, Answer::Log(part) => part;
+    flush_cache() -> u64 = Request::FlushCache, Answer::CacheFlushed { removed } => removed;
+    resolve(name: Name, rtype: RecordType, offline: bool) -> Resolution
+        = Request::Resolve { name, rtype, offline }, Answer::Resolved(resolution) => resolution;
+    explain(name: Name) -> Explanation = Request::Explain { name }, Answer::Explained(explanation) => explanation;
+    peers() -> Box<Peers> = Request::Peers, Answer::Peers(peers) => peers;
+    connect(to: String) -> Connected = Request::Connect { to }, Answer::Connected(connected) => connected;
+    connections() -> Connections = Request::Connections, Answer::Connections(connections) => connections;
+    machines(of: MachinesOf) -> Machines = Request::Machines(of), Answer::Machines(machines) => machines;
+    beacon(port: u16, letters: usize) -> BeaconReport = Request::Beacon { port, letters }, Answer::Beacon(beacon) => beacon;
+    keys(prefix: &str) -> Vec<String> = Request::Keys { prefix: prefix.into() }, Answer::Keys(keys) => keys;
+    /// Replies with keys and their names.
+    names() -> Vec<(String, String)> = Request::Names, Answer::Names(names) => names;
+    /// Replies with a notice for the user, and whether the node is in the DHT.
+    enter_dht(page: Option<Id>, is_shared: bool) -> (Option<String>, bool)
+        = Request::EnterDht { page, is_shared }, Answer::EnteredDht { notice, is_joined } => (notice, is_joined);
+    /// Replies with the line, and whether it has an address of this node.
+    invite(page: &str) -> (String, bool)
+        = Request::Invite { page: page.into() }, Answer::Invitation { line, has_address } => (line, has_address);
+    /// Replies whether the node searches the DHT.
+    accept_invitation(line: String) -> bool = Request::Accept { line }, Answer::Accepted { is_searching } => is_searching;
+}
+
+// Reading pages. The `bool` in a reply says whether another part follows.
+declare_calls! {
+    pages() -> Vec<PageSummary> = Request::Pages, Answer::Pages(pages) => pages;
+    page(page: &str) -> PageReport = Request::Page { page: page.into() }, Answer::Page(report) => report;
+    excerpt(of: ExcerptOf) -> Box<Excerpt> = Request::Excerpt(of), Answer::Excerpt(excerpt) => excerpt;
+    offered_pages(keys: Vec<RawKey>) -> Vec<OfferedPage> = Request::OfferedPages { keys }, Answer::OfferedPages(pages) => pages;
+    history(page: &str) -> Vec<Event> = Request::History { page: page.into() }, Answer::History(events) => events;
+    history_diff(page: &str, after: usize) -> (Vec<Event>, bool)
+        = Request::HistoryDiff { page: page.into(), after }, Answer::HistoryDiff { events, more } => (events, more);
+    audit(page: &str, after: u64) -> (Vec<AuditRow>, bool)
+        = Request::Audit { page: page.into(), after }, Answer::Audit { rows, more } => (rows, more);
+    verify(page: &str, full: bool) -> Verified = Request::Verify { page: page.into(), full }, Answer::Verified(report) => report;
+    attestations(page: &str) -> FieldReport = Request::Field { page: page.into() }, Answer::Field(report) => report;
+    /// Without a height, reads the ratified content.
+    contents(page: &str, height: Option<u64>, after: Option<Owner>) -> (ContentsPart, bool)
+        = match height {
+            None => Request::Contents { page: page.into(), after },
+            Some(height) => Request::ContentsAt { page: page.into(), height, after },
+        },
+        Answer::Contents { name, serial, entries, refused, more } => (ContentsPart { name, serial, entries, refused }, more);
+    /// Replies with log records, and the start of the next part.
+    bundle(page: &str, from: u64) -> (Vec<(u8, Rdata)>, Option<u64>)
+        = Request::Bundle { page: page.into(), from }, Answer::Bundle { records, next } => (records, next);
+    /// Replies like [`bundle`].
+    snapshot(page: &str, from: u64) -> (Vec<(u8, Rdata)>, Option<u64>)
+        = Request::Snapshot { page: page.into(), from }, Answer::Bundle { records, next } => (records, next);
+}
+
+// Adding, following and removing pages.
+declare_calls! {
+    stage(genesis: Option<Rdata>, entries: Vec<Rdata>, said: Vec<(u8, Rdata)>) -> ()
+        = Request::Stage { genesis, entries, said }, Answer::Staged => ();
+    import_staged() -> Carried = Request::Carry, Answer::Carried(carried) => carried;
+    found_staged() -> PageSummary = Request::Found, Answer::Committed { page } => page;
+    /// Replies with `None` if the page is stored here.
+    trust(name: Name, page: Id) -> Option<Joining>
+        = Request::Join { name, page }, Answer::Joined => None, Answer::Joining(joining) => Some(joining);
+    compare(name: Name, page: Id) -> Option<Comparison>
+        = Request::Compare { name, page }, Answer::Compared(comparison) => comparison;
+    replace(name: Name, page: Id, current: Id) -> () = Request::Replace { name, page, current }, Answer::Joined => ();
+    follow(page: &str, change: WishChange) -> Following
+        = Request::Follow { page: page.into(), change }, Answer::Following(following) => following;
+    keep_history(page: &str, is_whole: Option<bool>) -> bool
+        = Request::KeepHistory { page: page.into(), is_whole }, Answer::KeepsHistory(is_whole) => is_whole;
+    choose_seal(page: &str, seal: &str) -> Chosen
+        = Request::Choose { page: page.into(), seal: seal.into() }, Answer::Chosen(chosen) => chosen;
+    /// Replies whether the node had been waiting.
+    confirm_page(page: &str) -> bool = Request::Confirm { page: page.into() }, Answer::Confirmed(waited) => waited;
+    forget(page: &str, untrust: bool) -> Forgotten
+        = Request::Forget { page: page.into(), untrust }, Answer::Forgotten(forgotten) => forgotten;
+}
+
+// Proposals and petitions.
+declare_calls! {
+    draft(page: &str, author: RawKey, owners: Vec<Owner>, slots: usize) -> Draft
+        = Request::Draft { page: page.into(), author, owners, slots }, Answer::Draft(draft) => draft;
+    submit(statements: Vec<Rdata>) -> () = Request::Submit { statements }, Answer::Submitted { .. } => ();
+    take_up(petition: Id, statements: Vec<Rdata>) -> () = Request::TakeUp { petition, statements }, Answer::Submitted { .. } => ();
+    proposals(page: &str, all: bool, after: usize) -> Proposals
+        = Request::Proposals { page: page.into(), all, after },
+        Answer::Proposals { page, batches, operations, more, batch } => Proposals { page, batches, operations, more, batch };
+    proposal(page: &str, prefix: &str) -> Proposals
+        = Request::Proposal { page: page.into(), prefix: prefix.into() },
+        Answer::Proposals { page, batches, operations, more, batch } => Proposals { page, batches, operations, more, batch };
+    batch(page: &str, prefix: &str) -> Proposals
+        = Request::Batch { page: page.into(), prefix: prefix.into() },
+        Answer::Proposals { page, batches, operations, more, batch } => Proposals { page, batches, operations, more, batch };
+    effect(page: &str, prefix: &str, after: usize) -> Effect
+        = Request::Effect { page: page.into(), prefix: prefix.into(), after }, Answer::Effect(effect) => effect;
+    open_already(page: &str, changes: Vec<Id>) -> OpenAlready
+        = Request::OpenAlready { page: page.into(), changes }, Answer::OpenAlready(open) => open;
+    admissions(page: &str) -> Admissions = Request::Admissions { page: page.into() }, Answer::Admissions(open) => open;
+    inbox(key: RawKey) -> InboxReport = Request::Inbox { key }, Answer::Inbox(inbox) => inbox;
+    send_petition(petition: Rdata) -> PetitionReport = Request::Ask { petition }, Answer::Petition { petition, .. } => petition;
+    send_petition_on_arrival(petition: Rdata) -> () = Request::AskOnArrival { petition }, Answer::Staged => ();
+    refuse_petition(refusal: Rdata) -> PetitionReport = Request::Refuse { refusal }, Answer::Petition { petition, .. } => petition;
+    /// Replies with the outcome, and the statement of the author.
+    petition(prefix: &str) -> (PetitionReport, Rdata)
+        = Request::Petition { prefix: prefix.into() }, Answer::Petition { petition, signed } => (petition, signed);
+    /// Replies with the page's name and its petitions.
+    petitions(page: &str, all: bool) -> (String, Vec<PetitionReport>)
+        = Request::Petitions { page: page.into(), all }, Answer::Petitions { page, petitions } => (page, petitions);
+    own_petitions() -> Vec<PetitionReport> = Request::OwnPetitions, Answer::Petitions { petitions, .. } => petitions;
+}
+
+declare_calls! {
+    within Request::Review, Answer::Review;
+    reviews(page: &str, ids: Vec<Id>, viewers: Vec<RawKey>) -> Vec<Review>
+        = ReviewRequest::Describe { page: page.into(), ids, viewers }, ReviewAnswer::Reviews(reviews) => reviews;
+    /// Replies with the reviews, and the number of operations in the batch.
+    batch_members(page: &str, batch: Id, from: usize, count: usize) -> (Vec<Review>, usize)
+        = ReviewRequest::Members { page: page.into(), batch, from, count },
+        ReviewAnswer::Members { reviews, total } => (reviews, total);
+    count_waiting(viewers: Vec<RawKey>) -> usize = ReviewRequest::Waiting { viewers }, ReviewAnswer::Waiting(count) => count;
+    voted(viewers: Vec<RawKey>) -> Vec<VotedPage> = ReviewRequest::Voted { viewers }, ReviewAnswer::Voted(pages) => pages;
+    timeline(page: &str, below: Option<u64>, count: usize, is_recent: bool) -> Timeline
+        = ReviewRequest::Timeline { page: page.into(), below, count, is_recent }, ReviewAnswer::Timeline(timeline) => timeline;
+    requested_edit(page: Id, petition: Id) -> Result<Edit, String>
+        = ReviewRequest::Requested { page, petition }, ReviewAnswer::Requested(edit) => edit;
+}
+
+declare_calls! {
+    within Request::Light, Answer::Light;
+    light_copies(page: Option<&str>) -> Vec<LightReport>
+        = LightRequest::Report { page: page.map(str::to_owned) }, LightAnswer::Copies(copies) => copies;
+    report_own_keys(keys: Vec<RawKey>) -> () = LightRequest::OwnKeys { keys }, LightAnswer::KeysStored => ();
+    /// Replies with the earlier choice, and a note for the user.
+    choose_light_copy(name: Name, page: Id) -> (Option<bool>, String)
+        = LightRequest::BeforeJoin { name, page }, LightAnswer::Chosen { before, words } => (before, words);
+    restore_copy_choice(page: Id, is_light: Option<bool>) -> ()
+        = LightRequest::Restore { page, is_light }, LightAnswer::Chosen { .. } => ();
+    /// Replies with a note for the user.
+    change_copy(page: &str, is_light: bool) -> String
+        = LightRequest::Follow { page: page.into(), is_light }, LightAnswer::Chosen { words, .. } => words;
+}
+
+declare_calls! {
+    within Request::Files, Answer::Files;
+    check_files() -> FilesReport = FilesRequest::Check, report => report;
+    reset_file(name: String) -> FilesReport = FilesRequest::Reset { name }, report => report;
+    record_restore(machine: String) -> FilesReport = FilesRequest::Restored { machine }, report => report;
+    dismiss_restore() -> FilesReport = FilesRequest::Dismiss, report => report;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_call_takes_only_its_own_answer() {
+        let reply = |answer| flush_cache().send(|_| Ok::<_, Failure>(answer));
+        assert_eq!(reply(Answer::CacheFlushed { removed: 3 }), Ok(3));
+        assert_eq!(reply(Answer::Staged), Err(UnexpectedAnswer.into()));
+        let nested = count_waiting(Vec::new());
+        let other = Answer::Review(ReviewAnswer::Voted(Vec::new()));
+        assert_eq!(nested.send(|_| Ok::<_, Failure>(other)), Err(UnexpectedAnswer.into()));
+    }
+}
