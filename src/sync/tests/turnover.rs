@@ -102,6 +102,36 @@ fn chosen_peers_get_news_first() {
     assert!(later.iter().all(|(_, news)| news.ids.len() == 1));
 }
 
+/// N4 accepts: a page that changes a thousand times a second, within the bytes of notices that a peer accepts.
+#[test]
+fn news_of_a_busy_page_stays_within_the_budget() {
+    let mut lone = Lone::new();
+    let page = page(3);
+    let id = page.page().id();
+    let standing = |lone: &Lone| Standing::of(&lone.house.shelf.held(&id).unwrap());
+    lone.join(1, address(1), true);
+    let follow = Follow { live: true, standings: vec![standing(&lone)] };
+    lone.input(Input::Told { peer: node_key(1).public(), notice: Notice::Follow(follow).encode() });
+    let (changes, mut outputs) = (5000, Vec::new());
+    for sequence in 1..=changes {
+        lone.ticks += 1;
+        lone.house.shelf.say(&host(&page, 0, sequence));
+        outputs.extend(lone.input(Input::Changed { page: id }));
+    }
+    lone.ticks += NEWS_PAUSE.as_millis() as u64;
+    outputs.extend(lone.input(Input::Wake));
+    let (mut bytes, mut newest) = (0, None);
+    for output in outputs {
+        let Output::Tell { notice, .. } = output else { continue };
+        bytes += notice.len() as u64;
+        if let Ok(Notice::News(news)) = Notice::decode(&notice) {
+            newest = Some(news.standing);
+        }
+    }
+    assert!(bytes < crate::limits::NOTICE_BUDGET_BYTES, "{bytes} bytes");
+    assert_eq!(newest, Some(standing(&lone)));
+}
+
 /// N7 accepts: a node of another network, while one machine has taken all inbound places.
 /// N7 refuses: another key of that machine, and every node while the peers are new.
 #[test]
