@@ -299,7 +299,7 @@ impl Agent {
                 }
                 context.note(format!(
                     "task {}. To get the result later, run `djdns agent result {0}`",
-                    &task.report.id[..8]
+                    task.id.short()
                 ));
                 finish(context, task, output)
             }
@@ -389,9 +389,9 @@ fn create(context: &mut Context, name: &str, new: &AgentOptions, casting: &Casti
 }
 
 fn list(context: &mut Context) -> Result<()> {
-    let agents = context.agents()?.into_iter().map(|agent| agent.report).collect::<Vec<_>>();
+    let agents = context.agents()?;
     if context.json {
-        return output::print_json(&agents);
+        return output::print_json(&agents.iter().map(|agent| &agent.report).collect::<Vec<_>>());
     }
     if agents.is_empty() {
         context.note("you have no agents on this node. Create one with `djdns agent new`");
@@ -401,9 +401,9 @@ fn list(context: &mut Context) -> Result<()> {
     for agent in &agents {
         table.row([
             text(&agent.name),
-            text(clean(&agent.listed.join(", "))),
+            text(clean(&agent.listed_as.join(", "))),
             text(clean(&agent.capabilities.join(", "))),
-            text(clean(agent.program.as_deref().unwrap_or_default())),
+            text(clean(&agent.program.clone().unwrap_or_default().to_string_lossy())),
             number(agent.unread),
         ]);
     }
@@ -647,24 +647,24 @@ fn tasks(context: &mut Context) -> Result<()> {
         return Ok(());
     }
     let mut table = Table::new(["TASK", "SINCE", "CAPABILITY", "FROM", "TO", "STATE", "REASON"]);
-    for Task { report: task, sender_name, .. } in &tasks {
-        let others = task.others.iter().map(|other| match PublicKey::parse(other) {
+    for task in &tasks {
+        let others = task.other_agents.iter().map(|other| match PublicKey::parse(other) {
             Ok(key) => key.stub(),
             Err(_) => clean(other),
         });
         let others = others.collect::<Vec<String>>().join(", ");
-        let (from, to) = match task.is_given {
+        let (from, to) = match task.is_outgoing {
             true => (task.agent.clone(), others),
-            false => (sender_name.as_deref().map_or(others, clean), task.agent.clone()),
+            false => (task.sender_name.as_deref().map_or(others, clean), task.agent.clone()),
         };
         table.row([
-            text(&task.id[..8]),
+            text(task.id.short()),
             text(date(task.created)),
             text(clean(&task.capability)),
             text(from),
             text(to),
-            text(&task.state),
-            text(shortened(clean(&task.words), WORDS_SHOWN)),
+            text(&task.report.state),
+            text(shortened(clean(&task.reason), WORDS_SHOWN)),
         ]);
     }
     let rendered = table.render(context.style);

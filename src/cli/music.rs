@@ -16,7 +16,7 @@ use crate::{
         ClientError, Result,
         music::{self, AddOptions, Verification},
     },
-    control::request::PageSelector,
+    control::{content::Player, request::PageSelector},
     plural::agree,
 };
 
@@ -274,9 +274,11 @@ fn keep(
 }
 
 fn player(context: &mut Context) -> Result<()> {
-    let player = context.music_player()?.report;
+    let player = context.music_player()?;
     if context.json {
-        return output::print_json(&player);
+        let (address, user, password) =
+            (player.address.map(|address| address.to_string()), player.user, player.password);
+        return output::print_json(&Player { address, user, password });
     }
     let Some(address) = &player.address else {
         return Err(ClientError::refused(

@@ -23,7 +23,6 @@ pub use catalog::{Album, Catalog, Selection, Track, TrackState};
 use super::{Client, ClientError, Result};
 use crate::{
     api::calls::{self, Call},
-    control::content as reports,
     id::Id,
     limits::CONTENT_STORE_BYTES,
 };
@@ -58,7 +57,6 @@ pub struct PlayerLogin {
     pub user: String,
     /// The password.
     pub password: String,
-    pub(crate) report: reports::Player,
 }
 
 impl Client {
@@ -182,12 +180,7 @@ impl Client {
     pub fn music_player(&mut self) -> Result<PlayerLogin> {
         let report = self.call(calls::content::player())?;
         let address = report.address.as_deref().and_then(|address| address.parse().ok());
-        Ok(PlayerLogin {
-            address,
-            user: report.user.clone(),
-            password: report.password.clone(),
-            report,
-        })
+        Ok(PlayerLogin { address, user: report.user, password: report.password })
     }
 }
 

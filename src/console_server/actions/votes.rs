@@ -41,7 +41,7 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
             form.command.arguments(&["request", "refuse", &id_word]);
             action(move |client, form| {
                 let petition = client.refuse_petition(&id, &reason, form.key().as_deref())?;
-                Ok(outcome::refused(client, &petition.report.page_id, petition.id))
+                Ok(outcome::refused(client, &petition.page_id.to_string(), petition.id))
             })
         }
         "revert" => {
