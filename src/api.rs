@@ -3,3 +3,4 @@
 //! It holds no sentences: [`crate::text`] makes them.
 
 pub mod calls;
+pub mod problem;

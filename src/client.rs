@@ -179,6 +179,12 @@ pub use peers::{Connected, Peer, Peers};
 pub use services::{PipeReader, PipeWriter, ShareChange, ShareOptions, SharedService};
 pub use sites::{LeftOut, LeftOutReason, PublishOptions, PublishedSite, Site, SiteList};
 pub use status::Status;
+
+#[doc(inline)]
+pub use crate::api::problem::{
+    Outage, Problem, ProblemArea, ProblemKind, Remedy, RestoreStep, Severity,
+};
+
 pub use system::{
     NameserverOptions, SystemChange, SystemOptions, SystemPlan,
     https::{HttpsOptions, HttpsStatus},

@@ -6,7 +6,6 @@
 
 pub(crate) mod admissions;
 pub mod agents;
-pub(crate) mod attention;
 pub(crate) mod attested;
 pub mod client;
 pub(crate) mod connections;

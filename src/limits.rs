@@ -637,6 +637,8 @@ pub const IMAGE_WRITE_BYTES: usize = MIB;
 /// Bytes of free disk space that an image leaves, so that a change finds room while one is written
 /// (choice).
 pub const IMAGE_SPARES: u64 = 64 * MIB as u64;
+/// Bytes of free space below which the disk counts as full (choice: a change and its seal write a few blocks).
+pub(crate) const DISK_FREE_BYTES_MIN: u64 = 16 * KIB as u64;
 
 /// Bytes of a log that an opening has to hash before it records how far the log is verified (choice: they take about as long as
 /// writing that file).

@@ -495,6 +495,11 @@ impl Store {
         self.owner.as_ref().is_some_and(|owner| owner.is_full.load(Ordering::Relaxed))
     }
 
+    /// Whether the disk is full, even if no change has failed yet.
+    pub(crate) fn has_no_free_space(&self) -> bool {
+        self.disk.free(&self.dir).is_ok_and(|free| free < crate::limits::DISK_FREE_BYTES_MIN)
+    }
+
     fn note_room<T>(&self, done: Result<T, StoreError>) -> Result<T, StoreError> {
         if let Some(owner) = &self.owner {
             match &done {

@@ -9,6 +9,7 @@ pub mod services;
 pub mod sites;
 pub mod updates;
 
+use super::problem::StatusWithProblems;
 use crate::{
     control::{
         admissions::Admissions,
@@ -126,6 +127,8 @@ pub struct Proposals {
 // The node and its peers.
 declare_calls! {
     status() -> Status = Request::Status, Answer::Status(status) => status;
+    /// A daemon of version 0.3 or older does not know this call.
+    problems() -> StatusWithProblems = Request::Problems, Answer::Problems(report) => *report;
     confirm_clock() -> () = Request::ConfirmClock, Answer::Status(_) => ();
     stats() -> Box<Stats> = Request::Stats, Answer::Stats(stats) => stats;
     day() -> Vec<HourReport> = Request::Day, Answer::Day(hours) => hours;

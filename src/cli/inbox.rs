@@ -120,7 +120,7 @@ fn render(
     let unhosted = inbox
         .unhosted
         .iter()
-        .map(|page| context.style.paint(Paint::Notice, &list_item(&unhosted(page))));
+        .map(|page| context.style.paint(Paint::Notice, &list_item(&unhosted(page).to_string())));
     let offered = inbox
         .offered
         .iter()

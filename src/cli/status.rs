@@ -13,10 +13,10 @@ use super::{
     table::{Cell, Table, text},
 };
 use crate::{
+    api::problem::Problem,
     client::{self, Attendance, NodeContact, Result, signing::Acquaintances},
     control::plain_text::list_item,
     control::{
-        attention::QUERY_LOG_IS_ON,
         connections::{Connections, WithConnections},
         https::HttpsReport,
         light::LightReport,
@@ -27,6 +27,7 @@ use crate::{
     page::outside_use::OutsideUse,
     plural::{agree, counted},
     system,
+    text::problem::{details, summary},
     time::{date, lasted},
     web::host::introduction_url,
 };
@@ -48,12 +49,12 @@ pub struct Status {}
 
 impl Status {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let client::Status { report: status, connections, web, https, .. } = context.status()?;
+        let status = context.status()?;
         let light: Vec<LightReport> =
             context.light_copies()?.into_iter().map(|copy| copy.report).collect();
         if context.json {
-            let connections = connections.as_ref();
-            let status = WithConnections { report: &status, connections };
+            let client::Status { report, connections, web, https, .. } = status;
+            let status = WithConnections { report: &report, connections: connections.as_ref() };
             let anchors = status.report.anchors.iter().map(|anchor| anchor.name.as_str());
             let replaced_names =
                 anchors.filter(|name| OutsideUse::of_text(name).is_some()).collect();
@@ -68,15 +69,16 @@ impl Status {
         let known = Acquaintances::of(context);
         let text = pages(&context.attendance()?, !light.is_empty(), system::now(), context.style)
             + "\n"
-            + &render(
+            + &machine(
                 context.style,
-                &status,
-                &connections.unwrap_or_default(),
-                web,
-                https,
+                &status.report,
+                &status.connections.unwrap_or_default(),
+                status.web,
+                status.https,
                 &light,
-                &known,
-            );
+            )
+            + "\n"
+            + &attention(context.style, &status.report, &status.problems, &known);
         context.print_paged(&text)
     }
 }
@@ -164,15 +166,14 @@ fn contact(contact: NodeContact, now: u64) -> Cell {
     }
 }
 
-/// Peers, this machine, the summary line, and what needs attention.
-fn render(
+/// Peers and this machine.
+fn machine(
     style: Style,
     status: &report::Status,
     connections: &Connections,
     web: Option<SocketAddr>,
     https: Option<HttpsReport>,
     light: &[LightReport],
-    known: &Acquaintances,
 ) -> String {
     let mut table = Table::new(["", ""]);
     let mut row =
@@ -260,8 +261,17 @@ fn render(
         let mark = usage.map_or_else(String::new, |usage| format!(" (replaces {})", usage.names()));
         row("trusted", format!("{} {}{mark}", anchor.name, anchor.page_id));
     }
-    let health = style.paint(Paint::Bold, &output::clean(&status.health));
-    let mut out = format!("{}\n{health}\n", table.render(style));
+    table.render(style)
+}
+
+/// The summary line, the news for participants, and the other problems.
+fn attention(
+    style: Style,
+    status: &report::Status,
+    problems: &[Problem],
+    known: &Acquaintances,
+) -> String {
+    let mut out = style.paint(Paint::Bold, &output::clean(&summary(problems))) + "\n";
     for (n, waiting) in status.waiting.iter().enumerate() {
         out += &waiting_for(waiting, known);
         let is_last = status.waiting.get(n + 1).is_none_or(|next| next.page != waiting.page);
@@ -283,21 +293,8 @@ fn render(
         let see = format!("see `djdns requests {}`", typed(page));
         out += &format!("- {page}: {count} {petitions}: {see}\n");
     }
-    for sentence in &status.unsealed {
-        out += &style.paint(Paint::Notice, &list_item(&known.named(sentence)));
-    }
-    for sentence in &status.stale {
-        out += &style.paint(Paint::Notice, &list_item(sentence));
-    }
-    for notice in &status.notices {
-        let notice = known.named(notice);
-        out += &style.paint(Paint::Notice, &list_item(&notice));
-    }
-    let troubles = status.forwarding.iter().flat_map(|forwarding| &forwarding.troubles);
-    let logged = status.query_log.then(|| QUERY_LOG_IS_ON.to_owned());
-    let of_peers = status.peers.iter().flat_map(|peers| &peers.troubles);
-    for sentence in troubles.chain(of_peers).chain(&status.doors).chain(&logged) {
-        out += &style.paint(Paint::Notice, &list_item(sentence));
+    for problem in details(problems) {
+        out += &style.paint(Paint::Notice, &list_item(&known.named(&problem.to_string())));
     }
     out
 }
@@ -414,19 +411,13 @@ ourclub.  4 participants, 1 entry, 2 open proposals
     #[test]
     fn port_53_is_one_line_after_the_peers() {
         let shown = |dns: &str| {
-            let status = serde_json::json!({
-                "health": "all is well", "version": "0.3.0", "daemon": 7, "data_dir": "/d", "dns": [dns], "doors": [],
-                "query_log": false, "resolves": true, "pages": 4, "entries": 9, "open_operations": 0, "anchors": [],
-                "demonstration": true, "waiting": [], "waiting_more": [], "petitions": [], "unsealed": [], "stale": [],
-                "notices": [],
-            });
-            let status = serde_json::from_value(status).unwrap();
-            let known = Acquaintances::just(SecretKey::from_seed(&[1; 32]).public(), "ann");
-            render(Style::plain(), &status, &Connections::default(), None, None, &[], &known)
+            let status =
+                report::Status { daemon: Some(7), dns: vec![dns.to_owned()], ..Default::default() };
+            machine(Style::plain(), &status, &Connections::default(), None, None, &[])
         };
         let trying = shown("127.0.0.1:5300");
         assert_eq!(trying.lines().filter(|line| line.contains("port 53")).count(), 1, "{trying}");
-        assert!(trying.starts_with("peers ") && trying.ends_with("\n\nall is well\n"), "{trying}");
+        assert!(trying.starts_with("peers "), "{trying}");
         assert!(!shown("127.0.0.1:53").contains("port 53"));
     }
 }

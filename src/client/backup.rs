@@ -23,7 +23,7 @@ use crate::{
         keys::{people::People, ring::Keyring},
     },
     config::file,
-    control::{attention::SYSTEM_RECORD, files::OldMachine},
+    control::files::{OldMachine, SYSTEM_RECORD},
     id::Id,
     node,
     os::platform::Platform,

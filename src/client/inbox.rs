@@ -7,7 +7,10 @@ use super::{
     signing,
 };
 use crate::{
-    api::calls,
+    api::{
+        calls,
+        problem::{Problem, ProblemKind, Remedy},
+    },
     control::report::{InboxPage, InboxReport},
     id::Id,
     key::PublicKey,
@@ -74,13 +77,12 @@ impl PageInbox {
     }
 }
 
-/// A sentence about a page on which no node seals for a participant yet.
-pub(crate) fn unhosted(page: &str) -> String {
-    let command = crate::control::shell_word::typed_page(page);
-    crate::control::plain_text::clean(&format!(
-        "you are a participant of {page}, but no node signs its final changes for you yet\n\
-         Run `djdns host {command}` on your machine"
-    ))
+/// The problem of a page on which no node seals for a participant yet.
+pub(crate) fn unhosted(page: &str) -> Problem {
+    let selector =
+        page.strip_suffix('.').filter(|name| !name.is_empty()).unwrap_or(page).to_owned();
+    Problem::new(ProblemKind::KeyNotHosted { selector: page.to_owned() })
+        .with(Remedy::Host { selector })
 }
 
 impl Client {

@@ -130,7 +130,11 @@ pub(crate) fn daemon_status(data_dir: &Path) -> Option<Result<Status, Failure>> 
 impl Transport for Client {
     fn execute(&mut self, request: Request) -> Result<Answer, Failure> {
         let invites = matches!(request, Request::EnterDht { .. } | Request::Invite { .. });
-        self.ask(request).map_err(|mut error| {
+        let answer = match request {
+            Request::Problems => self.node_problems().map(|report| Answer::Problems(report.into())),
+            other => self.ask(other),
+        };
+        answer.map_err(|mut error| {
             if invites {
                 error = self.explain_old_daemon(error, "made no invitation");
             }

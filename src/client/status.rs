@@ -6,18 +6,24 @@ use std::{
 };
 
 use super::{
-    error::Result,
+    error::{ErrorKind, Result},
     keys::ring::Keyring,
     report_fields as field,
     session::{Client, environment},
     signing::Acquaintances,
 };
 use crate::{
-    api::calls,
+    api::{
+        calls,
+        problem::{Problem, ProblemArea, ProblemKind, Remedy, StatusWithProblems},
+    },
     config::paths,
-    control::{attention, connections::Connections, https::HttpsReport, report},
+    control::{connections::Connections, https::HttpsReport, report},
+    daemon::api::status_sentences,
     id::Id,
+    limits::CONTROL_SILENCE,
     page::name::Name,
+    system,
 };
 
 /// The state of a node.
@@ -52,10 +58,18 @@ pub struct Status {
     pub anchors: Vec<(Name, Id)>,
     /// Whether the root page is the public demonstration.
     pub is_demonstration: bool,
+    pub(crate) problems: Vec<Problem>,
     pub(crate) report: report::Status,
     pub(crate) connections: Option<Connections>,
     /// `None` unless the daemon serves https.
     pub(crate) https: Option<HttpsReport>,
+}
+
+impl Status {
+    /// Everything that needs attention, sorted by area. All is well if the list is empty.
+    pub fn problems(&self) -> &[Problem] {
+        &self.problems
+    }
 }
 
 impl Client {
@@ -64,14 +78,33 @@ impl Client {
         self.call(calls::status())
     }
 
+    /// [`Client::node_status`] with the node's problems.
+    pub(super) fn node_problems(&mut self) -> Result<StatusWithProblems> {
+        let begun = system::ticks();
+        let result = self.call(calls::problems());
+        // An older daemon closes the connection at once. A stuck daemon must not be waited for twice.
+        let was_silent = u128::from(system::ticks() - begun) >= CONTROL_SILENCE.as_millis() / 2;
+        match result {
+            Err(error) if error.kind() == ErrorKind::Unreachable && !was_silent => {
+                self.disconnect();
+                let status = self.node_status()?;
+                Ok(StatusWithProblems { problems: status_sentences::problems_of(&status), status })
+            }
+            result => result,
+        }
+    }
+
     /// Returns the state of the node. Works without a daemon.
     ///
     /// # Errors
     /// If there is no data directory, or the daemon cannot be reached.
     pub fn status(&mut self) -> Result<Status> {
-        let report = self.node_status()?;
-        let mut report = with_own_keys(self, report);
-        report.notices.extend(unused_settings(self, &report));
+        let StatusWithProblems { status: mut report, mut problems } = self.node_problems()?;
+        problems.extend(own_key_problems(self, &mut report));
+        let unused = unused_settings(self, &report).into_iter();
+        problems.extend(unused.map(|message| Problem::other(ProblemArea::General, message)));
+        problems.sort_by_key(Problem::area);
+        status_sentences::set_sentences(&mut report, &problems);
         let known = Acquaintances::of(self);
         let connections = report.peers.as_ref().and_then(|_| self.connections(&known));
         let web = report.daemon.and_then(|_| self.gateway_address());
@@ -80,7 +113,7 @@ impl Client {
         Ok(Status {
             health: report.health.clone(),
             // The first sentence is the health.
-            notices: attention::in_words(&report)
+            notices: status_sentences::in_words(&report)
                 .iter()
                 .skip(1)
                 .map(|one| known.named(one))
@@ -97,6 +130,7 @@ impl Client {
             open_proposals: report.open_operations,
             anchors: report.anchors.iter().map(anchor).collect::<Result<_>>()?,
             is_demonstration: report.demonstration,
+            problems,
             report,
             connections,
             https,
@@ -114,19 +148,27 @@ pub(crate) fn https(client: &mut Client) -> Option<HttpsReport> {
     None
 }
 
-/// Adds what concerns the user's keys: superseded proposals, pages that wait for `djdns host`, pages from which a key
-/// was removed, and unreadable key files.
-fn with_own_keys(client: &mut Client, mut status: report::Status) -> report::Status {
+/// The problems of the user's keys. Adds the details of superseded proposals and of removals to the report.
+fn own_key_problems(client: &mut Client, status: &mut report::Status) -> Vec<Problem> {
     let (keys, errors) = Keyring::open(client).and_then(|ring| ring.all()).unwrap_or_default();
-    status.notices.extend(errors.iter().map(ToString::to_string));
+    let mut problems: Vec<Problem> =
+        errors.iter().map(|error| Problem::other(ProblemArea::General, error)).collect();
     for key in keys.iter().take(KEYS_MAX) {
         if let Ok(own) = client.call(calls::inbox(key.file.public().raw())) {
             status.superseded.extend(own.pages.into_iter().flat_map(|page| page.superseded));
-            status.notices.extend(own.unhosted.iter().map(|page| super::inbox::unhosted(page)));
+            problems.extend(own.unhosted.iter().map(|page| super::inbox::unhosted(page)));
             status.removed.extend(own.removed);
         }
     }
-    status
+    let superseded = status
+        .superseded
+        .iter()
+        .map(|one| ProblemKind::ProposalSuperseded { selector: one.page.clone() });
+    let removed =
+        status.removed.iter().map(|one| ProblemKind::KeyRemoved { selector: one.page.clone() });
+    problems
+        .extend(superseded.chain(removed).map(|kind| Problem::new(kind).with(Remedy::ShowInbox)));
+    problems
 }
 
 /// What no daemon reports: a `~` in the directory of an option or variable, and the configuration while none runs.

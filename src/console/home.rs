@@ -30,7 +30,7 @@ const LINKS_SHOWN: usize = 8;
 const CHANGES_SHOWN: usize = 5;
 
 pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
-    let status = console.call(calls::status())?;
+    let report = console.call(calls::problems())?;
     let pages = console.call(calls::pages())?;
     let has_demonstration = pages.iter().any(|page| page.demonstration);
     let is_pending =
@@ -55,9 +55,9 @@ pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
     let main = html! {
         @if is_new { (welcome::choices(has_demonstration)) } @else {
             (ui::page_header("Home", html! {}, html! {}))
-            @if status.daemon.is_none() { (welcome::stopped(console)) }
+            @if report.status.daemon.is_none() { (welcome::stopped(console)) }
         }
-        (this_machine::trouble(console, &status))
+        (this_machine::trouble(console, &report))
         (joining::card(console)?)
         (votes(console, has_seat))
         @for (page, seats) in &shown { (club(console, page, seats, &links)) }
@@ -65,7 +65,7 @@ pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
             p { a href="pages" { "Show " (counted(own.len() - shown.len(), "more page")) } }
         }
         div .home-last {
-            (this_machine::card(console, &status, example.as_deref()))
+            (this_machine::card(console, &report, example.as_deref()))
             @if !is_new { (charts::summary(console)) }
             @if has_demonstration && !is_new { (welcome::demonstration_card()) }
         }

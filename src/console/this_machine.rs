@@ -8,8 +8,9 @@ use super::{
     ui,
 };
 use crate::{
-    control::{attention::in_words, report::Status},
+    api::problem::{Problem, ProblemKind, Severity, StatusWithProblems},
     os::platform::Platform,
+    text::problem::{details, headline, worst},
 };
 
 /// How this machine's programs reach djdns.
@@ -26,30 +27,35 @@ pub struct Machine {
 }
 
 /// The warning for the top of the home view, if names do not resolve or changes are refused.
-pub fn trouble(console: &Console<'_>, status: &Status) -> Markup {
+pub fn trouble(console: &Console<'_>, report: &StatusWithProblems) -> Markup {
     // The page of a request to join is missing until it arrives, and the request shows that.
-    let is_awaited =
-        !console.joins.is_empty() && status.health.starts_with("a trusted page is missing");
-    let is_fine =
-        ["all is well", "names resolve"].iter().any(|fine| status.health.starts_with(fine));
+    let is_awaited = |problem: &Problem| {
+        !console.joins.is_empty()
+            && matches!(problem.kind, ProblemKind::PageMissing { is_out_of_space: false, .. })
+    };
+    let error = worst(&report.problems).filter(|problem| {
+        report.status.daemon.is_some()
+            && problem.severity == Severity::Error
+            && !is_awaited(problem)
+    });
     html! {
-        @if status.daemon.is_some() && !is_fine && !is_awaited {
+        @if let Some(error) = error {
             (ui::notice(Tone::Bad, "Something is wrong on this machine", html! {
-                p { (sentence(&capitalized(status.health.split(". See").next().unwrap_or_default()))) ". " a href="#machine" { "Show the details" } }
+                p { (sentence(&capitalized(headline(error).text))) ". " a href="#machine" { "Show the details" } }
             }))
         }
     }
 }
 
 /// The card at the end of the home view. `example` is a name of the user's page.
-pub fn card(console: &Console<'_>, status: &Status, example: Option<&str>) -> Markup {
-    let words = in_words(status);
-    let notices = words.get(1..).unwrap_or_default();
+pub fn card(console: &Console<'_>, report: &StatusWithProblems, example: Option<&str>) -> Markup {
+    let status = &report.status;
+    let notices: Vec<String> = details(&report.problems).map(Problem::to_string).collect();
     let state = match status.daemon {
         Some(_) => ui::status(Tone::Good, "Running"),
         None => ui::status(Tone::Dim, "Not running"),
     };
-    let list = html! { ul .machine-notices { @for notice in notices { li { (lines(&console.people.named(notice))) } } } };
+    let list = html! { ul .machine-notices { @for notice in &notices { li { (lines(&console.people.named(notice))) } } } };
     let body = html! {
         @match &console.machine {
             Some(machine) => (programs(machine, example)),

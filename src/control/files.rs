@@ -4,6 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::id::Id;
 
+/// The file in which `djdns system enable` records its changes. It exists until `djdns system disable`.
+pub(crate) const SYSTEM_RECORD: &str = "/var/lib/djdns-system/system.json";
+
 /// A request about the stored files. The response is a [`FilesReport`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]

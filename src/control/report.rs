@@ -21,7 +21,7 @@ pub use super::{
 pub struct Power(pub u128);
 
 /// The answer to `djdns status`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Status {
     /// A summary sentence.
     pub health: String,

@@ -22,6 +22,7 @@ use super::{
     services::{ServiceRequest, ShareReport},
 };
 use crate::{
+    api::problem::StatusWithProblems,
     governance::presence::Presence,
     id::Id,
     key::RawKey,
@@ -187,6 +188,8 @@ pub enum Request {
     Confirm { page: PageSelector },
     /// Sets whether a page keeps its whole history, or returns to the default (N13).
     KeepHistory { page: PageSelector, is_whole: Option<bool> },
+    /// [`Request::Status`] with the list of problems.
+    Problems,
 }
 
 /// The answer to a request.
@@ -314,6 +317,7 @@ pub enum Answer {
     Confirmed(bool),
     /// Whether the page keeps its whole history.
     KeepsHistory(bool),
+    Problems(Box<StatusWithProblems>),
 }
 
 /// The settings to change (see [`Request::Follow`]). `None` keeps a setting.

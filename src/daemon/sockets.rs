@@ -385,9 +385,6 @@ mod tests {
         };
         let check = |error: &ListenError, expect: &[&str]| {
             let text = fallback_notice(Platform::Linux, error, second);
-            assert!(crate::control::attention::is_about_default_port(&text), "{text}");
-            let other = format!("HTTP is off: {}", sentence(error));
-            assert!(!crate::control::attention::is_about_default_port(&other), "{other}");
             assert!(text.contains("DNS is answered on 127.0.0.1:5300 instead"), "{text}");
             for words in expect {
                 assert!(text.contains(words), "{words}: {text}");
@@ -403,7 +400,6 @@ mod tests {
         for error in &errors {
             let [macos, windows] =
                 [Platform::MacOs, Platform::Windows].map(|on| fallback_notice(on, error, second));
-            assert!(crate::control::attention::is_about_default_port(&windows), "{windows}");
             assert!(!windows.contains("sudo") && windows.contains("127.0.0.2:53"), "{windows}");
             assert!(macos.contains("`sudo djdns system enable`"), "{macos}");
             assert!(!macos.contains("systemd") && !macos.contains("127.0.0.2"), "{macos}");

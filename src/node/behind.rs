@@ -7,7 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Node, State, sentence};
 use crate::{
-    control::{request::Failure, shell_word::typed},
+    api::problem::{Problem, ProblemKind, Remedy},
+    control::request::Failure,
     governance::{Governance, height::OpenHeight},
     id::Id,
     key::PublicKey,
@@ -110,6 +111,11 @@ impl<'a> Behind<'a> {
 
     /// Why this node neither seals a page nor takes changes of it.
     pub(crate) fn message(&self, state: &State, page: &Governance) -> Option<String> {
+        self.problem(state, page).map(|problem| problem.to_string())
+    }
+
+    /// The same as data.
+    pub(crate) fn problem(&self, state: &State, page: &Governance) -> Option<Problem> {
         let (id, name) = (page.page().id(), page.page().name());
         let held = state.pages.get(&id)?;
         let is_short = self.lost_seal(state, page);
@@ -122,25 +128,15 @@ impl<'a> Behind<'a> {
         {
             return None;
         }
-        if let Some(voted) = is_short {
-            return Some(format!(
-                "this node has signed a seal of {name} at height {voted} already, but the page is at height {} here\n\
-                 It seals nothing and takes no changes of the page until a peer has supplied the missing seals\n\
-                 Without a peer, import the page's newer history with `djdns page carry FILE`\n\
-                 If no node has it, stop djdns and remove `node.key`. `djdns status` then shows how to name the new node",
-                page.page().height()
-            ));
-        }
-        let mut message = format!(
-            "this node may be behind on {name}: its data was restored or copied, has changed its owner, or had lost its end\n\
-             It seals nothing and takes no changes of the page until it has been connected to a peer of the page"
-        );
-        if self.seals_alone(page) {
-            let page = typed(name);
-            message +=
-                &format!("\nIf no other node has later changes, run `djdns page confirm {page}`");
-        }
-        Some(message)
+        let remedy = match is_short {
+            Some(_) => Some(Remedy::CarryPage),
+            None => self.seals_alone(page).then(|| Remedy::ConfirmPage { page: name.clone() }),
+        };
+        let (page, height) = (name.clone(), page.page().height());
+        Some(
+            Problem::new(ProblemKind::PageBehind { page, height, signed_height: is_short })
+                .with(remedy),
+        )
     }
 
     /// Notes that a peer fetches a page from this node.

@@ -11,6 +11,7 @@ use super::{
     sentence,
 };
 use crate::{
+    api::problem::{Problem, ProblemKind},
     governance::{
         Governance,
         height::{Clocks, News, OpenHeight, OpenRounds, Stepped},
@@ -22,7 +23,6 @@ use crate::{
     key::PublicKey,
     limits::{ANSWER_BYTES_MAX, REQUEST_BYTES_MAX, SEAL_LOOK_INTERVAL},
     node::behind::Behind,
-    page::name::Name,
     store::{Vote, page_files::PageFile},
 };
 
@@ -377,20 +377,18 @@ impl Consensus<'_> {
         page.into_iter().flat_map(|page| page.contradicting.clone()).collect()
     }
 
-    /// Sentences about nodes that voted for two seals at one height, since this node started.
-    pub(crate) fn contradicting_nodes(&self) -> Vec<String> {
+    /// The nodes that voted for two seals at one height, since this node started.
+    pub(crate) fn problems(&self) -> Vec<Problem> {
         let state = self.node.state();
         let pages = state.pages.values().filter_map(|page| Some((page.governance.as_ref()?, page)));
-        let sentence = |name: &Name, (node, height): (&PublicKey, &u64)| {
-            format!(
-                "the node {node} voted for two seals of {name} at height {height}\n\
-                 The node is dishonest, or two nodes have its key. Changes become final without that node"
-            )
-        };
-        let said = pages.flat_map(|(governance, page)| {
-            page.contradicting.iter().map(|one| sentence(governance.page().name(), one))
+        let kinds = pages.flat_map(|(governance, page)| {
+            page.contradicting.iter().map(|(node, height)| ProblemKind::NodeVotedTwice {
+                node: *node,
+                page: governance.page().name().clone(),
+                height: *height,
+            })
         });
-        said.collect()
+        kinds.map(Problem::new).collect()
     }
 
     /// Statements that proposed seals list and that are not here.

@@ -10,6 +10,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use super::{Node, NodeNotice, Reopening, log::replay::WholeRefusal, memory::TooLarge};
 use crate::{
+    api::problem::{Problem, ProblemArea, ProblemKind},
     control::{
         report::{PageSummary, UNKNOWN_NAME},
         request::PageSelector,
@@ -162,6 +163,25 @@ impl DamagedPages<'_> {
     pub(crate) fn too_large(&self) -> BTreeMap<Id, String> {
         let too_large = self.damaged().into_iter().filter(|damage| damage.what == TOO_LARGE);
         too_large.map(|damage| (damage.page, damage.sentence)).collect()
+    }
+
+    /// The node's notices as problems. Each damaged page has a notice.
+    pub(crate) fn problems(&self) -> Vec<Problem> {
+        let state = self.node.state();
+        let problem = |notice: &NodeNotice| {
+            let message = notice.text.clone();
+            let damage = notice.page.and_then(|page| state.pages.get(&page)?.damage.as_ref());
+            let Some(Damage { page, what, .. }) = damage else {
+                return Problem::other(ProblemArea::Storage, message);
+            };
+            let (page, is_trusted) = (*page, state.anchors.values().any(|id| id == page));
+            Problem::new(if what == TOO_LARGE {
+                ProblemKind::PageTooLarge { page, message }
+            } else {
+                ProblemKind::PageDamaged { page, is_trusted, message }
+            })
+        };
+        state.notices.iter().map(problem).collect()
     }
 
     fn name(&self, id: &Id, genesis: Option<&Genesis>) -> Option<Name> {

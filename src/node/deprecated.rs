@@ -260,7 +260,7 @@ impl Node {
 
     #[deprecated(note = "internal to the node; use `djdns::client`")]
     pub fn hidden(&self) -> Vec<String> {
-        self.publisher().hidden()
+        self.publisher().problems().iter().map(ToString::to_string).collect()
     }
 
     #[deprecated(note = "internal to the node; use `djdns::client`")]

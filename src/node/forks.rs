@@ -8,6 +8,7 @@ use super::{
     sentence,
 };
 use crate::{
+    api::problem::{Problem, ProblemKind, Remedy},
     control::{request::Failure, shell_word::typed},
     dns::Trouble,
     governance::{
@@ -47,15 +48,14 @@ pub fn keep_evidence(
 
 /// The message about a forked page, with the commands that resolve the fork.
 pub fn fork_message(name: &Name, id: &Id, forks: &Forks) -> Option<String> {
-    let lowest = forks.lowest()?;
-    let (height, other, id) = (lowest.seal.height, lowest.seal.id().short(), id.short());
-    Some(format!(
-        "{name} is forked: at height {height} its sealers signed two seals, the seal stored here and {other}\n\
-         The page is still answered, but neither sealed nor followed until you decide\n\
-         Compare the two seals with `djdns page history {id}`, and ask the participants which seal is theirs\n\
-         Then run `djdns page choose {id} SEAL` on each node that shows this message\n\
-         To keep a copy of the history stored here, first run `djdns page export {id} --format bundle -o FILE`"
-    ))
+    fork_problem(name, *id, forks).map(|problem| problem.to_string())
+}
+
+fn fork_problem(name: &Name, page: Id, forks: &Forks) -> Option<Problem> {
+    let seal = &forks.lowest()?.seal;
+    let (name, height, other_seal) = (name.clone(), seal.height, seal.id());
+    let kind = ProblemKind::PageForked { page, name, height, other_seal };
+    Some(Problem::new(kind).with(Remedy::ChooseSeal { page }))
 }
 
 /// Why a seal is refused at a height where the operator chose another.
@@ -103,6 +103,15 @@ impl ForkTracker<'_> {
         self.forked().into_iter().find(|(page, _)| page == id).map(|(_, words)| words)
     }
 
+    /// The forked pages.
+    pub(crate) fn problems(&self) -> Vec<Problem> {
+        let state = self.node.state();
+        let problem = |(id, page): (&Id, &Governance)| {
+            fork_problem(page.page().name(), *id, &state.forks_of(id))
+        };
+        state.held().filter_map(problem).collect()
+    }
+
     /// The messages about all forked pages.
     pub(crate) fn forked(&self) -> Vec<(Id, String)> {
         let state = self.node.state();
@@ -129,15 +138,11 @@ impl ForkTracker<'_> {
     }
 }
 
-/// The message about a page that waits for the seal that the operator chose.
-pub fn awaited(page: &Governance, decisions: &[Decision]) -> Option<String> {
-    let page = page.page();
-    let missing = decisions.iter().find(|decision| decision.height > page.height())?;
-    let (name, height) = (page.name(), page.height());
-    Some(format!(
-        "{name} is at height {height} and waits for the seal {} at height {}, which you chose\n\
-         The seal comes from a peer that has it, or with `djdns page carry FILE`",
-        missing.seal.short(),
-        missing.height
-    ))
+/// The problem of a page that waits for the seal that the operator chose.
+pub(crate) fn missing_seal(page: &Governance, decisions: &[Decision]) -> Option<Problem> {
+    let (page, height) = (page.page().name().clone(), page.page().height());
+    let missing = decisions.iter().find(|decision| decision.height > height)?;
+    let (seal, seal_height) = (missing.seal, missing.height);
+    let kind = ProblemKind::ChosenSealMissing { page, height, seal, seal_height };
+    Some(Problem::new(kind).with(Remedy::CarryPage))
 }

@@ -15,6 +15,7 @@ use super::{
     },
 };
 use crate::{
+    api::problem::{Problem, ProblemKind},
     control::request::Failure,
     id::{Id, Kind},
     limits::*,
@@ -25,6 +26,7 @@ use crate::{
     },
     plural::size,
     store::Record,
+    text::problem::memory_advice,
 };
 
 /// The longest row of a participant in a genesis.
@@ -136,11 +138,8 @@ impl Budget {
         TooLarge { allowed: self.free(), budget: self }
     }
 
-    fn remedy(self) -> &'static str {
-        match self.taken > self.max / PAGES_MEMORY_SMALL_PARTS {
-            true => "Use a 64-bit system, or remove another page with `djdns page forget`",
-            false => "Use a 64-bit system for this page",
-        }
+    fn others_are_large(self) -> bool {
+        self.taken > self.max / PAGES_MEMORY_SMALL_PARTS
     }
 }
 
@@ -158,7 +157,7 @@ impl TooLarge {
             "It needs more than the {} of memory that are available for it. All pages together may use {}.\n{}",
             size(self.allowed),
             size(self.budget.max),
-            self.budget.remedy()
+            memory_advice(self.budget.others_are_large())
         )
     }
 }
@@ -224,20 +223,19 @@ impl<'a> Memory<'a> {
         budget.check(self.state.pages.get(id).map_or(0, |page| self.needed(id, page)) + more())
     }
 
-    /// Notices about chosen pages that will soon take no more changes.
-    pub(crate) fn warnings(self) -> Vec<String> {
+    /// The chosen pages that will soon take no more changes.
+    pub(crate) fn problems(self) -> Vec<Problem> {
         let Some(all) = self.budget(None) else { return Vec::new() };
         let warning = |(id, page): (&Id, &PageState)| {
             let (name, needed) = (page.governance.as_ref()?.page().name(), self.needed(id, page));
             let budget = Budget { taken: all.taken.saturating_sub(needed), ..all };
             let refusal = budget.check(needed + needed / PAGES_MEMORY_WARNING_PARTS).err()?;
-            Some(format!(
-                "{name} is almost {TOO_LARGE}\n\
-                 It needs {} of memory. At {} this node stops accepting its changes.\n{}",
-                size(needed),
-                size(refusal.allowed),
-                budget.remedy()
-            ))
+            Some(Problem::new(ProblemKind::PageAlmostTooLarge {
+                page: name.clone(),
+                bytes: needed,
+                bytes_max: refusal.allowed,
+                others_are_large: budget.others_are_large(),
+            }))
         };
         self.state.pages.iter().filter(|(id, _)| self.is_chosen(id)).filter_map(warning).collect()
     }

@@ -4,8 +4,8 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use super::Node;
 use crate::{
+    api::problem::{Problem, ProblemKind, Remedy},
     config::Config,
-    control::shell_word::typed,
     dns::{Overrides, PageMeta, PageView, Special, View, lookup, suffix},
     governance::Governance,
     id::Id,
@@ -74,9 +74,8 @@ impl Publisher<'_> {
         lookup::is_answered_by_page(&self.node.view.load(), domain)
     }
 
-    /// Messages about linked pages that are not served under their names, because the public DNS
-    /// has the same top-level domain.
-    pub(crate) fn hidden(&self) -> Vec<String> {
+    /// The linked pages that are not served under their names, because the public DNS has the same top-level domain.
+    pub(crate) fn problems(&self) -> Vec<Problem> {
         let settings = View::clone(&self.node.view.load());
         let anchors = self.node.anchors();
         let view =
@@ -85,19 +84,14 @@ impl Publisher<'_> {
         let top =
             pages.iter().map(Governance::page).filter(|page| page.name().labels().count() == 1);
         let hidden = top.filter(|page| view.collides(page.name()) && self.node.is_linked(page));
-        hidden.map(|page| hidden_message(page.name(), &page.id())).collect()
+        hidden.map(|page| hidden_page(page.name().clone(), page.id())).collect()
     }
 }
 
-fn hidden_message(name: &Name, id: &Id) -> String {
-    let below = Name::from_wire(suffix::SUFFIX).map(|suffix| suffix.to_string());
-    format!(
-        "the public DNS has the name {name} too, and answers for it\n\
-         The page {} is served below {name}{} instead. To serve it under its own name: `djdns page join {} {id}`",
-        id.short(),
-        below.unwrap_or_default(),
-        typed(name)
-    )
+fn hidden_page(name: Name, page: Id) -> Problem {
+    let suffix = Name::from_wire(suffix::SUFFIX).map(|name| name.to_string()).unwrap_or_default();
+    let remedy = Remedy::JoinPage { name: name.clone(), page: Some(page) };
+    Problem::new(ProblemKind::PageHidden { page, name, suffix }).with(remedy)
 }
 
 /// The DNS view of a page's sealed state.

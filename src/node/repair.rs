@@ -19,6 +19,7 @@ use super::{
     },
 };
 use crate::{
+    api::problem::{Problem, ProblemKind, Remedy},
     governance::{Governance, seal::SealRecord, statement::Statement},
     id::{Id, Kind},
     key::PublicKey,
@@ -268,10 +269,10 @@ impl Repairs<'_> {
         self.node.state().repair_message(id)
     }
 
-    /// The messages about all pages that are being repaired.
-    pub(crate) fn messages(&self) -> Vec<String> {
+    /// The pages that are being repaired.
+    pub(crate) fn problems(&self) -> Vec<Problem> {
         let state = self.node.state();
-        state.pages.keys().filter_map(|id| state.repair_message(id)).collect()
+        state.pages.keys().filter_map(|id| state.repair_problem(id)).collect()
     }
 
     /// The fault of a page that is being repaired, in a few words.
@@ -333,23 +334,18 @@ impl State {
 
     /// See [`Repairs::message`].
     pub(super) fn repair_message(&self, id: &Id) -> Option<String> {
+        self.repair_problem(id).map(|problem| problem.to_string())
+    }
+
+    fn repair_problem(&self, id: &Id) -> Option<Problem> {
         let held = self.pages.get(id)?;
-        let Repair { height, fault, .. } = held.repair.as_ref()?;
+        let repair = held.repair.as_ref()?;
+        let (fault, lost_height) = (repair.fault.to_string(), repair.height);
         let Some(page) = held.governance.as_ref().map(Governance::page) else {
-            return Some(format!(
-                "the log of page {id} was damaged {fault}. The page is being fetched again"
-            ));
+            return Some(Problem::new(ProblemKind::PageRefetching { page: *id, fault }));
         };
-        let (name, whole) = (page.name(), page.height());
-        let rest = match *height > whole {
-            true => format!("the rest up to height {height}"),
-            false => "what was lost".to_owned(),
-        };
-        Some(format!(
-            "{name} is being repaired, and accepts no changes here until that is done\n\
-             Its log was damaged {fault}. It is answered as of height {whole} until a peer supplies {rest}\n\
-             If no peer has the page, import a bundle with `djdns page carry FILE`, or restore a backup. If you \
-             have neither, found a new page from the output of `djdns page export`"
-        ))
+        let (page, height) = (page.name().clone(), page.height());
+        let kind = ProblemKind::PageInRepair { page, fault, height, lost_height };
+        Some(Problem::new(kind).with(Remedy::CarryPage))
     }
 }

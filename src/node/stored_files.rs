@@ -2,6 +2,7 @@
 
 use super::{Node, sentence};
 use crate::{
+    api::problem::{Problem, ProblemKind, Remedy},
     control::files::OldMachine,
     control::request::Failure,
     store::files::{self, Declared},
@@ -78,20 +79,21 @@ impl<'a> StoredFiles<'a> {
         Ok(())
     }
 
-    /// A message for each file that is lost, and for each change that is not stored yet.
-    pub(crate) fn troubles(&self) -> Vec<String> {
+    /// The files that are lost, and the changes that are not stored yet.
+    pub(crate) fn problems(&self) -> Vec<Problem> {
         let store = &self.node.store;
-        let lost =
-            store.lost_files().into_iter().map(|lost| match store.is_repair_waiting(lost.file) {
-                true => format!("{}\nRestart djdns to use the file from the backup", lost.title()),
-                false => lost.to_string(),
-            });
+        let lost = store.lost_files().into_iter().map(|lost| {
+            let (message, remedy) = if store.is_repair_waiting(lost.file) {
+                (format!("{}\nRestart djdns to use the file from the backup", lost.title()), None)
+            } else {
+                (lost.to_string(), Some(Remedy::RepairFromBackup))
+            };
+            Problem::new(ProblemKind::FileLost { file: lost.file.name.to_owned(), message })
+                .with(remedy)
+        });
         let unsaved = store.save_pending().into_iter().map(|file| {
-            format!(
-                "the file `{}` is not stored yet: it holds {}\n\
-                 Free up space on the data directory's disk before you restart djdns",
-                file.name, file.holds
-            )
+            let (file, contents) = (file.name.to_owned(), file.holds.to_owned());
+            Problem::new(ProblemKind::FileNotSaved { file, contents })
         });
         lost.chain(unsaved).collect()
     }

@@ -104,7 +104,7 @@ impl Peers {
         remarks.extend(shared.unreached());
         remarks.extend(self.ipv4_advice().map(str::to_owned));
         remarks.extend(clock_words(&facts));
-        remarks.extend(shared.node.consensus().contradicting_nodes());
+        remarks.extend(shared.node.consensus().problems().iter().map(ToString::to_string));
         remarks.extend(facts.remarks);
         remarks.extend(shared.public_address_failure());
         let beacon = shared.own_beacon();

@@ -194,7 +194,8 @@ pub fn invariant_logs_are_whole(name: &str, node: &Node) -> Result<(), String> {
     let gaps =
         gaps.map(|id| format!("the log of page {id} is missing statements that its seals list"));
     let repaired = node.notices().into_iter().filter(|notice| notice.contains("damaged"));
-    let mut faults = damaged.chain(node.repairs().messages()).chain(repaired).chain(gaps);
+    let repairs = node.repairs().problems().into_iter().map(|problem| problem.to_string());
+    let mut faults = damaged.chain(repairs).chain(repaired).chain(gaps);
     faults.next().map_or(Ok(()), |fault| Err(format!("{name} starts with damage: {fault}")))
 }
 

@@ -20,6 +20,7 @@ mod hostile;
 mod joining;
 mod light;
 mod messages;
+mod problems;
 mod replacing;
 mod reports;
 mod requests;

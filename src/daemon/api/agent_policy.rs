@@ -4,6 +4,7 @@ use std::path::Path;
 
 use crate::{
     agent::policy::{Policy, Sender, people_of},
+    api::problem::{Problem, ProblemArea},
     control::{agents::SenderReport, request::Failure},
     daemon::agents::secrets,
     key::{PublicKey, RawKey},
@@ -74,6 +75,10 @@ fn check_writable(path: &Path) -> Result<(), Failure> {
         )));
     }
     Ok(())
+}
+
+pub(super) fn problems(node: &Node) -> Vec<Problem> {
+    warnings(node).iter().map(|warning| Problem::other(ProblemArea::General, warning)).collect()
 }
 
 /// What this machine cannot confine, if it has an agent with a program.

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::Api;
+use super::{Api, problems::Survey};
 use crate::{
+    api::problem::{Problem, ProblemKind, Remedy},
     control::report::{CandidateReport, Contradiction, FieldReport, VoiceReport},
     governance::{
         Governance,
@@ -56,6 +57,22 @@ pub fn stale(api: Api<'_>, page: &Governance, picture: &Picture) -> Option<Strin
         Freshness::Stale(why) => Some(why.to_string()),
         _ => None,
     })
+}
+
+/// The stale pages. Forked and damaged pages have a problem of their own.
+pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
+    let node = survey.node;
+    let problem = |page: &Governance| {
+        let (id, name) = (page.page().id(), page.page().name());
+        if node.fork_tracker().forked_at(&id).is_some() || node.repairs().summary(&id).is_some() {
+            return None;
+        }
+        let reason = stale(survey.api, page, &node.freshness().picture(page))?;
+        let kind =
+            ProblemKind::PageStale { page: name.clone(), is_ahead: is_ahead(node, page), reason };
+        Some(Problem::new(kind).with(Remedy::ShowAttestations { page: name.clone() }))
+    };
+    survey.served.iter().filter_map(problem).collect()
 }
 
 /// Whether the newest seal here is dated so far ahead that peers do not accept it yet (T7).

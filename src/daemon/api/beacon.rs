@@ -4,15 +4,16 @@
 //! module only signs them.
 
 use super::Api;
+pub use super::status_sentences::reminders;
 use crate::{
+    api::problem::{Problem, ProblemKind, Remedy},
     beacon::{Beacon, Short, beacons_at, beacons_of, beacons_of_node},
-    control::{report::BeaconReport, request::Failure, shell_word::typed},
+    control::{report::BeaconReport, request::Failure},
     daemon::{attached, handle::DaemonHandle},
     governance::Governance,
     limits::{BEACON_LIFE, BEACON_REMINDED},
     node::{Node, select},
     page::name::Name,
-    time,
 };
 
 impl Api<'_> {
@@ -54,11 +55,11 @@ pub fn named(node: &Node, name: &Name) -> Vec<Beacon> {
     }
 }
 
-/// Reminders about published beacons of this node that have expired or will soon. The node has no
+/// The published beacons of this node that have expired or will soon. The node has no
 /// participant's key, so it cannot propose new ones itself.
-pub fn reminders(node: &Node) -> Vec<String> {
+pub(crate) fn problems(node: &Node) -> Vec<Problem> {
     let (Some(key), now) = (node.nameable_key(), node.now()) else { return Vec::new() };
-    let mut sentences = Vec::new();
+    let mut problems = Vec::new();
     // Any page can copy a beacon.
     let is_chosen = |page: &Governance| node.retention().choice(&page.page().id()).is_chosen();
     for page in node.pages().into_iter().filter(is_chosen) {
@@ -68,21 +69,15 @@ pub fn reminders(node: &Node) -> Vec<String> {
             if !is_misdated && beacon.expires().saturating_sub(now) > BEACON_REMINDED.as_secs() {
                 continue;
             }
-            let (name, expires) = (page.page().name(), time::date(beacon.expires()));
-            let when = if beacon.is_expired(now) { "expired" } else { "expires" };
-            let advice = match is_misdated {
-                true => "That is too far ahead. If this machine's clock is right, propose",
-                false => "Propose",
-            };
-            sentences.push(format!(
-                "the beacon of this node at `{owner}` of {name} {when} on {expires}\n\
-                 {advice} a new beacon with `djdns beacon publish {} --owner {}`",
-                typed(name),
-                typed(&owner)
-            ));
+            let (page, owner) = (page.page().name().clone(), owner.to_string());
+            let remedy = Remedy::PublishBeacon { page: page.clone(), owner: owner.clone() };
+            let (expires, is_expired) = (beacon.expires(), beacon.is_expired(now));
+            let kind =
+                ProblemKind::BeaconExpiring { page, owner, expires, is_expired, is_misdated };
+            problems.push(Problem::new(kind).with(remedy));
         }
     }
-    sentences
+    problems
 }
 
 #[doc(hidden)]

@@ -1,43 +1,52 @@
-//! Notices about an unconfirmed clock, and about seals that are dated far ahead (S6).
+//! Finds an unconfirmed clock, and seals that are dated ahead (S6).
 
-use super::Api;
+use std::time::Duration;
+
+use super::{problems::Survey, quorum::Seats};
 use crate::{
-    control::shell_word::typed,
+    api::problem::{Problem, ProblemKind, Remedy},
     governance::{Governance, sealing::is_far_ahead},
-    node::Node,
-    time::{date, lasted},
 };
 
-/// A notice if this node dates the seals of one of these pages earlier than its clock says.
-pub(super) fn unconfirmed(node: &Node, pages: &[&Governance]) -> Option<String> {
-    let hosted = pages.iter().filter(|page| page.is_named(&node.key()));
-    let lag = hosted.map(|page| node.clock().lag(page)).max().filter(|lag| *lag > 0)?;
-    let now = node.now();
-    Some(format!(
-        "this machine's clock says {}, an unconfirmed jump of {}\n\
-         Changes still become final, with dates counted from {}\n\
-         If the clock is wrong, set it. If it is right, connect to a peer or run `djdns clock confirm`",
-        date(now),
-        lasted(lag),
-        date(now.saturating_sub(lag))
-    ))
+pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
+    let ahead = survey.own.iter().filter_map(|page| after_clock(survey, page));
+    let far_ahead = survey.voting().filter_map(|page| far_ahead(survey, page));
+    unconfirmed(survey).into_iter().chain(ahead).chain(far_ahead).collect()
 }
 
-/// Advises renewing a page if its newest seal, here or on a peer, is dated far ahead.
-pub(super) fn renewal_advice(api: Api<'_>, page: &Governance) -> Option<String> {
-    let node = api.node;
-    let page = page.page();
-    let peers = api.peers();
-    let held_back = peers.and_then(|peers| peers.postponed(&page.id()));
+/// This node dates the seals of a page earlier than its clock says.
+fn unconfirmed(survey: &Survey<'_>) -> Option<Problem> {
+    let node = survey.node;
+    let hosted = survey.own.iter().filter(|page| page.is_named(&node.key()));
+    let lag = hosted.map(|page| node.clock().lag(page)).max().filter(|lag| *lag > 0)?;
+    let kind = ProblemKind::ClockUnconfirmed { now: node.now(), jump: Duration::from_secs(lag) };
+    Some(Problem::new(kind).with(Remedy::ConfirmClock))
+}
+
+/// The newest seal of a page is dated ahead, this node seals the page alone, and no peer has reported the same.
+/// Then either the date or this machine's clock may be wrong.
+fn after_clock(survey: &Survey<'_>, page: &Governance) -> Option<Problem> {
+    let (now, id) = (survey.node.now(), page.page().id());
+    page.check_clock(now).err()?;
+    let seats = Seats::of(page, &survey.attendance);
+    if seats.own < seats.quorum
+        || survey.api.peers().is_some_and(|peers| peers.postponed(&id).is_some())
+    {
+        return None;
+    }
+    let (page, sealed) = (page.page().name().clone(), page.page().head().time);
+    Some(Problem::new(ProblemKind::SealAfterClock { page, sealed, now }))
+}
+
+/// The newest seal of a page, here or on a peer, is dated far ahead.
+fn far_ahead(survey: &Survey<'_>, page: &Governance) -> Option<Problem> {
+    let (node, page) = (survey.node, page.page());
+    let held_back = survey.api.peers().and_then(|peers| peers.postponed(&page.id()));
     let (time, now) = (held_back.map_or(page.head().time, |seal| seal.time), node.now());
-    (is_far_ahead(time, now) && !page.is_demonstration()).then(|| {
-        format!(
-            "{} has a seal dated {} ahead, and peers accept no later seal until then\n\
-             If this machine's clock is right, a participant can renew the page with the same names and \
-             participants: `djdns page renew {}`",
-            page.name(),
-            lasted(time - now),
-            typed(node.name_sources().selector(page))
-        )
+    is_far_ahead(time, now).then(|| {
+        let (selector, ahead) =
+            (node.name_sources().selector(page), Duration::from_secs(time - now));
+        Problem::new(ProblemKind::SealFarAhead { page: page.name().clone(), ahead })
+            .with(Remedy::RenewPage { selector, without: Vec::new() })
     })
 }

@@ -27,11 +27,13 @@ pub(super) fn handle(api: Api<'_>, request: FilesRequest) -> Result<FilesReport,
     if let Some(old) = files.old_machine() {
         wanted.extend(after_restore::missing_secrets(api, &old).map(|file| (file, None)));
         steps = after_restore::steps(api, &old);
-        steps.extend(super::names::notices(node));
+        steps.extend(super::names::problems(node));
         let pages = node.pages();
         let pages = pages.iter().filter(|page| super::unchosen::concerns_user(node, page));
-        steps.extend(pages.filter_map(|page| Behind::of(node).message(&node.state(), page)));
+        steps.extend(pages.filter_map(|page| Behind::of(node).problem(&node.state(), page)));
     }
     let wanted = wanted.into_iter().map(|(file, hash)| (file.name.to_owned(), hash)).collect();
-    Ok(FilesReport { troubles: files.troubles(), wanted, steps })
+    let [troubles, steps] =
+        [files.problems(), steps].map(|list| list.iter().map(ToString::to_string).collect());
+    Ok(FilesReport { troubles, wanted, steps })
 }

@@ -1,7 +1,8 @@
 //! Reports light copies, and changes pages between light and whole (N12).
 
-use super::Api;
+use super::{Api, problems::Survey};
 use crate::{
+    api::problem::{Problem, ProblemKind, Remedy},
     control::{
         light::{LightAnswer, LightFacts, LightReport, LightRequest},
         report::{PageStep, PageSummary},
@@ -200,20 +201,23 @@ fn report(api: Api<'_>, copy: &LightCopy) -> LightReport {
     LightReport { summary, light, following }
 }
 
-/// A sentence for each light copy whose answers may be out of date.
-pub(super) fn stale(api: Api<'_>) -> Vec<String> {
-    let sentence = |copy: &LightCopy| {
-        let why = copy.staleness(api.node.now())?;
-        let mut words = format!("the light copy of {} may be out of date: {why}", copy.name);
-        if copy.forked.is_some() {
-            let name = typed(&copy.name);
-            words += &format!(
-                "\nFetch the whole page with `djdns page follow {name} --whole`, then select a seal with `djdns page choose`"
-            );
+/// The light copies whose answers may be out of date, or that cannot fetch the names that they lack.
+pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
+    let (api, mut problems) = (survey.api, Vec::new());
+    for copy in LightCopies::of(api.node).all() {
+        let page = || copy.name.clone();
+        if let Some(reason) = copy.staleness(api.node.now()) {
+            let kind = ProblemKind::LightCopyStale { page: page(), reason: reason.to_string() };
+            let remedy = copy.forked.map(|_| Remedy::FetchWholePage { page: page() });
+            problems.push(Problem::new(kind).with(remedy));
         }
-        Some(words)
-    };
-    LightCopies::of(api.node).all().iter().filter_map(sentence).collect()
+        let progress = api.peers().and_then(|peers| peers.progress(&copy.id()));
+        if api.daemon.is_some() && progress.is_none_or(|progress| progress.peers.is_empty()) {
+            let kind = ProblemKind::LightCopyWithoutPeer { page: page() };
+            problems.push(Problem::new(kind).with(Remedy::ShowPeers));
+        }
+    }
+    problems
 }
 
 /// A light copy on the way to a name. Its support is the power that signed its seal.

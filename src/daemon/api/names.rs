@@ -1,7 +1,10 @@
 //! The responses to `djdns name`, and what the status says about names and addresses (U1).
 
+use std::time::Duration;
+
 use super::Api;
 use crate::{
+    api::problem::{Problem, ProblemArea, ProblemKind, Remedy},
     control::{
         names::{ClaimReport, ClaimState, FollowedName, NameRequest, Scope},
         request::{Answer, Failure, PageSelector},
@@ -24,7 +27,6 @@ use crate::{
         record::RecordType,
     },
     store::files,
-    time,
     update::Change,
 };
 
@@ -266,49 +268,45 @@ fn is_petitioned(node: &Node, page: &Id) -> bool {
     petitions.iter().any(|petition| petition.awaits_link_to(page))
 }
 
-/// Notices about claimed names that cannot be kept current, and about names that have a lost address.
-pub(super) fn notices(node: &Node) -> Vec<String> {
-    let mut notices = Vec::new();
+/// The claimed names that cannot be kept current, and the names that have a lost address.
+pub(super) fn problems(node: &Node) -> Vec<Problem> {
+    let mut problems = Vec::new();
     match node.name_keys().list() {
-        // The list of lost files has this notice.
+        // The list of lost files has this problem.
         Err(_) if node.store.is_lost(files::NAME_KEYS) => {}
-        Err(failure) => notices.push(failure.message),
+        Err(failure) => problems.push(Problem::other(ProblemArea::General, failure.message)),
         Ok(keys) => {
             for key in keys.iter().filter(|key| !node.loading.has(&key.page())) {
                 if let Err(why) = node.name_keys().own_page(key) {
-                    notices.push(why);
+                    problems.push(Problem::other(ProblemArea::General, why));
                     continue;
                 }
-                notices.extend(key.followed().keys().filter_map(|name| {
-                    Some(format!("{name} may be out of date: {}", follower::trouble(node, name)?))
+                problems.extend(key.followed().keys().filter_map(|name| {
+                    let reason = follower::trouble(node, name)?;
+                    Some(Problem::new(ProblemKind::NameNotUpdated { name: name.clone(), reason }))
                 }));
             }
         }
     }
     let outdated = addresses::outdated_names(node);
-    notices.extend(outdated.iter().filter_map(|name| outdated_notice(node, name)));
-    notices
+    problems.extend(outdated.iter().filter_map(|name| lost_address(node, name)));
+    problems
 }
 
-fn outdated_notice(node: &Node, outdated: &OutdatedName) -> Option<String> {
+fn lost_address(node: &Node, outdated: &OutdatedName) -> Option<Problem> {
     let OutdatedName { page, owner, address, lost_at, successor } = outdated;
-    let name = owner.at(page.page().name()).ok()?;
-    let rtype = if address.is_ipv4() { "A" } else { "AAAA" };
-    let verb = if page.is_named(&node.key()) { "propose" } else { "request" };
-    let mut notice = format!(
-        "{name} still has the address {address}, which this machine lost {} ago\n\
-         If the name means this machine: `djdns {verb} {} set {} {rtype} {successor}`",
-        time::lasted(node.now().saturating_sub(*lost_at)),
-        typed_page(page.page().name()),
-        typed(owner),
-    );
-    if owner.label_count() == 1 && !owner.is_wildcard() {
-        let name = typed_page(&name);
-        notice += &format!(
-            "\nTo keep it current without further votes: `djdns name claim {name}`, then `djdns name follow {name}`"
-        );
-    }
-    Some(notice)
+    let kind = ProblemKind::AddressLost {
+        name: owner.at(page.page().name()).ok()?,
+        address: *address,
+        ago: Duration::from_secs(node.now().saturating_sub(*lost_at)),
+        can_be_claimed: owner.label_count() == 1 && !owner.is_wildcard(),
+    };
+    Some(Problem::new(kind).with(Remedy::SetAddress {
+        page: page.page().name().clone(),
+        owner: owner.to_string(),
+        address: *successor,
+        is_request: !page.is_named(&node.key()),
+    }))
 }
 
 #[cfg(test)]

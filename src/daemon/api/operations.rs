@@ -221,8 +221,8 @@ pub fn is_waiting(report: &OperationReport) -> bool {
 /// Why this node does not seal a page although it could.
 pub fn unsealed(node: &Node, page: &Governance) -> Option<String> {
     let id = page.page().id();
-    let awaited = forks::awaited(page, &node.fork_tracker().decisions(&id));
-    awaited.or_else(|| node.sealer().held_back(&id))
+    let awaited = forks::missing_seal(page, &node.fork_tracker().decisions(&id));
+    awaited.map(|problem| problem.to_string()).or_else(|| node.sealer().held_back(&id))
 }
 
 /// The report about an open operation.

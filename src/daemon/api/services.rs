@@ -2,6 +2,7 @@
 
 use super::{Api, resolve};
 use crate::{
+    api::problem::{Problem, ProblemKind, Remedy},
     control::{
         request::Failure,
         services::{ServiceRequest, Share, ShareReport, Takeover, refuse_own_port},
@@ -116,6 +117,19 @@ pub(super) fn report(node: &Node, share: Share) -> ShareReport {
         is_listening: tcp_owner::loopback_listeners(share.port).next().is_some(),
         share,
     }
+}
+
+/// The shared services whose visitors are refused, because their programs do not run.
+pub(super) fn problems(api: Api<'_>) -> Vec<Problem> {
+    // Without a daemon nothing is shared.
+    let shares = api.daemon.map(|_| api.node.services.list()).unwrap_or_default();
+    let reports = shares.into_iter().map(|share| report(api.node, share));
+    let problem = |ShareReport { share, .. }| {
+        let kind =
+            ProblemKind::ServiceNotListening { service: share.name.clone(), port: share.port };
+        Problem::new(kind).with(Remedy::Unshare { service: share.name })
+    };
+    reports.filter(|report| report.is_named && !report.is_listening).map(problem).collect()
 }
 
 /// The service that a name leads to.

@@ -85,6 +85,10 @@ impl Session for NodeSession {
                 StoredFiles::of(&node).check();
                 Answer::Status(api.status())
             }
+            Request::Problems => {
+                StoredFiles::of(&node).check();
+                Answer::Problems(Box::new(api.status_with_problems()))
+            }
             Request::Files(request) => Answer::Files(super::files::handle(api, request)?),
             Request::KeepHistory { page, is_whole } => {
                 Answer::KeepsHistory(History::of(&node).set(&page, is_whole)?)

@@ -2,256 +2,83 @@
 
 use std::cmp::Reverse;
 
+pub use super::problems::unsealed_page;
 use super::{
-    Api, attestations, beacon, clock, history, lost_nodes, operations,
+    Api, attestations, history, operations,
+    problems::{Survey, awaiting_votes},
     quorum::{Attendance, Seats},
-    unchosen,
 };
-pub use crate::control::attention::{QUERY_LOG_IS_ON, in_words};
 use crate::{
+    api::problem::{ProblemKind, StatusWithProblems},
     control::{
         report::{
             Anchor, Counted, Following, Kept, PageReport, PageSummary, Participant, Status, Waiting,
         },
-        running::{EncryptedDoors, Forwarding},
-        shell_word::typed,
+        running::EncryptedDoors,
     },
+    daemon::api::status_sentences,
     daemon::{attached, handle::DaemonHandle},
-    governance::{Governance, Proposal, State, presence::Presence, statement::Statement},
-    id::Id,
+    governance::{Governance, Proposal, presence::Presence, statement::Statement},
     key::{PublicKey, RawKey},
-    node::{
-        Node, damage::Damage, follow_policy, forks, light::LightCopies, memory::Memory,
-        petitions::inbox,
-    },
-    node::{behind::Behind, stored_files::StoredFiles},
-    os::platform::Platform,
+    node::{Node, damage::Damage, follow_policy},
     page::{genesis::Roster, name::Name},
-    peers::{Peers, fetched_words},
-    time::date,
+    peers::Peers,
 };
-
-/// Maximum names listed in a notice (choice: the remaining names are similar).
-const NAMES_LISTED: usize = 3;
-
-/// A notice about addresses of the configuration or the hosts file that pages override.
-fn unused_addresses(node: &Node) -> Option<String> {
-    let mut names = node.publisher().own_names_in_pages();
-    names.sort();
-    let more = names.len().saturating_sub(NAMES_LISTED);
-    let mut listed: Vec<String> = names.iter().take(NAMES_LISTED).map(Name::to_string).collect();
-    listed.extend((more > 0).then(|| format!("{more} more")));
-    (!names.is_empty()).then(|| {
-        format!(
-            "the addresses in [overrides] or the hosts file are not used for {}: names in a page take precedence",
-            listed.join(", ")
-        )
-    })
-}
+pub use crate::{daemon::api::status_sentences::in_words, text::problem::QUERY_LOG_IS_ON};
 
 impl Api<'_> {
-    /// The state of this node, with everything that needs attention.
+    /// The state of this node, with its problems as sentences.
     pub(crate) fn status(self) -> Status {
-        let node = self.node;
-        let pages = node.pages();
-        let anchors = node.anchors();
+        self.status_with_problems().status
+    }
+
+    /// The state of this node, and its problems.
+    pub(crate) fn status_with_problems(self) -> StatusWithProblems {
+        let (node, daemon, survey) = (self.node, self.daemon, Survey::of(self));
+        let (pages, problems, anchors) = (&survey.pages, survey.problems(), node.anchors());
         let root = anchors.get(&Name::root());
-        let settings = self.daemon.into_iter().flat_map(|running| running.unused_settings(node));
-        let unused = unused_addresses(node).into_iter().chain(settings).collect();
-        let repairs = node.repairs().messages();
-        let is_repairing = !repairs.is_empty();
-        let memory = Memory::of(node, &node.state()).warnings();
-        let reminders = [
-            memory,
-            beacon::reminders(node),
-            super::names::notices(node),
-            super::agent_policy::warnings(node),
-            Vec::from_iter(unchosen::special_names(self)),
-        ]
-        .concat();
-        // After the reminders, which read the log of messages.
-        let files = StoredFiles::of(node).troubles();
-        let has_lost_files = !files.is_empty();
-        let concerning = pages.iter().filter(|page| unchosen::concerns_user(node, page));
-        let behind: Vec<String> =
-            concerning.filter_map(|page| Behind::of(node).message(&node.state(), page)).collect();
-        let restored = super::after_restore::notices(self, &pages);
-        let hidden = node.publisher().hidden();
-        let notices =
-            [node.notices(), files, repairs, behind.clone(), restored, hidden, reminders, unused]
-                .concat();
-        let demonstration = root
-            .and_then(|id| pages.iter().find(|page| page.page().id() == *id))
-            .is_some_and(|page| page.page().is_demonstration());
-        let running = self.daemon;
-        let mut doors = running.map(DaemonHandle::doors).unwrap_or_default();
-        // Port 53 matters once `djdns system enable` has made djdns the nameserver.
-        if !std::path::Path::new(crate::control::attention::SYSTEM_RECORD).exists() {
-            doors.retain(|notice| !crate::control::attention::is_about_default_port(notice));
+        let root_page = pages.iter().find(|page| Some(&page.page().id()) == root);
+        let (mut waiting_more, mut petitions) = (Vec::new(), Vec::new());
+        for problem in &problems {
+            match &problem.kind {
+                ProblemKind::VotesAwaited { selector, count } if *count > WAITING_MAX => {
+                    waiting_more
+                        .push(Counted { page: selector.clone(), count: count - WAITING_MAX });
+                }
+                ProblemKind::RequestsWaiting { selector, count } => {
+                    petitions.push(Counted { page: selector.clone(), count: *count });
+                }
+                _ => {}
+            }
         }
-        let query_log = running.is_some_and(|running| running.witness.is_logging());
-        let dns: Vec<String> = running.map_or_else(Vec::new, |running| texts(&running.dns));
-        let forwarding = running.map(DaemonHandle::forwarding);
-        let peers = running.and_then(DaemonHandle::peers).map(Peers::summary);
-        let is_held = |id: &Id| {
-            pages.iter().any(|page| page.page().id() == *id)
-                || node.loading.has(id)
-                || LightCopies::of(node).has(id)
-        };
-        let missing = anchors.iter().find(|(_, id)| !is_held(id));
-        let forked = node.fork_tracker().forked();
-        let is_damaged = |id: &Id| node.damaged_pages().is_damaged(id);
-        let attendance = Attendance::of(self);
-        // Nothing has to be done on a page that was founded again, or on a subpage that is kept for its owner.
-        let served: Vec<&Governance> = pages
-            .iter()
-            .filter(|page| node.name_sources().successor(page.page()).is_none())
-            .filter(|page| !node.retention().is_only_subpage(page))
-            .collect();
-        let current: Vec<&Governance> =
-            served.iter().copied().filter(|page| unchosen::concerns_user(node, page)).collect();
-        let waiting = waiting(node, &current, &attendance);
-        let is_current = |id: &Id| current.iter().any(|page| page.page().id() == *id);
-        let held = node
-            .sealer()
-            .all_held_back()
-            .into_iter()
-            .filter(|(id, why)| is_current(id) && !behind.contains(why))
-            .map(|(_, why)| why);
-        let awaited = current.iter().filter_map(|page| {
-            forks::awaited(page, &node.fork_tracker().decisions(&page.page().id()))
-        });
-        let unsealed: Vec<String> = current
-            .iter()
-            .filter_map(|page| unsealed_page(page, &attendance))
-            .chain(held)
-            .chain(awaited)
-            .collect();
-        let signing: Vec<String> =
-            current.iter().filter_map(|page| seal_under_way(page, &attendance)).collect();
-        let dated = current.iter().filter_map(|page| dated_ahead(self, page, &attendance));
-        let renewable = current.iter().filter_map(|page| clock::renewal_advice(self, page));
-        let dated: Vec<String> =
-            clock::unconfirmed(node, &current).into_iter().chain(dated).chain(renewable).collect();
-        let lost: Vec<String> =
-            current.iter().filter_map(|page| lost_nodes::warning(page, &attendance)).collect();
-        let stale = served.iter().filter_map(|page| stale_page(self, page));
-        let stale: Vec<String> = stale.chain(super::light::stale(self)).collect();
-        let is_held_up = |id: &Id| {
-            running
-                .and_then(DaemonHandle::peers)
-                .is_some_and(|peers| peers.fetch_delay(id).is_some())
-        };
-        let is_too_large = |id: &Id| is_held_up(id) && node.snapshots().is_out_of_space(id);
-        let health = match (root, missing, notices.is_empty()) {
-            _ if node.store.is_read_only() => Health::Trouble(
-                "the data directory is read-only, so changes are refused. Make it writable, then \
-             restart djdns",
-            ),
-            _ if node.store.is_full() => Health::Trouble(
-                "the disk is full, so changes are refused. Free up space on the data directory's disk",
-            ),
-            _ if has_lost_files => {
-                Health::Trouble("a stored file is damaged, missing or not saved. See the notices")
-            }
-            (None, ..) => Health::Trouble(
-                "no root page is configured: page names are sent to your upstream resolvers. Choose \
-             one with `djdns page join . PAGE-ID`",
-            ),
-            _ if !node.damaged_pages().too_large().is_empty() => Health::Trouble(
-                "a page is too large for a 32-bit machine: names below it do not resolve. See the notices",
-            ),
-            (_, Some((_, id)), _) if is_damaged(id) => Health::Trouble(
-                "a trusted page is damaged: names below it do not resolve. See the notices",
-            ),
-            (_, Some((_, id)), _) if is_too_large(id) => Health::Trouble(
-                "the disk is full and a trusted page does not fit: names below it do not resolve. See \
-             the notices",
-            ),
-            (_, Some(_), _) => Health::Trouble(
-                "a trusted page is missing: names below it do not resolve. See the notices, or import \
-             it with `djdns page import`",
-            ),
-            _ if !node.damaged_pages().damaged().is_empty() => {
-                Health::Trouble("a page is damaged: names below it do not resolve. See the notices")
-            }
-            _ if is_repairing => Health::Trouble(
-                "a damaged page is being repaired, and its answers may be out of date. See the notices",
-            ),
-            _ if !forked.is_empty() => Health::Trouble(
-                "a page has two histories, and is not updated until you choose one. See the notices",
-            ),
-            _ if !behind.is_empty() => Health::Trouble(
-                "this node may be behind on a page, and takes no changes of it yet. See the notices",
-            ),
-            _ if forwarding.as_ref().is_some_and(|forwarding| !forwarding.works) => {
-                Health::Trouble("page names resolve, but other names do not. See below")
-            }
-            (_, _, false) => Health::Resolves("there are notices, see below"),
-            _ if !unsealed.is_empty() => {
-                Health::Resolves("changes to a page cannot become final, see below")
-            }
-            _ if !stale.is_empty() => Health::Resolves("a page may be out of date, see below"),
-            _ if !signing.is_empty() => {
-                Health::Resolves("changes are waiting for signatures, see below")
-            }
-            _ if !waiting.is_nothing() => {
-                Health::Resolves("changes are waiting for participants, see below")
-            }
-            _ if !doors.is_empty()
-                || query_log
-                || !dated.is_empty()
-                || !lost.is_empty()
-                || has_troubles(forwarding.as_ref())
-                || peers.as_ref().is_some_and(|peers| !peers.troubles.is_empty()) =>
-            {
-                Health::Resolves("something needs attention, see below")
-            }
-            _ => Health::Well,
-        };
-        let resolves = root.is_some() && missing.is_none();
-        let missing = missing.filter(|(_, id)| !is_damaged(id));
-        let missing = missing.map(|(name, id)| missing_words(self, name, id));
-        let notices: Vec<String> = notices
-            .into_iter()
-            .chain(missing)
-            .chain(dated)
-            .chain(lost)
-            .chain(forked.into_iter().map(|(_, words)| words))
-            .chain(unchosen::only_sealed(node))
-            .collect();
-        Status {
-            health: health.words(running.is_some()),
+        let mut status = Status {
             version: env!("CARGO_PKG_VERSION").to_owned(),
-            daemon: running.map(|_| std::process::id()),
+            daemon: daemon.map(|_| std::process::id()),
             data_dir: node.data_dir().display().to_string(),
-            dns,
-            encrypted: running.and_then(DaemonHandle::encrypted).map(Box::new),
-            http: running.and_then(DaemonHandle::http).map(|address| address.to_string()),
-            doors,
-            mirrors: running.and_then(DaemonHandle::mirrors),
-            forwarding,
-            peers,
-            query_log,
-            resolves,
+            dns: daemon.iter().flat_map(|daemon| &daemon.dns).map(ToString::to_string).collect(),
+            encrypted: daemon.and_then(DaemonHandle::encrypted).map(Box::new),
+            http: daemon.and_then(DaemonHandle::http).map(|address| address.to_string()),
+            mirrors: daemon.and_then(DaemonHandle::mirrors),
+            forwarding: daemon.map(DaemonHandle::forwarding),
+            peers: survey.peers.clone(),
+            query_log: daemon.is_some_and(|daemon| daemon.witness.is_logging()),
+            resolves: root.is_some() && survey.missing_anchors().next().is_none(),
             pages: pages.len(),
             entries: pages.iter().map(|page| page.page().entry_count()).sum(),
-            open_operations: current.iter().map(|page| open_operations(page)).sum(),
+            open_operations: survey.own.iter().map(open_operations).sum(),
             root: root.map(ToString::to_string),
             anchors: anchors
                 .iter()
                 .map(|(name, id)| Anchor { name: name.to_string(), page_id: id.to_string() })
                 .collect(),
-            demonstration,
-            waiting: waiting.operations,
-            waiting_more: waiting.more,
-            petitions: waiting.petitions,
-            unsealed: [unsealed, signing].concat(),
-            stale,
-            notices,
-            superseded: Vec::new(),
-            removed: Vec::new(),
-        }
+            demonstration: root_page.is_some_and(|page| page.page().is_demonstration()),
+            waiting: survey.voting().flat_map(|page| waiting(&survey, page)).collect(),
+            waiting_more,
+            petitions,
+            ..Status::default()
+        };
+        status_sentences::set_sentences(&mut status, &problems);
+        StatusWithProblems { status, problems }
     }
 
     /// All pages, sorted by name from the root down.
@@ -359,56 +186,6 @@ impl Api<'_> {
     }
 }
 
-/// Reports a missing trusted page and its download progress.
-fn missing_words(api: Api<'_>, name: &Name, id: &Id) -> String {
-    let words = format!("the page {id}, trusted for {name}, is missing");
-    let Some(peers) = api.peers() else { return words };
-    match (peers.fetch_failure(id), peers.progress(id)) {
-        (Some(why), _) => format!("{words}: {why}"),
-        (None, Some(progress)) if progress.fetched_bytes > 0 => {
-            format!("{words}: it is being fetched, {}", fetched_words(&progress))
-        }
-        _ => format!("{words}: {}", peers.no_source()),
-    }
-}
-
-/// The health of a node.
-enum Health {
-    Well,
-    /// Page names resolve, but something needs attention.
-    Resolves(&'static str),
-    /// Some names do not resolve, or changes cannot be stored.
-    Trouble(&'static str),
-}
-
-impl Health {
-    /// The health as a sentence. Without a daemon, that comes first.
-    fn words(&self, has_daemon: bool) -> String {
-        let no_daemon = match Platform::CURRENT {
-            Platform::Linux => {
-                "no daemon is running, so DNS is not served: `sudo systemctl start djdns` or `djdns serve`"
-            }
-            _ => "no daemon is running, so DNS is not served: `djdns serve`",
-        };
-        match (self, has_daemon) {
-            (Health::Well, true) => "all is well".to_owned(),
-            (Health::Well, false) => no_daemon.to_owned(),
-            (Health::Resolves(why), true) => format!("names resolve; {why}"),
-            (Health::Trouble(why), true) => (*why).to_owned(),
-            (Health::Resolves(why) | Health::Trouble(why), false) => format!("{no_daemon}; {why}"),
-        }
-    }
-}
-
-/// Whether there are problems with upstream resolvers.
-fn has_troubles(forwarding: Option<&Forwarding>) -> bool {
-    forwarding.is_some_and(|forwarding| !forwarding.troubles.is_empty())
-}
-
-fn texts(list: &[impl ToString]) -> Vec<String> {
-    list.iter().map(ToString::to_string).collect()
-}
-
 /// The addresses of DNS over TLS, HTTPS and QUIC, and the certificate to trust.
 pub fn encrypted_words(doors: &EncryptedDoors) -> Vec<String> {
     let ways = [("DoT", &doors.dot), ("DoH", &doors.doh), ("DoQ", &doors.doq)];
@@ -458,22 +235,6 @@ fn outline(api: Api<'_>, governance: &Governance, kept: Option<Kept>) -> PageSum
     }
 }
 
-/// Why a page is stale. Forked and damaged pages have a notice of their own.
-fn stale_page(api: Api<'_>, page: &Governance) -> Option<String> {
-    let node = api.node;
-    let id = page.page().id();
-    let picture = node.freshness().picture(page);
-    let has_notice =
-        node.fork_tracker().forked_at(&id).is_some() || node.repairs().summary(&id).is_some();
-    let why = attestations::stale(api, page, &picture).filter(|_| !has_notice)?;
-    let is = match attestations::is_ahead(node, page) {
-        true => "is served as stale",
-        false => "may be out of date",
-    };
-    let name = page.page().name();
-    Some(format!("{name} {is}: {why}. See `djdns attestations {}`", typed(name)))
-}
-
 /// Participants in the order of their keys. If there are more, the most powerful first.
 fn most_powerful(roster: &Roster, most: usize) -> Vec<(&PublicKey, u32)> {
     let mut all: Vec<(&PublicKey, u32)> = roster.iter().collect();
@@ -488,96 +249,22 @@ fn most_powerful(roster: &Roster, most: usize) -> Vec<(&PublicKey, u32)> {
 /// hide other pages).
 const WAITING_MAX: usize = 5;
 
-/// Operations and petitions that wait for participants.
-#[derive(Default)]
-struct WaitingItems {
-    operations: Vec<Waiting>,
-    more: Vec<Counted>,
-    petitions: Vec<Counted>,
-}
-
-impl WaitingItems {
-    fn is_nothing(&self) -> bool {
-        self.operations.is_empty() && self.petitions.is_empty()
-    }
-}
-
-/// Operations that wait for votes, and petitions that wait for an answer. Demonstration pages are
-/// left out.
-fn waiting(node: &Node, pages: &[&Governance], attendance: &Attendance) -> WaitingItems {
-    let mut waiting = WaitingItems::default();
-    for page in pages.iter().filter(|page| !page.page().is_demonstration()) {
-        let seats = Seats::of(page, attendance);
-        let is_open = |one: &&Proposal| page.state(one) == State::Open && !one.is_taken_back();
-        let open = page.proposals().filter(is_open);
-        let open: Vec<&Proposal> = open.collect();
-        let name = node.name_sources().selector(page.page());
-        let counted = |count| Counted { page: name.clone(), count };
-        let shown = open.iter().take(WAITING_MAX);
-        waiting.operations.extend(shown.map(|proposal| waiting_one(page, &name, &seats, proposal)));
-        waiting.more.extend(open.len().checked_sub(WAITING_MAX).filter(|n| *n > 0).map(counted));
-        // An unreadable inbox is reported when it is opened.
-        let petitions = inbox::waiting(node, page, node.now()).unwrap_or(0);
-        waiting.petitions.extend(Some(petitions).filter(|n| *n > 0).map(counted));
-    }
-    waiting
-}
-
-fn waiting_one(page: &Governance, name: &str, seats: &Seats, proposal: &Proposal) -> Waiting {
-    let report = operations::operation(page, seats, proposal);
-    Waiting {
-        page: name.to_owned(),
-        id: report.id,
-        change: report.change,
-        reason: report.reason,
-        awaited: report.awaited,
-        awaited_more: report.awaited_more,
-        awaited_away: report.awaited_away,
-    }
-}
-
-/// A warning that the newest seal of a page is dated ahead.
-///
-/// It is given if this node seals the page alone and no peer has reported the same. Then either the date
-/// or this machine's clock may be wrong.
-fn dated_ahead(api: Api<'_>, page: &Governance, attendance: &Attendance) -> Option<String> {
-    let node = api.node;
-    let id = page.page().id();
-    let peers = api.peers();
-    let is_reported = peers.is_some_and(|peers| peers.postponed(&id).is_some());
-    page.check_clock(node.now()).err().filter(|_| !is_reported)?;
-    let seats = Seats::of(page, attendance);
-    if seats.own < seats.quorum {
-        return None;
-    }
-    Some(format!(
-        "the newest final state of {} is dated {}, but this machine's clock says {}\n\
-         One of the two times is wrong: check the clock\n\
-         Changes still become final here, but peers accept them only after that date",
-        page.page().name(),
-        date(page.page().head().time),
-        date(node.now())
-    ))
-}
-
-/// Why changes of a page do not become final: too few nodes of its participants can sign (S8). Only
-/// reported if this node votes on the page, or a change waits.
-pub fn unsealed_page(page: &Governance, attendance: &Attendance) -> Option<String> {
-    let waits = !page.page().is_demonstration() && waits_for_a_seal(page);
-    let seats = Seats::of(page, attendance);
-    let is_wanted = seats.own > 0 || waits;
-    (!seats.are_enough() && is_wanted).then(|| seats.missing(page))
-}
-
-fn waits_for_a_seal(page: &Governance) -> bool {
-    let has_passed = |proposal| page.state(proposal) == State::Passed;
-    page.soft_owners().next().is_some() || page.proposals().any(has_passed)
-}
-
-/// The progress of a waiting change's seal, unless it is expected within seconds (S8).
-fn seal_under_way(page: &Governance, attendance: &Attendance) -> Option<String> {
-    let seats = waits_for_a_seal(page).then(|| Seats::of(page, attendance));
-    seats.filter(Seats::are_enough)?.progress(page)
+/// The first operations of a page that wait for votes.
+fn waiting(survey: &Survey<'_>, page: &Governance) -> Vec<Waiting> {
+    let seats = Seats::of(page, &survey.attendance);
+    let row = |proposal: &Proposal| {
+        let report = operations::operation(page, &seats, proposal);
+        Waiting {
+            page: survey.node.name_sources().selector(page.page()),
+            id: report.id,
+            change: report.change,
+            reason: report.reason,
+            awaited: report.awaited,
+            awaited_more: report.awaited_more,
+            awaited_away: report.awaited_away,
+        }
+    };
+    awaiting_votes(page).take(WAITING_MAX).map(row).collect()
 }
 
 /// The number of open operations (G10), as in `djdns proposals`.

@@ -1,12 +1,12 @@
-//! The lines of `djdns status` about what pages have without the user's choice: seats (N2) and special names (T2).
+//! Problems with what pages have without the user's choice: seats (N2) and special names (T2).
 
-use super::Api;
+use super::problems::Survey;
 use crate::{
-    control::{replacement::NameSource, shell_word::typed},
+    api::problem::{Problem, ProblemKind, Remedy},
+    control::replacement::NameSource,
     governance::Governance,
     node::{Node, retention::choice::Choice},
     page::{name::Name, outside_use::RESERVED},
-    plural::counted,
 };
 
 /// Whether the votes, petitions and seals of a page concern this machine's user.
@@ -14,38 +14,35 @@ pub(super) fn concerns_user(node: &Node, page: &Governance) -> bool {
     node.retention().choice(&page.page().id()) == Choice::User || node.retention().is_hosted(page)
 }
 
-/// One line about all pages that name this node, and that the user did not choose.
-pub(super) fn only_sealed(node: &Node) -> Option<String> {
+/// One problem for all pages that name this node, and that the user did not choose.
+pub(super) fn only_sealed(survey: &Survey<'_>) -> Vec<Problem> {
+    let node = survey.node;
     let mut pages = node.retention().only_sealed();
     pages.retain(|page| node.name_sources().successor(page.page()).is_none());
-    let first = pages.iter().map(Governance::page).min_by_key(|page| page.name().to_string())?;
-    let (name, selector) = (first.name(), node.name_sources().selector(first));
-    let command = format!("`djdns page follow {} --announce`", typed(&selector));
-    Some(match pages.len() - 1 {
-        0 => format!("{name} names this node, which only seals it. To host it: {command}"),
-        more => format!(
-            "{name} and {} name this node, which only seals them. To host a page: {command}",
-            counted(more, "more page")
-        ),
-    })
+    let first = pages.iter().map(Governance::page).min_by_key(|page| page.name().to_string());
+    Vec::from_iter(first.map(|first| {
+        Problem::new(ProblemKind::PagesOnlySealed {
+            page: first.name().clone(),
+            more: pages.len() - 1,
+        })
+        .with(Remedy::AnnouncePage { selector: node.name_sources().selector(first) })
+    }))
 }
 
-/// A notice about special names that the root page or its links answer for. No anchor marks these names.
-pub(super) fn special_names(api: Api<'_>) -> Option<String> {
+/// The special names that the root page or its links answer for. No anchor marks these names.
+pub(super) fn special_names(survey: &Survey<'_>) -> Vec<Problem> {
     // Only a daemon answers queries, and has the view.
-    api.daemon?;
+    if survey.api.daemon.is_none() {
+        return Vec::new();
+    }
     let is_from_root = |name: &Name| {
-        let source = api.node.name_sources().name_source(name);
+        let source = survey.node.name_sources().name_source(name);
         matches!(source, Some((_, NameSource::Link | NameSource::Records)))
     };
     let labels = RESERVED.iter().filter(|label| **label != "localhost");
-    let names = labels.filter_map(|label| Name::parse(label).ok()).filter(is_from_root);
-    let names: Vec<String> = names.map(|name| name.to_string()).collect();
-    (!names.is_empty()).then(|| {
-        format!(
-            "the root page replaces special names of local networks, at and below {}\n\
-             `djdns explain NAME` shows which page answers for a name",
-            names.join(", ")
-        )
-    })
+    let names: Vec<Name> =
+        labels.filter_map(|label| Name::parse(label).ok()).filter(is_from_root).collect();
+    Vec::from_iter(
+        (!names.is_empty()).then(|| Problem::new(ProblemKind::SpecialNamesReplaced { names })),
+    )
 }

@@ -51,6 +51,10 @@ pub(crate) fn write_all_at(file: &File, bytes: &[u8], offset: u64) -> io::Result
 /// The bytes that this user may still write to the file system of a path.
 pub(crate) fn free_bytes(path: &Path) -> io::Result<u64> {
     let counts = statvfs(path)?;
+    // File systems without a size, such as ramfs, report no blocks at all.
+    if counts.f_blocks == 0 {
+        return Ok(u64::MAX);
+    }
     Ok(counts.f_bavail.saturating_mul(counts.f_frsize))
 }
 

@@ -174,7 +174,7 @@ fn a_name_follows_only_real_changes() {
         |last, own: &[&str]| Evidence { dht: Some([9, 9, 9, last].into()), ..interfaces(own) };
     let (both, ipv4) = (["10.0.0.2", "2001:db8::2"], ["10.0.0.2"]);
     check(interfaces(&ipv4), "[]", false);
-    assert!(notices(&node)[0].contains("not known yet"));
+    assert!(problems(&node)[0].to_string().contains("not known yet"));
     check(seen(1, &both), "[9.9.9.1, 2001:db8::2]", true);
     assert_eq!(check(seen(1, &both), "[9.9.9.1, 2001:db8::2]", false), None);
     check(interfaces(&both), "[9.9.9.1, 2001:db8::2]", false);
@@ -185,7 +185,7 @@ fn a_name_follows_only_real_changes() {
     assert_eq!(check(seen(2, &ipv4), "[9.9.9.2, 2001:db8::2]", true), Some(FOLLOW_ABSENCE));
     machine.wait(FOLLOW_ABSENCE.as_secs());
     check(seen(2, &ipv4), "[9.9.9.2]", true);
-    assert_eq!(notices(&node), [""; 0]);
+    assert_eq!(problems(&node), []);
     follow(Api::offline(&node), &name("pc.lab"), None).unwrap();
     let before = node.store.bytes(&page);
     follower::follow(&node, &|| seen(3, &both));
@@ -201,13 +201,14 @@ fn a_lost_address_is_reported_after_a_restart() {
     follower::follow(&node, &|| interfaces(&["9.9.9.1"]));
     drop(node);
     let node = machine.open();
-    assert_eq!(notices(&node), [""; 0]);
+    assert_eq!(problems(&node), []);
     follower::follow(&node, &|| interfaces(&["9.9.9.2"]));
-    let [notice] = &notices(&node)[..] else { panic!("{:?}", notices(&node)) };
+    let [problem] = &problems(&node)[..] else { panic!("{:?}", problems(&node)) };
+    let notice = problem.to_string();
     assert!(notice.starts_with("www.club. still has the address 9.9.9.1"), "{notice}");
     assert!(notice.contains("club set www A 9.9.9.2"), "{notice}");
     follower::follow(&node, &|| interfaces(&["9.9.9.1"]));
-    assert_eq!(notices(&node), [""; 0]);
+    assert_eq!(problems(&node), []);
 }
 
 /// U1 accepts: small subpages of a hosted page.

@@ -2,6 +2,7 @@
 
 use super::{network::TestNetwork, *};
 use crate::{
+    api::problem::ProblemKind,
     daemon::api::{Api, forget::forget},
     limits::{ROOM_WAIT, ROOM_WAIT_MAX},
     page::entry::RecordSets,
@@ -106,6 +107,22 @@ fn a_page_removed_meanwhile_is_not_shown() {
     forget(Api::offline(&home.node), &id.to_string(), true).unwrap();
     home.node.show(page);
     assert!(home.node.page(&id).is_none());
+}
+
+#[test]
+fn a_full_disk_is_a_problem_before_a_change_fails() {
+    let home = Home::on(FakeDisk::new(), 12, &Arc::new(AtomicU64::new(BEGIN + 100)));
+    let is_reported = || {
+        let report = Api::offline(&home.node).status_with_problems();
+        let is_listed = report.problems.iter().any(|problem| problem.kind == ProblemKind::DiskFull);
+        assert_eq!(report.status.health.contains("the disk is full"), is_listed);
+        is_listed
+    };
+    assert!(!is_reported());
+    home.disk.set_space(Some(home.disk.used()));
+    assert!(is_reported() && !home.node.store.is_full());
+    home.disk.set_space(None);
+    assert!(!is_reported());
 }
 
 #[test]

@@ -1,0 +1,324 @@
+//! The problems of a node. `djdns status`, `/health` and the console show one list of them.
+//!
+//! Dates are seconds since 1970 (UTC). A selector names a page in a command: by its name, or by its id if the name is
+//! ambiguous.
+
+use std::{net::IpAddr, time::Duration};
+
+use serde::{Deserialize, Serialize};
+
+use crate::{control::report::Status, id::Id, key::PublicKey, page::name::Name};
+
+/// Something that needs attention. `Display` describes it, with its cause and remedy.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Problem {
+    /// What is wrong.
+    pub kind: ProblemKind,
+    /// How much it matters.
+    pub severity: Severity,
+    /// The command to try first, if a command helps.
+    pub remedy: Option<Remedy>,
+}
+
+/// How much a problem matters.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Severity {
+    /// The node works, and has news for participants.
+    Info,
+    /// Names resolve, but something needs attention.
+    Warning,
+    /// Some names do not resolve, or changes are refused.
+    Error,
+}
+
+/// The part of djdns that has a problem. Lists of problems are sorted by it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum ProblemArea {
+    /// Making changes final.
+    Sealing,
+    /// Keeping pages up to date.
+    Freshness,
+    /// The data directory.
+    Storage,
+    /// Pages, keys, settings and features.
+    General,
+    /// Resolvers for names outside the pages.
+    Upstreams,
+    /// Connections to other nodes.
+    Peers,
+    /// The daemon's listeners, certificates, secondaries and log.
+    Daemon,
+}
+
+/// What is wrong, with its data.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum ProblemKind {
+    /// No daemon runs, so DNS is not served.
+    NoDaemon,
+    /// The summary of a daemon that is too old to send a list of problems.
+    OlderDaemon { summary: String },
+    /// The data directory is on a read-only file system.
+    ReadOnly,
+    /// The disk of the data directory is full.
+    DiskFull,
+    /// A stored file is damaged or missing.
+    FileLost { file: String, message: String },
+    /// A changed file could not be written yet.
+    FileNotSaved { file: String, contents: String },
+    /// No root page is configured.
+    NoRoot,
+    /// A trusted page is not stored here.
+    PageMissing { page: Id, name: Name, is_out_of_space: bool, reason: Option<String> },
+    /// The log of a page is damaged, so the page is not served.
+    PageDamaged { page: Id, is_trusted: bool, message: String },
+    /// A page does not fit in the memory of a 32-bit machine.
+    PageTooLarge { page: Id, message: String },
+    /// A page will soon not fit. `others_are_large` means that removing another page helps.
+    PageAlmostTooLarge { page: Name, bytes: u64, bytes_max: u64, others_are_large: bool },
+    /// A page is being fetched again, because nothing is left of its log.
+    PageRefetching { page: Id, fault: String },
+    /// A page is served as of `height` until peers have supplied what its log lost.
+    PageInRepair { page: Name, fault: String, height: u64, lost_height: u64 },
+    /// A page has another seal at this height.
+    PageForked { page: Id, name: Name, height: u64, other_seal: Id },
+    /// The seal that the user chose at a fork has not arrived.
+    ChosenSealMissing { page: Name, height: u64, seal: Id, seal_height: u64 },
+    /// A peer may have later changes of a page. `signed_height` is a lost seal that this node has signed.
+    PageBehind { page: Name, height: u64, signed_height: Option<u64> },
+    /// A page may be out of date. `is_ahead` means that its newest seal is dated in the future.
+    PageStale { page: Name, is_ahead: bool, reason: String },
+    /// The public DNS answers for the name of a page, which is served below `suffix` instead.
+    PageHidden { page: Id, name: Name, suffix: String },
+    /// Participants of this page and of `more` pages chose this node, but the user did not choose the pages.
+    PagesOnlySealed { page: Name, more: usize },
+    /// A light copy may be out of date.
+    LightCopyStale { page: Name, reason: String },
+    /// No connected peer can supply the names that a light copy lacks.
+    LightCopyWithoutPeer { page: Name },
+    /// A change waits for the signatures of its seal.
+    SealPending { page: Name, message: String },
+    /// Participants are away for so long that the page is at risk. `is_stuck` means that too few are left.
+    ParticipantsAway { page: Name, away: Vec<(PublicKey, Duration)>, is_stuck: bool },
+    /// A node voted for two seals of one height.
+    NodeVotedTwice { node: PublicKey, page: Name, height: u64 },
+    /// The clock has jumped forward, and nothing has confirmed the new time.
+    ClockUnconfirmed { now: u64, jump: Duration },
+    /// The newest seal of a page is dated later than this machine's clock.
+    SealAfterClock { page: Name, sealed: u64, now: u64 },
+    /// A seal is dated so far ahead that the page has to be renewed.
+    SealFarAhead { page: Name, ahead: Duration },
+    /// A published beacon of this node expires soon, has expired, or is dated too far ahead.
+    BeaconExpiring { page: Name, owner: String, expires: u64, is_expired: bool, is_misdated: bool },
+    /// A claimed name cannot follow this machine's addresses.
+    NameNotUpdated { name: Name, reason: String },
+    /// A name has an address that this machine has lost.
+    AddressLost { name: Name, address: IpAddr, ago: Duration, can_be_claimed: bool },
+    /// Pages take precedence over the configured addresses of these names.
+    AddressesOverridden { names: Vec<Name> },
+    /// The root page answers for these special names of local networks.
+    SpecialNamesReplaced { names: Vec<Name> },
+    /// A site that this node hosts lacks parts, and the last attempt to fetch them failed.
+    SiteIncomplete { site: Name, reason: String },
+    /// A site that this node hosts is malformed.
+    SiteInvalid { site: Name, reason: String },
+    /// No program listens on the port of a shared service.
+    ServiceNotListening { service: Name, port: u16 },
+    /// Something worked on the machine of a restored backup, and does not work here yet.
+    AfterRestore { step: RestoreStep, is_last: bool },
+    /// No upstream resolver is configured (with a `reason`), or all were dropped.
+    NoUpstream { reason: Option<String> },
+    /// All upstream resolvers fail. `is_refused` means that at least one responds with an error.
+    UpstreamsDown { outage: Outage, is_refused: bool },
+    /// All upstream resolvers failed a query, but too few queries to call it an outage.
+    QueryUnanswered { outage: Outage },
+    /// One of several upstream resolvers fails. `source` is the file or option that names it.
+    UpstreamDown { outage: Outage, source: String },
+    /// An upstream resolver sends queries back to djdns.
+    UpstreamLoop { upstream: String, source: String },
+    /// All resolvers of the rule for a domain fail.
+    RuleDown { domain: Name, outage: Outage },
+    /// The daemon did not get port 53, which it tries by default.
+    DefaultPortUnavailable { message: String },
+    /// Standard error is not read, so log lines were dropped.
+    LogLinesDropped { count: u64 },
+    /// Every query is logged.
+    QueryLogOn,
+    /// Proposals wait for votes.
+    VotesAwaited { selector: String, count: usize },
+    /// Requests wait for a participant's response.
+    RequestsWaiting { selector: String, count: usize },
+    /// Another change has replaced a proposal of the user.
+    ProposalSuperseded { selector: String },
+    /// A key of the user no longer takes part in a page.
+    KeyRemoved { selector: String },
+    /// No node signs seals for a key of the user.
+    KeyNotHosted { selector: String },
+    /// A problem that is known only by its message. Later versions may give it a kind of its own.
+    Other { area: ProblemArea, message: String },
+}
+
+/// What is left to do after a restore.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum RestoreStep {
+    /// Participants of a page still name the old machine's node instead of `new_node`.
+    OldNodeSigns { page: Name, participants: usize, new_node: PublicKey },
+    /// The backup left out this file of secrets.
+    SecretMissing { file: String },
+    /// The name of a shared service does not lead to this machine.
+    ServiceElsewhere { service: Name },
+    /// No daemon runs.
+    NoDaemon,
+    /// Programs do not send their queries to djdns.
+    NoNameserver,
+    /// Sites and services do not open with https.
+    NoHttps,
+}
+
+/// Upstream resolvers that do not respond.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Outage {
+    /// The resolvers, as the configuration writes them.
+    pub upstreams: Vec<String>,
+    /// The date since which all of them fail.
+    pub since: u64,
+    /// The date of the report.
+    pub now: u64,
+    /// Their last errors.
+    pub errors: Vec<String>,
+}
+
+/// An action against a problem. `Display` writes its command.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Remedy {
+    /// Start the daemon.
+    StartDaemon,
+    /// Trust a page for a name. Without an id, the user has to choose the page.
+    JoinPage { name: Name, page: Option<Id> },
+    /// Import the newer history of a page from a file.
+    CarryPage,
+    /// Confirm that no other node has later changes of a page.
+    ConfirmPage { page: Name },
+    /// Choose one of the two seals of a fork.
+    ChooseSeal { page: Id },
+    /// Found a page again, without these participants.
+    RenewPage { selector: String, without: Vec<PublicKey> },
+    /// Host and announce a page.
+    AnnouncePage { selector: String },
+    /// Replace a light copy with the whole page.
+    FetchWholePage { page: Name },
+    /// Let this node sign seals for the user's key.
+    Host { selector: String },
+    /// Propose to remove a participant.
+    RemoveParticipant { page: Name, key: PublicKey },
+    /// Confirm this machine's clock.
+    ConfirmClock,
+    /// Propose a new beacon.
+    PublishBeacon { page: Name, owner: String },
+    /// Propose an address, or request it from the participants.
+    SetAddress { page: Name, owner: String, address: IpAddr, is_request: bool },
+    /// Share a service from this machine.
+    Share { service: Name, port: u16, is_public: bool },
+    /// Stop sharing a service.
+    Unshare { service: Name },
+    /// Take lost files from a backup.
+    RepairFromBackup,
+    /// Make djdns this machine's nameserver.
+    EnableNameserver,
+    /// Set up https for sites and services.
+    EnableHttps,
+    /// Show which nodes attest a page.
+    ShowAttestations { page: Name },
+    /// Show the connected peers.
+    ShowPeers,
+    /// Show the proposals of a page.
+    ShowProposals { selector: String },
+    /// Show the requests to a page.
+    ShowRequests { selector: String },
+    /// Show the user's inbox.
+    ShowInbox,
+}
+
+/// The state of a node, and its problems.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct StatusWithProblems {
+    pub status: Status,
+    pub problems: Vec<Problem>,
+}
+
+impl Problem {
+    pub(crate) fn new(kind: ProblemKind) -> Problem {
+        Problem { severity: kind.severity(), kind, remedy: None }
+    }
+
+    /// A problem that is known only by its message.
+    pub(crate) fn other(area: ProblemArea, message: impl ToString) -> Problem {
+        Problem::new(ProblemKind::Other { area, message: message.to_string() })
+    }
+
+    pub(crate) fn with(self, remedy: impl Into<Option<Remedy>>) -> Problem {
+        Problem { remedy: remedy.into(), ..self }
+    }
+
+    /// The part of djdns that has the problem.
+    pub fn area(&self) -> ProblemArea {
+        use ProblemKind::*;
+        match self.kind {
+            Other { area, .. } => area,
+            ChosenSealMissing { .. } | SealPending { .. } => ProblemArea::Sealing,
+            PageStale { .. } | LightCopyStale { .. } | LightCopyWithoutPeer { .. } => {
+                ProblemArea::Freshness
+            }
+            ReadOnly
+            | DiskFull
+            | FileLost { .. }
+            | FileNotSaved { .. }
+            | PageDamaged { .. }
+            | PageTooLarge { .. } => ProblemArea::Storage,
+            NoUpstream { .. }
+            | UpstreamsDown { .. }
+            | QueryUnanswered { .. }
+            | UpstreamDown { .. }
+            | UpstreamLoop { .. }
+            | RuleDown { .. } => ProblemArea::Upstreams,
+            DefaultPortUnavailable { .. } | LogLinesDropped { .. } | QueryLogOn => {
+                ProblemArea::Daemon
+            }
+            _ => ProblemArea::General,
+        }
+    }
+}
+
+impl ProblemKind {
+    fn severity(&self) -> Severity {
+        use ProblemKind::*;
+        match self {
+            NoDaemon
+            | ReadOnly
+            | DiskFull
+            | FileLost { .. }
+            | FileNotSaved { .. }
+            | NoRoot
+            | PageMissing { .. }
+            | PageDamaged { .. }
+            | PageTooLarge { .. }
+            | PageRefetching { .. }
+            | PageInRepair { .. }
+            | PageForked { .. }
+            | PageBehind { .. }
+            | NoUpstream { .. }
+            | UpstreamsDown { .. } => Severity::Error,
+            VotesAwaited { .. }
+            | RequestsWaiting { .. }
+            | ProposalSuperseded { .. }
+            | KeyRemoved { .. } => Severity::Info,
+            _ => Severity::Warning,
+        }
+    }
+}

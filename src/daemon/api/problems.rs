@@ -1,0 +1,252 @@
+//! Collects the problems of a node from all its parts.
+
+use std::path::Path;
+
+use super::{
+    Api, after_restore, agent_policy, attestations, beacon, clock, light, lost_nodes, names,
+    quorum::{Attendance, Seats},
+    services, unchosen,
+};
+use crate::{
+    api::problem::{Problem, ProblemArea, ProblemKind, Remedy},
+    control::{files::SYSTEM_RECORD, peers::Neighbourhood},
+    governance::{Governance, Proposal, State},
+    id::Id,
+    node::{
+        Node, behind::Behind, forks, light::LightCopies, memory::Memory, petitions::inbox,
+        stored_files::StoredFiles,
+    },
+    page::name::Name,
+    peers::{Peers, fetched_words},
+};
+
+/// The functions that find problems. A feature adds one line. Within an area, problems are listed in this order.
+const SOURCES: &[fn(&Survey<'_>) -> Vec<Problem>] = &[
+    daemon,
+    sealing,
+    attestations::problems,
+    light::problems,
+    |survey| survey.node.repairs().problems(),
+    behind,
+    after_restore::problems,
+    |survey| survey.node.publisher().problems(),
+    |survey| Memory::of(survey.node, &survey.node.state()).problems(),
+    |survey| beacon::problems(survey.node),
+    |survey| names::problems(survey.node),
+    |survey| agent_policy::problems(survey.node),
+    unchosen::special_names,
+    settings,
+    anchors,
+    clock::problems,
+    lost_nodes::problems,
+    |survey| survey.node.consensus().problems(),
+    |survey| survey.node.fork_tracker().problems(),
+    unchosen::only_sealed,
+    |survey| services::problems(survey.api),
+    waiting,
+    peers,
+    // Last, because the other functions may find a damaged file when they read it.
+    storage,
+];
+
+/// The state of a node that several functions need, and that is read only once.
+pub(super) struct Survey<'a> {
+    pub api: Api<'a>,
+    pub node: &'a Node,
+    pub pages: Vec<Governance>,
+    /// Without pages that were founded again, and without subpages that are kept for their owners.
+    pub served: Vec<Governance>,
+    /// The served pages whose votes and seals concern this machine's user.
+    pub own: Vec<Governance>,
+    pub attendance: Attendance<'a>,
+    pub peers: Option<Neighbourhood>,
+}
+
+impl<'a> Survey<'a> {
+    pub fn of(api: Api<'a>) -> Survey<'a> {
+        let (node, pages) = (api.node, api.node.pages());
+        let mut served = pages.clone();
+        served.retain(|page| {
+            node.name_sources().successor(page.page()).is_none()
+                && !node.retention().is_only_subpage(page)
+        });
+        let own =
+            served.iter().filter(|page| unchosen::concerns_user(node, page)).cloned().collect();
+        let (attendance, peers) = (Attendance::of(api), api.peers().map(Peers::summary));
+        Survey { api, node, pages, served, own, attendance, peers }
+    }
+
+    /// All problems, sorted by area.
+    pub fn problems(&self) -> Vec<Problem> {
+        let mut problems: Vec<Problem> = SOURCES.iter().flat_map(|source| source(self)).collect();
+        problems.sort_by_key(Problem::area);
+        problems
+    }
+
+    /// The trusted pages that are not served, with the names that they are trusted for.
+    pub fn missing_anchors(&self) -> impl Iterator<Item = (Name, Id)> {
+        self.node.anchors().into_iter().filter(|(_, id)| {
+            self.pages.iter().all(|page| page.page().id() != *id)
+                && !self.node.loading.has(id)
+                && !LightCopies::of(self.node).has(id)
+        })
+    }
+
+    /// The pages in which the user may vote. Demonstration pages are left out.
+    pub fn voting(&self) -> impl Iterator<Item = &Governance> {
+        self.own.iter().filter(|page| !page.page().is_demonstration())
+    }
+}
+
+fn daemon(survey: &Survey<'_>) -> Vec<Problem> {
+    let Some(daemon) = survey.api.daemon else {
+        return vec![Problem::new(ProblemKind::NoDaemon).with(Remedy::StartDaemon)];
+    };
+    let mut messages = daemon.doors();
+    // Port 53 matters once `djdns system enable` has made djdns the nameserver.
+    if !Path::new(SYSTEM_RECORD).exists() {
+        messages.retain(|text| {
+            !text.contains(", so DNS is answered on ") && !text.ends_with("127.0.0.1:53 only")
+        });
+    }
+    let mut problems: Vec<Problem> =
+        messages.iter().map(|text| Problem::other(ProblemArea::Daemon, text)).collect();
+    problems.extend(daemon.witness.is_logging().then(|| Problem::new(ProblemKind::QueryLogOn)));
+    let forwarding = daemon.forwarding();
+    let mut messages = forwarding.troubles.into_iter();
+    if !forwarding.works {
+        problems.push(Problem::new(ProblemKind::NoUpstream { reason: messages.next() }));
+    }
+    problems.extend(messages.map(|text| Problem::other(ProblemArea::Upstreams, text)));
+    problems
+}
+
+fn peers(survey: &Survey<'_>) -> Vec<Problem> {
+    let messages = survey.peers.iter().flat_map(|peers| &peers.troubles);
+    messages.map(|message| Problem::other(ProblemArea::Peers, message)).collect()
+}
+
+fn storage(survey: &Survey<'_>) -> Vec<Problem> {
+    let node = survey.node;
+    let mut problems = Vec::new();
+    if node.store.is_read_only() {
+        problems.push(Problem::new(ProblemKind::ReadOnly));
+    } else if node.store.is_full() || node.store.has_no_free_space() {
+        problems.push(Problem::new(ProblemKind::DiskFull));
+    }
+    problems.extend(node.damaged_pages().problems());
+    problems.extend(StoredFiles::of(node).problems());
+    problems
+}
+
+/// Settings that have no effect.
+fn settings(survey: &Survey<'_>) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    let mut names = survey.node.publisher().own_names_in_pages();
+    names.sort();
+    if !names.is_empty() {
+        problems.push(Problem::new(ProblemKind::AddressesOverridden { names }));
+    }
+    let unused = survey.api.daemon.iter().flat_map(|daemon| daemon.unused_settings(survey.node));
+    problems.extend(unused.map(|message| Problem::other(ProblemArea::General, message)));
+    problems
+}
+
+fn anchors(survey: &Survey<'_>) -> Vec<Problem> {
+    let (node, peers) = (survey.node, survey.api.peers());
+    let mut problems = Vec::new();
+    if !node.anchors().contains_key(&Name::root()) {
+        let remedy = Remedy::JoinPage { name: Name::root(), page: None };
+        problems.push(Problem::new(ProblemKind::NoRoot).with(remedy));
+    }
+    for (name, page) in survey.missing_anchors() {
+        if !node.damaged_pages().is_damaged(&page) {
+            let is_out_of_space = peers.is_some_and(|peers| peers.fetch_delay(&page).is_some())
+                && node.snapshots().is_out_of_space(&page);
+            let reason = peers.map(|peers| fetch_state(peers, &page));
+            problems.push(Problem::new(ProblemKind::PageMissing {
+                page,
+                name,
+                is_out_of_space,
+                reason,
+            }));
+        }
+    }
+    problems
+}
+
+/// Why a page has not arrived, or how much of it has.
+fn fetch_state(peers: &Peers, id: &Id) -> String {
+    match (peers.fetch_failure(id), peers.progress(id)) {
+        (Some(why), _) => why,
+        (None, Some(progress)) if progress.fetched_bytes > 0 => {
+            format!("it is being fetched, {}", fetched_words(&progress))
+        }
+        _ => peers.no_source(),
+    }
+}
+
+fn behind(survey: &Survey<'_>) -> Vec<Problem> {
+    let node = survey.node;
+    let pages = survey.pages.iter().filter(|page| unchosen::concerns_user(node, page));
+    pages.filter_map(|page| Behind::of(node).problem(&node.state(), page)).collect()
+}
+
+/// Why changes do not become final, and the seals that are not expected within seconds (S8).
+fn sealing(survey: &Survey<'_>) -> Vec<Problem> {
+    let Survey { node, own, attendance, .. } = survey;
+    let held_back = node.sealer().all_held_back().into_iter().filter_map(|(id, message)| {
+        let page = own.iter().find(|page| page.page().id() == id)?;
+        // `behind` reports that problem.
+        let behind = Behind::of(node).message(&node.state(), page);
+        Some(message).filter(|message| Some(message) != behind.as_ref())
+    });
+    let blocked = own.iter().filter_map(|page| unsealed_page(page, attendance)).chain(held_back);
+    let chosen = own.iter().filter_map(|page| {
+        forks::missing_seal(page, &node.fork_tracker().decisions(&page.page().id()))
+    });
+    let pending = own.iter().filter(|page| waits_for_a_seal(page)).filter_map(|page| {
+        let message =
+            Some(Seats::of(page, attendance)).filter(Seats::are_enough)?.progress(page)?;
+        Some(Problem::new(ProblemKind::SealPending { page: page.page().name().clone(), message }))
+    });
+    let blocked = blocked.map(|message| Problem::other(ProblemArea::Sealing, message));
+    blocked.chain(chosen).chain(pending).collect()
+}
+
+/// Why changes of a page do not become final: too few nodes of its participants can sign (S8). Only
+/// reported if this node votes on the page, or a change waits.
+pub fn unsealed_page(page: &Governance, attendance: &Attendance) -> Option<String> {
+    let waits = !page.page().is_demonstration() && waits_for_a_seal(page);
+    let seats = Seats::of(page, attendance);
+    let is_wanted = seats.own > 0 || waits;
+    (!seats.are_enough() && is_wanted).then(|| seats.missing(page))
+}
+
+fn waits_for_a_seal(page: &Governance) -> bool {
+    let has_passed = |proposal| page.state(proposal) == State::Passed;
+    page.soft_owners().next().is_some() || page.proposals().any(has_passed)
+}
+
+/// The proposals of a page that wait for votes.
+pub(super) fn awaiting_votes(page: &Governance) -> impl Iterator<Item = &Proposal> {
+    page.proposals().filter(|one| page.state(one) == State::Open && !one.is_taken_back())
+}
+
+/// Proposals that wait for votes, and requests that wait for a response.
+fn waiting(survey: &Survey<'_>) -> Vec<Problem> {
+    let (node, mut problems) = (survey.node, Vec::new());
+    for page in survey.voting() {
+        let selector = || node.name_sources().selector(page.page());
+        if let count @ 1.. = awaiting_votes(page).count() {
+            let kind = ProblemKind::VotesAwaited { selector: selector(), count };
+            problems.push(Problem::new(kind).with(Remedy::ShowProposals { selector: selector() }));
+        }
+        // An unreadable inbox is reported when it is opened.
+        if let Ok(count @ 1..) = inbox::waiting(node, page, node.now()) {
+            let kind = ProblemKind::RequestsWaiting { selector: selector(), count };
+            problems.push(Problem::new(kind).with(Remedy::ShowRequests { selector: selector() }));
+        }
+    }
+    problems
+}

@@ -1,0 +1,540 @@
+//! The sentences about problems, the commands of their remedies, and the summary of a list of problems.
+
+use std::fmt::{self, Display, Formatter};
+
+use crate::{
+    api::problem::{Outage, Problem, ProblemArea, ProblemKind, Remedy, RestoreStep, Severity},
+    control::shell_word::{typed, typed_page},
+    limits::TOO_LARGE,
+    os::platform::Platform,
+    page::name::Name,
+    plural::{agree, counted, size},
+    store::files::Declared,
+    time::{date, lasted, since},
+};
+
+/// The notice shown while the query log is on.
+pub const QUERY_LOG_IS_ON: &str = "the query log is on: every query is logged with the client's \
+                                   address. Turn it off with `query-log = false` in the \
+                                   configuration";
+
+const READ_ONLY: &str =
+    "the data directory is read-only, so changes are refused. Make it writable, then restart djdns";
+const DISK_FULL: &str =
+    "the disk is full, so changes are refused. Free up space on the data directory's disk";
+const NO_ROOT: &str = "no root page is configured: page names are sent to your upstream resolvers. \
+                       Choose one with `djdns page join . PAGE-ID`";
+const NO_DAEMON: &str = match Platform::CURRENT {
+    Platform::Linux => {
+        "no daemon is running, so DNS is not served: `sudo systemctl start djdns` or `djdns serve`"
+    }
+    _ => "no daemon is running, so DNS is not served: `djdns serve`",
+};
+
+/// Maximum names listed in a sentence (choice: the remaining names are similar).
+const NAMES_LISTED: usize = 3;
+
+/// What the summary says if this problem is the worst.
+pub(crate) struct Headline<'a> {
+    /// The lowest rank is the worst problem.
+    rank: u8,
+    pub text: &'a str,
+    /// Continues the text, and points to the details. Empty if the text says everything.
+    pointer: &'static str,
+}
+
+pub(crate) fn headline(problem: &Problem) -> Headline<'_> {
+    use ProblemKind::*;
+    const NOTICES: &str = ". See the notices";
+    const BELOW: &str = ", see below";
+    let (rank, text, pointer) = match &problem.kind {
+        NoDaemon => (0, NO_DAEMON, ""),
+        OlderDaemon { summary } => (1, summary.as_str(), ""),
+        ReadOnly => (2, READ_ONLY, ""),
+        DiskFull => (3, DISK_FULL, ""),
+        FileLost { .. } | FileNotSaved { .. } => {
+            (4, "a stored file is damaged, missing or not saved", NOTICES)
+        }
+        NoRoot => (5, NO_ROOT, ""),
+        PageTooLarge { .. } => {
+            (6, "a page is too large for a 32-bit machine: names below it do not resolve", NOTICES)
+        }
+        PageDamaged { is_trusted: true, .. } => {
+            (7, "a trusted page is damaged: names below it do not resolve", NOTICES)
+        }
+        PageMissing { is_out_of_space: true, .. } => (
+            8,
+            "the disk is full and a trusted page does not fit: names below it do not resolve",
+            NOTICES,
+        ),
+        PageMissing { .. } => (
+            9,
+            "a trusted page is missing: names below it do not resolve",
+            ". See the notices, or import it with `djdns page import`",
+        ),
+        PageDamaged { .. } => (10, "a page is damaged: names below it do not resolve", NOTICES),
+        PageRefetching { .. } | PageInRepair { .. } => {
+            (11, "a damaged page is being repaired, and its answers may be out of date", NOTICES)
+        }
+        PageForked { .. } => {
+            (12, "a page has two histories, and is not updated until you choose one", NOTICES)
+        }
+        PageBehind { .. } => {
+            (13, "this node may be behind on a page, and takes no changes of it yet", NOTICES)
+        }
+        NoUpstream { .. } | UpstreamsDown { .. } => {
+            (14, "page names resolve, but other names do not", ". See below")
+        }
+        PageAlmostTooLarge { .. }
+        | PageHidden { .. }
+        | BeaconExpiring { .. }
+        | NameNotUpdated { .. }
+        | AddressLost { .. }
+        | AddressesOverridden { .. }
+        | SpecialNamesReplaced { .. }
+        | AfterRestore { .. }
+        | Other { area: ProblemArea::Storage | ProblemArea::General, .. } => {
+            (15, "there are notices", BELOW)
+        }
+        ChosenSealMissing { .. } | Other { area: ProblemArea::Sealing, .. } => {
+            (16, "changes to a page cannot become final", BELOW)
+        }
+        PageStale { .. } | LightCopyStale { .. } => (17, "a page may be out of date", BELOW),
+        SealPending { .. } => (18, "changes are waiting for signatures", BELOW),
+        VotesAwaited { .. } | RequestsWaiting { .. } => {
+            (19, "changes are waiting for participants", BELOW)
+        }
+        _ => (20, "something needs attention", BELOW),
+    };
+    Headline { rank, text, pointer }
+}
+
+/// The problem that the summary names, besides a missing daemon.
+pub(crate) fn worst(problems: &[Problem]) -> Option<&Problem> {
+    let of_node = problems.iter().filter(|problem| problem.kind != ProblemKind::NoDaemon);
+    of_node.min_by_key(|problem| headline(problem).rank)
+}
+
+/// The health of a node in one line.
+pub(crate) fn summary(problems: &[Problem]) -> String {
+    let has_daemon = problems.iter().all(|problem| problem.kind != ProblemKind::NoDaemon);
+    let Some(worst) = worst(problems) else {
+        return if has_daemon { "all is well" } else { NO_DAEMON }.to_owned();
+    };
+    let Headline { text, pointer, .. } = headline(worst);
+    if !has_daemon {
+        format!("{NO_DAEMON}; {text}{pointer}")
+    } else if worst.severity == Severity::Error || pointer.is_empty() {
+        format!("{text}{pointer}")
+    } else {
+        format!("names resolve; {text}{pointer}")
+    }
+}
+
+/// The problems to list below the summary. News for participants has its own place in each face.
+pub(crate) fn details(problems: &[Problem]) -> impl Iterator<Item = &Problem> {
+    let in_summary = worst(problems).filter(|worst| headline(worst).pointer.is_empty());
+    problems.iter().filter(move |problem| {
+        problem.severity > Severity::Info
+            && problem.kind != ProblemKind::NoDaemon
+            && Some(*problem) != in_summary
+    })
+}
+
+/// What helps against a page that is too large for a 32-bit machine.
+pub(crate) fn memory_advice(others_are_large: bool) -> &'static str {
+    if others_are_large {
+        "Use a 64-bit system, or remove another page with `djdns page forget`"
+    } else {
+        "Use a 64-bit system for this page"
+    }
+}
+
+impl Display for Problem {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let command = self.remedy.as_ref().map(|remedy| format!("`{remedy}`")).unwrap_or_default();
+        f.pad(&sentence(&self.kind, &command))
+    }
+}
+
+/// `command` is empty if the problem has no remedy.
+fn sentence(kind: &ProblemKind, command: &str) -> String {
+    use ProblemKind::*;
+    match kind {
+        NoDaemon => NO_DAEMON.to_owned(),
+        ReadOnly => READ_ONLY.to_owned(),
+        DiskFull => DISK_FULL.to_owned(),
+        NoRoot => NO_ROOT.to_owned(),
+        QueryLogOn => QUERY_LOG_IS_ON.to_owned(),
+        OlderDaemon { summary: message }
+        | FileLost { message, .. }
+        | PageDamaged { message, .. }
+        | PageTooLarge { message, .. }
+        | SealPending { message, .. }
+        | NoUpstream { reason: Some(message) }
+        | DefaultPortUnavailable { message }
+        | Other { message, .. } => message.clone(),
+        FileNotSaved { file, contents } => format!(
+            "the file `{file}` is not stored yet: it holds {contents}\n\
+             Free up space on the data directory's disk before you restart djdns"
+        ),
+        PageMissing { page, name, reason, .. } => {
+            let reason = reason.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
+            format!("the page {page}, trusted for {name}, is missing{reason}")
+        }
+        PageAlmostTooLarge { page, bytes, bytes_max, others_are_large } => format!(
+            "{page} is almost {TOO_LARGE}\n\
+             It needs {} of memory. At {} this node stops accepting its changes.\n{}",
+            size(*bytes),
+            size(*bytes_max),
+            memory_advice(*others_are_large)
+        ),
+        PageRefetching { page, fault } => {
+            format!("the log of page {page} was damaged {fault}. The page is being fetched again")
+        }
+        PageInRepair { page, fault, height, lost_height } => {
+            let rest = if lost_height > height {
+                format!("the rest up to height {lost_height}")
+            } else {
+                "what was lost".to_owned()
+            };
+            format!(
+                "{page} is being repaired, and accepts no changes here until that is done\n\
+                 Its log was damaged {fault}. It is answered as of height {height} until a peer supplies {rest}\n\
+                 If no peer has the page, import a bundle with {command}, or restore a backup. If you \
+                 have neither, found a new page from the output of `djdns page export`"
+            )
+        }
+        PageForked { page, name, height, other_seal } => {
+            let (id, other) = (page.short(), other_seal.short());
+            format!(
+                "{name} is forked: at height {height} its sealers signed two seals, the seal stored here and {other}\n\
+                 The page is still answered, but neither sealed nor followed until you decide\n\
+                 Compare the two seals with `djdns page history {id}`, and ask the participants which seal is theirs\n\
+                 Then run {command} on each node that shows this message\n\
+                 To keep a copy of the history stored here, first run `djdns page export {id} --format bundle -o FILE`"
+            )
+        }
+        ChosenSealMissing { page, height, seal, seal_height } => format!(
+            "{page} is at height {height} and waits for the seal {} at height {seal_height}, which you chose\n\
+             The seal comes from a peer that has it, or with {command}",
+            seal.short()
+        ),
+        PageBehind { page, height, signed_height: Some(signed) } => format!(
+            "this node has signed a seal of {page} at height {signed} already, but the page is at height {height} here\n\
+             It seals nothing and takes no changes of the page until a peer has supplied the missing seals\n\
+             Without a peer, import the page's newer history with {command}\n\
+             If no node has it, stop djdns and remove `node.key`. `djdns status` then shows how to name the new node"
+        ),
+        PageBehind { page, .. } => format!(
+            "this node may be behind on {page}: its data was restored or copied, has changed its owner, or had lost its end\n\
+             It seals nothing and takes no changes of the page until it has been connected to a peer of the page{}",
+            only_if(
+                !command.is_empty(),
+                format!("\nIf no other node has later changes, run {command}")
+            )
+        ),
+        PageStale { page, is_ahead, reason } => {
+            let state = if *is_ahead { "is served as stale" } else { "may be out of date" };
+            format!("{page} {state}: {reason}. See {command}")
+        }
+        PageHidden { page, name, suffix } => format!(
+            "the public DNS has the name {name} too, and answers for it\n\
+             The page {} is served below {name}{suffix} instead. To serve it under its own name: {command}",
+            page.short()
+        ),
+        PagesOnlySealed { page, more: 0 } => {
+            format!("{page} names this node, which only seals it. To host it: {command}")
+        }
+        PagesOnlySealed { page, more } => format!(
+            "{page} and {} name this node, which only seals them. To host a page: {command}",
+            counted(*more, "more page")
+        ),
+        LightCopyStale { page, reason } => {
+            let choose = format!(
+                "\nFetch the whole page with {command}, then select a seal with `djdns page choose`"
+            );
+            let choose = only_if(!command.is_empty(), choose);
+            format!("the light copy of {page} may be out of date: {reason}{choose}")
+        }
+        LightCopyWithoutPeer { page } => format!(
+            "no connected peer has {page}, so its light copy answers only for the names that it has stored\n\
+             Other names fail until a node with the whole page is connected. See {command}"
+        ),
+        ParticipantsAway { page, away, is_stuck } => {
+            let away = away
+                .iter()
+                .map(|(key, time)| format!("{key} (not seen for {})", lasted(time.as_secs())));
+            let away = away.collect::<Vec<_>>().join(", ");
+            if *is_stuck {
+                format!(
+                    "the participants of {page} can no longer be changed without these absent participants: {away}\n\
+                     If they are permanently gone, renew the page with the remaining participants: {command}"
+                )
+            } else {
+                format!(
+                    "{page} cannot afford to lose another participant while these participants are away: {away}\n\
+                     If a participant is permanently gone, remove them now: {command}"
+                )
+            }
+        }
+        NodeVotedTwice { node, page, height } => format!(
+            "the node {node} voted for two seals of {page} at height {height}\n\
+             The node is dishonest, or two nodes have its key. Changes become final without that node"
+        ),
+        ClockUnconfirmed { now, jump } => format!(
+            "this machine's clock says {}, an unconfirmed jump of {}\n\
+             Changes still become final, with dates counted from {}\n\
+             If the clock is wrong, set it. If it is right, connect to a peer or run {command}",
+            date(*now),
+            lasted(jump.as_secs()),
+            date(now.saturating_sub(jump.as_secs()))
+        ),
+        SealAfterClock { page, sealed, now } => format!(
+            "the newest final state of {page} is dated {}, but this machine's clock says {}\n\
+             One of the two times is wrong: check the clock\n\
+             Changes still become final here, but peers accept them only after that date",
+            date(*sealed),
+            date(*now)
+        ),
+        SealFarAhead { page, ahead } => format!(
+            "{page} has a seal dated {} ahead, and peers accept no later seal until then\n\
+             If this machine's clock is right, a participant can renew the page with the same names and \
+             participants: {command}",
+            lasted(ahead.as_secs())
+        ),
+        BeaconExpiring { page, owner, expires, is_expired, is_misdated } => {
+            let verb = if *is_expired { "expired" } else { "expires" };
+            let advice = if *is_misdated {
+                "That is too far ahead. If this machine's clock is right, propose"
+            } else {
+                "Propose"
+            };
+            format!(
+                "the beacon of this node at `{owner}` of {page} {verb} on {}\n\
+                 {advice} a new beacon with {command}",
+                date(*expires)
+            )
+        }
+        NameNotUpdated { name, reason } => format!("{name} may be out of date: {reason}"),
+        AddressLost { name, address, ago, can_be_claimed } => {
+            let claim = format!(
+                "\nTo keep it current without further votes: `djdns name claim {0}`, then `djdns name follow {0}`",
+                typed_page(name)
+            );
+            format!(
+                "{name} still has the address {address}, which this machine lost {} ago\n\
+                 If the name means this machine: {command}{}",
+                lasted(ago.as_secs()),
+                only_if(*can_be_claimed, claim)
+            )
+        }
+        AddressesOverridden { names } => {
+            let more = names.len().saturating_sub(NAMES_LISTED);
+            format!(
+                "the addresses in [overrides] or the hosts file are not used for {}{}: names in a page take precedence",
+                listed(&names[..names.len() - more]),
+                only_if(more > 0, format!(", {more} more"))
+            )
+        }
+        SpecialNamesReplaced { names } => format!(
+            "the root page replaces special names of local networks, at and below {}\n\
+             `djdns explain NAME` shows which page answers for a name",
+            listed(names)
+        ),
+        SiteIncomplete { site, reason } => format!(
+            "this machine hosts the site {site}, but lacks some of its files: {reason}\n\
+             djdns keeps trying to fetch them from the publisher or another host. See {command}"
+        ),
+        SiteInvalid { site, reason } => format!(
+            "the site {site} is invalid, and is not served: {reason}\n\
+             Publish the site again, or revert the change"
+        ),
+        ServiceNotListening { service, port } => format!(
+            "{service} is shared from port {port} of this machine, but no program listens there\n\
+             Start the program, or stop sharing it with {command}"
+        ),
+        AfterRestore { step, is_last } => {
+            let dismiss = "\n`djdns repair --dismiss` hides the steps after the restore";
+            restore_step(step, command) + if *is_last { dismiss } else { "" }
+        }
+        NoUpstream { reason: None } => {
+            "names outside the pages do not resolve: no upstream resolver is left".to_owned()
+        }
+        UpstreamsDown { outage, is_refused } => {
+            let hint = if *is_refused {
+                "The resolvers may not serve this machine. Name other resolvers, as in `upstreams = [\"192.0.2.53\"]`."
+            } else {
+                "Is the network up?"
+            };
+            format!(
+                "names outside the pages do not resolve: {outage}\n\
+                 {hint} Names in the cache are still answered for three days"
+            )
+        }
+        QueryUnanswered { outage } => format!(
+            "a query was not answered: {outage}\nThe next query shows whether the problem persists"
+        ),
+        UpstreamDown { outage, source } => format!(
+            "{outage}\nOther resolvers are queried first. If this resolver is gone, remove it from {source}"
+        ),
+        UpstreamLoop { upstream, source } => format!(
+            "{upstream} sends queries back to djdns, so it is no longer used\nName another resolver in {source}"
+        ),
+        RuleDown { domain, outage } => format!("names below {domain} do not resolve: {outage}"),
+        LogLinesDropped { count } => format!(
+            "{count} log lines were dropped, because the daemon's standard error is not read\n\
+             In a terminal, press Ctrl-Q. `djdns logs` has the newest lines"
+        ),
+        VotesAwaited { selector, count } => {
+            let wait = agree(*count, "proposal waits", "proposals wait");
+            format!("{selector}: {count} {wait} for votes: see {command}")
+        }
+        RequestsWaiting { selector, count } => {
+            let wait = agree(*count, "petition waits", "petitions wait");
+            format!("{selector}: {count} {wait}: see {command}")
+        }
+        ProposalSuperseded { selector } => {
+            format!("{selector}: another change replaces your proposal: see {command}")
+        }
+        KeyRemoved { selector } => {
+            format!("{selector}: your key no longer takes part: see {command}")
+        }
+        KeyNotHosted { selector } => format!(
+            "you are a participant of {selector}, but no node signs its final changes for you yet\n\
+             Run {command} on your machine"
+        ),
+    }
+}
+
+fn restore_step(step: &RestoreStep, command: &str) -> String {
+    match step {
+        RestoreStep::OldNodeSigns { page, participants, new_node } => format!(
+            "the old machine's node still signs for {} of {page}\n\
+             With a key on this machine: {command}. Elsewhere: `djdns host {} --node {new_node}`\n\
+             If the old machine is permanently lost, add --old-node-lost",
+            counted(*participants, "participant"),
+            typed(page)
+        ),
+        RestoreStep::SecretMissing { file } => {
+            let lacked = Declared::of(file)
+                .map_or_else(|| file.clone(), |file| format!("{}\n{}", file.holds, file.lost));
+            format!(
+                "the backup was made without --keys, so it lacked {lacked}\n\
+                 If you have a backup with keys, run {command} before you make new keys or secrets"
+            )
+        }
+        RestoreStep::ServiceElsewhere { service } => format!(
+            "the service {} does not lead to this machine yet\n\
+             Start the service here, then run {command}",
+            typed_page(service)
+        ),
+        RestoreStep::NoDaemon => {
+            format!("djdns ran on the old machine, and does not run here\nStart it with {command}")
+        }
+        RestoreStep::NoNameserver => format!(
+            "programs on the old machine resolved page names, and programs here do not\nRun {command}"
+        ),
+        RestoreStep::NoHttps => format!(
+            "the old machine opened sites and services with https, and this machine does not\n\
+             Run {command}, with the last label of their names"
+        ),
+    }
+}
+
+impl Display for Outage {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match &self.upstreams[..] {
+            [one] => write!(f, "{one} has not responded")?,
+            several => write!(f, "none of {} has responded", several.join(", "))?,
+        }
+        write!(f, " since {} ({})", since(self.since, self.now), self.errors.join("; "))
+    }
+}
+
+impl Display for Remedy {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use Remedy::*;
+        match self {
+            StartDaemon => write!(f, "djdns serve"),
+            JoinPage { name, page: Some(id) } => write!(f, "djdns page join {} {id}", typed(name)),
+            JoinPage { name, page: None } => write!(f, "djdns page join {} PAGE-ID", typed(name)),
+            CarryPage => write!(f, "djdns page carry FILE"),
+            ConfirmPage { page } => write!(f, "djdns page confirm {}", typed(page)),
+            ChooseSeal { page } => write!(f, "djdns page choose {} SEAL", page.short()),
+            RenewPage { selector, without } => {
+                write!(f, "djdns page renew {}", typed(selector))?;
+                without.iter().try_for_each(|key| write!(f, " --without {key}"))
+            }
+            AnnouncePage { selector } => {
+                write!(f, "djdns page follow {} --announce", typed(selector))
+            }
+            FetchWholePage { page } => write!(f, "djdns page follow {} --whole", typed(page)),
+            Host { selector } => write!(f, "djdns host {}", typed(selector)),
+            RemoveParticipant { page, key } => {
+                write!(f, "djdns propose {} participant remove {key}", typed(page))
+            }
+            ConfirmClock => write!(f, "djdns clock confirm"),
+            PublishBeacon { page, owner } => {
+                write!(f, "djdns beacon publish {} --owner {}", typed(page), typed(owner))
+            }
+            SetAddress { page, owner, address, is_request } => {
+                let verb = if *is_request { "request" } else { "propose" };
+                let rtype = if address.is_ipv4() { "A" } else { "AAAA" };
+                write!(
+                    f,
+                    "djdns {verb} {} set {} {rtype} {address}",
+                    typed_page(page),
+                    typed(owner)
+                )
+            }
+            Share { service, port, is_public } => {
+                let public = if *is_public { " --public" } else { "" };
+                write!(f, "djdns share {port} --at {}{public}", typed_page(service))
+            }
+            Unshare { service } => write!(f, "djdns unshare {}", typed_page(service)),
+            RepairFromBackup => write!(f, "djdns repair --from BACKUP"),
+            EnableNameserver => write!(f, "sudo djdns system enable"),
+            EnableHttps => write!(f, "sudo djdns system https LABEL"),
+            ShowAttestations { page } => write!(f, "djdns attestations {}", typed(page)),
+            ShowPeers => write!(f, "djdns peers"),
+            ShowProposals { selector } => write!(f, "djdns proposals {}", typed(selector)),
+            ShowRequests { selector } => write!(f, "djdns requests {}", typed(selector)),
+            ShowInbox => write!(f, "djdns inbox"),
+        }
+    }
+}
+
+fn only_if(condition: bool, text: String) -> String {
+    if condition { text } else { String::new() }
+}
+
+fn listed(names: &[Name]) -> String {
+    names.iter().map(Name::to_string).collect::<Vec<_>>().join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[track_caller]
+    fn check(kinds: &[ProblemKind], expect: &str, listed: &[ProblemKind]) {
+        let problems: Vec<Problem> = kinds.iter().cloned().map(Problem::new).collect();
+        assert_eq!(summary(&problems), expect);
+        let details: Vec<_> = details(&problems).map(|problem| problem.kind.clone()).collect();
+        assert_eq!(details, listed);
+    }
+
+    #[test]
+    fn the_summary_names_the_worst_problem() {
+        use ProblemKind::*;
+        let attention = "something needs attention, see below";
+        check(&[], "all is well", &[]);
+        check(&[NoDaemon], NO_DAEMON, &[]);
+        check(&[QueryLogOn], &format!("names resolve; {attention}"), &[QueryLogOn]);
+        check(&[QueryLogOn, NoDaemon], &format!("{NO_DAEMON}; {attention}"), &[QueryLogOn]);
+        check(&[NoRoot, DiskFull, QueryLogOn], DISK_FULL, &[NoRoot, QueryLogOn]);
+        let removed = KeyRemoved { selector: "club.".to_owned() };
+        check(&[removed], &format!("names resolve; {attention}"), &[]);
+    }
+}
