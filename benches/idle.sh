@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures the wake-ups and the resident memory of idle nodes with default settings, and of an idle Unbound.
+# Measures the wake-ups, memory, threads and descriptors of idle nodes with default settings, and of an idle Unbound.
 #
 #     benches/idle.sh                       about three minutes
 #     THREADS=1 QUIET=60 benches/idle.sh    also lists the wake-ups of each thread
@@ -10,8 +10,8 @@
 #   pages    it also hosts three pages of 100 names
 #   agent    it also has an agent that one of these pages lists
 #   unbound  Unbound with one thread and a zone of 100 names
-# After SETTLE seconds, the voluntary context switches of all threads are counted for QUIET seconds. Memory is VmRSS at the end,
-# of which `own` is not shared with the page cache (RssAnon).
+# After SETTLE seconds, the voluntary context switches of all threads are counted for QUIET seconds. Memory is what the process
+# does not share with the page cache (RssAnon), at the end. Threads and descriptors are the medians of a sample each second.
 #
 # This needs root, or user namespaces, ip (iproute2), unbound and target/release/djdns.
 . "$(dirname "$0")/common.sh"
@@ -31,7 +31,7 @@ if [ $# -eq 0 ]; then
         started+=($!)
     done
     for one in "${started[@]}"; do wait "$one"; done
-    printf '%-10s %12s %12s %8s %8s\n' "" "wake-ups/s" "resident MB" "own MB" threads
+    printf '%-10s %12s %10s %8s %12s\n' "" "wake-ups/s" "memory MB" threads descriptors
     for case in "${cases[@]}"; do cat "$scratch/$case"; done
     exit
 fi
@@ -79,10 +79,12 @@ threads() {
 sleep "$settle"
 begun=$(now_us)
 threads > "$scratch/first"
-# A thread that ends has been idle for seconds before, so only its last wake-up is not seen.
-for ((passed = 0; passed < quiet; passed += 2)); do
-    sleep 2
+# A thread that ends has been idle for two seconds before, so only its last wake-up is not seen.
+for ((passed = 0; passed < quiet; passed++)); do
+    sleep 1
     threads | tee "$scratch/last" >> "$scratch/seen"
+    wc -l < "$scratch/last" >> "$scratch/threads"
+    find "/proc/$server/fd" -mindepth 1 2> /dev/null | wc -l >> "$scratch/descriptors" || true
 done
 elapsed=$(($(now_us) - begun))
 [ -s "$scratch/last" ] || fail "the server has ended: $(cat "$home"/*.log)"
@@ -92,9 +94,10 @@ awk -v elapsed="$elapsed" '
     { last[$1] = $3; name[$1] = $2 }
     END { for (id in last) printf "%s %s %.3f\n", id, name[id], (last[id] - first[id] + !(id in alive)) * 1e6 / elapsed }
 ' "$scratch/first" "$scratch/last" "$scratch/seen" | sort -n > "$scratch/rates"
-awk -v name="$case" '
+median_of() { sort -n "$scratch/$1" | awk '{ sorted[NR] = $1 } END { print sorted[int((NR + 1) / 2)] }'; }
+awk -v name="$case" -v threads="$(median_of threads)" -v descriptors="$(median_of descriptors)" '
     FILENAME ~ /rates$/ { rate += $3; next }
     { field[$1] = $2 }
-    END { printf "%-10s %12.2f %12.1f %8.1f %8d\n", name, rate, field["VmRSS:"] * 1024 / 1e6, field["RssAnon:"] * 1024 / 1e6, field["Threads:"] }
+    END { printf "%-10s %12.2f %10.1f %8d %12d\n", name, rate, field["RssAnon:"] * 1024 / 1e6, threads, descriptors }
 ' "$scratch/rates" "/proc/$server/status"
 [ -z "${THREADS:-}" ] || awk '$3 > 0 { printf "  %-14s %6.2f\n", $2, $3 }' "$scratch/rates"

@@ -6,12 +6,15 @@
 use std::{
     io::{self, Write},
     net::{SocketAddr, TcpListener, UdpSocket},
-    sync::Arc,
+    sync::{Arc, Mutex},
     time::Duration,
 };
 
 use anyhow::Context;
-use tokio::runtime::Runtime;
+use tokio::{
+    runtime::Runtime,
+    time::{sleep, timeout},
+};
 
 use crate::{
     config::{
@@ -30,11 +33,13 @@ use crate::{
     http::Dyndns,
     limits::{
         CHECKPOINT_INTERVAL, DNS_CERTIFICATE_EARLY_CHECKS, DNS_CERTIFICATE_EARLY_PAUSE,
-        DNS_CERTIFICATE_LOOK, SEAL_LOOK_INTERVAL, START_SETTLED,
+        DNS_CERTIFICATE_LOOK, SEAL_LOOK_INTERVAL,
     },
+    mutex::lock,
     network::{NetworkError, relay::RelayLimits},
     node::history::History,
     node::{behind::Behind, stored_files::StoredFiles},
+    runtime::{SharedRuntime, Spawner, spawn_blocking},
     store::{disk::RealDisk, signature_times::SignatureTimes},
     sync::Book,
     system,
@@ -104,7 +109,7 @@ use systemd::notify;
 use crate::{
     node::{Node, retention, updater::queue::UpdateQueue},
     os::{
-        control_socket, open_files, program_pages,
+        control_socket, open_files,
         signals::{Hangup, Request, Signals},
     },
     peers::{self, Peers, handle::PeersHandle},
@@ -221,6 +226,8 @@ pub(crate) fn serve_with(
             path.display()
         )
     })?;
+    let shared_runtime = SharedRuntime::start().context("starting the shared runtime")?;
+    let shared = shared_runtime.spawner();
     let mut setup = PeerSetup::of(node, &mut doors, options, public_address.get());
     let may_fetch = setup.is_some();
     if setup.as_ref().is_some_and(PeerSetup::has_known_peers) {
@@ -231,7 +238,7 @@ pub(crate) fn serve_with(
     let peers = Arc::new(PeersHandle::default());
     // Peers start only after the logs are loaded, so that they get complete answers about pages.
     if !node.is_loading() {
-        doors.notes.extend(start_peers(node, setup.take(), &peers));
+        doors.notes.extend(start_peers(shared, node, setup.take(), &peers));
     }
     let started_peers = peers.clone();
     let served = runtime.block_on(async {
@@ -254,17 +261,15 @@ pub(crate) fn serve_with(
         let (resolver, runtime) = (Arc::new(forward.clone()), runtime.handle().clone());
         started_peers.set_upstreams(peers::dht::Upstreams { resolver, runtime });
         let recent = options.recent.clone();
-        let daemon = Arc::new(DaemonHandle::new(
-            addresses.clone(),
-            forward.clone(),
-            recent,
-            started_peers.clone(),
-        ));
+        let daemon = Arc::new(
+            DaemonHandle::new(addresses.clone(), forward.clone(), recent, started_peers.clone())
+                .with_runtime(shared),
+        );
         notes.into_iter().for_each(|note| daemon.note_door(note));
-        daemon.set_sites(sites::Sites::start(node, &started_peers));
+        daemon.set_sites(sites::Sites::start(shared, node, &started_peers));
         daemon.set_certificate(certificate.clone());
         daemon.set_mirrors(config.transfers.notifier.clone());
-        let updates = UpdateQueue::start(node).context("starting the thread for updates")?;
+        let updates = UpdateQueue::start(shared, node);
         let service = Service::new(node.view().clone(), Some(Arc::new(forward)))
             .with_cookies(Cookies::new(system::random(), system::now))
             .with_access(config.access.clone())
@@ -279,8 +284,8 @@ pub(crate) fn serve_with(
         attached::attach(node, daemon.clone());
         hours::watch(node, &daemon);
         config.set_daemon(daemon.clone());
-        config.clone().follow_machine();
-        config.transfers.clone().follow();
+        config.clone().follow_machine(shared);
+        config.transfers.clone().follow(shared);
         let [http, players] =
             [http, players].map(|http| http.map(|http| http.with_names(config.http_names.clone())));
         let http = http.map(|http| http.with_dyndns(Dyndns::new(updates.clone(), system::ticks)));
@@ -289,31 +294,29 @@ pub(crate) fn serve_with(
         let players =
             players.map(|http| content::serve(node, &daemon, http, config.access.clone()));
         let _players = players.transpose().context("serving content")?;
-        let (gateway, _gateway_threads) =
+        let (gateway, _web) =
             web::start(node, &daemon, web, config.access.clone()).context("serving sites")?;
         daemon.set_https(https::Https::start(node, gateway));
         let (served, serving_daemon) = (node.clone(), daemon.clone());
-        let mut new_session = move || -> Box<dyn Session> {
+        let new_session = move || -> Box<dyn Session> {
             Box::new(NodeSession::new(served.clone(), Some(serving_daemon.clone())))
         };
-        std::thread::spawn(move || server::serve(&control, &mut new_session));
+        server::start(shared, control, new_session).context("serving the control socket")?;
         let launcher = agents::Launcher { config: config.clone(), dns: addresses.clone() };
-        agents::start(node, &started_peers, launcher)
-            .context("cannot start the background work that runs agents' tasks")?;
-        tokio::spawn(follower::run(node.clone(), started_peers.clone()));
-        let host = node.clone();
-        std::thread::spawn(move || seal_when_due(&host));
+        shared.spawn(agents::run(node.clone(), started_peers.clone(), launcher));
+        shared.spawn(follower::run(node.clone(), started_peers.clone()));
+        shared.spawn(seal_when_due(node.clone()));
         let (loaded, notified) = (node.clone(), daemon.clone());
         std::thread::spawn(move || load_in_background(&loaded, &notified, setup, &started_peers));
         // Signals are handled before readiness is announced, because a client may stop the daemon
         // at once.
         let mut signals = Signals::listen(hangup).context("listening for signals")?;
         if let Some(certificate) = &certificate {
-            tokio::spawn(maintain_certificate(config.clone(), certificate.clone()));
+            shared.spawn(maintain_certificate(config.clone(), certificate.clone()));
         }
         // The status reads files, and standard output may be blocked. This thread answers TCP.
         let (announced, dns, quiet) = (node.clone(), addresses.clone(), options.quiet);
-        std::thread::spawn(move || announce(Api::new(&announced, &daemon), &dns, quiet));
+        shared.spawn_blocking(move || announce(Api::new(&announced, &daemon), &dns, quiet));
         let status = format!("answering DNS on {}", list(&addresses));
         notify::ready(&status);
         let watched = tokio::spawn(notify::keep_watch(addresses));
@@ -321,7 +324,7 @@ pub(crate) fn serve_with(
             notify::reloading();
             let config = config.clone();
             // Files may be slow. Neither queries nor a stop signal wait for them.
-            let result = tokio::task::spawn_blocking(move || reload(&config));
+            let result = shared.spawn_blocking(move || reload(&config));
             tokio::select! {
                 done = result => {
                     notify::ready(&format!("{status}; {}", done.unwrap_or_default()));
@@ -338,6 +341,7 @@ pub(crate) fn serve_with(
     });
     notify::flush();
     peers.get().inspect(|peers| peers.stop());
+    drop(shared_runtime);
     node.store.save_pending();
     node.carried_votes().store_pending();
     // Does not wait for a file or log that is still being read.
@@ -363,8 +367,7 @@ fn signature_times(node: &Node) -> anyhow::Result<SignatureTimes> {
 
 /// Loads the logs of pages that are served from their images.
 ///
-/// Then it starts the peers, writes missing images, and at intervals renews checkpoints and unmaps unused code. It runs at low
-/// priority, so that queries are answered first.
+/// Then it starts the peers and writes missing images. Its thread runs at low priority, so that queries are answered first.
 fn load_in_background(
     node: &Arc<Node>,
     daemon: &DaemonHandle,
@@ -383,21 +386,27 @@ fn load_in_background(
         let _ = read.join();
         tracing::info!("all pages are fully loaded from disk");
         // Starts from a thread of normal priority, which its threads inherit.
-        if let Some(note) = start_peers(node, setup, peers) {
+        if let Some(note) = start_peers(daemon.runtime(), node, setup, peers) {
             tracing::warn!("{note}");
             daemon.note_door(note);
         }
     }
     server::step_back();
-    let mut sizes = node.loader().log_sizes();
+    let sizes = Arc::new(Mutex::new(node.loader().log_sizes()));
     node.keep_images();
-    system::pause(START_SETTLED);
-    loop {
-        program_pages::unmap();
-        system::pause(CHECKPOINT_INTERVAL);
-        node.loader().renew_checkpoints(&mut sizes);
-        StoredFiles::of(node).check();
-    }
+    let node = node.clone();
+    let maintain_files = move || {
+        server::step_back();
+        node.loader().renew_checkpoints(&mut lock(&sizes));
+        StoredFiles::of(&node).check();
+    };
+    daemon.runtime().spawn(async move {
+        loop {
+            sleep(CHECKPOINT_INTERVAL).await;
+            // A thread of the pool would keep the low priority. Without a thread, the next interval tries again.
+            let _ = std::thread::Builder::new().spawn(maintain_files.clone());
+        }
+    });
 }
 
 /// Adds a certificate to the encrypted listeners, if there are any.
@@ -427,17 +436,16 @@ async fn maintain_certificate(config: Arc<LiveConfig>, certificate: Arc<Certific
     let (mut early_checks, mut was_valid) = (DNS_CERTIFICATE_EARLY_CHECKS, true);
     loop {
         if early_checks == 0 {
-            tokio::time::sleep(DNS_CERTIFICATE_LOOK).await;
+            sleep(DNS_CERTIFICATE_LOOK).await;
         } else {
             early_checks -= 1;
-            tokio::time::sleep(DNS_CERTIFICATE_EARLY_PAUSE).await;
+            sleep(DNS_CERTIFICATE_EARLY_PAUSE).await;
             if !std::mem::replace(&mut was_valid, is_valid()) || was_valid {
                 continue;
             }
         }
         let config = config.clone();
-        // Files may be slow, and queries do not wait for them.
-        let _ = tokio::task::spawn_blocking(move || config.renew_certificate()).await;
+        let _ = spawn_blocking(move || config.renew_certificate()).await;
     }
 }
 
@@ -495,9 +503,14 @@ impl PeerSetup {
 }
 
 /// Starts the peers, if there are sockets for them. Returns a notice if that fails.
-fn start_peers(node: &Arc<Node>, setup: Option<PeerSetup>, peers: &PeersHandle) -> Option<String> {
+fn start_peers(
+    runtime: &Spawner,
+    node: &Arc<Node>,
+    setup: Option<PeerSetup>,
+    peers: &PeersHandle,
+) -> Option<String> {
     let start = |PeerSetup { sockets, known, options, public_address, content, relay }| {
-        let peers = Peers::start(node, sockets, known, options)?;
+        let peers = Peers::start(runtime, node, sockets, known, options)?;
         peers.set_public_address(public_address);
         peers.transfers().set_rates(content.rates());
         peers.set_relay_limits(relay);
@@ -541,15 +554,20 @@ fn reload(config: &LiveConfig) -> String {
 
 /// Seals due pages at the beginning of each second, so that all nodes of a page begin together. It skips the seconds
 /// in which nothing is due and nothing has changed.
-fn seal_when_due(node: &Arc<Node>) {
-    loop {
-        node.store.save_pending();
-        History::shorten_due(node);
-        let next = node.sealer().run_due().saturating_mul(1000);
-        let rest = Duration::from_millis(next.saturating_sub(node.milliseconds()));
+async fn seal_when_due(node: Arc<Node>) {
+    let sealing = node.clone();
+    let seal = move || {
+        sealing.store.save_pending();
+        History::shorten_due(&sealing);
+        sealing.sealer().run_due()
+    };
+    while let Ok(next) = spawn_blocking(seal.clone()).await {
+        let rest =
+            Duration::from_millis(next.saturating_mul(1000).saturating_sub(node.milliseconds()));
         // The clock may have been set back meanwhile.
-        if node.alarm.wait(rest.min(SEAL_LOOK_INTERVAL)) || rest.is_zero() {
-            system::pause(Duration::from_millis(1000 - node.milliseconds() % 1000));
+        if timeout(rest.min(SEAL_LOOK_INTERVAL), node.alarm.wait()).await.is_ok() || rest.is_zero()
+        {
+            sleep(Duration::from_millis(1000 - node.milliseconds() % 1000)).await;
         }
     }
 }

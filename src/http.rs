@@ -1,6 +1,6 @@
 //! The HTTP server: the console, metrics, a health check, and dyndns2.
 //!
-//! Its content comes from [`StatusProvider`] and is built for each request. It has its own thread and runtime, so that
+//! Its content comes from [`StatusProvider`] and is built for each request. It runs on the shared runtime, so that
 //! requests do not delay DNS answers. The number of connections is limited. Each gets one answer, within
 //! [`HTTP_CONNECTION_TIME`].
 //!
@@ -9,12 +9,10 @@
 //! for a few pages, without a framework.
 
 use std::{
-    collections::BTreeMap,
     convert::Infallible,
     io,
     net::{IpAddr, SocketAddr, TcpListener},
-    sync::{Arc, Mutex, MutexGuard},
-    thread,
+    sync::Arc,
     time::Duration,
 };
 
@@ -27,13 +25,9 @@ use hyper::{
     service::service_fn,
 };
 use hyper_util::rt::{TokioIo, TokioTimer};
-use tokio::{
-    net::TcpStream,
-    sync::{OwnedSemaphorePermit, Semaphore, watch},
-    task::AbortHandle,
-    time::{sleep, timeout},
-};
+use tokio::{task::AbortHandle, time::timeout};
 
+mod accept;
 pub(crate) mod dyndns;
 pub mod metrics;
 pub(crate) mod music;
@@ -45,11 +39,12 @@ pub(crate) mod web;
 use crate::{
     limits::{
         HTTP_BACKLOG, HTTP_BODY_BYTES_MAX, HTTP_CONNECTION_TIME, HTTP_CONNECTIONS_MAX,
-        HTTP_HEAD_TIME, HTTP_HEADERS_MAX, HTTP_REQUEST_BYTES_MAX, HTTP_RETRY,
+        HTTP_HEAD_TIME, HTTP_HEADERS_MAX, HTTP_REQUEST_BYTES_MAX,
     },
-    mutex::lock,
     os::sockets::{allow_absent_address, for_listening},
+    runtime::{SharedRuntime, Spawner, spawn_blocking},
 };
+use accept::{Client, Connections, Server};
 pub(crate) use dyndns::Dyndns;
 use metrics::Family;
 use proxy::Proxied;
@@ -141,7 +136,9 @@ struct Routes {
 /// A running HTTP server, which stops when this is dropped.
 pub struct Serving {
     address: SocketAddr,
-    _stop: watch::Sender<()>,
+    accepting: AbortHandle,
+    /// The runtime of a server that runs outside of a daemon.
+    runtime: Option<SharedRuntime>,
 }
 
 impl Http {
@@ -170,114 +167,76 @@ impl Http {
         self
     }
 
-    /// Serves clients that `admits` accepts, on a separate thread.
+    /// Serves clients that `admits` accepts, on separate threads.
     ///
     /// # Errors
-    /// If no thread or runtime can be created.
+    /// If no runtime can be created.
     pub fn serve(self, shown: Arc<dyn StatusProvider>, admits: Admits) -> io::Result<Serving> {
-        self.serve_site(Arc::new(StatusSite(shown)), admits, HTTP_CONNECTION_TIME)
+        Serving::standalone(|runtime| self.serve_status(runtime, shown, admits))
     }
 
-    /// Serves a site to clients that `admits` accepts, on a separate thread. Each request may take so long.
+    /// [`Http::serve`] on this runtime.
+    pub(crate) fn serve_status(
+        self,
+        runtime: &Spawner,
+        shown: Arc<dyn StatusProvider>,
+        admits: Admits,
+    ) -> io::Result<Serving> {
+        self.serve_site(runtime, Arc::new(StatusSite(shown)), admits, HTTP_CONNECTION_TIME)
+    }
+
+    /// Serves a site to clients that `admits` accepts. Each request may take as long as `patience`.
     ///
     /// # Errors
-    /// If no thread or runtime can be created.
+    /// If the socket cannot be registered with the runtime.
     pub(crate) fn serve_site(
         self,
+        runtime: &Spawner,
         site: Arc<dyn Site>,
         admits: Admits,
         patience: Duration,
     ) -> io::Result<Serving> {
-        let address = self.listener.local_addr()?;
-        let (stop, mut stopped) = watch::channel(());
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        thread::Builder::new().name("http".to_owned()).spawn(move || {
-            runtime.block_on(async {
-                let Ok(listener) = tokio::net::TcpListener::from_std(self.listener) else { return };
-                tokio::select! {
-                    () = accept(listener, &site, &admits, &self.routes, patience) => {}
-                    _ = stopped.changed() => {}
-                }
-            });
-        })?;
-        Ok(Serving { address, _stop: stop })
+        let Http { listener, routes } = self;
+        let server = Server {
+            name: "the HTTP server",
+            admits,
+            connections: Connections::new(HTTP_CONNECTIONS_MAX),
+            converse: Box::new(move |client| {
+                Box::pin(converse(client, site.clone(), routes.clone(), patience))
+            }),
+        };
+        server.start(runtime, listener)
     }
 }
 
 impl Serving {
+    /// Starts a server on a runtime that ends with it.
+    pub(crate) fn standalone(
+        start: impl FnOnce(&Spawner) -> io::Result<Serving>,
+    ) -> io::Result<Serving> {
+        let runtime = SharedRuntime::start()?;
+        let mut serving = start(runtime.spawner())?;
+        serving.runtime = Some(runtime);
+        Ok(serving)
+    }
+
     /// The address of the server.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 }
 
-/// Connections without a complete request header, oldest first. Clones share their state.
-#[derive(Clone, Default)]
-struct Silent(Arc<Mutex<BTreeMap<u64, AbortHandle>>>);
-
-impl Silent {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, AbortHandle>> {
-        lock(&self.0)
-    }
-
-    /// Closes the oldest of these connections, if there is one.
-    fn dismiss(&self) {
-        if let Some((_, connection)) = self.lock().pop_first() {
-            connection.abort();
-        }
+impl Drop for Serving {
+    fn drop(&mut self) {
+        self.accepting.abort();
     }
 }
 
-/// Accepts connections. At the limit it closes the oldest one without a request. If all of them have sent
-/// one, new clients wait in the kernel's backlog.
-async fn accept(
-    listener: tokio::net::TcpListener,
-    site: &Arc<dyn Site>,
-    admits: &Admits,
-    routes: &Routes,
-    patience: Duration,
-) {
-    let room = Arc::new(Semaphore::new(HTTP_CONNECTIONS_MAX));
-    let silent = Silent::default();
-    for number in 0.. {
-        match listener.accept().await {
-            Ok((stream, from)) if admits(from.ip().to_canonical()) => {
-                if room.available_permits() == 0 {
-                    silent.dismiss();
-                }
-                // The semaphore is never closed.
-                let Ok(seat) = room.clone().acquire_owned().await else { return };
-                let (site, routes, heard) = (site.clone(), routes.clone(), silent.clone());
-                let connection = tokio::spawn(async move {
-                    let heard = || drop(heard.lock().remove(&number));
-                    converse(stream, site, &routes, seat, &heard, patience).await;
-                    heard();
-                });
-                // The task starts at the next await, so its handle is in the list before it runs.
-                silent.lock().insert(number, connection.abort_handle());
-            }
-            Ok((_, from)) => tracing::debug!(%from, "a client of the HTTP server was rejected"),
-            Err(error) => {
-                // For example, no file descriptor is free. No event announces the next free one.
-                tracing::warn!(%error, "accepting a client of the HTTP server failed");
-                sleep(HTTP_RETRY).await;
-            }
-        }
-    }
-}
-
-/// Answers one request. Calls `heard` when its header is complete.
-async fn converse(
-    stream: TcpStream,
-    site: Arc<dyn Site>,
-    routes: &Routes,
-    _seat: OwnedSemaphorePermit,
-    heard: &(dyn Fn() + Sync),
-    patience: Duration,
-) {
-    let (Ok(here), Ok(client)) = (stream.local_addr(), stream.peer_addr()) else { return };
+/// Answers one request.
+async fn converse(client: Client, site: Arc<dyn Site>, routes: Routes, patience: Duration) {
+    let Client { stream, peer: client, local: here, slot } = client;
     let service = service_fn(|mut request: Request<Incoming>| {
-        heard();
+        slot.activity.begin_request();
         routes.names.mark(&mut request);
         let (site, dyndns) = (site.clone(), routes.dyndns.clone());
         let [here, client] = [here, client].map(|address| address.ip().to_canonical());
@@ -316,7 +275,7 @@ async fn ask(
     if let Some(dyndns) = dyndns.filter(|_| Dyndns::is_for(&request)) {
         return dyndns.answer(&request, client).await;
     }
-    let answered = tokio::task::spawn_blocking(move || site.answer(&request, here)).await;
+    let answered = spawn_blocking(move || site.answer(&request, here)).await;
     answered.unwrap_or_else(|error| {
         tracing::error!(%error, "an HTTP request failed");
         let words = "The response could not be created. See `djdns logs` for the cause.\n";

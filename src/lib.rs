@@ -22,7 +22,7 @@
 //! layer 3  dns, http, control                 interfaces: read an immutable view, submit statements
 //!          api, text                          the data that calls return; the sentences made from it
 //! layer 2  network, discovery                 drivers: execute what the pure machines decide
-//! layer 1  store, os                          disk; the operating system
+//! layer 1  store, os, runtime                 disk; the operating system; tasks off the DNS path
 //! layer 0  limits, time, id, key, text_file,  pure: no clock, no randomness, no runtime, no files,
 //!          chunks, octets, forwarding, page,  no sockets
 //!          governance, beacon, sync, content,
@@ -178,6 +178,7 @@ mod pasted;
 pub(crate) mod peers;
 mod plural;
 mod rate_limiter;
+pub(crate) mod runtime;
 #[doc(hidden)]
 pub mod simulation;
 #[doc(hidden)]

@@ -38,6 +38,7 @@ use crate::{
         NETWORK_WINDOW_BYTES, NETWORK_WORKED_ON_MAX, RELAY_RECEIVE_BUFFER_BYTES,
         RELAY_SEND_BUFFER_BYTES,
     },
+    runtime,
     sync::introduction::is_relayed,
 };
 
@@ -232,11 +233,11 @@ impl Network {
             long_answers: Arc::new(Semaphore::new(NETWORK_LONG_ANSWERS_MAX)),
             let_go_at: AtomicU64::new(0),
         });
-        tokio::spawn(table::tell(door, news));
+        runtime::spawn(table::tell(door, news));
         for listening in &shared.sockets {
-            tokio::spawn(handshake::receive(shared.clone(), listening.endpoint.clone()));
+            runtime::spawn(handshake::receive(shared.clone(), listening.endpoint.clone()));
         }
-        tokio::spawn(shared.clone().accept_relayed());
+        runtime::spawn(shared.clone().accept_relayed());
         Ok(Network(shared))
     }
 

@@ -25,7 +25,6 @@ pub(crate) mod port_helper;
 pub(crate) mod port_owner;
 pub(crate) mod privileges;
 pub(crate) mod process;
-pub(crate) mod program_pages;
 pub(crate) mod quic_socket;
 pub(crate) mod resolver_settings;
 pub(crate) mod root_certificates;

@@ -1,7 +1,7 @@
 //! Keeps pages in sync with peers: runs the sync engine, the network and discovery.
 //!
-//! Two threads do this, and neither answers DNS. One runs the network and discovery on its own
-//! tokio runtime. The other runs the [`SyncEngine`], which may wait for the disk. It receives
+//! The network and discovery are tasks of the shared runtime, which does not answer DNS. The
+//! [`SyncEngine`] has a thread, because it may wait for the disk. It receives
 //! events as [`Input`] and its outputs are carried out here. All protocol decisions are made in
 //! [`crate::sync`].
 
@@ -14,10 +14,7 @@ use std::{
 };
 
 use arc_swap::{ArcSwap, ArcSwapOption};
-use tokio::{
-    runtime::{Handle, Runtime},
-    sync::Notify,
-};
+use tokio::sync::Notify;
 
 use crate::{
     beacon::Beacon,
@@ -29,6 +26,7 @@ use crate::{
     mutex::lock,
     network::{self, Bounds, Network, NetworkError, upnp::Routers},
     node::{Node, light::LightCopies, retention::policy},
+    runtime::Spawner,
     sync::{Book, Event, Handed, Input, Moment, SyncEngine, Want},
     system,
 };
@@ -98,11 +96,10 @@ pub struct Options {
     pub dht: Option<dht::DhtSettings>,
 }
 
-/// The running sync engine, network and discovery. The threads run until [`Peers::stop`].
+/// The running sync engine, network and discovery. Their tasks end with the runtime, after [`Peers::stop`].
 pub struct Peers {
     shared: Arc<Shared>,
     engine: Mutex<Option<(JoinHandle<()>, mpsc::Receiver<()>)>>,
-    runtime: Mutex<Option<Runtime>>,
 }
 
 /// State that all parts of the driver share.
@@ -113,7 +110,7 @@ struct Shared {
     /// The DNS view of the pages, which is read without locking the node.
     view: Arc<ArcSwap<View>>,
     queue: Queue,
-    runtime: Handle,
+    runtime: Spawner,
     network: OnceLock<Network>,
     discovery: Mutex<Option<crate::discovery::Discovery>>,
     /// The port mapping on the router.
@@ -176,23 +173,19 @@ impl Peers {
     ///
     /// # Errors
     /// When no thread can be started, or the network cannot be opened.
-    pub fn start(
+    pub(crate) fn start(
+        runtime: &Spawner,
         node: &Arc<Node>,
         sockets: Vec<UdpSocket>,
         known: Book,
         mut options: Options,
     ) -> Result<Arc<Peers>, NetworkError> {
-        let runtime = tokio::runtime::Builder::new_multi_thread()
-            .worker_threads(1)
-            .thread_name("peers")
-            .enable_all()
-            .build()?;
         let shared = Arc::new_cyclic(|me| Shared {
             me: me.clone(),
             node: node.clone(),
             view: node.view().clone(),
             queue: Queue::default(),
-            runtime: runtime.handle().clone(),
+            runtime: runtime.clone(),
             network: OnceLock::new(),
             discovery: Mutex::default(),
             mapping: Mutex::default(),
@@ -250,11 +243,7 @@ impl Peers {
         let engine = driver::start(&shared, known)?;
         shared.fetch_anchors();
         shared.clone().begin(options);
-        Ok(Arc::new(Peers {
-            shared,
-            engine: Mutex::new(Some(engine)),
-            runtime: Mutex::new(Some(runtime)),
-        }))
+        Ok(Arc::new(Peers { shared, engine: Mutex::new(Some(engine)) }))
     }
 
     /// Closes all connections and saves the known peers. Takes a few seconds at most.
@@ -262,21 +251,18 @@ impl Peers {
         let shared = &self.shared;
         drop(lock(&shared.discovery).take());
         shared.queue.stop();
-        if let Some((thread, ended)) = lock(&self.engine).take() {
-            // A write that is still running ends completely or has no effect, as after a crash.
-            if ended.recv_timeout(PEERS_FAREWELL) != Err(mpsc::RecvTimeoutError::Timeout) {
-                let _ = thread.join();
-            }
+        let Some((thread, ended)) = lock(&self.engine).take() else { return };
+        // A write that is still running ends completely or has no effect, as after a crash.
+        if ended.recv_timeout(PEERS_FAREWELL) != Err(mpsc::RecvTimeoutError::Timeout) {
+            let _ = thread.join();
         }
-        let Some(runtime) = lock(&self.runtime).take() else { return };
         let mapping = lock(&shared.mapping).take();
         if let Some(running) = mapping {
-            runtime.block_on(running.mapping.give_back());
+            shared.runtime.block_on(running.mapping.give_back());
         }
         if let Some(network) = shared.network.get() {
-            runtime.block_on(network.shutdown());
+            shared.runtime.block_on(network.shutdown());
         }
-        runtime.shutdown_background();
         shared.node.retention().save_query_times(true);
     }
 

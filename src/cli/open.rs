@@ -9,7 +9,7 @@ use crate::{
     client::{ClientError, Result, parse},
     console_server::ConsoleSite,
     control::request::Request,
-    http::Http,
+    http::{Admits, Http, Serving},
     limits::{CONSOLE_IDLE, CONSOLE_REQUEST_TIME},
     os::{platform::Platform, process::start_browser},
     page::name::Name,
@@ -63,11 +63,10 @@ impl Open {
             ClientError::refused(format!("the console cannot listen on 127.0.0.1: {error}"))
         })?;
         let site = Arc::new(ConsoleSite::new(context.options()));
-        let serving = http.serve_site(
-            site.clone(),
-            Arc::new(|client| client.is_loopback()),
-            CONSOLE_REQUEST_TIME,
-        );
+        let serving = Serving::standalone(|runtime| {
+            let admits: Admits = Arc::new(|client| client.is_loopback());
+            http.serve_site(runtime, site.clone(), admits, CONSOLE_REQUEST_TIME)
+        });
         let serving = serving
             .map_err(|error| ClientError::refused(format!("the console cannot start: {error}")))?;
         let address = format!("http://{}/{}", serving.address(), site.entrance());

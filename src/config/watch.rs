@@ -3,13 +3,15 @@
 //! A new network, a VPN and a resume all show in these files. Their metadata is compared with that of the last check.
 //! Where the system reports changes, a check follows each notice. Elsewhere the files are polled.
 
-#![expect(clippy::disallowed_methods, reason = "layer 4: a thread that wakes up by the real clock")]
+#![expect(clippy::disallowed_methods, reason = "layer 4: notices a sleep by the real clock")]
 
 use std::{
     fs, mem,
     path::{Path, PathBuf},
     time::{Duration, Instant},
 };
+
+use tokio::time::{sleep, timeout};
 
 use super::system_dns;
 use crate::{
@@ -72,18 +74,6 @@ impl Watch {
         named.chain(found).all(|path| notices.add(&self.root, &path).is_ok())
     }
 
-    /// Waits until a file or the clock may have changed since the last check.
-    fn wait(&self, notices: Option<&ChangeNotices>) {
-        let Some(notices) = notices.filter(|notices| self.subscribe(notices)) else {
-            return system::pause(EVERY);
-        };
-        // A file may have changed before the subscription.
-        if self.look() != self.seen || notices.wait(EVERY_WITH_NOTICES) {
-            system::pause(SETTLE);
-        }
-        notices.clear();
-    }
-
     fn look(&self) -> Vec<(PathBuf, Option<Version>)> {
         let mut seen = Vec::new();
         for path in &self.paths {
@@ -137,23 +127,66 @@ pub struct Change {
     pub slept: bool,
 }
 
-/// Calls `told` for every change until it returns false. Runs in a thread of its own.
-pub fn run(mut watch: Watch, mut told: impl FnMut(Change) -> bool) {
-    let (begin, mut ticks) = (Instant::now(), Ticks::default());
-    let mut adapters = system_dns::adapters(&watch.root);
-    let notices = ChangeNotices::subscribe()
-        .inspect_err(|error| tracing::debug!("the system's files are polled: {error}"))
-        .ok();
-    loop {
-        let (monotonic, wall) = (begin.elapsed(), Duration::from_millis(system::milliseconds()));
+/// Checks files, network adapters and the clock, and waits between the checks.
+pub(crate) struct Watcher {
+    watch: Watch,
+    begin: Instant,
+    ticks: Ticks,
+    adapters: Option<String>,
+    notices: Option<ChangeNotices>,
+    /// The pause before the next check, unless a notice is awaited instead.
+    pause: Option<Duration>,
+}
+
+impl Watcher {
+    fn new(watch: Watch, notices: Option<ChangeNotices>) -> Watcher {
+        let (begin, adapters) = (Instant::now(), system_dns::adapters(&watch.root));
+        Watcher { watch, begin, ticks: Ticks::default(), adapters, notices, pause: None }
+    }
+
+    /// Uses the system's notices if it has any. Must be called within a runtime.
+    pub fn with_notices(watch: Watch) -> Watcher {
+        let notices = ChangeNotices::subscribe()
+            .inspect_err(|error| tracing::debug!("the system's files are polled: {error}"));
+        Watcher::new(watch, notices.ok())
+    }
+
+    /// Returns the change since the last check. It waits for the disk.
+    pub fn check(&mut self) -> Option<Change> {
+        let Watcher { watch, ticks, notices, .. } = self;
+        notices.iter().for_each(ChangeNotices::clear);
+        let (monotonic, wall) =
+            (self.begin.elapsed(), Duration::from_millis(system::milliseconds()));
         let was_set_back = ticks.was_set_back(monotonic, wall);
         let slept = ticks.slept(monotonic, wall) || was_set_back;
-        let previous = mem::replace(&mut adapters, system_dns::adapters(&watch.root));
-        let change = Change { files: watch.changed() || previous != adapters, slept };
-        if (change.files || change.slept) && !told(change) {
-            return;
+        let previous = mem::replace(&mut self.adapters, system_dns::adapters(&watch.root));
+        let files = watch.changed() || previous != self.adapters;
+        self.pause = if notices.as_ref().is_some_and(|notices| watch.subscribe(notices)) {
+            // A file may have changed before the subscription.
+            (watch.look() != watch.seen).then_some(SETTLE)
+        } else {
+            Some(EVERY)
+        };
+        (files || slept).then_some(Change { files, slept })
+    }
+
+    /// Waits until a file or the clock may have changed since the last check.
+    pub async fn wait(&self) {
+        if let Some(pause) = self.pause {
+            sleep(pause).await;
+        } else if let Some(notices) = &self.notices
+            && timeout(EVERY_WITH_NOTICES, notices.next()).await.is_ok()
+        {
+            sleep(SETTLE).await;
         }
-        watch.wait(notices.as_ref());
+    }
+}
+
+/// Polls, and calls `told` for every change until it returns false. Blocks the calling thread.
+pub fn run(watch: Watch, mut told: impl FnMut(Change) -> bool) {
+    let mut watcher = Watcher::new(watch, None);
+    while watcher.check().is_none_or(&mut told) {
+        system::pause(EVERY);
     }
 }
 
@@ -201,6 +234,8 @@ mod tests {
     #[cfg(unix)]
     #[test]
     fn each_change_causes_a_notice() {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        let _within = runtime.enter();
         let Ok(notices) = ChangeNotices::subscribe() else {
             let has_notices = cfg!(all(target_os = "linux", not(feature = "portable")));
             return assert!(!has_notices, "Linux reports changes");
@@ -212,7 +247,8 @@ mod tests {
             assert!(watch.subscribe(&notices));
             notices.clear();
             change().unwrap();
-            assert!(notices.wait(Duration::ZERO) && watch.changed(), "{what}");
+            let noticed = runtime.block_on(timeout(SETTLE, notices.next()));
+            assert!(noticed.is_ok() && watch.changed(), "{what}");
         };
         check("a write", &|| fs::write(at("etc/hosts"), "127.0.0.1 localhost\n"));
         let link = || std::os::unix::fs::symlink("/var/lib/net/servers", at("etc/resolv.conf"));

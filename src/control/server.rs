@@ -23,9 +23,10 @@ use crate::{
     limits::{CONTROL_ALIVE, CONTROL_CLIENTS_MAX, CONTROL_IDLE},
     mutex::lock,
     os::{
-        control_socket::{self, Listener, Stream},
+        control_socket::{self, AsyncListener, Listener, Stream},
         scheduling,
     },
+    runtime::Spawner,
 };
 
 /// Executes the requests of one client and keeps what it staged.
@@ -65,34 +66,66 @@ pub fn bind(data_dir: &Path) -> io::Result<Listener> {
 pub fn serve(listener: &Listener, session: &mut dyn FnMut() -> Box<dyn Session>) {
     let clients = Arc::new(AtomicUsize::new(0));
     loop {
-        let stream = match control_socket::accept(listener) {
-            Ok(stream) => stream,
-            Err(error) => {
-                tracing::warn!(%error, "the daemon could not accept a connection from a djdns command");
-                pause();
-                continue;
+        if start_session(control_socket::accept(listener), &clients, session).is_err() {
+            pause();
+        }
+    }
+}
+
+/// [`serve`] as a task, so that only connected clients have a thread.
+///
+/// # Errors
+/// If the socket cannot be registered with the runtime.
+pub(crate) fn start(
+    runtime: &Spawner,
+    listener: Listener,
+    mut session: impl FnMut() -> Box<dyn Session> + Send + 'static,
+) -> io::Result<()> {
+    let _within = runtime.enter();
+    let (mut listener, clients) = (AsyncListener::new(listener)?, Arc::new(AtomicUsize::new(0)));
+    runtime.spawn(async move {
+        loop {
+            let accepted = listener.accept().await;
+            if start_session(accepted, &clients, &mut session).is_err() {
+                tokio::time::sleep(RETRY).await;
             }
-        };
-        let (mut stream, permit) = match admit(stream, &clients) {
-            Ok(admitted) => admitted,
-            Err(error) => {
-                tracing::debug!(%error, "the daemon rejected a connection from a djdns command");
-                continue;
-            }
-        };
-        let mut session = session();
-        thread::spawn(move || {
-            let conversed = converse(&mut stream, &mut *session, CONTROL_ALIVE);
-            // Pipes last long, and have a limit of their own.
-            drop((permit, session));
-            let ended = conversed.and_then(|takeover| match takeover {
-                Some(Takeover(work)) => PipeEnd::new(stream).map(work),
-                None => Ok(()),
-            });
-            if let Err(error) = ended {
-                tracing::debug!(%error, "a djdns command disconnected from the daemon");
-            }
-        });
+        }
+    });
+    Ok(())
+}
+
+/// Starts the thread of an accepted client, unless the client is rejected. Logs and returns an error of the system.
+fn start_session(
+    accepted: io::Result<Stream>,
+    clients: &Arc<AtomicUsize>,
+    session: &mut dyn FnMut() -> Box<dyn Session>,
+) -> io::Result<()> {
+    let started = accepted.and_then(|stream| match admit(stream, clients) {
+        Ok((stream, permit)) => {
+            let session = session();
+            let thread = thread::Builder::new().name("control".to_owned());
+            thread.spawn(move || run_session(stream, permit, session)).map(drop)
+        }
+        Err(error) => {
+            tracing::debug!(%error, "the daemon rejected a connection from a djdns command");
+            Ok(())
+        }
+    });
+    started.inspect_err(|error| {
+        tracing::warn!(%error, "the daemon could not accept a connection from a djdns command");
+    })
+}
+
+fn run_session(mut stream: Stream, permit: Permit, mut session: Box<dyn Session>) {
+    let conversed = converse(&mut stream, &mut *session, CONTROL_ALIVE);
+    // Pipes last long, and have a limit of their own.
+    drop((permit, session));
+    let ended = conversed.and_then(|takeover| match takeover {
+        Some(Takeover(work)) => PipeEnd::new(stream).map(work),
+        None => Ok(()),
+    });
+    if let Err(error) = ended {
+        tracing::debug!(%error, "a djdns command disconnected from the daemon");
     }
 }
 

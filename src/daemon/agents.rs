@@ -12,7 +12,7 @@ use std::{
     thread,
 };
 
-use tokio::{runtime, time::timeout};
+use tokio::time::timeout;
 use zeroize::Zeroizing;
 
 use crate::{
@@ -31,6 +31,7 @@ use crate::{
     os::{confinement, permissions},
     page::entry::Rdata,
     peers::handle::PeersHandle,
+    runtime::spawn_blocking,
     store::content::Pin,
 };
 
@@ -52,39 +53,28 @@ const TASKS: &str = "tasks";
 /// The tasks or results that a thread is working on.
 type Busy = Mutex<BTreeSet<Id>>;
 
-/// Works on tasks for as long as the process runs.
-///
-/// # Errors
-/// When no thread can be started.
-pub(super) fn start(
-    node: &Arc<Node>,
-    peers: &Arc<PeersHandle>,
-    launcher: Launcher,
-) -> io::Result<()> {
-    let (node, peers, launcher) = (node.clone(), peers.clone(), Arc::new(launcher));
+/// Works on tasks for as long as the process runs. Only a task that is being worked on has a thread.
+pub(super) async fn run(node: Arc<Node>, peers: Arc<PeersHandle>, launcher: Launcher) {
     // What an interrupted run has left.
-    let _ = remove_folder(&node.data_dir().join(TASKS));
-    let runtime = runtime::Builder::new_current_thread().enable_time().build()?;
-    thread::Builder::new().name("agents".to_owned()).spawn(move || {
-        node.wait_until_loaded();
-        let [jobs, results] = [Arc::new(Busy::default()), Arc::new(Busy::default())];
-        loop {
-            let pause = match node.agent_host().has_agents() {
-                true => {
-                    if let Err(failure) = node.agent_host().look_after_agents() {
-                        tracing::warn!(%failure, "cannot process agent tasks; trying again later");
-                    }
-                    begin_jobs(&node, &peers, &launcher, &jobs);
-                    fetch_results(&node, &peers, &results);
-                    node.agent_host().work_pause()
-                }
-                false => IDLE_LOOK_INTERVAL,
-            };
-            let woken = async { timeout(pause, node.agents.work.notified()).await };
-            let _ = runtime.block_on(woken);
+    let folder = node.data_dir().join(TASKS);
+    let _ = spawn_blocking(move || remove_folder(&folder)).await;
+    let [jobs, results] = [Arc::new(Busy::default()), Arc::new(Busy::default())];
+    let (working, launcher) = (node.clone(), Arc::new(launcher));
+    let begin_work = move || {
+        working.wait_until_loaded();
+        if !working.agent_host().has_agents() {
+            return IDLE_LOOK_INTERVAL;
         }
-    })?;
-    Ok(())
+        if let Err(failure) = working.agent_host().look_after_agents() {
+            tracing::warn!(%failure, "cannot process agent tasks; trying again later");
+        }
+        begin_jobs(&working, &peers, &launcher, &jobs);
+        fetch_results(&working, &peers, &results);
+        working.agent_host().work_pause()
+    };
+    while let Ok(pause) = spawn_blocking(begin_work.clone()).await {
+        let _ = timeout(pause, node.agents.work.notified()).await;
+    }
 }
 
 /// Starts a thread for each task that is next.

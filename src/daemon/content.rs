@@ -8,7 +8,6 @@ use std::{
 
 use arc_swap::ArcSwap;
 use bytes::Bytes;
-use tokio::task::spawn_blocking;
 
 use super::handle::DaemonHandle;
 use crate::{
@@ -30,6 +29,7 @@ use crate::{
     node::Node,
     page::rdata::Track,
     peers::content::Transfer,
+    runtime::spawn_blocking,
     store::content::Pin,
     system,
 };
@@ -194,7 +194,7 @@ pub fn bind(door: Option<HttpDoor>, access: &Access) -> (Option<Http>, Option<St
 /// Serves players that may also query DNS, until the result is dropped.
 ///
 /// # Errors
-/// When no thread can be started.
+/// If the socket cannot be registered with the runtime.
 pub fn serve(
     node: &Arc<Node>,
     daemon: &Arc<DaemonHandle>,
@@ -203,7 +203,8 @@ pub fn serve(
 ) -> io::Result<Serving> {
     let admits = move |client: IpAddr| access.load().allows(client);
     let library = Arc::new(NodeLibrary { node: node.clone(), daemon: daemon.clone() });
-    let serving = http.serve_music(library.clone(), Some(library), Arc::new(admits))?;
+    let serving =
+        http.serve_music(daemon.runtime(), library.clone(), Some(library), Arc::new(admits))?;
     daemon.set_content(serving.address());
     Ok(serving)
 }

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
-use tokio::{task::spawn_blocking, time::sleep};
+use tokio::time::sleep;
 
 use crate::{
     discovery::{self, NetworkChanges},
     node::{Node, addresses::Evidence, follower},
     peers::{Peers, handle::PeersHandle},
+    runtime::spawn_blocking,
 };
 
 /// Keeps followed names current. The peers wake it after each check of the public address, unless it is idle.

@@ -30,6 +30,7 @@ use crate::{
     node::Node,
     page::name::Name,
     peers::{Peers, handle::PeersHandle},
+    runtime::Spawner,
     system,
     time::since,
 };
@@ -37,7 +38,9 @@ use crate::{
 /// A running daemon.
 pub struct DaemonHandle {
     /// The runtime that answers DNS.
-    runtime: Handle,
+    dns_runtime: Handle,
+    /// The runtime of all other tasks.
+    runtime: Spawner,
     forward: Forward,
     /// The upstream resolvers in force.
     asked: ArcSwap<UpstreamSettings>,
@@ -106,7 +109,8 @@ impl DaemonHandle {
         peers: Arc<PeersHandle>,
     ) -> DaemonHandle {
         DaemonHandle {
-            runtime: Handle::current(),
+            dns_runtime: Handle::current(),
+            runtime: Spawner::current(),
             forward,
             asked: ArcSwap::default(),
             witness: QueryObserver::new(system::microseconds),
@@ -128,8 +132,13 @@ impl DaemonHandle {
         }
     }
 
-    /// The runtime that answers DNS.
-    pub(crate) fn runtime(&self) -> &Handle {
+    /// Runs all tasks besides those of DNS on this runtime.
+    pub(super) fn with_runtime(self, runtime: &Spawner) -> DaemonHandle {
+        DaemonHandle { runtime: runtime.clone(), ..self }
+    }
+
+    /// The runtime that the features share.
+    pub(crate) fn runtime(&self) -> &Spawner {
         &self.runtime
     }
 
@@ -166,7 +175,7 @@ impl DaemonHandle {
     /// Checks in the background whether an upstream resolver sends queries back to djdns.
     pub fn find_loops(&self) {
         let forward = self.forward.clone();
-        self.runtime.spawn(async move { forward.find_loops().await });
+        self.dns_runtime.spawn(async move { forward.find_loops().await });
     }
 
     /// Adds a notice about a socket.
@@ -289,14 +298,15 @@ impl DaemonHandle {
     #[doc(hidden)]
     #[deprecated(note = "`follow` also resolves aliases")]
     pub fn resolve(&self, wanted: Wanted) -> Answer<'static> {
-        self.runtime.block_on(self.forward.resolve(wanted))
+        self.dns_runtime.block_on(self.forward.resolve(wanted))
     }
 
     /// Resolves what the answer of the pages leaves to other servers. Must not be called on the thread that answers
     /// DNS.
     pub fn follow<'v>(&self, view: &'v View, begun: Answer<'v>, wanted: Wanted) -> Answer<'v> {
         // Its timer belongs to the runtime.
-        self.runtime.block_on(async { follow::follow(view, begun, wanted, &self.forward).await })
+        self.dns_runtime
+            .block_on(async { follow::follow(view, begun, wanted, &self.forward).await })
     }
 
     /// The upstream resolvers, their state, and problems with them.

@@ -63,7 +63,7 @@ pub fn bind(door: HttpDoor, access: &Access) -> anyhow::Result<(Option<Http>, Op
 /// Serves HTTP to the clients that may also query DNS, until the result is dropped.
 ///
 /// # Errors
-/// When no thread can be started.
+/// If the socket cannot be registered with the runtime.
 pub fn serve(
     node: &Arc<Node>,
     daemon: &Arc<DaemonHandle>,
@@ -72,7 +72,7 @@ pub fn serve(
 ) -> io::Result<Serving> {
     let admits = move |client: IpAddr| access.load().allows(client);
     let source = StatusSource { node: node.clone(), daemon: daemon.clone() };
-    let serving = http.serve(Arc::new(source), Arc::new(admits))?;
+    let serving = http.serve_status(daemon.runtime(), Arc::new(source), Arc::new(admits))?;
     daemon.set_http(Some(serving.address()));
     Ok(serving)
 }

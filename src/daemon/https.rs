@@ -38,7 +38,7 @@ use crate::{
     node::Node,
     os::port_helper,
     page::name::Name,
-    system,
+    runtime, system,
     time::date,
     web::Lookup,
 };
@@ -249,7 +249,7 @@ impl Port {
             };
             let serving = Box::pin(self.clone().serve(stream, peer, local, permit));
             let mut disconnect = disconnect.subscribe();
-            tokio::spawn(async move {
+            runtime::spawn(async move {
                 // A request that arrives after the label was turned off must not be served first.
                 tokio::select! {
                     biased;

@@ -33,7 +33,7 @@ use crate::{
         sites::SiteSettings,
         system_dns, time_servers,
         transfer::TransferError,
-        watch::{self, Watch},
+        watch::{Change, Watch, Watcher},
     },
     dns::{
         Access, Forward, Overrides, Upstream,
@@ -45,6 +45,7 @@ use crate::{
     limits::HOSTS_BYTES_READ_FIRST,
     mutex::lock,
     node::{Node, light::LightCopies},
+    runtime::{Spawner, spawn_blocking},
     system,
 };
 
@@ -287,40 +288,59 @@ impl LiveConfig {
         certificate.map_or(Ok(false), |one| one.refresh(files.as_ref(), system::now()))
     }
 
-    /// Watches the system's own files and the clock in a thread. It first reads a large hosts file.
-    pub fn follow_machine(self: Arc<Self>) {
-        let watch = Watch::of_system(Path::new("/"));
-        std::thread::spawn(move || {
-            if self.defers_hosts {
-                let mut state = self.state();
-                let settings = self.read(&state.config);
-                tracing::info!(names = settings.hosts_names, "the hosts file is loaded");
-                self.apply(&mut state, settings, false);
-                drop(state);
-                // The clock may have been set meanwhile.
-                self.renew_dated();
+    /// Watches the system's own files and the clock. It first reads a large hosts file.
+    pub fn follow_machine(self: Arc<Self>, runtime: &Spawner) {
+        let (watch, config) = (Watch::of_system(Path::new("/")), self.clone());
+        let start = move || {
+            config.read_deferred_hosts();
+            Watcher::with_notices(watch)
+        };
+        runtime.spawn(async move {
+            let Ok(mut watcher) = spawn_blocking(start).await else { return };
+            loop {
+                let config = self.clone();
+                let check = move || {
+                    watcher.check().inspect(|change| config.apply_change(change));
+                    watcher
+                };
+                let Ok(checked) = spawn_blocking(check).await else { return };
+                watcher = checked;
+                watcher.wait().await;
             }
-            watch::run(watch, |change| {
-                if change.slept {
-                    // These sleep until a time of day, by a timer that has stood still.
-                    self.node.alarm.raise();
-                    self.node.agents.wake();
-                    self.renew_dated();
-                }
-                let mut state = self.state();
-                if self.defers_hosts {
-                    // The upstreams of a new network do not wait for a large hosts file.
-                    let quick = self.read(&Config { hosts: Some(false), ..state.config.clone() });
-                    if change.slept || quick.upstreams != state.settings.upstreams {
-                        self.forward.set_rules(rules(&quick));
-                    }
-                }
-                let settings = self.read(&state.config);
-                tracing::info!(from = %settings.upstreams_from, "upstream resolvers reloaded");
-                self.apply(&mut state, settings, change.slept);
-                true
-            });
         });
+    }
+
+    fn read_deferred_hosts(&self) {
+        if self.defers_hosts {
+            let mut state = self.state();
+            let settings = self.read(&state.config);
+            tracing::info!(names = settings.hosts_names, "the hosts file is loaded");
+            self.apply(&mut state, settings, false);
+            drop(state);
+            // The clock may have been set meanwhile.
+            self.renew_dated();
+        }
+    }
+
+    /// Reads the system's files again, after one of them or the clock has changed.
+    fn apply_change(&self, change: &Change) {
+        if change.slept {
+            // These sleep until a time of day, by a timer that has stood still.
+            self.node.alarm.raise();
+            self.node.agents.wake();
+            self.renew_dated();
+        }
+        let mut state = self.state();
+        if self.defers_hosts {
+            // The upstreams of a new network do not wait for a large hosts file.
+            let quick = self.read(&Config { hosts: Some(false), ..state.config.clone() });
+            if change.slept || quick.upstreams != state.settings.upstreams {
+                self.forward.set_rules(rules(&quick));
+            }
+        }
+        let settings = self.read(&state.config);
+        tracing::info!(from = %settings.upstreams_from, "upstream resolvers reloaded");
+        self.apply(&mut state, settings, change.slept);
     }
 
     /// Renews the certificate and the beacon if they do not fit the date any more.

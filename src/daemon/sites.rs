@@ -12,10 +12,7 @@ use std::{
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use lru::LruCache;
-use tokio::{
-    sync::{Semaphore, watch},
-    task::spawn_blocking,
-};
+use tokio::sync::{Semaphore, watch};
 
 use crate::{
     id::Id,
@@ -24,6 +21,7 @@ use crate::{
     node::Node,
     page::rdata::SiteRecord,
     peers::handle::PeersHandle,
+    runtime::{self, Spawner, spawn_blocking},
     web::site::{File, Index, Manifest, Part, SiteRefusal},
 };
 
@@ -81,7 +79,11 @@ pub(crate) struct OpenSite {
 
 impl Sites {
     /// Starts to keep the sites of the node's pages, on the current runtime.
-    pub(super) fn start(node: &Arc<Node>, peers: &Arc<PeersHandle>) -> Arc<Sites> {
+    pub(super) fn start(
+        runtime: &Spawner,
+        node: &Arc<Node>,
+        peers: &Arc<PeersHandle>,
+    ) -> Arc<Sites> {
         let sites = Arc::new(Sites {
             parts: Arc::new(Parts {
                 node: node.clone(),
@@ -94,7 +96,7 @@ impl Sites {
             open: Mutex::new(Cache::new(SITE_OPEN_BYTES_MAX)),
             proposed: Mutex::default(),
         });
-        hosting::start(&sites);
+        hosting::start(runtime, &sites);
         sites
     }
 
@@ -226,7 +228,7 @@ impl Parts {
                 let mut fetching = lock(&self.fetching);
                 let start = || {
                     let (parts, (result, fetched)) = (self.clone(), watch::channel(None));
-                    tokio::spawn(async move {
+                    runtime::spawn(async move {
                         result.send_replace(Some(parts.download(site, part).await));
                         lock(&parts.fetching).remove(&part);
                         drop(permit);

@@ -19,9 +19,12 @@ use super::{
 };
 use crate::{
     dns::{Access, Fetch, Lacking, web_names},
-    http::web::{
-        self, Backend, Body, Gateway, Owners, SiteFailure, SiteFiles, Stream, Threads, Visitor,
-        error_page,
+    http::{
+        Serving,
+        web::{
+            self, Backend, Body, Gateway, Owners, SiteFailure, SiteFiles, Stream, Visitor,
+            error_page,
+        },
     },
     id::Id,
     node::Node,
@@ -74,26 +77,25 @@ fn bind_notice(address: SocketAddr, error: &io::Error) -> String {
     )
 }
 
-/// Starts the gateway, for the clients that may also query DNS. It runs until its [`Threads`] are dropped.
+/// Starts the gateway, for the clients that may also query DNS. Each listener is served until its [`Serving`] is dropped.
 ///
 /// # Errors
-/// When no thread can be started.
+/// If a socket cannot be registered with the runtime.
 pub(super) fn start(
     node: &Arc<Node>,
     daemon: &Arc<DaemonHandle>,
     listeners: Vec<TcpListener>,
     access: Arc<ArcSwap<Access>>,
-) -> io::Result<(Gateway, Threads)> {
+) -> io::Result<(Gateway, Vec<Serving>)> {
     let backend = NodeBackend { node: node.clone(), daemon: daemon.clone() };
-    let (gateway, threads) = Gateway::start(Arc::new(backend), load_owners(node))?;
+    let gateway = Gateway::new(daemon.runtime(), Arc::new(backend), load_owners(node));
     let admits = Arc::new(move |client: IpAddr| access.load().allows(client));
     if let Some(first) = listeners.first() {
         daemon.set_web(first.local_addr()?);
     }
-    for listener in listeners {
-        gateway.listen(listener, admits.clone())?;
-    }
-    Ok((gateway, threads))
+    let serving = listeners.into_iter().map(|listener| gateway.listen(listener, admits.clone()));
+    let serving = serving.collect::<io::Result<_>>()?;
+    Ok((gateway, serving))
 }
 
 fn load_owners(node: &Node) -> Owners {

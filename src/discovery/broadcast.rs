@@ -21,6 +21,7 @@ use crate::{
     beacon::Beacon,
     limits::*,
     os::{sockets, udp},
+    runtime,
     sync::How,
 };
 
@@ -74,7 +75,7 @@ impl Broadcast {
             found,
         };
         let (beacon, changed) = watch::channel(options.beacon.clone());
-        let task = tokio::spawn(driver.run(changed)).abort_handle();
+        let task = runtime::spawn(driver.run(changed)).abort_handle();
         Ok(Broadcast { beacon, task })
     }
 

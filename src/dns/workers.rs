@@ -67,8 +67,8 @@ pub(super) struct WorkerContext {
 pub(super) struct Workers {
     /// The workers stop immediately when this is dropped.
     end: Option<watch::Sender<()>>,
-    /// Dropping these hands the workers that wait for their sockets back to their runtimes.
-    wakers: Vec<Waker>,
+    /// Dropping this hands the workers that wait for their sockets back to their runtimes.
+    waker: Option<Waker>,
     /// Closed when all workers have sent their last answer.
     ended: mpsc::Receiver<()>,
     threads: Vec<JoinHandle<()>>,
@@ -84,16 +84,17 @@ impl Workers {
         context: &WorkerContext,
     ) -> io::Result<Workers> {
         let ((end, ending), (alive, ended)) = (watch::channel(()), mpsc::channel(1));
+        let (waker, waiter) = waker::pair()?;
+        let waiter = Arc::new(waiter);
         let mut workers =
-            Workers { end: Some(end), wakers: Vec::new(), ended, threads: Vec::new() };
+            Workers { end: Some(end), waker: Some(waker), ended, threads: Vec::new() };
         for (n, sockets) in sockets.into_iter().enumerate() {
             let runtime = runtime::Builder::new_current_thread()
                 .enable_all()
                 .event_interval(EVENT_INTERVAL)
                 .build()?;
             let sockets = sockets.into_iter().map(Source::new).collect::<io::Result<_>>()?;
-            let (waker, waiter) = waker::pair()?;
-            workers.wakers.push(waker);
+            let waiter = waiter.clone();
             let (context, alive, mut ending) = (context.clone(), alive.clone(), ending.clone());
             let thread = thread::Builder::new().name(format!("dns-udp-{n}"));
             workers.threads.push(thread.spawn(move || {
@@ -113,7 +114,7 @@ impl Workers {
 
     /// Returns when all answers are sent. The shutdown must have begun.
     pub(super) async fn ended(&mut self) {
-        self.wakers.clear();
+        self.waker = None;
         // Nothing is ever sent.
         let _ = self.ended.recv().await;
     }
@@ -122,7 +123,7 @@ impl Workers {
 impl Drop for Workers {
     fn drop(&mut self) {
         self.end = None;
-        self.wakers.clear();
+        self.waker = None;
         for thread in self.threads.drain(..) {
             let _ = thread.join();
         }
@@ -187,7 +188,7 @@ type Alive = mpsc::Sender<()>;
 
 impl Worker {
     /// Answers queries until the server shuts down, and then finishes the pending queries.
-    async fn answer(self, mut sources: Vec<Source>, waiter: Waiter) {
+    async fn answer(self, mut sources: Vec<Source>, waiter: Arc<Waiter>) {
         let (alive, mut answered) = mpsc::channel(1);
         let paths = Box::new([QueryName::ROOT; _]);
         let mut buffers = Buffers {

@@ -23,7 +23,7 @@ mod visitor;
 
 pub(crate) use backend::{Backend, SiteFailure, SiteFiles};
 pub(crate) use body::Body;
-pub(crate) use gateway::{Gateway, Threads, bind};
+pub(crate) use gateway::{Gateway, bind};
 pub(crate) use owners::Owners;
 pub(crate) use pages::{error_page, sentence};
 pub(crate) use visitor::{Scheme, Stream, Visitor};

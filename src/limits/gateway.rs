@@ -8,8 +8,6 @@ const KIB: usize = 1024;
 pub(crate) const WEB_CONNECTIONS_MAX: usize = 512;
 /// Connections that wait in the kernel until the gateway accepts them (choice: a burst of all connections fits).
 pub(crate) const WEB_BACKLOG: i32 = 512;
-/// Threads that answer requests (choice: a browser cannot keep more busy).
-pub(crate) const WEB_THREADS_MAX: usize = 4;
 /// The longest wait for the head of a request, also between the requests of a connection (choice).
 pub(crate) const WEB_HEAD_TIME: Duration = Duration::from_secs(30);
 /// The longest time for which a client may read nothing of a response (choice: nginx's `send_timeout`).

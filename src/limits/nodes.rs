@@ -39,8 +39,10 @@ pub const MACHINE_REST: Duration = Duration::from_secs(5);
 /// The longest pause of background work that has nothing to do, and is notified of new work (choice: a missed notification
 /// does not last).
 pub(crate) const IDLE_LOOK_INTERVAL: Duration = Duration::from_secs(300);
-/// Time after which the daemon has run the code of its start (choice: the first search for peers takes some seconds).
-pub(crate) const START_SETTLED: Duration = Duration::from_secs(30);
+/// Worker threads of the shared runtime; one for each processor, if that is less (choice: a browser cannot keep more busy).
+pub(crate) const SHARED_WORKERS_MAX: usize = 4;
+/// Time after which an unused thread for blocking work ends (choice: sealing keeps its thread from one second to the next).
+pub(crate) const BLOCKING_THREAD_KEEP_ALIVE: Duration = Duration::from_secs(2);
 /// Recently discovered nodes, for short beacons (choice: those of a large office).
 pub const SIGHTINGS_MAX: usize = 256;
 /// Pages with a remembered reason why they are missing or not in sync (choice).

@@ -37,6 +37,7 @@ use crate::{
     },
     mutex::lock,
     rate_limiter::RateLimiter,
+    runtime::{self, spawn_blocking},
 };
 
 /// A connection that both sides have accepted.
@@ -120,11 +121,11 @@ impl Live {
         // First, since a peer that has got a response may count on this connection for relaying.
         shared.begin_relaying(self);
         let Notices { send, receive } = streams;
-        tokio::spawn(self.clone().send_notices(shared.clone(), send, queue));
-        tokio::spawn(self.clone().take_notices(shared.clone(), receive));
-        tokio::spawn(self.clone().refuse_streams(shared.clone()));
-        tokio::spawn(self.clone().take_requests(shared.clone()));
-        tokio::spawn(self.clone().watch(shared.clone()));
+        runtime::spawn(self.clone().send_notices(shared.clone(), send, queue));
+        runtime::spawn(self.clone().take_notices(shared.clone(), receive));
+        runtime::spawn(self.clone().refuse_streams(shared.clone()));
+        runtime::spawn(self.clone().take_requests(shared.clone()));
+        runtime::spawn(self.clone().watch(shared.clone()));
     }
 
     /// Compares the identity of two connections.
@@ -351,7 +352,7 @@ impl Live {
             let exchange = Exchange { send, recv, over: false };
             let live = self.clone();
             let shared = shared.clone();
-            tokio::spawn(async move {
+            runtime::spawn(async move {
                 match overdrawn {
                     0 => live.serve(&shared, exchange).await,
                     _ => exchange.say(Status::Busy).await,
@@ -405,7 +406,7 @@ impl Live {
             drop(turn);
             answer
         };
-        match tokio::task::spawn_blocking(work).await {
+        match spawn_blocking(work).await {
             Ok(Some(answer)) if answer.len() <= answer_bytes_max => {
                 if !room.fit(shared, answer.len()).await {
                     return (Status::Busy, None);

@@ -24,6 +24,7 @@ use super::{
 use crate::{
     key::PublicKey,
     limits::{NETWORK_ADDRESSES_TRIED_MAX, NETWORK_NEXT_ADDRESS},
+    runtime,
     sync::introduction::is_relayed,
 };
 
@@ -48,7 +49,7 @@ pub(super) async fn receive(shared: Arc<Shared>, endpoint: Endpoint) {
             Verdict::ShowAddress => drop(incoming.retry()),
             Verdict::Welcome => {
                 let half_open = shared.places.begin_handshake(shown.then_some(from.ip()));
-                drop(tokio::spawn(welcome(shared.clone(), incoming, half_open, None)));
+                drop(runtime::spawn(welcome(shared.clone(), incoming, half_open, None)));
             }
         }
     }
@@ -108,7 +109,7 @@ pub(super) async fn welcome(
         );
     }
     if is_for_services {
-        return drop(tokio::spawn(service::visitors::serve(shared, connection, key, from)));
+        return drop(runtime::spawn(service::visitors::serve(shared, connection, key, from)));
     }
     let Some(place) = take_place(&shared, Some(&key), from, false) else {
         return close(&connection, Code::NotAdmitted, "it accepts no more connections for now");

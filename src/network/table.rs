@@ -16,7 +16,7 @@ use super::{
     connection_limits::ConnectionPermit,
     fault::{CloseReason, Code, DIRECT, Misbehaviour, REPLACED},
 };
-use crate::{key::PublicKey, mutex::lock};
+use crate::{key::PublicKey, mutex::lock, runtime};
 
 /// An event for the [`ConnectionHandler`].
 ///
@@ -128,7 +128,7 @@ impl Table {
                 return Err(Some(old.clone()));
             }
             let why = if is_direct == [false, true] {
-                tokio::spawn(old.clone().drain(new.connection.clone()));
+                runtime::spawn(old.clone().drain(new.connection.clone()));
                 CloseReason::Other(DIRECT.to_owned())
             } else {
                 old.close(Code::Duplicate, REPLACED);

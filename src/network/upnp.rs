@@ -18,6 +18,7 @@ use tokio::{
 use crate::{
     beacon::scope::{is_global, is_shared},
     limits::{MAPPING_FAREWELL, MAPPING_RENEWED_AFTER, MAPPING_RETRY, MAPPING_STEP_TIME},
+    runtime,
 };
 
 mod announcements;
@@ -178,7 +179,7 @@ impl Mapping {
         let [(v4, state), (v6, pinhole)] = [(); 2].map(|()| watch::channel(State::Asking));
         let (targets, current) = watch::channel(targets);
         let (enough, stop) = oneshot::channel();
-        let task = tokio::spawn(keeper::run(settings, current, [v4, v6], stop));
+        let task = runtime::spawn(keeper::run(settings, current, [v4, v6], stop));
         Mapping { state, pinhole, targets, enough: Some(enough), task }
     }
 

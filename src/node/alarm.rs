@@ -1,40 +1,48 @@
-//! Wakes the thread that seals pages, so that it can sleep while nothing changes.
+//! Wakes the task that seals pages, so that it can sleep while nothing changes.
 //!
 //! Every mutable access to the node's state raises the alarm, so no code that schedules a seal can forget to.
 
 use std::{
     mem::ManuallyDrop,
     ops::{Deref, DerefMut},
-    sync::{Condvar, Mutex, MutexGuard},
-    time::Duration,
+    sync::{
+        Mutex, MutexGuard,
+        atomic::{AtomicBool, Ordering::SeqCst},
+    },
 };
+
+use tokio::sync::Notify;
 
 use super::state::State;
 use crate::mutex::lock;
 
-/// Whether anything may have become due since [`Node::seal_due`](super::Node::seal_due) ran. Lock nothing else while this is
-/// locked.
+/// Whether anything may have become due since [`Node::seal_due`](super::Node::seal_due) ran.
 #[derive(Default)]
 pub(crate) struct Alarm {
-    is_raised: Mutex<bool>,
-    raised: Condvar,
+    is_raised: AtomicBool,
+    raised: Notify,
 }
 
 impl Alarm {
     pub fn raise(&self) {
-        if !std::mem::replace(&mut *lock(&self.is_raised), true) {
+        if !self.is_raised.swap(true, SeqCst) {
             self.raised.notify_one();
         }
     }
 
     pub(super) fn clear(&self) {
-        *lock(&self.is_raised) = false;
+        self.is_raised.store(false, SeqCst);
     }
 
-    /// Waits for the alarm, for `timeout` at most. Returns whether it is raised.
-    pub fn wait(&self, timeout: Duration) -> bool {
-        let waited = self.raised.wait_timeout_while(lock(&self.is_raised), timeout, |is| !*is);
-        waited.map_or(true, |(is_raised, _)| *is_raised)
+    pub(super) fn is_raised(&self) -> bool {
+        self.is_raised.load(SeqCst)
+    }
+
+    /// Waits until the alarm is raised.
+    pub async fn wait(&self) {
+        while !self.is_raised() {
+            self.raised.notified().await;
+        }
     }
 }
 

@@ -199,7 +199,7 @@ impl Sealer<'_> {
 
 #[cfg(test)]
 mod tests {
-    use std::{sync::atomic::Ordering, time::Duration};
+    use std::sync::atomic::Ordering;
 
     use super::*;
     use crate::{
@@ -215,7 +215,7 @@ mod tests {
     #[test]
     fn an_idle_node_rests_until_a_change() {
         let (node, page, clock) = home();
-        let is_raised = || node.alarm.wait(Duration::ZERO);
+        let is_raised = || node.alarm.is_raised();
         let run = |time| {
             clock.store(time, Ordering::Relaxed);
             let next = node.sealer().run_due();

@@ -1,4 +1,4 @@
-//! Lets a thread sleep until a file, the mounts or the wall clock may have changed. Other systems than Linux have to poll.
+//! Lets a task sleep until a file, the mounts or the wall clock may have changed. Other systems than Linux have to poll.
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
 mod linux;

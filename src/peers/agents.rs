@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use tokio::{task::spawn_blocking, time::timeout};
+use tokio::time::timeout;
 
 use super::{Peers, Shared, ability::Family, petition_delivery::HostTasks};
 use crate::{
@@ -13,6 +13,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     network::Network,
+    runtime::spawn_blocking,
     sync::Input,
 };
 
@@ -46,7 +47,10 @@ impl Shared {
             }
             // Many changes at once are one look.
             tokio::time::sleep(MAIL_LOOKED_LEAST).await;
-            let pause = self.node.agent_host().mail_pause(checked);
+            let node = self.node.clone();
+            // The agents stay locked while their changes are written.
+            let pause = spawn_blocking(move || node.agent_host().mail_pause(checked)).await;
+            let Ok(pause) = pause else { return };
             let woken = timeout(pause, self.node.agents.mail.notified());
             tokio::select! {
                 _ = woken => {}

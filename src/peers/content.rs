@@ -16,7 +16,7 @@ use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use tokio::{
     sync::{Notify, Semaphore, watch},
-    task::{JoinSet, spawn_blocking},
+    task::JoinSet,
     time::{sleep, timeout},
 };
 
@@ -33,6 +33,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     page::{codec, entry::Rdata, rdata::Track},
+    runtime::spawn_blocking,
     store::content::{Partial, Pin},
     system,
 };

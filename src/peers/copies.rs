@@ -7,7 +7,7 @@ use std::{
 };
 
 use tokio::{
-    task::{JoinSet, spawn_blocking},
+    task::JoinSet,
     time::{sleep, timeout},
 };
 
@@ -23,6 +23,7 @@ use crate::{
     limits::*,
     network::{Network, PeerLook},
     page::{codec, entry::Rdata, rdata::Track},
+    runtime::spawn_blocking,
     store::content::Pin,
     system,
 };
@@ -89,6 +90,8 @@ impl Shared {
         let shared = self.clone();
         let listed = spawn_blocking(move || {
             let name = shared.node.page(&page)?.page().name().clone();
+            // The first call reads the folder of the store.
+            let _ = shared.node.library().store();
             let shelf = shared.node.library().shelf();
             let of_page = shelf.all().iter().filter(|listed| listed.page == name);
             Some(of_page.map(|listed| listed.track.clone()).collect::<Vec<Track>>())

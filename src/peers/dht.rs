@@ -18,7 +18,7 @@ use std::{
 use lru::LruCache;
 use tokio::{
     sync::{Notify, watch},
-    task::{JoinSet, spawn_blocking},
+    task::JoinSet,
     time::{sleep, timeout},
 };
 
@@ -35,6 +35,7 @@ use crate::{
     limits::*,
     node::dht_memory::DhtMemory,
     plural::counted,
+    runtime::spawn_blocking,
     system,
 };
 

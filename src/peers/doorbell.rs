@@ -13,7 +13,6 @@ use std::{
 use futures_util::future::{join_all, join3};
 use tokio::{
     sync::Notify,
-    task::spawn_blocking,
     time::{sleep, timeout},
 };
 
@@ -28,6 +27,7 @@ use crate::{
     key::{PublicKey, SecretKey},
     limits::*,
     network::{Network, PeerLook},
+    runtime::spawn_blocking,
     sync::introduction::Limits,
     system,
 };

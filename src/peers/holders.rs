@@ -9,10 +9,7 @@ use std::{
     time::Duration,
 };
 
-use tokio::{
-    task::{JoinSet, spawn_blocking},
-    time::sleep,
-};
+use tokio::{task::JoinSet, time::sleep};
 
 use super::{Shared, lock};
 use crate::{
@@ -22,6 +19,7 @@ use crate::{
     limits::*,
     network::Network,
     node::petitions::hosts::hosts,
+    runtime::spawn_blocking,
     sync::{Replica, message::Request},
     system,
 };

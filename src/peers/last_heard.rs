@@ -2,12 +2,13 @@
 
 use std::sync::{Arc, Weak};
 
-use tokio::{task::spawn_blocking, time::sleep};
+use tokio::time::sleep;
 
 use super::{Shared, ability::Family};
 use crate::{
     key::PublicKey,
     limits::*,
+    runtime::spawn_blocking,
     sync::last_heard::{RESPONSE_BYTES_MAX, Request},
 };
 

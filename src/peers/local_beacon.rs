@@ -18,6 +18,7 @@ use crate::{
     discovery::{self, Discovery, NetworkChanges, Route, Sighting, dht::is_public},
     limits::*,
     network::Network,
+    runtime::spawn_blocking,
     store::files,
     sync::Input,
     system,
@@ -142,7 +143,7 @@ impl Shared {
                 shared.remember_port();
                 shared.renew_beacon();
             };
-            let _ = tokio::task::spawn_blocking(renew).await;
+            let _ = spawn_blocking(renew).await;
             if !is_discovering && self.own_beacon().is_some() {
                 is_discovering = true;
                 self.clone().discover(lan);

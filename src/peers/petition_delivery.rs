@@ -14,7 +14,7 @@ use std::{
 
 use tokio::{
     sync::{Notify, Semaphore},
-    task::{self, JoinSet, spawn_blocking},
+    task::{self, JoinSet},
     time::{sleep, timeout},
 };
 
@@ -30,6 +30,7 @@ use crate::{
         early, inbox,
         outbox::{self, Delivery},
     },
+    runtime::spawn_blocking,
     sync::{Input, Known, outbox::Errand},
     system,
 };

@@ -191,6 +191,7 @@ mod tests {
         },
         node::{Node, env::Environment},
         peers::{Options, Peers, remembered},
+        runtime::SharedRuntime,
         store::fake::FakeDisk,
         system,
     };
@@ -207,7 +208,7 @@ mod tests {
         Node::open_in(surroundings, Path::new("/data"), "a test", &mut |_, _, _| {}).unwrap()
     }
 
-    fn start(port_mapping: Option<Routers>) -> (Arc<Peers>, u16) {
+    fn start(runtime: &SharedRuntime, port_mapping: Option<Routers>) -> (Arc<Peers>, u16) {
         let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
         socket.set_nonblocking(true).unwrap();
         let port = socket.local_addr().unwrap().port();
@@ -215,18 +216,14 @@ mod tests {
         let (node, contacts) = (node(), Vec::new());
         let known = remembered(&node);
         let options = Options { contacts, lan: Lan::Off, port_mapping, asked_max, dht: None };
-        (Peers::start(&node, vec![socket], known, options).unwrap(), port)
+        (Peers::start(runtime.spawner(), &node, vec![socket], known, options).unwrap(), port)
     }
 
     #[test]
     fn a_mapping_is_in_the_beacon_until_it_is_removed() {
-        let runtime = tokio::runtime::Builder::new_multi_thread()
-            .worker_threads(1)
-            .enable_all()
-            .build()
-            .unwrap();
-        let router = runtime.block_on(router(Manner::Kind));
-        let (peers, port) = start(Some(router.routers.clone()));
+        let runtime = SharedRuntime::start().unwrap();
+        let router = runtime.spawner().block_on(router(Manner::Kind));
+        let (peers, port) = start(&runtime, Some(router.routers.clone()));
         let outside: SocketAddr = format!("203.0.113.7:{port}").parse().unwrap();
         let has = |beacon: Option<Beacon>| {
             beacon.is_some_and(|beacon| beacon.addresses().contains(&outside))
@@ -243,7 +240,8 @@ mod tests {
 
     #[test]
     fn without_the_setting_no_router_is_asked() {
-        let (peers, _) = start(None);
+        let runtime = SharedRuntime::start().unwrap();
+        let (peers, _) = start(&runtime, None);
         assert_eq!(peers.summary().router, None);
         peers.stop();
     }

@@ -9,7 +9,6 @@ use std::{
 use futures_util::future::join_all;
 use tokio::{
     sync::Notify,
-    task::spawn_blocking,
     time::{sleep, timeout},
 };
 
@@ -27,6 +26,7 @@ use crate::{
     limits::*,
     network::{Network, Peer},
     page::codec::{self, tagged},
+    runtime::spawn_blocking,
     sync::{Group, introduction::Limits},
     system,
 };

@@ -9,10 +9,7 @@ use std::{
     time::Duration,
 };
 
-use tokio::{
-    task::spawn_blocking,
-    time::{sleep, timeout},
-};
+use tokio::time::{sleep, timeout};
 
 use super::{Peers, Shared, lock};
 use crate::{
@@ -24,6 +21,7 @@ use crate::{
         Network,
         relay::{RelayLimits, RelayStats},
     },
+    runtime::spawn_blocking,
     sync::{Input, SyncEngine},
     system,
 };

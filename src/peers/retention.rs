@@ -5,7 +5,9 @@
 use std::sync::Arc;
 
 use super::{Shared, lock};
-use crate::{limits::EVICTION_LOOKED_EVERY, node::retention::policy::Bounds, system};
+use crate::{
+    limits::EVICTION_LOOKED_EVERY, node::retention::policy::Bounds, runtime::spawn_blocking, system,
+};
 
 impl Shared {
     /// Checks the limits at intervals, and after each new page.
@@ -15,7 +17,7 @@ impl Shared {
             let _ = tokio::time::timeout(system::until_next(EVICTION_LOOKED_EVERY), added).await;
             let again = self.clone();
             // Removing pages waits for the disk.
-            let _ = tokio::task::spawn_blocking(move || again.evict(bounds)).await;
+            let _ = spawn_blocking(move || again.evict(bounds)).await;
         }
     }
 

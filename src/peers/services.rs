@@ -14,7 +14,6 @@ use lru::LruCache;
 use tokio::{
     net::TcpStream,
     sync::{Semaphore, watch},
-    task::spawn_blocking,
     time::timeout,
 };
 
@@ -32,6 +31,7 @@ use crate::{
         sockets,
         tcp_owner::{self, ListenerId},
     },
+    runtime::spawn_blocking,
     sync::Replica,
     web::service::{Caller, Refusal, ServiceError, StreamRequest, Target},
 };

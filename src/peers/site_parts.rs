@@ -7,10 +7,7 @@ use std::{
 };
 
 use futures_util::{StreamExt, stream};
-use tokio::{
-    task::spawn_blocking,
-    time::{sleep, timeout},
-};
+use tokio::time::{sleep, timeout};
 
 use super::{Peers, Shared, ability::Family, lock};
 use crate::{
@@ -19,6 +16,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     page::codec,
+    runtime::spawn_blocking,
     system,
     web::site::Part,
 };

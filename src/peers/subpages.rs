@@ -7,12 +7,13 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use tokio::{sync::Notify, task::spawn_blocking, time::sleep};
+use tokio::{sync::Notify, time::sleep};
 
 use super::{Shared, lock};
 use crate::{
     id::Id,
     limits::{PEERS_LOOK_PATIENCE, SUBPAGE_LINKS_MAX, SUBPAGE_REST, SUBPAGE_RETRY},
+    runtime::spawn_blocking,
     sync::{Input, Want},
     system,
     time::millis,

@@ -1,4 +1,4 @@
-//! A daemon at the limit on open files.
+//! The threads and descriptors of a daemon: at rest, and at the limit on open files.
 
 use std::{
     io::{Read, Write},
@@ -32,6 +32,89 @@ fn wait_for(what: &str, holds: impl Fn() -> bool) {
     }
 }
 
+/// With default settings only these threads last, and a feature gives back what it has used. The daemon has a network of its
+/// own, in which its default ports are free.
+#[test]
+#[cfg(not(feature = "portable"))]
+fn a_daemon_at_rest_has_few_threads_and_files() {
+    use std::os::fd::AsFd;
+
+    use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
+
+    use crate::support::{
+        daemon::{NO_UPSTREAM, back_off, program},
+        tools::tool,
+    };
+
+    /// The main thread answers DNS over TCP. sled has `log flusher` and the seven threads `sled-io-N`.
+    const THREADS: [&str; 6] = ["djdns", "dns-sd", "log", "log flusher", "mDNS_daemon", "sync"];
+    const FILES: usize = 45;
+    /// Two sockets with a duplicate each, and a runtime.
+    const FILES_PER_DNS_WORKER: usize = 8;
+
+    let processors = std::thread::available_parallelism().map_or(1, usize::from);
+    let dns_workers = processors.min(djdns::limits::DNS_WORKERS_MAX);
+    let mut expected = Vec::from(THREADS);
+    expected.extend(["sled-io-"; 7]);
+    expected.extend(vec!["dns-udp-"; dns_workers]);
+    expected.extend(vec!["shared"; processors.min(4)]);
+    expected.sort_unstable();
+    let files_max = FILES + dns_workers * FILES_PER_DNS_WORKER;
+
+    let home = Home::new();
+    let mut command = home.program(&tool("unshare"));
+    command
+        .args(["--net", "sh", "-c", "\"$0\" link set lo up && exec \"$@\""])
+        .arg(tool("ip"))
+        .arg(program());
+    command.args(["serve", "--upstream", NO_UPSTREAM, "--data-dir"]).arg(home.data_dir());
+    let daemon = home.start_as(&mut command);
+    let wait_for_rest = || {
+        let begun = system::ticks();
+        loop {
+            let (threads, files) = (thread_names(&daemon), daemon.open_files());
+            if threads == expected && files <= files_max {
+                return;
+            }
+            let is_early = system::ticks() - begun < PATIENCE.as_millis() as u64;
+            assert!(
+                is_early,
+                "{files} descriptors of at most {files_max}, and the threads {threads:?}"
+            );
+            back_off(begun);
+        }
+    };
+    wait_for_rest();
+    let network = std::fs::File::open(format!("/proc/{}/ns/net", daemon.pid())).expect("it runs");
+    let visit_http_servers = move || {
+        move_into_link_name_space(network.as_fd(), Some(LinkNameSpaceType::Network))
+            .expect("root may");
+        for port in [8053, 8054, 8055] {
+            let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).expect("it listens");
+            stream.set_read_timeout(Some(PATIENCE)).expect("a time");
+            stream.write_all(b"GET / HTTP/1.0\r\nHost: localhost\r\n\r\n").expect("it is open");
+            assert!(stream.read_to_end(&mut Vec::new()).expect("a response") > 0, "port {port}");
+        }
+    };
+    std::thread::spawn(visit_http_servers).join().expect("each server responds");
+    daemon.ask(&djdns::control::request::Request::Status).expect("it answers");
+    wait_for_rest();
+}
+
+/// The sorted names of a daemon's threads, without their numbers.
+#[cfg(not(feature = "portable"))]
+fn thread_names(daemon: &Daemon) -> Vec<String> {
+    let threads = std::fs::read_dir(format!("/proc/{}/task", daemon.pid())).expect("it runs");
+    // A thread may have ended since it was listed.
+    let names = threads
+        .flatten()
+        .filter_map(|thread| std::fs::read_to_string(thread.path().join("comm")).ok());
+    let mut names: Vec<String> =
+        names.map(|name| name.trim_end().trim_end_matches(char::is_numeric).to_owned()).collect();
+    names.sort_unstable();
+    names
+}
+
 /// Without a free descriptor the daemon still answers over UDP, accepts a TCP connection as soon as another
 /// one closes, and does not spin.
 #[test]
@@ -49,8 +132,7 @@ fn a_daemon_out_of_descriptors_goes_on_answering() {
         .map(|_| TcpStream::connect(daemon.dns()).expect("the system accepts for it"))
         .collect();
     assert_eq!(resolver.addresses("localhost."), [Ipv4Addr::LOCALHOST]);
-    // Each thread that blocks in `accept` has reserved a descriptor, which is not listed.
-    wait_for("the limit on open files", || daemon.open_files() >= limit - 5);
+    wait_for("the limit on open files", || daemon.open_files() >= limit);
     // A daemon that spins always has a running thread, however busy the machine is.
     wait_for("an idle daemon", || (0..10).all(|_| daemon.is_idle()));
     // The last connection waits behind the others.

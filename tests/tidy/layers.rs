@@ -32,7 +32,7 @@ pub const LAYERS: [&[&str]; 9] = [
         "web",
         "update",
     ],
-    &["store", "os"],
+    &["store", "os", "runtime"],
     &["network", "discovery"],
     &["dns", "http", "control", "api", "text"],
     &["config", "console", "demo", "system"],
@@ -284,7 +284,7 @@ mod tests {
         let map = "//! Text.\n//! layer 8  main, cli, client, console_server, mcp, simulation, fuzzing  commands\n//! layer 7  daemon\n//! layer 6  peers\n\
             //! layer 5  node  pages\n//! layer 4  config, console, demo, system   settings\n\
             //! layer 3  dns, http, control, api, text  faces\n//! layer 2  network, discovery\n\
-            //! layer 1  store, os  disk\n//! layer 0  limits, time, id, key, text_file, beacon,   pure\n\
+            //! layer 1  store, os, runtime  disk\n//! layer 0  limits, time, id, key, text_file, beacon,   pure\n\
             //!          chunks, octets, forwarding, page, governance, sync, content, agent, pasted, mutex, plural, rate_limiter, music, update, web  more\n//! ```\n//! layer 1  other\n";
         assert_eq!(check_map(map), [""; 0]);
         assert_eq!(check_map(&map.replace("cli, ", "")).len(), 1);

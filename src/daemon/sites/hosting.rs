@@ -12,18 +12,24 @@ use std::{
 use futures_util::{StreamExt, stream};
 use tokio::{
     sync::watch,
-    task::spawn_blocking,
     time::{sleep, timeout},
 };
 
 use super::{SiteError, Sites};
-use crate::{limits::*, mutex::lock, page::rdata::SiteRecord, system, web::site::Part};
+use crate::{
+    limits::*,
+    mutex::lock,
+    page::rdata::SiteRecord,
+    runtime::{Spawner, spawn_blocking},
+    system,
+    web::site::Part,
+};
 
-/// Starts both tasks on the current runtime.
-pub(super) fn start(sites: &Arc<Sites>) {
+/// Starts both tasks.
+pub(super) fn start(runtime: &Spawner, sites: &Arc<Sites>) {
     let (sender, hosted) = watch::channel(Vec::new());
-    tokio::spawn(follow_pages(sites.clone(), sender));
-    tokio::spawn(fetch_hosted(sites.clone(), hosted));
+    runtime.spawn(follow_pages(sites.clone(), sender));
+    runtime.spawn(fetch_hosted(sites.clone(), hosted));
 }
 
 async fn follow_pages(sites: Arc<Sites>, hosted: watch::Sender<Vec<SiteRecord>>) {

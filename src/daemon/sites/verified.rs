@@ -12,12 +12,12 @@ use std::{
 };
 
 use lru::LruCache;
-use tokio::task::spawn_blocking;
 
 use crate::{
     limits::{SITE_VERIFIED_PARTS_MAX, SITE_VERIFIED_TIME},
     mutex::lock,
     os::file_system::{self, Version},
+    runtime::spawn_blocking,
     system,
     web::site::Part,
 };

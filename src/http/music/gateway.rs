@@ -1,22 +1,17 @@
 //! The content server: tracks, playlists and bytes for players.
 //!
-//! It has a listener and a thread of its own, so that a song neither waits for DNS nor delays it. Content that is still
+//! It has its own listener and runs on the shared runtime, so that a song neither waits for DNS nor delays it. Content that is still
 //! being fetched is sent as it comes. Only requests that name this machine are answered, and none that a web site makes:
 //! it could read through a browser here what is listed. Players sign in by [`super::subsonic`], from anywhere that the
 //! access list has.
 
 use std::{
-    collections::BTreeMap,
     convert::Infallible,
     future::Future,
     net::{IpAddr, SocketAddr},
     pin::Pin,
-    sync::{
-        Arc, Mutex, MutexGuard,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::Arc,
     task::{Context, Poll, ready},
-    thread,
 };
 
 use http_body_util::BodyExt;
@@ -30,25 +25,24 @@ use hyper::{
 };
 use hyper_util::rt::{TokioIo, TokioTimer};
 use serde::{Deserialize, Serialize};
-use tokio::{sync::watch, task::AbortHandle, time::sleep};
 
 use super::{playlist, subsonic};
 use crate::{
     http::{
-        Admits, Http, Serving, WRONG_HOST, is_meant, is_prefetch,
+        Admits, Http, Serving, WRONG_HOST,
+        accept::{Client, Connections, Server, Slot},
+        is_meant, is_prefetch,
         proxy::{Proxied, ProxyNames},
         range::{self, EntityTag, Selection},
     },
     id::Id,
-    limits::{
-        CONTENT_CONNECTIONS_MAX, CONTENT_IDLE, HTTP_HEADERS_MAX, HTTP_REQUEST_BYTES_MAX, HTTP_RETRY,
-    },
+    limits::{CONTENT_CONNECTIONS_MAX, CONTENT_IDLE, HTTP_HEADERS_MAX, HTTP_REQUEST_BYTES_MAX},
     music::{
         formats,
         library::{Listed, Shelf, is_audio},
     },
-    mutex::lock,
     page::rdata::Track,
+    runtime::Spawner,
 };
 
 /// What the server shows.
@@ -151,8 +145,8 @@ pub struct Stream {
     at: u64,
     end: u64,
     next: Option<Reading<'static>>,
-    /// Notes that the connection is in use.
-    used: Option<Arc<dyn Fn() + Send + Sync>>,
+    /// The connection's slot, which is marked as used with each part.
+    slot: Option<Arc<Slot>>,
 }
 
 impl Body for Content {
@@ -192,8 +186,8 @@ impl Stream {
         });
         let read = ready!(next.as_mut().poll(context));
         self.next = None;
-        if let Some(used) = &self.used {
-            used();
+        if let Some(slot) = &self.slot {
+            slot.mark_used();
         }
         Poll::Ready(Some(read.map(|bytes| {
             self.at += bytes.len() as u64;
@@ -202,120 +196,56 @@ impl Stream {
     }
 }
 
-/// Open connections. At the limit the one that was used least recently is closed: a paused player opens another one.
-#[derive(Clone, Default)]
-struct Connections(Arc<Mutex<BTreeMap<u64, Open>>>);
-
-/// An open connection, and when it was used last, as a number that grows with every use of any.
-type Open = (AbortHandle, Arc<AtomicU64>);
-
-impl Connections {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, Open>> {
-        lock(&self.0)
-    }
-
-    fn make_room(&self) {
-        let mut open = self.lock();
-        if open.len() >= CONTENT_CONNECTIONS_MAX {
-            let idlest = open.iter().min_by_key(|(_, (_, used))| used.load(Ordering::Relaxed));
-            if let Some(number) = idlest.map(|(number, _)| *number)
-                && let Some((connection, _)) = open.remove(&number)
-            {
-                connection.abort();
-            }
-        }
-    }
-}
-
 impl Http {
-    /// Serves content to clients that `admits` accepts, on a separate thread.
+    /// Serves content to clients that `admits` accepts, on separate threads.
     ///
     /// # Errors
-    /// If no thread or runtime can be created.
+    /// If no runtime can be created.
     pub fn serve_content(
         self,
         library: Arc<dyn Library>,
         admits: Admits,
     ) -> std::io::Result<Serving> {
-        self.serve_music(library, None, admits)
+        Serving::standalone(|runtime| self.serve_music(runtime, library, None, admits))
     }
 
-    /// [`Http::serve_content`], where players can also save stars and playlists on a host.
+    /// [`Http::serve_content`] on this runtime, where players can also save stars and playlists on a host.
     pub(crate) fn serve_music(
         self,
+        runtime: &Spawner,
         library: Arc<dyn Library>,
         host: Option<Arc<dyn subsonic::Host>>,
         admits: Admits,
     ) -> std::io::Result<Serving> {
-        let server = Arc::new(subsonic::Server::new(library, host));
-        let address = self.listener.local_addr()?;
-        let (stop, mut stopped) = watch::channel(());
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        thread::Builder::new().name("content".to_owned()).spawn(move || {
-            runtime.block_on(async {
-                let Ok(listener) = tokio::net::TcpListener::from_std(self.listener) else { return };
-                tokio::select! {
-                    () = accept(listener, &server, &admits, &self.routes.names) => {}
-                    _ = stopped.changed() => {}
-                }
-            });
-        })?;
-        Ok(Serving { address, _stop: stop })
+        let (music, names) = (Arc::new(subsonic::Server::new(library, host)), self.routes.names);
+        let server = Server {
+            name: "the music server",
+            admits,
+            connections: Connections::new(CONTENT_CONNECTIONS_MAX),
+            converse: Box::new(move |client| {
+                Box::pin(converse(client, music.clone(), names.clone()))
+            }),
+        };
+        server.start(runtime, self.listener)
     }
 }
 
-async fn accept(
-    listener: tokio::net::TcpListener,
-    server: &Arc<subsonic::Server>,
-    admits: &Admits,
-    names: &ProxyNames,
-) {
-    let connections = Connections::default();
-    let clock = Arc::new(AtomicU64::new(0));
-    for number in 0.. {
-        match listener.accept().await {
-            Ok((stream, from)) if admits(from.ip().to_canonical()) => {
-                connections.make_room();
-                let last = Arc::new(AtomicU64::new(clock.fetch_add(1, Ordering::Relaxed)));
-                let (counter, touched) = (clock.clone(), last.clone());
-                let used = move || {
-                    touched.store(counter.fetch_add(1, Ordering::Relaxed), Ordering::Relaxed);
-                };
-                let (server, names, ended) = (server.clone(), names.clone(), connections.clone());
-                let connection = tokio::spawn(async move {
-                    converse(stream, from, server, &names, Arc::new(used)).await;
-                    ended.lock().remove(&number);
-                });
-                connections.lock().insert(number, (connection.abort_handle(), last));
-            }
-            Ok((_, from)) => tracing::debug!(%from, "the music server rejected a connection"),
-            Err(error) => {
-                tracing::warn!(%error, "the music server could not accept a connection");
-                sleep(HTTP_RETRY).await;
-            }
-        }
-    }
-}
-
-async fn converse(
-    stream: tokio::net::TcpStream,
-    from: SocketAddr,
-    server: Arc<subsonic::Server>,
-    names: &ProxyNames,
-    used: Arc<dyn Fn() + Send + Sync>,
-) {
-    let Ok(here) = stream.local_addr() else { return };
+/// Answers the requests of one connection. It counts as idle even during a response, so that a paused player does not keep
+/// new clients waiting: the player opens another connection.
+async fn converse(client: Client, server: Arc<subsonic::Server>, names: ProxyNames) {
+    let Client { stream, peer: from, local: here, slot } = client;
+    let slot = Arc::new(slot);
     let service = service_fn(|mut request: Request<Incoming>| {
-        used();
+        slot.mark_used();
         names.mark(&mut request);
-        let (server, used) = (server.clone(), used.clone());
+        let (server, slot) = (server.clone(), slot.clone());
         async move {
             let mut answer = match request.uri().path().starts_with("/rest/") {
                 true => server.serve(request).await,
                 false => answer(request, here, &server).await,
             };
             if let Content::Stream(stream) = answer.body_mut() {
-                stream.used = Some(used);
+                stream.slot = Some(slot);
             }
             Ok::<_, Infallible>(answer)
         }
@@ -465,7 +395,7 @@ pub fn send(listed: &Listed, headers: &HeaderMap, library: &dyn Library, is_head
     let body = if is_head {
         Content::Head(end - from)
     } else if let Some(source) = library.open(track) {
-        Content::Stream(Stream { source: Arc::from(source), at: from, end, next: None, used: None })
+        Content::Stream(Stream { source: Arc::from(source), at: from, end, next: None, slot: None })
     } else {
         let words = "The content is not stored here, and peer connections are off.\n";
         return plain(StatusCode::SERVICE_UNAVAILABLE, words);

@@ -33,7 +33,7 @@ use hyper::{
     body::{Bytes, Incoming},
     header::{self, HeaderMap},
 };
-use tokio::{sync::Semaphore, task::spawn_blocking};
+use tokio::sync::Semaphore;
 
 pub(crate) use self::state::Host;
 pub use self::{auth::USER, query::Query};
@@ -48,6 +48,7 @@ use super::gateway::{Answer, Library, respond, send, with};
 use crate::{
     limits::{PLAYER_FORM_BYTES_MAX, PLAYER_WORKERS},
     music::formats,
+    runtime::spawn_blocking,
 };
 
 /// The API for one library.

@@ -1,15 +1,9 @@
-//! Bounds the gateway's connections: their number, and how long a client may stall a response.
-//!
-//! At the limit, the oldest connection without a request is closed. If every connection has a request, new clients wait.
+//! A connection of the gateway: tracks whether it is idle, and bounds how long a client may stall a response.
 
 use std::{
-    collections::BTreeMap,
     io::{self, IoSlice},
     pin::Pin,
-    sync::{
-        Arc, Mutex,
-        atomic::{AtomicU8, Ordering::Relaxed},
-    },
+    sync::Arc,
     task::{Context, Poll, ready},
 };
 
@@ -21,8 +15,7 @@ use hyper::{
 use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
     net::TcpStream,
-    sync::{Notify, OwnedSemaphorePermit, Semaphore},
-    time::{Sleep, sleep, timeout},
+    time::{Sleep, sleep},
 };
 
 use super::{
@@ -31,78 +24,9 @@ use super::{
     visitor::Stream,
 };
 use crate::{
-    limits::{HTTP_RETRY, WEB_STALL_TIME},
-    mutex::lock,
+    http::accept::{Activity, Slot},
+    limits::WEB_STALL_TIME,
 };
-
-/// The connection waits for a request.
-const IDLE: u8 = 0;
-/// A request is being answered, or the connection was upgraded.
-const BUSY: u8 = 1;
-/// The end of the response is in the write buffer.
-const FLUSHING: u8 = 2;
-
-/// What one connection is doing.
-#[derive(Default)]
-pub(super) struct Activity {
-    state: AtomicU8,
-    evict: Notify,
-}
-
-impl Activity {
-    pub fn begin_request(&self) {
-        self.state.store(BUSY, Relaxed);
-    }
-
-    /// Completes when the connection has to make way for a new client.
-    pub async fn evicted(&self) {
-        loop {
-            self.evict.notified().await;
-            // A request may have arrived in the meantime.
-            if self.is_idle() {
-                return;
-            }
-        }
-    }
-
-    fn is_idle(&self) -> bool {
-        self.state.load(Relaxed) == IDLE
-    }
-}
-
-/// All open connections.
-pub(super) struct Connections {
-    permits: Arc<Semaphore>,
-    /// Oldest first.
-    open: Mutex<BTreeMap<u64, Arc<Activity>>>,
-}
-
-impl Connections {
-    pub fn new(max: usize) -> Arc<Connections> {
-        Arc::new(Connections { permits: Arc::new(Semaphore::new(max)), open: Mutex::default() })
-    }
-
-    /// Waits until there is capacity for this connection.
-    pub async fn admit(self: &Arc<Self>, io: Socket) -> Connection {
-        let permit = loop {
-            if self.permits.available_permits() == 0
-                && let Some(idle) = lock(&self.open).values().find(|open| open.is_idle())
-            {
-                idle.evict.notify_one();
-            }
-            // A busy connection may become idle without releasing its permit.
-            if let Ok(Ok(permit)) = timeout(HTTP_RETRY, self.permits.clone().acquire_owned()).await
-            {
-                break permit;
-            }
-        };
-        let activity = Arc::<Activity>::default();
-        let mut open = lock(&self.open);
-        let number = open.last_key_value().map_or(0, |(last, _)| last + 1);
-        open.insert(number, activity.clone());
-        Connection { io, activity, stall: None, number, all: self.clone(), _permit: permit }
-    }
-}
 
 /// The stream of a connection.
 pub(super) enum Socket {
@@ -121,21 +45,12 @@ impl Socket {
     }
 }
 
-/// An admitted connection. It keeps its permit after an upgrade, too.
+/// An admitted connection. It keeps its slot after an upgrade, too.
 pub(super) struct Connection {
     io: Socket,
-    pub activity: Arc<Activity>,
+    pub slot: Slot,
     /// Runs while the client reads nothing.
     stall: Option<Pin<Box<Sleep>>>,
-    number: u64,
-    all: Arc<Connections>,
-    _permit: OwnedSemaphorePermit,
-}
-
-impl Drop for Connection {
-    fn drop(&mut self) {
-        lock(&self.all.open).remove(&self.number);
-    }
 }
 
 /// What follows the status line of the response to a request that cannot be parsed.
@@ -144,6 +59,10 @@ const UNPARSED: &str = "\r\nconnection: close\r\ncontent-type: text/plain\r\ncon
     The request is malformed or too large.\n";
 
 impl Connection {
+    pub fn new(io: Socket, slot: Slot) -> Connection {
+        Connection { io, slot, stall: None }
+    }
+
     /// The queue by which this connection sends files directly, if it can.
     pub fn file_queue(&self) -> Option<FileQueue> {
         match &self.io {
@@ -202,7 +121,7 @@ impl AsyncWrite for Connection {
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        if let (true, Some(first)) = (self.activity.is_idle(), slices.first()) {
+        if let (true, Some(first)) = (self.slot.activity.is_idle(), slices.first()) {
             return self.write_refusal(cx, first);
         }
         let write = match &mut self.io {
@@ -224,7 +143,7 @@ impl AsyncWrite for Connection {
         let flush = self.io.stream().poll_flush(cx);
         ready!(self.watch(cx, flush))?;
         // hyper flushes the stream only when its own buffer is empty.
-        let _ = self.activity.state.compare_exchange(FLUSHING, IDLE, Relaxed, Relaxed);
+        self.slot.activity.flushed();
         Poll::Ready(Ok(()))
     }
 
@@ -251,7 +170,7 @@ impl TrackedBody {
 impl Drop for TrackedBody {
     fn drop(&mut self) {
         if let Some(activity) = &self.activity {
-            activity.state.store(FLUSHING, Relaxed);
+            activity.end_response();
         }
     }
 }
@@ -284,13 +203,15 @@ mod tests {
     };
 
     use super::*;
+    use crate::http::accept::Connections;
 
     #[tokio::test(start_paused = true)]
     #[expect(clippy::disallowed_methods, reason = "the paused clock of this test")]
     async fn a_client_that_reads_nothing_is_disconnected() {
         let (server, mut client) = duplex(1);
-        let mut connection = Connections::new(1).admit(Socket::Other(Box::new(server))).await;
-        connection.activity.begin_request();
+        let slot = Connections::new(1).admit().await;
+        slot.activity.begin_request();
+        let mut connection = Connection::new(Socket::Other(Box::new(server)), slot);
         let began = Instant::now();
         let read_once = async {
             sleep(WEB_STALL_TIME / 2).await;
@@ -299,20 +220,5 @@ mod tests {
         let (written, ()) = tokio::join!(connection.write_all(b"abc"), read_once);
         assert_eq!(written.unwrap_err().kind(), io::ErrorKind::TimedOut);
         assert_eq!(began.elapsed().as_secs(), WEB_STALL_TIME.as_secs() * 3 / 2);
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn only_an_idle_connection_makes_way() {
-        let all = Connections::new(2);
-        let admit = || all.admit(Socket::Other(Box::new(duplex(1).0)));
-        let (busy, idle) = (admit().await, admit().await);
-        busy.activity.begin_request();
-        let evicted = async move {
-            idle.activity.evicted().await;
-            drop(idle);
-        };
-        let (third, ()) = tokio::join!(admit(), evicted);
-        third.activity.begin_request();
-        assert!(timeout(WEB_STALL_TIME, admit()).await.is_err());
     }
 }

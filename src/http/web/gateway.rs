@@ -1,23 +1,19 @@
-//! Runs the gateway: its threads, its listeners and its connections.
+//! Runs the gateway: its listeners and its connections.
 
 use std::{
     convert::Infallible,
     io,
     net::{SocketAddr, TcpListener},
     sync::Arc,
-    thread,
 };
 
 use hyper::{Request, body::Incoming, server::conn::http1, service::service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use tokio::{
-    runtime::{self, Handle, Runtime},
-    time::{sleep, timeout},
-};
+use tokio::time::timeout;
 
 use super::{
     backend::Backend,
-    connection::{Connection, Connections, Socket, TrackedBody},
+    connection::{Connection, Socket, TrackedBody},
     owners::Owners,
     proxy::KeptConnection,
     router::{Naming, Router},
@@ -25,12 +21,13 @@ use super::{
     visitor::{Scheme, Stream, Visitor},
 };
 use crate::{
-    http::Admits,
-    limits::{
-        HTTP_RETRY, WEB_BACKLOG, WEB_BUFFER_BYTES, WEB_CONNECTIONS_MAX, WEB_HEAD_TIME,
-        WEB_THREADS_MAX,
+    http::{
+        Admits, Serving,
+        accept::{Client, Connections, Server},
     },
+    limits::{WEB_BACKLOG, WEB_BUFFER_BYTES, WEB_CONNECTIONS_MAX, WEB_HEAD_TIME},
     os::sockets::{allow_absent_address, for_listening},
+    runtime::Spawner,
 };
 
 /// Binds a socket for [`Gateway::listen`].
@@ -45,95 +42,66 @@ pub(crate) fn bind(address: SocketAddr) -> io::Result<TcpListener> {
     Ok(socket.into())
 }
 
-/// The gateway's threads, which end when this is dropped.
-pub(crate) struct Threads(Option<Runtime>);
-
-impl Drop for Threads {
-    fn drop(&mut self) {
-        // The owner may be a task of another runtime, which must not wait.
-        if let Some(runtime) = self.0.take() {
-            runtime.shutdown_background();
-        }
-    }
-}
-
 /// The gateway. Clones share it.
 #[derive(Clone)]
 pub(crate) struct Gateway {
-    runtime: Handle,
+    runtime: Spawner,
     router: Arc<Router>,
     connections: Arc<Connections>,
 }
 
 impl Gateway {
-    /// Starts a gateway without listeners. It has its own threads, so that requests do not delay DNS answers.
-    pub fn start(backend: Arc<dyn Backend>, owners: Owners) -> io::Result<(Gateway, Threads)> {
-        let threads = thread::available_parallelism().map_or(1, usize::from).min(WEB_THREADS_MAX);
-        let mut builder = runtime::Builder::new_multi_thread();
-        let runtime = builder.worker_threads(threads).thread_name("web").enable_all().build()?;
-        let gateway = Gateway {
-            runtime: runtime.handle().clone(),
+    /// Creates a gateway without listeners.
+    pub fn new(runtime: &Spawner, backend: Arc<dyn Backend>, owners: Owners) -> Gateway {
+        Gateway {
+            runtime: runtime.clone(),
             router: Arc::new(Router::new(backend, owners)),
             connections: Connections::new(WEB_CONNECTIONS_MAX),
-        };
-        Ok((gateway, Threads(Some(runtime))))
+        }
     }
 
     /// The runtime on which connections are served.
-    pub fn runtime(&self) -> &Handle {
+    pub fn runtime(&self) -> &Spawner {
         &self.runtime
     }
 
     /// Serves `NAME.localhost` on a socket, to the clients that `admits` accepts.
-    pub fn listen(&self, listener: TcpListener, admits: Admits) -> io::Result<()> {
-        let _within = self.runtime.enter();
-        let listener = tokio::net::TcpListener::from_std(listener)?;
-        self.runtime.spawn(self.clone().accept(listener, admits));
-        Ok(())
+    pub fn listen(&self, listener: TcpListener, admits: Admits) -> io::Result<Serving> {
+        let router = self.router.clone();
+        let server = Server {
+            name: "the gateway",
+            admits,
+            connections: self.connections.clone(),
+            converse: Box::new(move |Client { stream, peer, local, slot }| {
+                // The end of a response must not wait for an acknowledgement.
+                let _ = stream.set_nodelay(true);
+                let visitor = Visitor {
+                    scheme: Scheme::Http,
+                    peer,
+                    local,
+                    tls_name: None,
+                    is_proxied: false,
+                };
+                let connection = Connection::new(Socket::Tcp(stream, FileQueue::default()), slot);
+                Box::pin(converse(router.clone(), connection, visitor, Naming::Localhost))
+            }),
+        };
+        server.start(&self.runtime, listener)
     }
 
     /// Serves names below the enabled labels on a connection to port 80 or 443, until it is closed or upgraded.
     pub async fn serve_connection(&self, io: Box<dyn Stream>, visitor: Visitor) {
-        if let Ok(connection) =
-            timeout(WEB_HEAD_TIME, self.connections.admit(Socket::Other(io))).await
-        {
-            Box::pin(converse(self.router.clone(), connection, visitor, Naming::Plain)).await;
-        }
-    }
-
-    async fn accept(self, listener: tokio::net::TcpListener, admits: Admits) {
-        loop {
-            match listener.accept().await {
-                Ok((stream, peer)) if admits(peer.ip().to_canonical()) => {
-                    let Ok(local) = stream.local_addr() else { continue };
-                    // The end of a response must not wait for an acknowledgement.
-                    let _ = stream.set_nodelay(true);
-                    let visitor = Visitor {
-                        scheme: Scheme::Http,
-                        peer,
-                        local,
-                        tls_name: None,
-                        is_proxied: false,
-                    };
-                    let connection =
-                        self.connections.admit(Socket::Tcp(stream, FileQueue::default())).await;
-                    let router = self.router.clone();
-                    tokio::spawn(converse(router, connection, visitor, Naming::Localhost));
-                }
-                Ok((_, peer)) => tracing::debug!(%peer, "a client of the gateway was rejected"),
-                Err(error) => {
-                    // For example, no file descriptor is free. No event announces the next free one.
-                    tracing::warn!(%error, "accepting a client of the gateway failed");
-                    sleep(HTTP_RETRY).await;
-                }
-            }
-        }
+        let Ok(slot) = timeout(WEB_HEAD_TIME, self.connections.admit()).await else { return };
+        let activity = slot.activity.clone();
+        let connection = Connection::new(Socket::Other(io), slot);
+        let conversation = converse(self.router.clone(), connection, visitor, Naming::Plain);
+        activity.until_evicted(Box::pin(conversation)).await;
     }
 }
 
 /// Answers the requests of one connection.
 async fn converse(router: Arc<Router>, connection: Connection, visitor: Visitor, naming: Naming) {
-    let (activity, files) = (connection.activity.clone(), connection.file_queue());
+    let (activity, files) = (connection.slot.activity.clone(), connection.file_queue());
     let (router, visitor, activity) = (&router, &visitor, &activity);
     let kept = KeptConnection::default();
     let service = service_fn(move |mut request: Request<Incoming>| {
@@ -153,13 +121,7 @@ async fn converse(router: Arc<Router>, connection: Connection, visitor: Visitor,
         .max_buf_size(WEB_BUFFER_BYTES)
         .serve_connection(TokioIo::new(connection), service)
         .with_upgrades();
-    tokio::select! {
-        biased;
-        result = served => {
-            if let Err(error) = result {
-                tracing::debug!(%error, "a connection to the gateway ended");
-            }
-        }
-        () = activity.evicted() => {}
+    if let Err(error) = served.await {
+        tracing::debug!(%error, "a connection to the gateway ended");
     }
 }

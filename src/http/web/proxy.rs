@@ -43,6 +43,7 @@ use crate::{
     limits::{PROXY_RESPONSE_TIMEOUT, PROXY_TUNNEL_BUFFER_BYTES},
     mutex::lock,
     page::name::Name,
+    runtime,
     web::{Destination, Lookup, WebName, host},
 };
 
@@ -126,7 +127,7 @@ pub(super) async fn forward(mut request: Request<Incoming>, route: &Route<'_>) -
             return ProxyError::Unsupported.page(route.host);
         }
         Some(visitor) if switches && headers::is_websocket(response.headers()) => {
-            tokio::spawn(join(visitor, upgrade::on(&mut response)));
+            runtime::spawn(join(visitor, upgrade::on(&mut response)));
         }
         _ if switches => return ProxyError::Unsupported.page(route.host),
         _ => {
@@ -176,7 +177,7 @@ async fn exchange_on(stream: Box<dyn Stream>, request: Request<Body>) -> Exchang
     let handshake = http1::Builder::new().title_case_headers(true).handshake(TokioIo::new(stream));
     let (sender, connection) = handshake.await.map_err(ProxyError::Http)?;
     // The task ends with its sender and the last body, to which it reports its errors.
-    let task = tokio::spawn(connection.with_upgrades());
+    let task = runtime::spawn(connection.with_upgrades());
     // After a timeout the task may still be waiting to write.
     exchange(sender, request).await.inspect_err(|_| task.abort())
 }

@@ -7,7 +7,7 @@ use hyper::{
     body::Incoming,
     header::{self, HeaderValue},
 };
-use tokio::{task::spawn_blocking, time::timeout};
+use tokio::time::timeout;
 
 use super::{
     backend::{Backend, SiteFailure},
@@ -25,6 +25,7 @@ use crate::{
     limits::{MISS_PATIENCE, WEB_FETCH_TIME},
     mutex::lock,
     page::{name::Name, rdata::SiteRecord},
+    runtime::spawn_blocking,
     web::{
         Destination, Lookup,
         host::{self, Target},

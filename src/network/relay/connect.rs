@@ -32,6 +32,7 @@ use crate::{
         handshake::{self, Relayed},
         tls,
     },
+    runtime,
 };
 
 /// A lock for each node that is being called, since all calls to a node share one route.
@@ -90,7 +91,7 @@ impl Network {
         let network = self.clone();
         let ask = move |Candidate { key, .. }| {
             let (network, request) = (network.clone(), wire::write_request(&to));
-            tokio::spawn(async move {
+            runtime::spawn(async move {
                 let answer = network.ask(&key, request, wire::ANSWER_BYTES, RELAY_PATIENCE).await;
                 (answer == Ok(wire::write_answer(true))).then_some(key)
             })
@@ -115,7 +116,7 @@ impl Network {
         key: PublicKey,
         is_caller: bool,
     ) {
-        tokio::spawn(self.clone().supervise(connection, key, is_caller, None));
+        runtime::spawn(self.clone().supervise(connection, key, is_caller, None));
     }
 
     /// Checks the relay of a connection until the connection ends. `live` is `None` for a service connection.
@@ -242,7 +243,7 @@ impl Shared {
             }
             let half_open = self.places.begin_handshake(Some(path.ip));
             let relayed = Some(Relayed { key: path.peer, address: path.shown() });
-            tokio::spawn(handshake::welcome(self.clone(), incoming, half_open, relayed));
+            runtime::spawn(handshake::welcome(self.clone(), incoming, half_open, relayed));
         }
     }
 
@@ -252,7 +253,7 @@ impl Shared {
         if !live.peer.is_relayed() {
             return self.relaying.switch.attach(key, connection);
         }
-        tokio::spawn(Network(self.clone()).supervise(
+        runtime::spawn(Network(self.clone()).supervise(
             connection,
             key,
             outbound,

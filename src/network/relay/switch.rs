@@ -30,6 +30,7 @@ use crate::{
     key::{PublicKey, RawKey},
     limits::{RELAY_CHECKED_EVERY, RELAY_INBOX_PACKETS},
     mutex::lock,
+    runtime,
 };
 
 pub(super) struct Switch {
@@ -112,7 +113,7 @@ impl Switch {
             state.carriers.insert(*key.as_bytes(), carrier);
         }
         let switch = self.clone();
-        tokio::spawn(async move {
+        runtime::spawn(async move {
             let mut reader = Reader::default();
             while let Ok(datagram) = connection.read_datagram().await {
                 reader.read(&datagram).into_iter().for_each(|message| switch.take(&key, message));

@@ -16,6 +16,7 @@ use crate::{
         fault::{Code, close, connect_error, is_closed_for},
         tls,
     },
+    runtime,
     web::service::{Caller, Refusal, ServiceError, StreamRequest, Target},
 };
 
@@ -85,7 +86,7 @@ impl Network {
         let (result, call) = watch::channel(None);
         let (network, reaching) = (self.clone(), reach(key));
         // A task of its own, since the stream that began the call may be cancelled.
-        tokio::spawn(async move {
+        runtime::spawn(async move {
             let calling = async { network.call(reaching.await?).await };
             let link = timeout(SERVICE_OPEN_TIME, calling).await.ok().flatten();
             result.send_replace(Some(link.unwrap_or(Err(ServiceError::Unreachable))));
@@ -129,7 +130,7 @@ impl Network {
         }
         let usage = Usage::default();
         // Normally the sharing node closes first. It knows when the last data of an upload has arrived.
-        tokio::spawn(usage.clone().close_unused(connection.clone(), SERVICE_UNUSED * 2));
+        runtime::spawn(usage.clone().close_unused(connection.clone(), SERVICE_UNUSED * 2));
         Some(Ok(Link { connection, usage, is_relayed }))
     }
 }

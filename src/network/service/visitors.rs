@@ -29,6 +29,7 @@ use crate::{
         connection_limits::{Neighbourhood, neighbourhood},
         fault::{Code, close},
     },
+    runtime,
     sync::introduction::is_relayed,
     web::service::{OPEN, Refusal, StreamRequest},
 };
@@ -106,9 +107,9 @@ pub(in crate::network) async fn serve(
     if is_relayed(from) {
         Network(shared.clone()).supervise_relayed(connection.clone(), key, false);
     }
-    tokio::spawn(visitor.usage.clone().close_unused(connection.clone(), SERVICE_UNUSED));
+    runtime::spawn(visitor.usage.clone().close_unused(connection.clone(), SERVICE_UNUSED));
     while let Ok((send, recv)) = connection.accept_bi().await {
-        tokio::spawn(serve_stream(host.clone(), visitor.clone(), send, recv));
+        runtime::spawn(serve_stream(host.clone(), visitor.clone(), send, recv));
     }
     lock(&shared.services.visitors.0).retain(|old| old.connection.close_reason().is_none());
 }

@@ -433,6 +433,7 @@ fn the_least_recently_used_buckets_are_surplus() {
 #[test]
 fn a_query_waits_for_its_bucket_over_the_network() {
     let lab = Lab::with_light_copy(1, hosts(2000));
+    let runtime = crate::runtime::SharedRuntime::start().unwrap();
     let start = |node: &Arc<Node>, contacts| {
         let socket = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
         socket.set_nonblocking(true).unwrap();
@@ -444,7 +445,10 @@ fn a_query_waits_for_its_bucket_over_the_network() {
             asked_max: USUAL_BOUNDS,
             dht: None,
         };
-        (Peers::start(node, vec![socket], remembered(node), options).unwrap(), at)
+        (
+            Peers::start(runtime.spawner(), node, vec![socket], remembered(node), options).unwrap(),
+            at,
+        )
     };
     let (giving, at) = start(&lab.peers[0], Vec::new());
     let (taking, _) = start(&lab.node, vec![at.parse().unwrap()]);

@@ -1,17 +1,13 @@
-//! The bounded queue between the listeners and the thread that writes updates (U2).
+//! The bounded queue between the listeners and the task that writes updates (U2).
 //!
 //! Updates that arrive during a write form the next group, so several clients share one sync.
 
-use std::{
-    io,
-    sync::{
-        Arc,
-        mpsc::{self, Receiver, SyncSender},
-    },
-    thread,
-};
+use std::sync::Arc;
 
-use tokio::sync::oneshot;
+use tokio::sync::{
+    mpsc::{self, Receiver, Sender},
+    oneshot,
+};
 
 use super::{Applied, Job};
 use crate::{
@@ -20,6 +16,7 @@ use crate::{
     node::Node,
     node::stored_files::StoredFiles,
     page::{Page, name::Name},
+    runtime::{Spawner, spawn_blocking},
     store::files,
     update::{Applying, Credential, Update, UpdateRefusal, Updates},
 };
@@ -27,20 +24,17 @@ use crate::{
 /// A job with its page, and the channel for its result.
 type Queued = (Id, Job, oneshot::Sender<Applied>);
 
-/// Takes the updates of all listeners. Its thread ends when it is dropped.
+/// Takes the updates of all listeners. Its task ends when it is dropped.
 pub(crate) struct UpdateQueue {
     node: Arc<Node>,
-    sender: SyncSender<Queued>,
+    sender: Sender<Queued>,
     /// Whether the node was restored without its secrets, which another backup may have.
     were_secrets_left_out: bool,
 }
 
 impl UpdateQueue {
-    /// Starts the thread, which sleeps until an update arrives.
-    ///
-    /// # Errors
-    /// If no thread can be started.
-    pub(crate) fn start(node: &Arc<Node>) -> io::Result<Arc<UpdateQueue>> {
+    /// Starts the task, which sleeps until an update arrives.
+    pub(crate) fn start(runtime: &Spawner, node: &Arc<Node>) -> Arc<UpdateQueue> {
         // Reads the credentials now, so that no listener waits for the disk.
         if let Err(failure) = node.updater().credentials().list()
             && !are_secrets_lost(node)
@@ -49,31 +43,33 @@ impl UpdateQueue {
         }
         let left_out = StoredFiles::of(node).old_machine().unwrap_or_default().left_out;
         let were_secrets_left_out = left_out.iter().any(|name| name == files::UPDATE_SECRETS.name);
-        let (sender, receiver) = mpsc::sync_channel(UPDATES_WAITING_MAX);
-        let writing = node.clone();
-        thread::Builder::new()
-            .name("updates".to_owned())
-            .spawn(move || run(&writing, &receiver))?;
-        Ok(Arc::new(UpdateQueue { node: node.clone(), sender, were_secrets_left_out }))
+        let (sender, receiver) = mpsc::channel(UPDATES_WAITING_MAX);
+        runtime.spawn(run(node.clone(), receiver));
+        Arc::new(UpdateQueue { node: node.clone(), sender, were_secrets_left_out })
     }
 }
 
-fn run(node: &Node, receiver: &Receiver<Queued>) {
-    while let Ok(first) = receiver.recv() {
-        let mut waiting = vec![first];
-        waiting.extend(receiver.try_iter().take(UPDATES_WAITING_MAX));
-        while let Some(&(page, ..)) = waiting.first() {
-            let group = waiting.extract_if(.., |(id, ..)| *id == page);
-            let (jobs, senders): (Vec<Job>, Vec<_>) =
-                group.map(|(_, job, sender)| (job, sender)).unzip();
-            let (mut done, mut senders) = (0, senders.into_iter());
-            while done < jobs.len() {
-                let results = node.updater().commit(&page, &jobs[done..]);
-                done += results.len();
-                for (result, sender) in results.into_iter().zip(&mut senders) {
-                    // The client may be gone.
-                    let _ = sender.send(result);
-                }
+async fn run(node: Arc<Node>, mut receiver: Receiver<Queued>) {
+    let mut waiting = Vec::new();
+    while receiver.recv_many(&mut waiting, UPDATES_WAITING_MAX).await > 0 {
+        let (node, group) = (node.clone(), std::mem::take(&mut waiting));
+        let _ = spawn_blocking(move || commit(&node, group)).await;
+    }
+}
+
+/// Writes the updates, page by page, and sends their results.
+fn commit(node: &Node, mut waiting: Vec<Queued>) {
+    while let Some(&(page, ..)) = waiting.first() {
+        let group = waiting.extract_if(.., |(id, ..)| *id == page);
+        let (jobs, senders): (Vec<Job>, Vec<_>) =
+            group.map(|(_, job, sender)| (job, sender)).unzip();
+        let (mut done, mut senders) = (0, senders.into_iter());
+        while done < jobs.len() {
+            let results = node.updater().commit(&page, &jobs[done..]);
+            done += results.len();
+            for (result, sender) in results.into_iter().zip(&mut senders) {
+                // The client may be gone.
+                let _ = sender.send(result);
             }
         }
     }

@@ -1,6 +1,6 @@
 //! A system that reports no changes.
 
-use std::{io, path::Path, time::Duration};
+use std::{io, path::Path};
 
 /// There is no value of this type.
 pub(crate) enum ChangeNotices {}
@@ -14,7 +14,7 @@ impl ChangeNotices {
         match *self {}
     }
 
-    pub fn wait(&self, _timeout: Duration) -> bool {
+    pub async fn next(&self) {
         match *self {}
     }
 

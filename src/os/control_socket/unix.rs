@@ -105,6 +105,24 @@ pub(crate) fn accept(listener: &Listener) -> io::Result<Stream> {
     listener.accept().map(|(stream, _)| Stream(stream))
 }
 
+/// A listener that waits for clients without a thread.
+pub(crate) struct AsyncListener(tokio::net::UnixListener);
+
+impl AsyncListener {
+    /// Registers the socket with the current runtime.
+    pub fn new(listener: Listener) -> io::Result<AsyncListener> {
+        listener.set_nonblocking(true)?;
+        tokio::net::UnixListener::from_std(listener).map(AsyncListener)
+    }
+
+    /// Waits for the next client. Its stream blocks.
+    pub async fn accept(&mut self) -> io::Result<Stream> {
+        let stream = self.0.accept().await?.0.into_std()?;
+        stream.set_nonblocking(false)?;
+        Ok(Stream(stream))
+    }
+}
+
 /// Binds the socket at this path in a data directory.
 pub(crate) fn bind(path: &Path) -> io::Result<Listener> {
     // A socket of a process that died. If it cannot be removed, binding fails too.

@@ -154,6 +154,24 @@ pub(crate) fn accept(listener: &Listener) -> io::Result<Stream> {
     connected.map(|()| Stream(Arc::new(taken)))
 }
 
+/// A listener for a task. A thread of the runtime's pool has the pipe while it waits for a client.
+pub(crate) struct AsyncListener(Option<Listener>);
+
+impl AsyncListener {
+    pub fn new(listener: Listener) -> io::Result<AsyncListener> {
+        Ok(AsyncListener(Some(listener)))
+    }
+
+    /// Waits for the next client. Its stream blocks.
+    pub async fn accept(&mut self) -> io::Result<Stream> {
+        let listener = self.0.take().ok_or(io::ErrorKind::NotConnected)?;
+        let waiting = tokio::task::spawn_blocking(move || (accept(&listener), listener));
+        let (accepted, listener) = waiting.await?;
+        self.0 = Some(listener);
+        accepted
+    }
+}
+
 /// Creates the pipe for this path in a data directory.
 pub(crate) fn bind(path: &Path) -> io::Result<Listener> {
     // The keys of the hasher come from the system's random generator.

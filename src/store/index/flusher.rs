@@ -1,7 +1,6 @@
-//! Flushes the index shortly after a write. The thread sleeps for as long as nothing is written.
+//! Flushes the index shortly after a write. It has a thread only while a flush is pending.
 
 use std::{
-    io,
     sync::{Arc, Condvar, Mutex, PoisonError},
     thread::{self, JoinHandle},
     time::Duration,
@@ -9,69 +8,81 @@ use std::{
 
 use crate::mutex::lock;
 
-/// The flushing thread, which ends when this is dropped.
+/// Schedules flushes. Dropping it cancels a pending flush, and waits for a running one.
 pub struct Flusher {
     shared: Arc<Shared>,
-    thread: Option<JoinHandle<()>>,
+    thread: Mutex<Option<JoinHandle<()>>>,
 }
 
-#[derive(Default)]
 struct Shared {
+    delay: Duration,
+    flush: Box<dyn Fn() + Send + Sync>,
     state: Mutex<State>,
-    changed: Condvar,
+    stopped: Condvar,
 }
 
-#[derive(Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 enum State {
-    #[default]
+    /// There is no thread.
     Flushed,
     Written,
+    Flushing,
     Stopped,
 }
 
 impl Flusher {
-    /// Starts a thread that calls `flush` when `delay` has passed since the first write after the previous call.
-    pub fn start(delay: Duration, flush: Box<dyn Fn() + Send>) -> io::Result<Flusher> {
-        let shared = Arc::new(Shared::default());
-        let waiting = shared.clone();
-        let thread = thread::Builder::new().name("index".to_owned()).spawn(move || {
-            while waiting.next_flush(delay) {
-                flush();
-            }
-        })?;
-        Ok(Flusher { shared, thread: Some(thread) })
+    /// `flush` is called when `delay` has passed since the first write after the previous call.
+    pub fn new(delay: Duration, flush: Box<dyn Fn() + Send + Sync>) -> Flusher {
+        let (state, stopped) = (Mutex::new(State::Flushed), Condvar::new());
+        Flusher {
+            shared: Arc::new(Shared { delay, flush, state, stopped }),
+            thread: Mutex::default(),
+        }
     }
 
     /// Schedules a flush. Call it after the write.
     pub fn written(&self) {
         let mut state = lock(&self.shared.state);
         if *state == State::Flushed {
-            *state = State::Written;
-            self.shared.changed.notify_one();
+            let (shared, thread) = (self.shared.clone(), thread::Builder::new());
+            // Without a thread the next write tries again.
+            let Ok(thread) = thread.name("index".to_owned()).spawn(move || shared.run()) else {
+                return;
+            };
+            *lock(&self.thread) = Some(thread);
         }
+        *state = State::Written;
     }
 }
 
 impl Shared {
-    /// Waits until a flush is due. Returns false if the thread is to end.
-    fn next_flush(&self, delay: Duration) -> bool {
-        let state = self.changed.wait_while(lock(&self.state), |state| *state == State::Flushed);
-        let state = state.unwrap_or_else(PoisonError::into_inner);
-        let state = self.changed.wait_timeout_while(state, delay, |state| *state != State::Stopped);
-        let (mut state, _) = state.unwrap_or_else(PoisonError::into_inner);
-        let is_due = *state != State::Stopped;
-        if is_due {
+    /// Flushes until nothing was written during a flush.
+    fn run(&self) {
+        let mut state = lock(&self.state);
+        while *state == State::Written {
+            let waited = self
+                .stopped
+                .wait_timeout_while(state, self.delay, |state| *state != State::Stopped);
+            (state, _) = waited.unwrap_or_else(PoisonError::into_inner);
+            if *state == State::Stopped {
+                return;
+            }
+            *state = State::Flushing;
+            drop(state);
+            (self.flush)();
+            state = lock(&self.state);
+        }
+        if *state == State::Flushing {
             *state = State::Flushed;
         }
-        is_due
     }
 }
 
 impl Drop for Flusher {
     fn drop(&mut self) {
         *lock(&self.shared.state) = State::Stopped;
-        self.shared.changed.notify_one();
-        if let Some(thread) = self.thread.take() {
+        self.shared.stopped.notify_one();
+        if let Some(thread) = lock(&self.thread).take() {
             let _ = thread.join();
         }
     }
@@ -87,7 +98,7 @@ mod tests {
     fn only_writes_lead_to_a_flush() {
         let (flushed, flushes) = mpsc::channel();
         let flush = Box::new(move || flushed.send(()).unwrap());
-        let flusher = Flusher::start(Duration::ZERO, flush).unwrap();
+        let flusher = Flusher::new(Duration::ZERO, flush);
         for _ in 0..3 {
             flusher.written();
             flushes.recv().unwrap();
@@ -100,7 +111,7 @@ mod tests {
     fn closing_does_not_wait_for_the_delay() {
         let (flushed, flushes) = mpsc::channel();
         let flush = Box::new(move || flushed.send(()).unwrap());
-        let flusher = Flusher::start(Duration::from_secs(86_400), flush).unwrap();
+        let flusher = Flusher::new(Duration::from_secs(86_400), flush);
         flusher.written();
         drop(flusher);
         assert_eq!(flushes.iter().count(), 0);

@@ -73,8 +73,8 @@ fn with_slack<T>(call: impl FnOnce() -> T) -> T {
     call()
 }
 
-/// Starts the thread that makes writes durable.
-fn start_flusher(db: &sled::Db, dir: &Path) -> io::Result<Flusher> {
+/// The flusher that makes writes durable.
+fn flusher(db: &sled::Db, dir: &Path) -> Flusher {
     let (db, file) = (db.clone(), dir.join("db"));
     let flush = move || {
         // sled keeps an error, and returns it from the next call.
@@ -82,7 +82,7 @@ fn start_flusher(db: &sled::Db, dir: &Path) -> io::Result<Flusher> {
         // On Linux, `flush` syncs neither the length of the file nor the disk's cache.
         let _ = fs::File::options().write(true).open(&file).and_then(|file| file.sync_all());
     };
-    Flusher::start(FLUSH_DELAY, Box::new(flush))
+    Flusher::new(FLUSH_DELAY, Box::new(flush))
 }
 
 impl OnDisk {
@@ -97,8 +97,8 @@ impl OnDisk {
                 .cache_capacity(CACHE_BYTES)
                 .flush_every_ms(Some(COMPACT_MS));
             let db = open_unlocked(&config)?;
-            let flusher = start_flusher(&db, dir)?;
-            let _slack = TimerSlack::set(TIMER_SLACK);
+            let flusher = flusher(&db, dir);
+            let slack = TimerSlack::set(TIMER_SLACK);
             let (spots, places) = (db.open_tree("spots")?, db.open_tree("places")?);
             let age = match db.get(FORMAT_KEY)? {
                 Some(format) if format == FORMAT => Age::Old,
@@ -108,11 +108,15 @@ impl OnDisk {
                 }
                 None => {
                     db.insert(FORMAT_KEY, FORMAT)?;
-                    flusher.written();
                     Age::New
                 }
             };
             let (short_places, additions) = (db.open_tree("short places")?, AtomicU64::new(0));
+            // The flusher's thread must not inherit the slack.
+            drop(slack);
+            if age == Age::New {
+                flusher.written();
+            }
             Ok((OnDisk { flusher, _db: db, spots, places, short_places, additions }, age))
         })
     }

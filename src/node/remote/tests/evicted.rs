@@ -12,6 +12,7 @@ use crate::{
     node::{follow_policy, retention::policy::Bounds},
     page::entry::RecordSets,
     peers::{Options, Peers, remembered},
+    runtime::SharedRuntime,
     sync::{Input, Pace, Want},
     system,
 };
@@ -308,8 +309,8 @@ fn waits_until(what: impl Fn() -> String, is_so: impl Fn() -> bool) {
     }
 }
 
-/// Starts the driver of peers for a node, and returns its address.
-fn starts(node: &Arc<Node>, to: Option<&str>, pages: usize) -> (Arc<Peers>, String) {
+/// Starts the driver of peers for a node, and returns it with its address and its runtime.
+fn starts(node: &Arc<Node>, to: Option<&str>, pages: usize) -> (Arc<Peers>, String, SharedRuntime) {
     let socket = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
     socket.set_nonblocking(true).unwrap();
     let at = socket.local_addr().unwrap().to_string();
@@ -317,7 +318,8 @@ fn starts(node: &Arc<Node>, to: Option<&str>, pages: usize) -> (Arc<Peers>, Stri
     let asked_max = Bounds { pages, ..THREE };
     let known = remembered(node);
     let options = Options { contacts, lan: Lan::Off, port_mapping: None, asked_max, dht: None };
-    (Peers::start(node, vec![socket], known, options).unwrap(), at)
+    let runtime = SharedRuntime::start().unwrap();
+    (Peers::start(runtime.spawner(), node, vec![socket], known, options).unwrap(), at, runtime)
 }
 
 /// The driver applies the bounds by itself, and writes the times of the queries when it stops.
@@ -326,7 +328,7 @@ fn the_driver_removes_pages_and_saves_query_times() {
     let Scenario { network, clock, above, below } = Scenario::begin();
     let homes: Vec<Home> = network.members.into_iter().map(|member| member.home).collect();
     let [a, mut b] = <[Home; 2]>::try_from(homes).ok().unwrap();
-    let (giving, at) = starts(&a.node, None, 9);
+    let (giving, at, _runtime) = starts(&a.node, None, 9);
     let fetches = |driver: &Peers, home: &Home, n: usize| {
         clock.fetch_add(1, Ordering::Relaxed);
         let lacking = Lacking { page: below[n], name: Name::parse(&format!("c{n}.ct")).unwrap() };
@@ -344,7 +346,7 @@ fn the_driver_removes_pages_and_saves_query_times() {
         assert!(home.node.page(&above).is_some());
     };
     for round in [[0, 1, 2], [0, 1, 3]] {
-        let (driver, _) = starts(&b.node, Some(&at), 2);
+        let (driver, _, runtime) = starts(&b.node, Some(&at), 2);
         fetches(&driver, &b, round[2]);
         holds(&b, if round[2] == 2 { &[2] } else { &[1, 3] });
         fetches(&driver, &b, round[0]);
@@ -352,6 +354,7 @@ fn the_driver_removes_pages_and_saves_query_times() {
         fetches(&driver, &b, round[1]);
         holds(&b, &[0, 1]);
         driver.stop();
+        drop(runtime);
         b = b.again();
         b.node.view();
     }

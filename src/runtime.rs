@@ -1,0 +1,102 @@
+//! The tokio runtime that all features share, and functions that spawn tasks off the DNS path.
+//!
+//! DNS has its own runtimes, so no query waits for these workers. A task must not block a worker: work that waits for the
+//! disk or for the node's lock, or that computes for long, goes to [`spawn_blocking`].
+//!
+//! Futures and closures are boxed here, because tokio compiles its task code again for each type that it is given.
+
+use std::{io, ops::Deref, thread};
+
+use futures_util::future::BoxFuture;
+use tokio::{
+    runtime::{Builder, Handle, Runtime},
+    task::JoinHandle,
+};
+
+use crate::limits::{BLOCKING_THREAD_KEEP_ALIVE, SHARED_WORKERS_MAX};
+
+/// The shared runtime. Dropping it cancels its tasks, and does not wait for blocking work.
+pub(crate) struct SharedRuntime {
+    runtime: Option<Runtime>,
+    spawner: Spawner,
+}
+
+impl SharedRuntime {
+    /// Starts the workers, which inherit the priority and the privileges of the calling thread.
+    ///
+    /// # Errors
+    /// If the system cannot open a file.
+    pub fn start() -> io::Result<SharedRuntime> {
+        let processors = thread::available_parallelism().map_or(1, usize::from);
+        let runtime = Builder::new_multi_thread()
+            .worker_threads(processors.min(SHARED_WORKERS_MAX))
+            .thread_name("shared")
+            .thread_keep_alive(BLOCKING_THREAD_KEEP_ALIVE)
+            .enable_all()
+            .build()?;
+        Ok(SharedRuntime { spawner: Spawner(runtime.handle().clone()), runtime: Some(runtime) })
+    }
+
+    pub fn spawner(&self) -> &Spawner {
+        &self.spawner
+    }
+}
+
+impl Drop for SharedRuntime {
+    fn drop(&mut self) {
+        if let Some(runtime) = self.runtime.take() {
+            runtime.shutdown_background();
+        }
+    }
+}
+
+/// A handle to a runtime that boxes what it spawns.
+#[derive(Clone)]
+pub(crate) struct Spawner(Handle);
+
+impl Spawner {
+    /// The spawner of the current runtime. Panics outside of a runtime.
+    pub fn current() -> Spawner {
+        Spawner(Handle::current())
+    }
+
+    pub fn spawn<T: Send + 'static>(
+        &self,
+        future: impl Future<Output = T> + Send + 'static,
+    ) -> JoinHandle<T> {
+        self.0.spawn::<BoxFuture<'static, T>>(Box::pin(future))
+    }
+
+    /// Runs `work` on a thread of the runtime's pool.
+    ///
+    /// A new thread of the pool inherits the priority and the processor of the caller. So DNS workers and threads of low
+    /// priority notify a task instead of calling this.
+    pub fn spawn_blocking<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> JoinHandle<T> {
+        self.0.spawn_blocking::<Box<dyn FnOnce() -> T + Send>, T>(Box::new(work))
+    }
+}
+
+impl Deref for Spawner {
+    type Target = Handle;
+
+    fn deref(&self) -> &Handle {
+        &self.0
+    }
+}
+
+/// [`Spawner::spawn`] on the current runtime.
+pub(crate) fn spawn<T: Send + 'static>(
+    future: impl Future<Output = T> + Send + 'static,
+) -> JoinHandle<T> {
+    Spawner::current().spawn(future)
+}
+
+/// [`Spawner::spawn_blocking`] on the current runtime.
+pub(crate) fn spawn_blocking<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> JoinHandle<T> {
+    Spawner::current().spawn_blocking(work)
+}
