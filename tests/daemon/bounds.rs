@@ -48,7 +48,8 @@ fn a_daemon_at_rest_has_few_threads_and_files() {
 
     /// The main thread answers DNS over TCP. sled has `log flusher` and the seven threads `sled-io-N`.
     const THREADS: [&str; 6] = ["djdns", "dns-sd", "log", "log flusher", "mDNS_daemon", "sync"];
-    const FILES: usize = 45;
+    /// Besides the standard streams and what else the daemon inherits.
+    const FILES: usize = 40;
     /// Two sockets with a duplicate each, and a runtime.
     const FILES_PER_DNS_WORKER: usize = 8;
 
@@ -59,9 +60,12 @@ fn a_daemon_at_rest_has_few_threads_and_files() {
     expected.extend(vec!["dns-udp-"; dns_workers]);
     expected.extend(vec!["shared"; processors.min(4)]);
     expected.sort_unstable();
-    let files_max = FILES + dns_workers * FILES_PER_DNS_WORKER;
-
     let home = Home::new();
+    let listed = home.program(Path::new("ls")).arg("/proc/self/fd").output().expect("ls runs");
+    // `ls` opens the folder itself.
+    let inherited = String::from_utf8_lossy(&listed.stdout).lines().count() - 1;
+    let files_max = inherited + FILES + dns_workers * FILES_PER_DNS_WORKER;
+
     let mut command = home.program(&tool("unshare"));
     command
         .args(["--net", "sh", "-c", "\"$0\" link set lo up && exec \"$@\""])
