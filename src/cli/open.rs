@@ -8,7 +8,6 @@ use super::{context::Context, output};
 use crate::{
     client::{ClientError, Result, parse},
     console_server::ConsoleSite,
-    control::request::Request,
     http::{Admits, Http, Serving},
     limits::{CONSOLE_IDLE, CONSOLE_REQUEST_TIME},
     os::{platform::Platform, process::start_browser},
@@ -57,7 +56,7 @@ impl Open {
         }
         context.allow_creating_by_default()?;
         // Fails early if there is neither a daemon nor a data directory.
-        context.ask(Request::Status)?;
+        context.node_status()?;
         context.disconnect();
         let http = Http::bind((Ipv4Addr::LOCALHOST, 0).into()).map_err(|error| {
             ClientError::refused(format!("the console cannot listen on 127.0.0.1: {error}"))

@@ -38,11 +38,7 @@ impl Client {
 
     /// The address of the gateway's own port, if the daemon has one.
     pub(super) fn gateway_address(&mut self) -> Option<SocketAddr> {
-        if let Ok(report) = self.call_daemon(calls::sites::gateway(None)) {
-            return report.address;
-        }
-        // An older daemon closes the connection on an unknown request.
-        self.disconnect();
-        None
+        self.require_daemon().ok()?;
+        self.call_optional(calls::sites::gateway(None))?.address
     }
 }

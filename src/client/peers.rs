@@ -127,12 +127,9 @@ impl Client {
 
     /// The daemon's connections, with the names that this user knows. `None` if the daemon is too old to report them.
     pub(super) fn connections(&mut self, known: &Acquaintances) -> Option<Connections> {
-        if let Ok(connections) = self.call_daemon(calls::connections()) {
-            return Some(connections.named(|key| known.name(key).map(str::to_owned)));
-        }
-        // An older daemon closes the connection on an unknown request.
-        self.disconnect();
-        None
+        self.require_daemon().ok()?;
+        let connections = self.call_optional(calls::connections())?;
+        Some(connections.named(|key| known.name(key).map(str::to_owned)))
     }
 }
 

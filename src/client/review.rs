@@ -32,16 +32,11 @@ impl Client {
         let ids: Vec<Id> = ids.into_iter().filter_map(|id| Id::from_hex(id)).collect();
         let mut all = Reviews::default();
         for ids in ids.chunks(REVIEWS_MAX) {
-            match self.call(calls::reviews(page, ids.to_vec(), Vec::new())) {
-                Ok(reviews) => {
-                    all.0.extend(reviews.into_iter().map(|review| (review.id, review)));
-                }
-                _ => {
-                    // An older daemon closes the connection after a request that it does not know.
-                    self.disconnect();
-                    break;
-                }
-            }
+            let Some(reviews) = self.call_optional(calls::reviews(page, ids.to_vec(), Vec::new()))
+            else {
+                break;
+            };
+            all.0.extend(reviews.into_iter().map(|review| (review.id, review)));
         }
         all
     }

@@ -253,7 +253,7 @@ impl Client {
         call.send(|request| self.ask(request))
     }
 
-    pub(crate) fn ask(&mut self, request: Request) -> Result<Answer> {
+    fn ask(&mut self, request: Request) -> Result<Answer> {
         let mut progress = self.progress();
         let tell = &mut |label: &str, done, total| progress.tell(label, done, total);
         let mut slot = lock(&self.link);
@@ -274,6 +274,12 @@ impl Client {
     pub(crate) fn call_daemon<T>(&mut self, call: Call<T>) -> Result<T> {
         self.require_daemon()?;
         self.call(call)
+    }
+
+    /// Sends a call whose reply the action can do without. After a failure the next call connects again, because a daemon of an
+    /// older version closes the connection on a request that it does not know.
+    pub(crate) fn call_optional<T>(&mut self, call: Call<T>) -> Option<T> {
+        self.call(call).inspect_err(|_| self.disconnect()).ok()
     }
 
     /// Sends a call that a daemon of an older version does not know. `outcome` is for [`Client::explain_old_daemon`].

@@ -140,12 +140,8 @@ impl Client {
 
 /// What the daemon serves by https, if anything.
 pub(crate) fn https(client: &mut Client) -> Option<HttpsReport> {
-    if let Ok(https) = client.call_daemon(calls::sites::https()) {
-        return https.address.map(|_| https);
-    }
-    // An older daemon closes the connection on an unknown request.
-    client.disconnect();
-    None
+    client.require_daemon().ok()?;
+    client.call_optional(calls::sites::https()).filter(|https| https.address.is_some())
 }
 
 /// The problems of the user's keys. Adds the details of superseded proposals and of removals to the report.

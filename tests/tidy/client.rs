@@ -1,4 +1,5 @@
-//! `djdns::client` is a library: it parses no command line, prints nothing and reads no terminal.
+//! `djdns::client` is a library: it parses no command line, prints nothing and reads no terminal. The faces reach the node
+//! through it.
 
 use super::{
     layers,
@@ -26,31 +27,50 @@ const MACROS: [&str; 4] = ["print", "println", "eprint", "eprintln"];
 /// Functions of the standard streams, whatever their module is called where they are used.
 const STREAMS: [&str; 3] = ["stdin", "stdout", "stderr"];
 
-/// Refuses clap, the command line and printing in the client, and the command line in the console's server.
+const PRINTS: &str = "belongs to the command line: use `Ui`, or return data";
+const RAW: &str =
+    "bypasses the client: declare a call in `api::calls`, and send it in a method of `Client`";
+
+/// Whether a module may not name a path, because that bypasses the client or the table of calls.
+fn is_raw(here: &[&str], path: &[&str]) -> bool {
+    let is_message = |name: &&str| name.ends_with("Request") || name.ends_with("Answer");
+    match (here, path) {
+        (["client", "session"], _) => false,
+        (_, ["crate", "control", rest @ ..]) if rest.iter().any(is_message) => true,
+        (["client", ..], _) => false,
+        // The daemon serves the views too, so they send their calls without a client of their own.
+        (["console", ..], ["crate", "api", "calls", ..]) => false,
+        _ => matches!(path, ["crate", "api", "calls", ..] | ["crate", "control", "client", ..]),
+    }
+}
+
+/// Refuses raw requests in the client and the faces. Refuses clap, the command line and printing outside `cli`.
 pub fn check(sources: &[Source]) -> Vec<String> {
     let (modules, tests) = (layers::modules(sources), test_modules(sources));
     let mut refusals = Vec::new();
     for source in sources.iter().filter(|source| !tests.contains(&source.module())) {
         let (here, tokens) = (source.module(), source.tokens_outside_tests());
-        if here.first().is_none_or(|name| !["client", "console_server", "mcp"].contains(&&**name)) {
+        let module: Vec<&str> = here.iter().map(String::as_str).collect();
+        if !matches!(module[..], ["client" | "cli" | "console" | "console_server" | "mcp", ..]) {
             continue;
         }
-        let mut refuse = |line: usize, what: &str| {
-            refusals.push(format!(
-                "{}:{line}: `{what}` belongs to the command line: use `Ui`, or return data",
-                source.path
-            ));
+        let may_print = module[0] == "cli";
+        let mut refuse = |line: usize, what: &str, why: &str| {
+            refusals.push(format!("{}:{line}: `{what}` {why}", source.path));
         };
         for named in named(&tokens, &here, &modules) {
             let path: Vec<&str> = named.segments.iter().map(String::as_str).collect();
             let is_stream = matches!(path[..], ["io", stream] if STREAMS.contains(&stream));
-            if is_stream || PATHS.iter().any(|begin| path.starts_with(begin)) {
-                refuse(named.line, &path.join("::"));
+            if is_raw(&module, &path) {
+                refuse(named.line, &path.join("::"), RAW);
+            } else if !may_print && (is_stream || PATHS.iter().any(|begin| path.starts_with(begin)))
+            {
+                refuse(named.line, &path.join("::"), PRINTS);
             }
         }
         for (at, token) in tokens.iter().enumerate() {
-            if MACROS.contains(&token.text) && is_at(&tokens, at + 1, &["!"]) {
-                refuse(token.line, token.text);
+            if !may_print && MACROS.contains(&token.text) && is_at(&tokens, at + 1, &["!"]) {
+                refuse(token.line, token.text, PRINTS);
             }
         }
     }
@@ -62,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn clap_and_printing_are_refused_in_the_client() {
+    fn printing_and_raw_requests_are_refused() {
         let count = |path: &str, text: &str| check(&[Source::new(path, text)]).len();
         for text in [
             "use clap::Args;",
@@ -80,5 +100,9 @@ mod tests {
             count("src/client/vote.rs", "fn f() { command.stdout(null); let print = 1; }"),
             0
         );
+        let counts =
+            |text| ["client", "console", "mcp"].map(|top| count(&format!("src/{top}/a.rs"), text));
+        assert_eq!(counts("use crate::control::sites::SiteRequest;"), [1, 1, 1]);
+        assert_eq!(counts("use crate::api::calls;"), [0, 0, 1]);
     }
 }

@@ -13,7 +13,7 @@ use crate::{
     },
     client::{
         ClientError, CreatedPage, NewPage, Result, ZoneFile,
-        pages::{lookup, summary::id_of, survival::Survival},
+        pages::{lookup, survival::Survival},
         participant, signing,
     },
     control::{
@@ -21,6 +21,7 @@ use crate::{
         request::PageSelector,
         shell_word::{typed, typed_page},
     },
+    id::Id,
     key::PublicKey,
     page::{genesis::Parameters, name::Name},
     plural::{agree, counted},
@@ -91,9 +92,8 @@ impl Create {
             new.zone = Some(ZoneFile::new(file, zone::read(file)?));
         }
         let CreatedPage { page, survival, warning } = context.create_page(&new)?;
-        let page = page.report;
         if !context.json {
-            output::print(&format!("{}\n", page.page_id))?;
+            output::print(&format!("{}\n", page.id))?;
             context.note(format!(
                 "{} is founded with {} and {}\n{}",
                 page.name,
@@ -102,11 +102,11 @@ impl Create {
                 survival.sentence()
             ));
         }
-        let link = link(context, &self.name, &page, self.parent, &self.author)?;
+        let link = link(context, &self.name, page.id, self.parent, &self.author)?;
         if context.json {
             let Survival { track1, track2 } = survival;
             let created = Created {
-                page,
+                page: page.report,
                 survives_track1: track1.absent,
                 survives_track2: track2.absent,
                 liars_track1: track1.dishonest,
@@ -161,22 +161,22 @@ fn participants(context: &mut Context, given: &[(String, u32)]) -> Result<Vec<(P
 pub fn link(
     context: &mut Context,
     name: &Name,
-    page: &PageSummary,
+    page: Id,
     parent: Option<PageSelector>,
     author: &Author,
 ) -> Result<Option<String>> {
     let Some(above) = name.parent() else {
-        context.note(format!("to use it as your root page: djdns page join . {}", page.page_id));
+        context.note(format!("to use it as your root page: djdns page join . {page}"));
         return Ok(None);
     };
     let label = typed(name.relative_to(&above).map(|owner| owner.to_string()).unwrap_or_default());
     let by_command = |command: &str, parent: &str| {
-        format!("djdns {command} {} link {label} {}", typed_page(parent), page.page_id)
+        format!("djdns {command} {} link {label} {page}", typed_page(parent))
     };
     let by_hand = |parent: &str| by_command("propose", parent);
     let Some(parent) = parent else {
         let name = typed_page(name);
-        context.note(format!("to use it on this machine: djdns page join {name} {}", page.page_id));
+        context.note(format!("to use it on this machine: djdns page join {name} {page}"));
         let above = above.to_string();
         if lookup::all(context)?.iter().any(|page| page.name == above) {
             let all = "for all users of the parent page";
@@ -208,7 +208,7 @@ fn propose_link(
     context: &mut Context,
     parent: &str,
     name: &Name,
-    page: &PageSummary,
+    page: Id,
     author: &Author,
 ) -> Result<String> {
     let key = signing::signer(context, author.key.as_deref())?;
@@ -220,8 +220,7 @@ fn propose_link(
             draft.name
         )));
     }
-    let id = id_of(&page.page_id)?;
-    Ok(context.link_with(parent, owner, id, &key)?.report.id)
+    Ok(context.link_with(parent, owner, page, &key)?.id.to_string())
 }
 
 #[cfg(test)]

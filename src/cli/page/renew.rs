@@ -12,6 +12,7 @@ use crate::{
     },
     client::{RenewOptions, RenewedPage, Result, pages::invite, participant, signing},
     control::{report::PageSummary, request::PageSelector, shell_word::typed},
+    id::Id,
     page::name::Name,
     plural::counted,
 };
@@ -61,41 +62,41 @@ impl Renew {
         let lost = self.without.iter().map(|one| signing::key_named(context, one));
         let options = RenewOptions { without: lost.collect::<Result<_>>()?, replace: self.replace };
         let RenewedPage { page, previous } = context.renew_page(&self.page, &options)?;
-        let (name, page) = (page.name, page.report);
+        let name = &page.name;
         if !context.json {
-            output::print(&format!("{}\n", page.page_id))?;
+            output::print(&format!("{}\n", page.id))?;
             context.note(format!(
                 "{name} is renewed with {} and {}\nThis machine now resolves its names from the new page",
                 create::entries(page.entries),
                 counted(page.participants, "participant"),
             ));
         }
-        let link = self.link(context, &name, &page)?;
-        let invitation = invite::invitation(context, &page)?.line;
+        let link = self.link(context, name, page.id)?;
+        let invitation = invite::invitation(context, &page.report)?.line;
         if context.json {
             let instead_of = previous.to_string();
-            return output::print_json(&Renewed { page, instead_of, invitation, link });
+            return output::print_json(&Renewed {
+                page: page.report,
+                instead_of,
+                invitation,
+                link,
+            });
         }
         output::print(&format!("{invitation}\n"))?;
         context.note(format!(
             "everybody who uses {name} runs `djdns join` with this line\nEach participant then runs `djdns host {}`",
-            typed(&name)
+            typed(name)
         ));
         context.note(format!(
             "`djdns join` asks before it replaces the old page, and shows who has signed the new page\n\
              Run `djdns host {}` first, so that the other users see your signature",
-            typed(&name)
+            typed(name)
         ));
         Ok(())
     }
 
     /// Proposes the link in the parent page, if the user is a participant there.
-    fn link(
-        &self,
-        context: &mut Context,
-        name: &Name,
-        page: &PageSummary,
-    ) -> Result<Option<String>> {
+    fn link(&self, context: &mut Context, name: &Name, page: Id) -> Result<Option<String>> {
         let Some(above) = name.parent().map(|above| above.to_string()) else { return Ok(None) };
         // A page that is not on this machine has no participants here.
         let is_participant =

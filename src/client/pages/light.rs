@@ -53,13 +53,8 @@ impl Client {
 
     /// All light copies, or the copy of one page. A daemon of an earlier version has none.
     pub(crate) fn find_light_copies(&mut self, page: Option<&str>) -> Result<Vec<LightCopy>> {
-        let reports = match self.call(calls::light_copies(page)) {
-            Ok(reports) => reports,
-            Err(_) => {
-                self.disconnect();
-                self.call(calls::status())?;
-                Vec::new()
-            }
+        let Some(reports) = self.call_optional(calls::light_copies(page)) else {
+            return self.call(calls::status()).map(|_| Vec::new());
         };
         if !reports.is_empty() {
             self.report_own_keys();

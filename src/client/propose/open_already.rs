@@ -25,14 +25,8 @@ use crate::{
 fn find(client: &mut Client, page: &str, changes: &[Change]) -> OpenAlready {
     let changes: Vec<Id> = changes.iter().map(fingerprint).collect();
     let none = OpenAlready { operations: vec![None; changes.len()], batch: None };
-    match client.call(calls::open_already(page, changes)) {
-        Ok(open) => open,
-        _ => {
-            // A daemon of an earlier version closes the connection. It never looked for equal proposals.
-            client.disconnect();
-            none
-        }
-    }
+    // A daemon of an earlier version never looked for equal proposals.
+    client.call_optional(calls::open_already(page, changes)).unwrap_or(none)
 }
 
 impl Proposer {
