@@ -50,6 +50,7 @@ pub(crate) mod stats;
 pub mod status;
 pub(crate) mod status_sentences;
 pub(crate) mod superseded;
+mod survey;
 pub(crate) mod trust;
 mod unchosen;
 pub(crate) mod undone;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::{Api, problems::Survey};
+use super::{Api, survey::Survey};
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy, RestoreStep},
     control::files::{OldMachine, SYSTEM_RECORD},

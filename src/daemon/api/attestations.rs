@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Api, problems::Survey};
+use super::{Api, survey::Survey};
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy},
     control::report::{CandidateReport, Contradiction, FieldReport, VoiceReport},

@@ -29,7 +29,7 @@ pub(super) fn handle(api: Api<'_>, request: FilesRequest) -> Result<FilesReport,
         steps = after_restore::steps(api, &old);
         steps.extend(super::names::problems(node));
         let pages = node.pages();
-        let pages = pages.iter().filter(|page| super::unchosen::concerns_user(node, page));
+        let pages = pages.iter().filter(|page| super::survey::concerns_user(node, page));
         steps.extend(pages.filter_map(|page| Behind::of(node).problem(&node.state(), page)));
     }
     let wanted = wanted.into_iter().map(|(file, hash)| (file.name.to_owned(), hash)).collect();

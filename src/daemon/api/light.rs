@@ -1,6 +1,6 @@
 //! Reports light copies, and changes pages between light and whole (N12).
 
-use super::{Api, problems::Survey};
+use super::{Api, survey::Survey};
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy},
     control::{

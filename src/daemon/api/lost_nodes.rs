@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, time::Duration};
 
-use super::{problems::Survey, quorum::Attendance};
+use super::{survey::Survey, quorum::Attendance};
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy},
     governance::{Governance, seal::quorum},

@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 use super::{
     Api, batch, operations,
     quorum::{Attendance, Seats},
-    removed, status, superseded,
+    removed, superseded, survey,
 };
 use crate::{
     control::{
@@ -165,7 +165,7 @@ pub fn sent(
 /// [`Failure`] when an inbox cannot be read.
 pub fn own(node: &Node, now: u64) -> Result<Answer, Failure> {
     let mut own = Vec::new();
-    for page in status::in_order(node) {
+    for page in survey::in_order(node) {
         let local = |one: &PetitionReport| one.source == Source::Local.to_string();
         own.extend(petitions(node, &page, true, now)?.into_iter().filter(local));
         own.extend(sent(node, &page, true, now)?);
@@ -194,7 +194,7 @@ impl Api<'_> {
         let (mut pages, mut unsealed, mut unhosted, mut gone) =
             <(Vec<_>, Vec<_>, Vec<_>, Vec<_>)>::default();
         let attendance = Attendance::of(self);
-        for page in status::in_order(node) {
+        for page in survey::in_order(node) {
             if node.name_sources().successor(page.page()).is_some() {
                 continue;
             }
@@ -209,7 +209,7 @@ impl Api<'_> {
             let open: Vec<&Proposal> =
                 alone.filter(|proposal| awaits(&page, proposal, &key)).collect();
             let listed = open.iter().take(INBOX_OPERATIONS_MAX);
-            let missing = status::unsealed_page(&page, &attendance);
+            let missing = survey::unsealed_page(&page, &attendance);
             let is_sealed = missing.is_none() && page.seating().power() > 0;
             unsealed.extend(missing.filter(|_| page.speaker(&key).is_none()));
             let waits_for_host = is_sealed && page.presence(&key).is_none();

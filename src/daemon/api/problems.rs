@@ -3,17 +3,17 @@
 use std::path::Path;
 
 use super::{
-    Api, after_restore, agent_policy, attestations, beacon, clock, light, lost_nodes, names,
-    quorum::{Attendance, Seats},
+    after_restore, agent_policy, attestations, beacon, clock, light, lost_nodes, names,
+    quorum::Seats, survey::{Survey, concerns_user, unsealed_page, waits_for_a_seal},
     services, unchosen,
 };
 use crate::{
     api::problem::{Problem, ProblemArea, ProblemKind, Remedy},
-    control::{files::SYSTEM_RECORD, peers::Neighbourhood},
+    control::files::SYSTEM_RECORD,
     governance::{Governance, Proposal, State},
     id::Id,
     node::{
-        Node, behind::Behind, forks, light::LightCopies, memory::Memory, petitions::inbox,
+        behind::Behind, forks, memory::Memory, petitions::inbox,
         stored_files::StoredFiles,
     },
     page::name::Name,
@@ -49,53 +49,11 @@ const SOURCES: &[fn(&Survey<'_>) -> Vec<Problem>] = &[
     storage,
 ];
 
-/// The state of a node that several functions need, and that is read only once.
-pub(super) struct Survey<'a> {
-    pub api: Api<'a>,
-    pub node: &'a Node,
-    pub pages: Vec<Governance>,
-    /// Without pages that were founded again, and without subpages that are kept for their owners.
-    pub served: Vec<Governance>,
-    /// The served pages whose votes and seals concern this machine's user.
-    pub own: Vec<Governance>,
-    pub attendance: Attendance<'a>,
-    pub peers: Option<Neighbourhood>,
-}
-
-impl<'a> Survey<'a> {
-    pub fn of(api: Api<'a>) -> Survey<'a> {
-        let (node, pages) = (api.node, api.node.pages());
-        let mut served = pages.clone();
-        served.retain(|page| {
-            node.name_sources().successor(page.page()).is_none()
-                && !node.retention().is_only_subpage(page)
-        });
-        let own =
-            served.iter().filter(|page| unchosen::concerns_user(node, page)).cloned().collect();
-        let (attendance, peers) = (Attendance::of(api), api.peers().map(Peers::summary));
-        Survey { api, node, pages, served, own, attendance, peers }
-    }
-
-    /// All problems, sorted by area.
-    pub fn problems(&self) -> Vec<Problem> {
-        let mut problems: Vec<Problem> = SOURCES.iter().flat_map(|source| source(self)).collect();
-        problems.sort_by_key(Problem::area);
-        problems
-    }
-
-    /// The trusted pages that are not served, with the names that they are trusted for.
-    pub fn missing_anchors(&self) -> impl Iterator<Item = (Name, Id)> {
-        self.node.anchors().into_iter().filter(|(_, id)| {
-            self.pages.iter().all(|page| page.page().id() != *id)
-                && !self.node.loading.has(id)
-                && !LightCopies::of(self.node).has(id)
-        })
-    }
-
-    /// The pages in which the user may vote. Demonstration pages are left out.
-    pub fn voting(&self) -> impl Iterator<Item = &Governance> {
-        self.own.iter().filter(|page| !page.page().is_demonstration())
-    }
+/// All problems, sorted by area.
+pub(super) fn all(survey: &Survey<'_>) -> Vec<Problem> {
+    let mut problems: Vec<Problem> = SOURCES.iter().flat_map(|source| source(survey)).collect();
+    problems.sort_by_key(Problem::area);
+    problems
 }
 
 fn daemon(survey: &Survey<'_>) -> Vec<Problem> {
@@ -188,7 +146,7 @@ fn fetch_state(peers: &Peers, id: &Id) -> String {
 
 fn behind(survey: &Survey<'_>) -> Vec<Problem> {
     let node = survey.node;
-    let pages = survey.pages.iter().filter(|page| unchosen::concerns_user(node, page));
+    let pages = survey.pages.iter().filter(|page| concerns_user(node, page));
     pages.filter_map(|page| Behind::of(node).problem(&node.state(), page)).collect()
 }
 
@@ -212,20 +170,6 @@ fn sealing(survey: &Survey<'_>) -> Vec<Problem> {
     });
     let blocked = blocked.map(|message| Problem::other(ProblemArea::Sealing, message));
     blocked.chain(chosen).chain(pending).collect()
-}
-
-/// Why changes of a page do not become final: too few nodes of its participants can sign (S8). Only
-/// reported if this node votes on the page, or a change waits.
-pub fn unsealed_page(page: &Governance, attendance: &Attendance) -> Option<String> {
-    let waits = !page.page().is_demonstration() && waits_for_a_seal(page);
-    let seats = Seats::of(page, attendance);
-    let is_wanted = seats.own > 0 || waits;
-    (!seats.are_enough() && is_wanted).then(|| seats.missing(page))
-}
-
-fn waits_for_a_seal(page: &Governance) -> bool {
-    let has_passed = |proposal| page.state(proposal) == State::Passed;
-    page.soft_owners().next().is_some() || page.proposals().any(has_passed)
 }
 
 /// The proposals of a page that wait for votes.

@@ -2,10 +2,10 @@
 
 use std::cmp::Reverse;
 
-pub use super::problems::unsealed_page;
+pub use super::survey::{in_order, unsealed_page};
 use super::{
     Api, attestations, history, operations,
-    problems::{Survey, awaiting_votes},
+    problems::{self, awaiting_votes}, survey::{Survey, labels},
     quorum::{Attendance, Seats},
 };
 use crate::{
@@ -32,10 +32,10 @@ impl Api<'_> {
         self.status_with_problems().status
     }
 
-    /// The state of this node, and its problems.
+    /// The state of this node, and its problems. They include why changes do not become final (S8).
     pub(crate) fn status_with_problems(self) -> StatusWithProblems {
         let (node, daemon, survey) = (self.node, self.daemon, Survey::of(self));
-        let (pages, problems, anchors) = (&survey.pages, survey.problems(), node.anchors());
+        let (pages, problems, anchors) = (&survey.pages, problems::all(&survey), node.anchors());
         let root = anchors.get(&Name::root());
         let root_page = pages.iter().find(|page| Some(&page.page().id()) == root);
         let (mut waiting_more, mut petitions) = (Vec::new(), Vec::new());
@@ -198,18 +198,6 @@ pub fn encrypted_words(doors: &EncryptedDoors) -> Vec<String> {
         false => "with",
     };
     vec![format!("also {}", ways.join("; ")), format!("{trust} {certificate} (pin sha256 {pin})")]
-}
-
-/// The labels of a name from the root down.
-fn labels(name: &Name) -> Vec<Vec<u8>> {
-    name.labels().rev().map(<[u8]>::to_vec).collect()
-}
-
-/// All pages, sorted by name from the root down.
-pub fn in_order(node: &Node) -> Vec<Governance> {
-    let mut pages = node.pages();
-    pages.sort_by_cached_key(|page| (labels(page.page().name()), page.page().id()));
-    pages
 }
 
 fn outline(api: Api<'_>, governance: &Governance, kept: Option<Kept>) -> PageSummary {

@@ -1,18 +1,12 @@
 //! Problems with what pages have without the user's choice: seats (N2) and special names (T2).
 
-use super::problems::Survey;
+use super::survey::Survey;
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy},
     control::replacement::NameSource,
     governance::Governance,
-    node::{Node, retention::choice::Choice},
     page::{name::Name, outside_use::RESERVED},
 };
-
-/// Whether the votes, petitions and seals of a page concern this machine's user.
-pub(super) fn concerns_user(node: &Node, page: &Governance) -> bool {
-    node.retention().choice(&page.page().id()) == Choice::User || node.retention().is_hosted(page)
-}
 
 /// One problem for all pages that name this node, and that the user did not choose.
 pub(super) fn only_sealed(survey: &Survey<'_>) -> Vec<Problem> {

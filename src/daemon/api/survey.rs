@@ -1,0 +1,84 @@
+//! Reads the pages of a node once for a report, and selects the pages that concern its user.
+
+use super::{Api, quorum::{Attendance, Seats}};
+use crate::{
+    control::peers::Neighbourhood,
+    governance::{Governance, State},
+    id::Id,
+    node::{Node, light::LightCopies, retention::choice::Choice},
+    page::name::Name,
+    peers::Peers,
+};
+
+/// The state of a node that several functions need, and that is read only once.
+pub(super) struct Survey<'a> {
+    pub api: Api<'a>,
+    pub node: &'a Node,
+    pub pages: Vec<Governance>,
+    /// Without pages that were founded again, and without subpages that are kept for their owners.
+    pub served: Vec<Governance>,
+    /// The served pages whose votes and seals concern this machine's user.
+    pub own: Vec<Governance>,
+    pub attendance: Attendance<'a>,
+    pub peers: Option<Neighbourhood>,
+}
+
+impl<'a> Survey<'a> {
+    pub fn of(api: Api<'a>) -> Survey<'a> {
+        let (node, pages) = (api.node, api.node.pages());
+        let mut served = pages.clone();
+        served.retain(|page| {
+            node.name_sources().successor(page.page()).is_none()
+                && !node.retention().is_only_subpage(page)
+        });
+        let own =
+            served.iter().filter(|page| concerns_user(node, page)).cloned().collect();
+        let (attendance, peers) = (Attendance::of(api), api.peers().map(Peers::summary));
+        Survey { api, node, pages, served, own, attendance, peers }
+    }
+
+    /// The trusted pages that are not served, with the names that they are trusted for.
+    pub fn missing_anchors(&self) -> impl Iterator<Item = (Name, Id)> {
+        self.node.anchors().into_iter().filter(|(_, id)| {
+            self.pages.iter().all(|page| page.page().id() != *id)
+                && !self.node.loading.has(id)
+                && !LightCopies::of(self.node).has(id)
+        })
+    }
+
+    /// The pages in which the user may vote. Demonstration pages are left out.
+    pub fn voting(&self) -> impl Iterator<Item = &Governance> {
+        self.own.iter().filter(|page| !page.page().is_demonstration())
+    }
+}
+
+/// Whether the votes, petitions and seals of a page concern this machine's user.
+pub(super) fn concerns_user(node: &Node, page: &Governance) -> bool {
+    node.retention().choice(&page.page().id()) == Choice::User || node.retention().is_hosted(page)
+}
+
+/// Why changes of a page do not become final: too few nodes of its participants can sign (S8). Only
+/// reported if this node votes on the page, or a change waits.
+pub fn unsealed_page(page: &Governance, attendance: &Attendance) -> Option<String> {
+    let waits = !page.page().is_demonstration() && waits_for_a_seal(page);
+    let seats = Seats::of(page, attendance);
+    let is_wanted = seats.own > 0 || waits;
+    (!seats.are_enough() && is_wanted).then(|| seats.missing(page))
+}
+
+pub(super) fn waits_for_a_seal(page: &Governance) -> bool {
+    let has_passed = |proposal| page.state(proposal) == State::Passed;
+    page.soft_owners().next().is_some() || page.proposals().any(has_passed)
+}
+
+/// The labels of a name from the root down.
+pub(super) fn labels(name: &Name) -> Vec<Vec<u8>> {
+    name.labels().rev().map(<[u8]>::to_vec).collect()
+}
+
+/// All pages, sorted by name from the root down.
+pub fn in_order(node: &Node) -> Vec<Governance> {
+    let mut pages = node.pages();
+    pages.sort_by_cached_key(|page| (labels(page.page().name()), page.page().id()));
+    pages
+}
