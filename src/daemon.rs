@@ -243,7 +243,7 @@ pub(crate) fn serve_with(
     let started_peers = peers.clone();
     let served = runtime.block_on(async {
         doors.print_notes(options);
-        let (http, players, notes) = (doors.http, doors.players, doors.notes);
+        let (problems, http, players) = (doors.problems(), doors.http, doors.players);
         let web = doors.web;
         let web_addresses: Vec<_> = web.iter().flat_map(TcpListener::local_addr).collect();
         let (listeners, certificate) =
@@ -265,7 +265,7 @@ pub(crate) fn serve_with(
             DaemonHandle::new(addresses.clone(), forward.clone(), recent, started_peers.clone())
                 .with_runtime(shared),
         );
-        notes.into_iter().for_each(|note| daemon.note_door(note));
+        daemon.add_socket_problems(problems);
         daemon.set_sites(sites::Sites::start(shared, node, &started_peers));
         daemon.set_certificate(certificate.clone());
         daemon.set_mirrors(config.transfers.notifier.clone());

@@ -141,6 +141,12 @@ pub enum ProblemKind {
     UpstreamLoop { upstream: String, source: String },
     /// All resolvers of the rule for a domain fail.
     RuleDown { domain: Name, outage: Outage },
+    /// A page cannot be brought up to date with its peers.
+    PageNotInSync { page: Name, reason: String },
+    /// A seal is held back until its date: by peers if `is_here`, or else by this node.
+    SealPostponed { page: Name, sealed: u64, is_here: bool, votes_expire: bool },
+    /// This machine's clock differs from the clocks of most peers.
+    ClockDiffers { by: Duration, is_behind: bool },
     /// The daemon did not get port 53, which it tries by default.
     DefaultPortUnavailable { message: String },
     /// Standard error is not read, so log lines were dropped.
@@ -287,6 +293,7 @@ impl Problem {
             | UpstreamDown { .. }
             | UpstreamLoop { .. }
             | RuleDown { .. } => ProblemArea::Upstreams,
+            PageNotInSync { .. } | SealPostponed { .. } | ClockDiffers { .. } => ProblemArea::Peers,
             DefaultPortUnavailable { .. } | LogLinesDropped { .. } | QueryLogOn => {
                 ProblemArea::Daemon
             }

@@ -18,9 +18,10 @@ use super::{
 };
 use super::{hours::Hours, https::Https};
 use crate::{
+    api::problem::{Outage, Problem, ProblemArea, ProblemKind, Severity},
     beacon::Beacon,
     config::settings::Settings,
-    control::running::{EncryptedDoors, Forwarding, Mirror, Rule, UpstreamReport},
+    control::{files::SYSTEM_RECORD, running::{EncryptedDoors, Forwarding, Mirror, Rule, UpstreamReport}},
     dns::{
         Answer, Forward, QueryObserver, Rcode, Resolver, Upstream, View, encrypted::DOH_PATH,
         follow, forward::pool::Server, service::Wanted,
@@ -32,7 +33,6 @@ use crate::{
     peers::{Peers, handle::PeersHandle},
     runtime::Spawner,
     system,
-    time::since,
 };
 
 /// A running daemon.
@@ -61,8 +61,8 @@ pub struct DaemonHandle {
     https: OnceLock<Https>,
     /// The certificate of the encrypted listeners, if there are any.
     certificate: Mutex<Option<Arc<Certificate>>>,
-    /// Notices about sockets that could not be opened, and what is used instead.
-    doors: Mutex<Vec<String>>,
+    /// The sockets that could not be opened.
+    socket_problems: Mutex<Vec<Problem>>,
     /// Sends NOTIFY to secondaries.
     notifier: OnceLock<Arc<Notifier>>,
     /// Why the last reload of the configuration failed.
@@ -122,7 +122,7 @@ impl DaemonHandle {
             web: OnceLock::new(),
             https: OnceLock::new(),
             certificate: Mutex::default(),
-            doors: Mutex::default(),
+            socket_problems: Mutex::default(),
             notifier: OnceLock::new(),
             refused: Mutex::default(),
             unused: ArcSwap::default(),
@@ -180,18 +180,35 @@ impl DaemonHandle {
 
     /// Adds a notice about a socket.
     pub fn note_door(&self, sentence: String) {
-        lock(&self.doors).push(sentence);
+        self.add_socket_problems(vec![Problem::other(ProblemArea::Daemon, sentence)]);
     }
 
-    /// All notices about sockets, the configuration, the certificate, secondaries and the log.
-    pub fn doors(&self) -> Vec<String> {
-        let mut all = lock(&self.doors).clone();
-        all.extend(lock(&self.refused).clone());
-        all.extend(self.certificate().iter().flat_map(|one| one.troubles(system::now())));
-        all.extend(self.mirrors().into_iter().flatten().flat_map(|mirror| mirror.troubles));
-        all.extend(self.https().into_iter().flat_map(|https| https.report().problems));
-        all.extend(log_output::notice());
-        all
+    pub(super) fn add_socket_problems(&self, problems: Vec<Problem>) {
+        lock(&self.socket_problems).extend(problems);
+    }
+
+    /// The problems of sockets, the configuration, certificates, secondaries and standard error.
+    pub(crate) fn listener_problems(&self) -> Vec<Problem> {
+        let mut messages = Vec::from_iter(lock(&self.refused).clone());
+        messages.extend(self.certificate().iter().flat_map(|one| one.troubles(system::now())));
+        messages.extend(self.mirrors().into_iter().flatten().flat_map(|mirror| mirror.troubles));
+        messages.extend(self.https().into_iter().flat_map(|https| https.report().problems));
+        let mut problems = lock(&self.socket_problems).clone();
+        problems.extend(messages.iter().map(|message| Problem::other(ProblemArea::Daemon, message)));
+        problems.extend(log_output::problem());
+        problems
+    }
+
+    /// The problems of the process and of its upstream resolvers.
+    pub(crate) fn problems(&self) -> Vec<Problem> {
+        let mut problems = self.listener_problems();
+        // Port 53 matters once `djdns system enable` has made djdns the nameserver.
+        if !Path::new(SYSTEM_RECORD).exists() {
+            problems.retain(|problem| !matches!(problem.kind, ProblemKind::DefaultPortUnavailable { .. }));
+        }
+        problems.extend(self.witness.is_logging().then(|| Problem::new(ProblemKind::QueryLogOn)));
+        problems.extend(self.asked.load().problems(&self.forward.upstreams(), Clock::read()));
+        problems
     }
 
     /// Notices about settings that have no effect, and about files that are left out.
@@ -314,15 +331,15 @@ impl DaemonHandle {
         let asked = self.asked.load();
         let servers = self.forward.upstreams();
         let clock = Clock::read();
-        let (works, troubles) = asked.troubles(&servers, clock);
+        let problems = asked.problems(&servers, clock);
         Forwarding {
             from: asked.from.clone(),
             upstreams: servers.iter().map(|server| report(server, clock)).collect(),
             usual: texts(&asked.usual),
             rules: asked.rules.iter().map(rule).collect(),
             left_out: asked.left_out.clone(),
-            works,
-            troubles,
+            works: problems.iter().all(|problem| problem.severity < Severity::Error),
+            troubles: texts(&problems),
         }
     }
 }
@@ -345,11 +362,6 @@ impl Clock {
     fn date(self, ticks: u64) -> u64 {
         self.now.saturating_sub(self.ticks.saturating_sub(ticks) / 1000)
     }
-
-    /// The same as text, with the time that has passed since.
-    fn since(self, ticks: u64) -> String {
-        since(self.date(ticks), self.now)
-    }
 }
 
 impl UpstreamSettings {
@@ -364,12 +376,16 @@ impl UpstreamSettings {
         }
     }
 
-    /// Whether names outside the pages can be expected to resolve, and a list of problems.
-    fn troubles(&self, servers: &[Server], clock: Clock) -> (bool, Vec<String>) {
+    fn problems(&self, servers: &[Server], clock: Clock) -> Vec<Problem> {
         let rules = self.rules.iter();
         let rules = rules.filter_map(|(domain, asked)| rule_fails(domain, asked, servers, clock));
-        if let Some(reason) = &self.no_upstream {
-            return (false, [reason.clone()].into_iter().chain(rules).collect());
+        self.default_problems(servers, clock).into_iter().chain(rules).map(Problem::new).collect()
+    }
+
+    /// The problems of the resolvers for names without a rule, and all loops.
+    fn default_problems(&self, servers: &[Server], clock: Clock) -> Vec<ProblemKind> {
+        if self.no_upstream.is_some() {
+            return vec![ProblemKind::NoUpstream { reason: self.no_upstream.clone() }];
         }
         let usual = servers.iter().filter(|server| self.usual.contains(&server.upstream));
         let (looped, asked): (Vec<&Server>, Vec<&Server>) = usual.partition(|one| one.looped);
@@ -379,40 +395,24 @@ impl UpstreamSettings {
         };
         let (gone, silent) = (failing(FORWARD_FAILURES_OUTAGE), failing(FORWARD_FAILURES_TOLD));
         let works = gone.len() < asked.len() || looped.is_empty() && asked.is_empty();
-        let loops = servers.iter().filter(|server| server.looped).map(|server| self.loops(server));
-        let mut troubles: Vec<String> = loops.collect();
+        let loops = servers.iter().filter(|server| server.looped).map(|server| {
+            ProblemKind::UpstreamLoop { upstream: server.upstream.to_string(), source: self.from.clone() }
+        });
+        let mut kinds: Vec<ProblemKind> = loops.collect();
         if !works && asked.is_empty() {
-            troubles.insert(
-                0,
-                "names outside the pages do not resolve: no upstream resolver is left".into(),
-            );
+            kinds.insert(0, ProblemKind::NoUpstream { reason: None });
         } else if !works {
-            troubles.insert(0, all_fail(&gone, clock));
+            let is_refused = gone.iter().any(|server| server.refusal.is_some());
+            kinds.insert(0, ProblemKind::UpstreamsDown { outage: outage(&gone, clock), is_refused });
         } else if !silent.is_empty() && silent.len() == asked.len() {
-            troubles.push(question_failed(&silent, clock));
+            kinds.push(ProblemKind::QueryUnanswered { outage: outage(&silent, clock) });
         } else {
-            troubles.extend(gone.iter().map(|server| self.one_fails(server, clock)));
+            kinds.extend(gone.iter().map(|server| ProblemKind::UpstreamDown {
+                outage: outage(&[server], clock),
+                source: self.from.clone(),
+            }));
         }
-        (works, troubles.into_iter().chain(rules).collect())
-    }
-
-    fn loops(&self, server: &Server) -> String {
-        let Server { upstream, .. } = server;
-        format!(
-            "{upstream} sends queries back to djdns, so it is no longer used\nName another resolver in {}",
-            self.from
-        )
-    }
-
-    fn one_fails(&self, server: &Server, clock: Clock) -> String {
-        let Server { upstream, .. } = server;
-        format!(
-            "{upstream} has not responded since {} ({})\n\
-             Other resolvers are queried first. If this resolver is gone, remove it from {}",
-            clock.since(server.failing_since),
-            server.last_error.as_deref().unwrap_or_default(),
-            self.from,
-        )
+        kinds
     }
 }
 
@@ -436,57 +436,29 @@ fn texts(list: &[impl ToString]) -> Vec<String> {
     list.iter().map(ToString::to_string).collect()
 }
 
-/// The message if all upstream resolvers fail.
-fn all_fail(servers: &[&Server], clock: Clock) -> String {
-    let hint = match servers.iter().any(|server| server.refusal.is_some()) {
-        true => {
-            "The resolvers may not serve this machine. Name other resolvers, as in `upstreams = [\"192.0.2.53\"]`."
-        }
-        false => "Is the network up?",
-    };
-    let silence = silence(servers, clock);
-    format!(
-        "names outside the pages do not resolve: {silence}\n\
-         {hint} Names in the cache are still answered for three days"
-    )
-}
-
-/// The message if all upstream resolvers failed too few queries to call it an outage.
-fn question_failed(servers: &[&Server], clock: Clock) -> String {
-    let silence = silence(servers, clock);
-    format!(
-        "a query was not answered: {silence}\nThe next query shows whether the problem persists"
-    )
-}
-
-/// The message if all resolvers of a rule fail.
+/// The problem if all resolvers of a rule fail.
 fn rule_fails(
     domain: &Name,
     asked: &[Upstream],
     servers: &[Server],
     clock: Clock,
-) -> Option<String> {
+) -> Option<ProblemKind> {
     let of_rule = servers.iter().filter(|server| asked.contains(&server.upstream));
     let of_rule: Vec<&Server> = of_rule.filter(|server| !server.looped).collect();
     let is_out = |server: &&Server| fails(server, FORWARD_FAILURES_TOLD);
     if of_rule.is_empty() || !of_rule.iter().all(is_out) {
         return None;
     }
-    Some(format!("names below {domain} do not resolve: {}", silence(&of_rule, clock)))
+    Some(ProblemKind::RuleDown { domain: domain.clone(), outage: outage(&of_rule, clock) })
 }
 
 /// Which resolvers do not respond, since when and why.
-fn silence(servers: &[&Server], clock: Clock) -> String {
-    let names: Vec<String> = servers.iter().map(|server| server.upstream.to_string()).collect();
+fn outage(servers: &[&Server], clock: Clock) -> Outage {
+    let upstreams = servers.iter().map(|server| server.upstream.to_string()).collect();
     let since = servers.iter().map(|server| server.failing_since).max().unwrap_or_default();
-    let mut why: Vec<&str> =
-        servers.iter().filter_map(|server| server.last_error.as_deref()).collect();
-    why.dedup();
-    let who = match &names[..] {
-        [one] => format!("{one} has not responded"),
-        several => format!("none of {} has responded", several.join(", ")),
-    };
-    format!("{who} since {} ({})", clock.since(since), why.join("; "))
+    let mut errors: Vec<String> = servers.iter().filter_map(|server| server.last_error.clone()).collect();
+    errors.dedup();
+    Outage { upstreams, since: clock.date(since), now: clock.now, errors }
 }
 
 /// Whether an upstream failed this many times in a row. SERVFAIL does not count: a broken zone
@@ -523,7 +495,9 @@ mod tests {
     fn check(asked: &UpstreamSettings, done: impl FnOnce(&mut Pool), works: bool, expect: &[&str]) {
         let mut pool = Pool::new((1..=3).map(upstream));
         done(&mut pool);
-        let (found, troubles) = asked.troubles(pool.servers(), CLOCK);
+        let problems = asked.problems(pool.servers(), CLOCK);
+        let found = problems.iter().all(|problem| problem.severity < Severity::Error);
+        let troubles = texts(&problems);
         assert_eq!((found, troubles.is_empty()), (works, expect.is_empty()), "{troubles:?}");
         for words in expect {
             assert!(

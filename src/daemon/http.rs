@@ -13,12 +13,13 @@ use http_body_util::Full;
 use hyper::{Response, body::Bytes};
 
 use super::{
-    api::{Api, keys, stats::stats, status::in_words},
+    api::{Api, keys, stats::stats},
     console,
     handle::DaemonHandle,
     log_output,
 };
 use crate::{
+    text::problem::{details, summary},
     config::door::HttpDoor,
     control::{
         people,
@@ -109,7 +110,7 @@ impl StatusProvider for StatusSource {
     /// Fails only if page names do not resolve. A probe restarts a failing daemon, which does not
     /// help against a lost network or missing votes.
     fn health(&self) -> Health {
-        let status = Api::new(&self.node, &self.daemon).status();
+        let report = Api::new(&self.node, &self.daemon).status_with_problems();
         let names = keys::names(&self.node);
         let name = |word: &str| {
             let (key, name) = names.iter().find(|(key, _)| key == word)?;
@@ -117,11 +118,10 @@ impl StatusProvider for StatusSource {
             let stub = PublicKey::parse(key).map_or_else(|_| key.clone(), |key| key.stub());
             Some(format!("{name} ({stub})"))
         };
-        let words = in_words(&status)
-            .iter()
-            .map(|sentence| crate::control::plain_text::one_line(&people::named(sentence, name)))
+        let words = [summary(&report.problems)].into_iter().chain(details(&report.problems).map(ToString::to_string))
+            .map(|sentence| crate::control::plain_text::one_line(&people::named(&sentence, name)))
             .collect();
-        Health { serves: status.resolves, words }
+        Health { serves: report.status.resolves, words }
     }
 
     /// The console replaces these tables.

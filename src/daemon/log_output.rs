@@ -17,6 +17,7 @@ use super::{
     output_queue::{Dropped, OutputQueue},
 };
 use crate::{
+    api::problem::{Problem, ProblemKind},
     control::plain_text::one_line,
     limits::{OUTPUT_FLUSH_TIME, OUTPUT_QUEUE_BYTES_MAX, SERVICE_LOG_BYTES_MAX},
 };
@@ -114,13 +115,8 @@ pub(super) fn dropped() -> Dropped {
     QUEUE.get().map(OutputQueue::dropped).unwrap_or_default()
 }
 
-/// A notice for `djdns status` while lines are being dropped.
-pub(super) fn notice() -> Option<String> {
+/// The problem while lines are being dropped.
+pub(super) fn problem() -> Option<Problem> {
     let count = dropped().recent;
-    (count > 0).then(|| {
-        format!(
-            "{count} log lines were dropped, because the daemon's standard error is not read\n\
-             In a terminal, press Ctrl-Q. `djdns logs` has the newest lines"
-        )
-    })
+    (count > 0).then(|| Problem::new(ProblemKind::LogLinesDropped { count }))
 }

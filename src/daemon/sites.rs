@@ -1,6 +1,6 @@
 //! Reads sites for the gateway and for voters: from the disk, or else from peers. Every byte is verified (W1).
 
-mod hosting;
+pub(super) mod hosting;
 mod verified;
 
 use std::{
@@ -67,6 +67,8 @@ pub(crate) struct Sites {
     open: Mutex<Cache<SiteRecord, Result<Arc<OpenSite>, SiteRefusal>>>,
     /// The versions of open proposals, by the labels of their previews.
     proposed: Mutex<HashMap<String, SiteRecord>>,
+    /// The hosted versions whose last fetch failed.
+    failures: Mutex<HashMap<SiteRecord, SiteError>>,
 }
 
 /// One version of a site. It stays the same while the name moves on to another version.
@@ -95,6 +97,7 @@ impl Sites {
             }),
             open: Mutex::new(Cache::new(SITE_OPEN_BYTES_MAX)),
             proposed: Mutex::default(),
+            failures: Mutex::default(),
         });
         hosting::start(runtime, &sites);
         sites

@@ -11,6 +11,7 @@ use anyhow::{Context, anyhow};
 
 use super::{ServeOptions, content, http, log_output, web};
 use crate::{
+    api::problem::{Problem, ProblemArea, ProblemKind},
     config::{self, door::HttpDoor},
     dns::{Access, Encrypted, ListenError, Listeners, is_present},
     http::Http,
@@ -30,6 +31,8 @@ pub struct BoundSockets {
     pub(super) peers: Vec<UdpSocket>,
     /// What failed, what is used instead, and what to do, as sentences.
     pub notes: Vec<String>,
+    /// Whether the first note says that port 53 could not be bound.
+    lacks_default_port: bool,
 }
 
 #[doc(hidden)]
@@ -101,6 +104,14 @@ impl BoundSockets {
         self.listeners.addresses()
     }
 
+    /// The notes as problems.
+    pub(super) fn problems(&self) -> Vec<Problem> {
+        let mut notes = self.notes.iter().cloned();
+        let port = if self.lacks_default_port { notes.next() } else { None };
+        let port = port.map(|message| Problem::new(ProblemKind::DefaultPortUnavailable { message }));
+        port.into_iter().chain(notes.map(|note| Problem::other(ProblemArea::Daemon, note))).collect()
+    }
+
     /// Prints the notices.
     pub(super) fn print_notes(&self, options: &ServeOptions) {
         self.notes.iter().for_each(|note| log_output::line(&format!("djdns: {note}")));
@@ -122,8 +133,8 @@ impl BoundSockets {
 
     /// Sockets for plain DNS only, without notices.
     fn dns_only(listeners: Listeners) -> BoundSockets {
-        let (encrypted, web, peers, notes) = Default::default();
-        BoundSockets { listeners, encrypted, http: None, players: None, web, peers, notes }
+        let (encrypted, http, players, web, peers, notes, lacks_default_port) = Default::default();
+        BoundSockets { listeners, encrypted, http, players, web, peers, notes, lacks_default_port }
     }
 
     /// The sockets passed by systemd and those in the options, or else the defaults.
@@ -154,6 +165,7 @@ impl BoundSockets {
                 let listeners = bind(&[second]).with_context(|| sentence(&error))?;
                 return Ok(BoundSockets {
                     notes: vec![fallback_notice(Platform::CURRENT, &error, second)],
+ lacks_default_port: true,
                     ..BoundSockets::dns_only(listeners)
                 });
             }
@@ -164,7 +176,7 @@ impl BoundSockets {
             Err(ListenError::NoSuchAddress(_)) => BoundSockets::dns_only(listeners),
             Err(error) => {
                 let note = format!("{}. DNS is answered on {v4} only", sentence(&error));
-                BoundSockets { notes: vec![note], ..BoundSockets::dns_only(listeners) }
+                BoundSockets { notes: vec![note], lacks_default_port: true, ..BoundSockets::dns_only(listeners) }
             }
         })
     }

@@ -231,7 +231,7 @@ mod tests {
         while !has(peers.beacon()) {
             std::thread::yield_now();
         }
-        let words = peers.summary().router.unwrap();
+        let words = peers.summary().0.router.unwrap();
         assert_eq!(words, format!("the router forwards {outside} to this node"));
         peers.stop();
         let last = router.asked.lock().unwrap().last().cloned();
@@ -242,7 +242,7 @@ mod tests {
     fn without_the_setting_no_router_is_asked() {
         let runtime = SharedRuntime::start().unwrap();
         let (peers, _) = start(&runtime, None);
-        assert_eq!(peers.summary().router, None);
+        assert_eq!(peers.summary().0.router, None);
         peers.stop();
     }
 

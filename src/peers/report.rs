@@ -8,6 +8,9 @@ use std::{
 
 use super::{Facts, Peers, lock};
 use crate::{
+    governance::history::has_expired,
+    page::name::Name,
+    api::problem::{Problem, ProblemArea, ProblemKind},
     control::{
         peers::{
             Alongside, Liar, Neighbourhood, Peer, Peers as PeersReport, PostponedSeal, SharedPage,
@@ -16,14 +19,12 @@ use crate::{
         request::Failure,
         running::PeerStats,
     },
-    governance::history::has_expired,
     id::Id,
     key::PublicKey,
     limits::{NETWORK_SILENT, PEERS_LOOK_PATIENCE},
     network::{Network, PeerLook},
     plural::counted,
     sync::{Beside, How, Known, PeerReport, Postponed, Progress},
-    time::{date, lasted},
 };
 
 impl Peers {
@@ -103,7 +104,7 @@ impl Peers {
         remarks.extend(shared.symmetric_router(&reports));
         remarks.extend(shared.unreached());
         remarks.extend(self.ipv4_advice().map(str::to_owned));
-        remarks.extend(clock_words(&facts));
+        remarks.extend(clock_problem(&facts).map(|problem| problem.to_string()));
         remarks.extend(shared.node.consensus().problems().iter().map(ToString::to_string));
         remarks.extend(facts.remarks);
         remarks.extend(shared.public_address_failure());
@@ -137,21 +138,20 @@ impl Peers {
         self.shared.network().map(Network::traffic).unwrap_or_default()
     }
 
-    /// The part of `djdns status` about peers.
-    pub fn summary(&self) -> Neighbourhood {
+    /// The part of `djdns status` about peers, and their problems.
+    pub fn summary(&self) -> (Neighbourhood, Vec<Problem>) {
         let facts = self.shared.facts();
-        let mut troubles = self.shared.duplicate_warnings();
-        troubles.extend(self.symmetric_router());
-        troubles.extend(self.shared.unreached());
-        troubles.extend(clock_words(&facts));
-        troubles.extend(facts.remarks.iter().cloned());
-        troubles.extend(self.shared.public_address_failure());
-        // The notices of the status report missing pages.
+        let other = |message: &String| Problem::other(ProblemArea::Peers, message);
+        let mut problems: Vec<Problem> = self.shared.duplicate_warnings().iter().map(other).collect();
+        problems.extend(self.symmetric_router().iter().chain(&self.shared.unreached()).map(other));
+        problems.extend(clock_problem(&facts));
+        problems.extend(facts.remarks.iter().chain(&self.shared.public_address_failure()).map(other));
+        // A missing page has a problem of its own.
         let view = self.shared.view.load();
-        let held = facts.stuck.iter().filter(|(page, _)| view.page(page).is_some());
-        troubles.extend(
-            held.map(|(page, why)| format!("{} is not in sync: {why}", self.page_name(page))),
-        );
+        let name = |page: &Id| Some(view.page(page)?.meta().name.clone());
+        problems.extend(facts.stuck.iter().filter_map(|(page, why)| {
+            Some(Problem::new(ProblemKind::PageNotInSync { page: name(page)?, reason: why.to_string() }))
+        }));
         let beside = self.alongside();
         let postponed = beside.iter().filter_map(|(page, one)| Some((page, one.postponed?)));
         let node = &self.shared.node;
@@ -160,9 +160,7 @@ impl Peers {
         };
         let postponed = postponed.filter(|(page, _)| !is_renewed(page));
         let now = node.now();
-        troubles.extend(
-            postponed.map(|(page, seal)| postponed_words(&self.page_name(page), &seal, now)),
-        );
+        problems.extend(postponed.filter_map(|(page, seal)| Some(postponed_problem(name(page)?, &seal, now))));
         let followed = beside.values().filter(|one| one.peers > 0);
         let (pages, connected) = (followed.clone().count(), self.connected().len());
         let pages_in_step = followed.filter(|one| one.in_step).count();
@@ -171,17 +169,18 @@ impl Peers {
             0 => no_peers(finds_peers, self.shared.dht.is_joined()),
             _ => words(connected, pages, pages_in_step),
         };
-        Neighbourhood {
+        let summary = Neighbourhood {
             listening: self.listening(),
             router: self.shared.router_words(),
             connected,
             pages,
             pages_in_step,
             words,
-            troubles,
+            troubles: Vec::new(),
             dht: self.shared.dht.words(),
             strangers: self.seen_by_strangers(finds_peers),
-        }
+        };
+        (summary, problems)
     }
 
     fn seen_by_strangers(&self, announces_on_lan: bool) -> Vec<String> {
@@ -303,28 +302,10 @@ fn alongside(progress: &Progress, unheard: &BTreeSet<PublicKey>) -> Alongside {
     }
 }
 
-/// Describes a seal dated ahead. From 30 days on, statements made before it have expired where it
-/// counts (T7, G10).
-fn postponed_words(name: &str, seal: &PostponedSeal, now: u64) -> String {
-    let date = date(seal.time);
-    let how = match seal.here {
-        true => format!(
-            "is ahead of its peers: they accept its newest final state, dated {date}, only at that time"
-        ),
-        false => {
-            format!(
-                "is behind: its newest final state, dated {date}, is accepted here only at that time"
-            )
-        }
-    };
-    let meanwhile = match has_expired(now, seal.time) {
-        false => "Proposals and votes are exchanged meanwhile",
-        true => {
-            "That is 30 days or more ahead, so proposals and votes of one side have expired on the other side\n\
-             Check the clocks of this machine and of the page's hosts"
-        }
-    };
-    format!("{name} {how}\n{meanwhile}")
+fn postponed_problem(page: Name, seal: &PostponedSeal, now: u64) -> Problem {
+    // From 30 days on, statements made before the seal have expired where it counts (T7, G10).
+    let (sealed, is_here, votes_expire) = (seal.time, seal.here, has_expired(now, seal.time));
+    Problem::new(ProblemKind::SealPostponed { page, sealed, is_here, votes_expire })
 }
 
 fn how_word(how: How) -> &'static str {
@@ -350,15 +331,11 @@ fn words(connected: usize, pages: usize, in_step: usize) -> String {
     }
 }
 
-/// A warning if this clock differs from those of most peers.
-fn clock_words(facts: &Facts) -> Option<String> {
+/// The problem if this clock differs from the clocks of most peers.
+fn clock_problem(facts: &Facts) -> Option<Problem> {
     let seconds = facts.clock_off?;
-    let how = if seconds > 0 { "behind" } else { "ahead of" };
-    Some(format!(
-        "this machine's clock is {} {how} most peers' clocks\n\
-         Set the clock, or statements signed here get a wrong date",
-        lasted(seconds.unsigned_abs())
-    ))
+    let (by, is_behind) = (Duration::from_secs(seconds.unsigned_abs()), seconds > 0);
+    Some(Problem::new(ProblemKind::ClockDiffers { by, is_behind }))
 }
 
 #[cfg(test)]
@@ -430,7 +407,7 @@ mod tests {
     fn a_seal_dated_ahead_is_explained() {
         let said_of = |here, ahead| {
             let seal = PostponedSeal { height: 13, time: 1_795_742_520, here };
-            postponed_words("club.", &seal, seal.time - ahead)
+            postponed_problem(Name::parse("club").unwrap(), &seal, seal.time - ahead).to_string()
         };
         let said = |here| said_of(here, OPERATION_LIFE.as_secs() - 1);
         assert_eq!(
@@ -452,9 +429,9 @@ mod tests {
 
     #[test]
     fn a_wrong_clock_is_reported_with_its_direction() {
-        let said = |seconds| clock_words(&Facts { clock_off: Some(seconds), ..Facts::default() });
+        let said = |seconds| clock_problem(&Facts { clock_off: Some(seconds), ..Facts::default() }).map(|problem| problem.to_string());
         assert!(said(7200).unwrap().contains("behind most peers' clocks"));
         assert!(said(-7200).unwrap().contains("ahead of most peers' clocks"));
-        assert!(clock_words(&Facts::default()).is_none());
+        assert!(clock_problem(&Facts::default()).is_none());
     }
 }

@@ -382,6 +382,28 @@ fn sentence(kind: &ProblemKind, command: &str) -> String {
             "{upstream} sends queries back to djdns, so it is no longer used\nName another resolver in {source}"
         ),
         RuleDown { domain, outage } => format!("names below {domain} do not resolve: {outage}"),
+        PageNotInSync { page, reason } => format!("{page} is not in sync: {reason}"),
+        SealPostponed { page, sealed, is_here, votes_expire } => {
+            let date = date(*sealed);
+            let state = if *is_here {
+                format!("is ahead of its peers: they accept its newest final state, dated {date}, only at that time")
+            } else {
+                format!("is behind: its newest final state, dated {date}, is accepted here only at that time")
+            };
+            let meanwhile = if *votes_expire {
+                "That is 30 days or more ahead, so proposals and votes of one side have expired on the other side\n\
+                 Check the clocks of this machine and of the page's hosts"
+            } else {
+                "Proposals and votes are exchanged meanwhile"
+            };
+            format!("{page} {state}\n{meanwhile}")
+        }
+        ClockDiffers { by, is_behind } => format!(
+            "this machine's clock is {} {} most peers' clocks\n\
+             Set the clock, or statements signed here get a wrong date",
+            lasted(by.as_secs()),
+            if *is_behind { "behind" } else { "ahead of" }
+        ),
         LogLinesDropped { count } => format!(
             "{count} log lines were dropped, because the daemon's standard error is not read\n\
              In a terminal, press Ctrl-Q. `djdns logs` has the newest lines"

@@ -1,7 +1,5 @@
 //! Collects the problems of a node from all its parts.
 
-use std::path::Path;
-
 use super::{
     after_restore, agent_policy, attestations, beacon, clock, light, lost_nodes, names,
     quorum::Seats, survey::{Survey, concerns_user, unsealed_page, waits_for_a_seal},
@@ -9,7 +7,7 @@ use super::{
 };
 use crate::{
     api::problem::{Problem, ProblemArea, ProblemKind, Remedy},
-    control::files::SYSTEM_RECORD,
+    daemon::{handle::DaemonHandle, sites::hosting},
     governance::{Governance, Proposal, State},
     id::Id,
     node::{
@@ -42,9 +40,10 @@ const SOURCES: &[fn(&Survey<'_>) -> Vec<Problem>] = &[
     |survey| survey.node.consensus().problems(),
     |survey| survey.node.fork_tracker().problems(),
     unchosen::only_sealed,
+    |survey| survey.api.daemon.and_then(DaemonHandle::sites).map_or_else(Vec::new, |sites| hosting::problems(sites)),
     |survey| services::problems(survey.api),
     waiting,
-    peers,
+    |survey| survey.peer_problems.clone(),
     // Last, because the other functions may find a damaged file when they read it.
     storage,
 ];
@@ -57,32 +56,10 @@ pub(super) fn all(survey: &Survey<'_>) -> Vec<Problem> {
 }
 
 fn daemon(survey: &Survey<'_>) -> Vec<Problem> {
-    let Some(daemon) = survey.api.daemon else {
-        return vec![Problem::new(ProblemKind::NoDaemon).with(Remedy::StartDaemon)];
-    };
-    let mut messages = daemon.doors();
-    // Port 53 matters once `djdns system enable` has made djdns the nameserver.
-    if !Path::new(SYSTEM_RECORD).exists() {
-        messages.retain(|text| {
-            !text.contains(", so DNS is answered on ") && !text.ends_with("127.0.0.1:53 only")
-        });
-    }
-    let mut problems: Vec<Problem> =
-        messages.iter().map(|text| Problem::other(ProblemArea::Daemon, text)).collect();
-    problems.extend(daemon.witness.is_logging().then(|| Problem::new(ProblemKind::QueryLogOn)));
-    let forwarding = daemon.forwarding();
-    let mut messages = forwarding.troubles.into_iter();
-    if !forwarding.works {
-        problems.push(Problem::new(ProblemKind::NoUpstream { reason: messages.next() }));
-    }
-    problems.extend(messages.map(|text| Problem::other(ProblemArea::Upstreams, text)));
-    problems
+    let none = || vec![Problem::new(ProblemKind::NoDaemon).with(Remedy::StartDaemon)];
+    survey.api.daemon.map_or_else(none, DaemonHandle::problems)
 }
 
-fn peers(survey: &Survey<'_>) -> Vec<Problem> {
-    let messages = survey.peers.iter().flat_map(|peers| &peers.troubles);
-    messages.map(|message| Problem::other(ProblemArea::Peers, message)).collect()
-}
 
 fn storage(survey: &Survey<'_>) -> Vec<Problem> {
     let node = survey.node;

@@ -3,7 +3,7 @@
 use crate::{
     api::problem::{Problem, ProblemArea, ProblemKind, Severity},
     control::report::Status,
-    daemon::api::beacon,
+    daemon::{api::beacon, handle::DaemonHandle},
     node::Node,
     text::problem::{QUERY_LOG_IS_ON, details, summary},
 };
@@ -68,4 +68,11 @@ pub fn in_words(status: &Status) -> Vec<String> {
 /// Reminders about published beacons of this node that have expired or will soon.
 pub fn reminders(node: &Node) -> Vec<String> {
     beacon::problems(node).iter().map(Problem::to_string).collect()
+}
+
+impl DaemonHandle {
+    /// All notices about sockets, the configuration, the certificate, secondaries and the log.
+    pub fn doors(&self) -> Vec<String> {
+        self.listener_problems().iter().map(Problem::to_string).collect()
+    }
 }

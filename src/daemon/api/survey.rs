@@ -2,6 +2,7 @@
 
 use super::{Api, quorum::{Attendance, Seats}};
 use crate::{
+    api::problem::Problem,
     control::peers::Neighbourhood,
     governance::{Governance, State},
     id::Id,
@@ -21,6 +22,7 @@ pub(super) struct Survey<'a> {
     pub own: Vec<Governance>,
     pub attendance: Attendance<'a>,
     pub peers: Option<Neighbourhood>,
+    pub peer_problems: Vec<Problem>,
 }
 
 impl<'a> Survey<'a> {
@@ -33,8 +35,9 @@ impl<'a> Survey<'a> {
         });
         let own =
             served.iter().filter(|page| concerns_user(node, page)).cloned().collect();
-        let (attendance, peers) = (Attendance::of(api), api.peers().map(Peers::summary));
-        Survey { api, node, pages, served, own, attendance, peers }
+        let (peers, peer_problems) = api.peers().map(Peers::summary).unzip();
+ let (attendance, peer_problems) = (Attendance::of(api), peer_problems.unwrap_or_default());
+        Survey { api, node, pages, served, own, attendance, peers, peer_problems }
     }
 
     /// The trusted pages that are not served, with the names that they are trusted for.

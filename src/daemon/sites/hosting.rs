@@ -17,12 +17,13 @@ use tokio::{
 
 use super::{SiteError, Sites};
 use crate::{
+    api::problem::{Problem, ProblemKind, Remedy},
     limits::*,
     mutex::lock,
     page::rdata::SiteRecord,
     runtime::{Spawner, spawn_blocking},
     system,
-    web::site::Part,
+    web::site::{Part, retention::Listed},
 };
 
 /// Starts both tasks.
@@ -30,6 +31,35 @@ pub(super) fn start(runtime: &Spawner, sites: &Arc<Sites>) {
     let (sender, hosted) = watch::channel(Vec::new());
     runtime.spawn(follow_pages(sites.clone(), sender));
     runtime.spawn(fetch_hosted(sites.clone(), hosted));
+}
+
+/// The served sites that this node hosts, and could not fetch completely.
+pub(in crate::daemon) fn problems(sites: &Sites) -> Vec<Problem> {
+    let (node, failures) = (&sites.parts.node, lock(&sites.failures).clone());
+    // Listing the sites searches the pages.
+    if failures.is_empty() {
+        return Vec::new();
+    }
+    let store = node.sites().store();
+    let is_complete = |record: &SiteRecord| {
+        store.manifest(record).is_some_and(|manifest| manifest.parts().all(|part| store.has(part)))
+    };
+    let problem = |listed: &Listed| {
+        let error = failures.get(&listed.record)?.clone();
+        let site = listed.owner.at(node.page(&listed.page)?.page().name()).ok()?;
+        Some(match error {
+            // Publishing the same folder again completes a site before the next attempt.
+            SiteError::Unavailable(_) if is_complete(&listed.record) => return None,
+            SiteError::Unavailable(reason) => {
+                Problem::new(ProblemKind::SiteIncomplete { site, reason }).with(Remedy::ShowPeers)
+            }
+            SiteError::Invalid(refusal) => {
+                Problem::new(ProblemKind::SiteInvalid { site, reason: refusal.to_string() })
+            }
+        })
+    };
+    let listed = node.sites().listed();
+    listed.iter().filter(|one| one.is_hosted && one.proposal.is_none()).filter_map(problem).collect()
 }
 
 async fn follow_pages(sites: Arc<Sites>, hosted: watch::Sender<Vec<SiteRecord>>) {
@@ -75,6 +105,7 @@ async fn fetch_hosted(sites: Arc<Sites>, mut hosted: watch::Receiver<Vec<SiteRec
     loop {
         let wanted = hosted.borrow_and_update().clone();
         done.retain(|record| wanted.contains(record));
+        lock(&sites.failures).retain(|record, _| wanted.contains(record));
         let round = async {
             match fetch_all(&sites, &wanted, &mut done, !pause.is_zero()).await {
                 true => pending().await,
@@ -113,6 +144,10 @@ async fn fetch_all(
         if !matches!(result, Err(SiteError::Unavailable(_))) {
             done.insert(record);
         }
+        match result {
+            Ok(()) => lock(&sites.failures).remove(&record),
+            Err(error) => lock(&sites.failures).insert(record, error),
+        };
     }
     done.len() == wanted.len()
 }

@@ -1,6 +1,7 @@
 //! The problems of features are in the one list that `status`, `/health`, the console and the client show.
 
 use std::{
+    fs,
     io::{Read, Write},
     net::{TcpListener, TcpStream},
 };
@@ -78,6 +79,30 @@ fn a_light_copy_without_a_peer_is_a_problem() {
 }
 
 #[test]
+fn a_site_with_missing_parts_is_a_problem() {
+    let mut node = Node::start(&[]);
+    node.hosts_club();
+    let folder = node.home.data_dir().with_file_name("public");
+    fs::create_dir(&folder).expect("a folder");
+    fs::write(folder.join("index.html"), "<h1>Club</h1>").expect("a file");
+    let publish = ["site", "publish", folder.to_str().expect("a plain path"), "www.club"];
+    node.agrees_on(&publish);
+    node.says(&["status"], WELL);
+    node.end();
+    for entry in fs::read_dir(node.home.data_dir().join("sites")).expect("it has sites") {
+        let path = entry.expect("an entry").path();
+        if path.is_dir() {
+            fs::remove_dir_all(path).expect("the parts are removed");
+        }
+    }
+    node.run(&[]);
+    let problem = node.reports("hosts the site www.club., but lacks some of its files");
+    assert!(matches!(problem.kind, ProblemKind::SiteIncomplete { site, .. } if site == name("www.club")));
+    node.types(&[&publish[..], &["--as", "demo:alice"]].concat());
+    assert!(node.types(&["status"]).contains(WELL));
+}
+
+#[test]
 fn a_service_without_its_program_is_a_problem() {
     let node = Node::start(&[]);
     node.hosts_club();
@@ -87,10 +112,7 @@ fn a_service_without_its_program_is_a_problem() {
     node.says(&["status"], WELL);
     drop(program);
     let problem = node.reports("but no program listens there");
-    assert_eq!(
-        problem.kind,
-        ProblemKind::ServiceNotListening { service: name("films.club"), port }
-    );
+    assert_eq!(problem.kind, ProblemKind::ServiceNotListening { service: name("films.club"), port });
     assert_eq!(problem.remedy.expect("a remedy").to_string(), "djdns unshare films.club");
     node.types(&["unshare", "films.club", "--as", "demo:alice"]);
     assert!(!node.types(&["status"]).contains("no program listens"));
