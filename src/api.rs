@@ -3,4 +3,6 @@
 //! It holds no sentences: [`crate::text`] makes them.
 
 pub mod calls;
+pub mod change;
 pub mod problem;
+pub mod quorum;

@@ -73,8 +73,9 @@ use context::Context;
 
 use crate::{
     client::Result,
-    daemon::{api::operations::shortened, log_buffer::LogBuffer},
+    daemon::log_buffer::LogBuffer,
     os::{self, platform::Platform},
+    text::shortened,
 };
 
 /// A DNS server for names that people decide by vote.

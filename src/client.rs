@@ -110,7 +110,7 @@ pub use error::{ClientError, ErrorKind, Result};
 pub use options::Options;
 pub use session::Client;
 pub(crate) use ui::Progress;
-pub use ui::{Passphrase, Silent, Ui};
+pub use ui::{NoteKind, Passphrase, Silent, Ui};
 
 #[doc(inline)]
 pub use crate::control::secrets::{NewSecret, UpdateSecret};

@@ -36,7 +36,6 @@ mod welcome;
 mod why;
 
 pub use form::RefusedForm;
-pub use frame::DETAIL;
 pub use joining::PendingJoin;
 pub use markup::{bare, link, short, typed_line};
 pub use people::People;
@@ -95,10 +94,19 @@ pub struct ActionReport {
     pub succeeded: bool,
     /// The result or the error, in lines.
     pub result: String,
-    /// Warnings and remarks, in lines.
-    pub notes: String,
+    pub notes: Notes,
     /// The form, if it was refused.
     pub refused: Option<Arc<RefusedForm>>,
+}
+
+/// The notes of an action.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Notes {
+    /// Shown with the result. A remark may have several lines.
+    pub remarks: Vec<String>,
+    pub warnings: Vec<String>,
+    /// Folded away.
+    pub details: Vec<String>,
 }
 
 /// A page of the console.
@@ -215,7 +223,8 @@ impl Console<'_> {
         let is_refused = self.report.as_ref().is_some_and(|report| !report.succeeded);
         // An error that stands at its field is not repeated above the view.
         self.report.take_if(|report| {
-            report.notes.is_empty() && report.refused.as_ref().is_some_and(|form| form.is_shown())
+            report.notes == Notes::default()
+                && report.refused.as_ref().is_some_and(|form| form.is_shown())
         });
         let waiting = inbox::waiting(self);
         // Every view allows the content server, because the browser keeps the policy of the first view that it loads.

@@ -29,7 +29,6 @@ pub mod request;
 pub(crate) mod review;
 pub mod running;
 pub(crate) mod secrets;
-pub(crate) mod sentence;
 pub mod server;
 pub(crate) mod services;
 pub(crate) mod shares;

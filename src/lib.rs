@@ -15,7 +15,7 @@
 //!          console_server                     the console of `djdns open`, which signs
 //!          mcp                                the tools of `djdns mcp` for assistants
 //!          fuzzing                            the fuzz targets of private parsers
-//! layer 7  daemon                             the process: sockets, systemd, reports
+//! layer 7  daemon, compat                     the process: sockets, systemd, reports
 //! layer 6  peers                              drives sync, network and discovery
 //! layer 5  node                               pages of one data directory
 //! layer 4  config, console, demo, system      settings; the only real clock and randomness; pages for browsers
@@ -133,6 +133,7 @@ pub(crate) mod chunks;
 #[doc(hidden)]
 pub mod cli;
 pub mod client;
+pub(crate) mod compat;
 #[doc(hidden)]
 pub mod config;
 pub(crate) mod console;

@@ -1,3 +1,15 @@
 //! Turns the data of [`crate::api`] into sentences, for the command line, the console and MCP alike.
 
+pub mod change;
 pub mod problem;
+pub mod quorum;
+pub mod review;
+pub mod sentence;
+
+/// Cuts a long text, and adds its length.
+pub fn shortened(text: String, chars: usize) -> String {
+    match text.char_indices().nth(chars) {
+        Some((at, _)) => format!("{}… ({} bytes)", &text[..at], text.len()),
+        None => text,
+    }
+}

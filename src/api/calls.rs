@@ -11,6 +11,7 @@ pub mod updates;
 
 use super::problem::StatusWithProblems;
 use crate::{
+    api::quorum::Obstacle,
     control::{
         admissions::Admissions,
         connections::Connections,
@@ -25,7 +26,7 @@ use crate::{
         replacement::Comparison,
         report::*,
         request::{Answer, Draft, Failure, Request, WishChange},
-        review::{Review, ReviewAnswer, ReviewRequest, Timeline, VotedPage},
+        review::{ReviewAnswer, ReviewRequest, Timeline, VotedPage},
         running::{LogPart, Stats},
     },
     governance::petition::edit::Edit,
@@ -36,6 +37,7 @@ use crate::{
         name::{Name, Owner},
         record::RecordType,
     },
+    text::review::Review,
 };
 
 /// A request whose reply has the type `T`.
@@ -240,18 +242,30 @@ declare_calls! {
     own_petitions() -> Vec<PetitionReport> = Request::OwnPetitions, Answer::Petitions { petitions, .. } => petitions;
 }
 
+// Version 0.3 responds with sentences in place of data.
 declare_calls! {
-    within Request::Review, Answer::Review;
     reviews(page: &str, ids: Vec<Id>, viewers: Vec<RawKey>) -> Vec<Review>
-        = ReviewRequest::Describe { page: page.into(), ids, viewers }, ReviewAnswer::Reviews(reviews) => reviews;
+        = Request::Review(ReviewRequest::Describe { page: page.into(), ids, viewers, accepts_data: true }),
+        Answer::Changes(ReviewAnswer::Reviews(changes)) => Review::all(changes),
+        Answer::Review(ReviewAnswer::Reviews(reviews)) => reviews;
     /// Replies with the reviews, and the number of operations in the batch.
     batch_members(page: &str, batch: Id, from: usize, count: usize) -> (Vec<Review>, usize)
-        = ReviewRequest::Members { page: page.into(), batch, from, count },
-        ReviewAnswer::Members { reviews, total } => (reviews, total);
+        = Request::Review(ReviewRequest::Members { page: page.into(), batch, from, count, accepts_data: true }),
+        Answer::Changes(ReviewAnswer::Members { reviews, total }) => (Review::all(reviews), total),
+        Answer::Review(ReviewAnswer::Members { reviews, total }) => (reviews, total);
+    voted(viewers: Vec<RawKey>) -> Vec<VotedPage<Review>> = Request::Review(ReviewRequest::Voted { viewers, accepts_data: true }),
+        Answer::Changes(ReviewAnswer::Voted(pages)) => pages.into_iter().map(VotedPage::described).collect(),
+        Answer::Review(ReviewAnswer::Voted(pages)) => pages;
+    timeline(page: &str, below: Option<u64>, count: usize, is_recent: bool) -> Timeline<Review>
+        = Request::Review(ReviewRequest::Timeline { page: page.into(), below, count, is_recent, accepts_data: true }),
+        Answer::Changes(ReviewAnswer::Timeline(timeline)) => timeline.described(),
+        Answer::Review(ReviewAnswer::Timeline(timeline)) => timeline;
+}
+
+declare_calls! {
+    within Request::Review, Answer::Review;
     count_waiting(viewers: Vec<RawKey>) -> usize = ReviewRequest::Waiting { viewers }, ReviewAnswer::Waiting(count) => count;
-    voted(viewers: Vec<RawKey>) -> Vec<VotedPage> = ReviewRequest::Voted { viewers }, ReviewAnswer::Voted(pages) => pages;
-    timeline(page: &str, below: Option<u64>, count: usize, is_recent: bool) -> Timeline
-        = ReviewRequest::Timeline { page: page.into(), below, count, is_recent }, ReviewAnswer::Timeline(timeline) => timeline;
+    obstacles(viewer: RawKey) -> Vec<Obstacle> = ReviewRequest::Obstacles { viewer }, ReviewAnswer::Obstacles(all) => all;
     requested_edit(page: Id, petition: Id) -> Result<Edit, String>
         = ReviewRequest::Requested { page, petition }, ReviewAnswer::Requested(edit) => edit;
 }

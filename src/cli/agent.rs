@@ -33,11 +33,11 @@ use crate::{
         request::PageSelector,
         shell_word::typed,
     },
-    daemon::api::operations::shortened,
     key::PublicKey,
     limits::MESSAGE_TEXT_BYTES_MAX,
     os::stdio,
     plural::{agree, counted},
+    text::shortened,
     time::date,
 };
 

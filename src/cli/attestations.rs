@@ -14,6 +14,7 @@ use crate::{
         report::{CandidateReport, Contradiction, FieldReport, VoiceReport},
         request::PageSelector,
     },
+    plural::padded_percent,
     time::date,
 };
 
@@ -54,8 +55,8 @@ fn render(report: &FieldReport, known: &Acquaintances, style: Style) -> String {
         clean(&report.page),
         style.paint(paint, word),
         clean(&report.freshness),
-        percent(report.strength_bp),
-        percent(report.coherence_bp)
+        padded_percent(report.strength_bp),
+        padded_percent(report.coherence_bp)
     );
     let mut table = Table::new(["HEIGHT", "SEAL", "SUPPORT", "STRENGTH", "REMARKS"]);
     for candidate in &report.candidates {
@@ -63,7 +64,7 @@ fn render(report: &FieldReport, known: &Acquaintances, style: Style) -> String {
             number(candidate.height),
             text(short(&candidate.seal)).painted(Paint::Bold),
             number(format!("{} of {}", candidate.support, report.total_power)),
-            number(percent(candidate.share_bp)),
+            number(padded_percent(candidate.share_bp)),
             text(remark(candidate, report)),
         ]);
     }
@@ -75,11 +76,6 @@ fn render(report: &FieldReport, known: &Acquaintances, style: Style) -> String {
     }
     out.extend(report.contradictions.iter().map(contradicted));
     out
-}
-
-/// Basis points as a percentage with two decimals.
-pub fn percent(bp: u16) -> String {
-    format!("{}.{:02} %", bp / 100, bp % 100)
 }
 
 fn remark(candidate: &CandidateReport, report: &FieldReport) -> &'static str {

@@ -16,8 +16,9 @@ use super::wrap::wrap;
 pub use crate::control::plain_text::clean;
 use crate::{
     client::{self, ClientError, Result, json},
-    daemon::{api::operations::shortened, log_buffer::LogBuffer, log_output::LogOutput},
+    daemon::{log_buffer::LogBuffer, log_output::LogOutput},
     os::{process, stdio, terminal::Screen},
+    text::shortened,
 };
 
 /// Colour and line width of an output stream.

@@ -11,10 +11,11 @@ use super::{
 use crate::{
     client::{
         ClientError, DelegateOptions, HostOptions, KeyRef, PresenceUpdate, Result,
-        presence::person_name, text::percent,
+        presence::person_name,
     },
     control::request::PageSelector,
     limits::BASIS_POINTS,
+    plural::whole_or_padded_percent,
     system, time,
 };
 
@@ -172,7 +173,7 @@ impl Present {
         let lent: u32 = self.away.iter().map(|(_, share)| u32::from(*share)).sum();
         let rest = match 10_000 - lent {
             0 => String::new(),
-            rest => format!("; {} % of it abstains", percent(rest)),
+            rest => format!("; {} of it abstains", whole_or_padded_percent(rest)),
         };
         format!("your vote on {} is lent {end}{rest}", self.page)
     }
@@ -218,6 +219,5 @@ mod tests {
             check(wrong, None);
         }
         assert_eq!(share("bob"), Ok(("bob".to_owned(), BASIS_POINTS)));
-        assert_eq!([4000, 3330, 1].map(percent), ["40", "33.30", "0.01"]);
     }
 }

@@ -11,22 +11,19 @@ use super::{
     table::{Table, number, text},
 };
 use crate::{
-    client::{
-        ProposalList, Result,
-        review::Reviews,
-        signing::Acquaintances,
-        text::{percent, short},
-    },
+    client::{ProposalList, Result, review::Reviews, signing::Acquaintances, text::short},
     control::{
         report::{Away, BatchReport, OperationReport, Power, ROSTER, Rival},
         request::PageSelector,
-        review::{Review, Votes},
+        review::Votes,
         shell_word::typed,
         states::{OperationState, state_text},
     },
-    plural::counted,
+    plural::{counted, whole_or_padded_percent},
     system,
+    text::{change::diff::Line, review::Review},
     time::{date, left as time_left},
+    web::site::changes::ChangeKind,
 };
 
 /// Show the proposed changes of a page, and their votes.
@@ -169,12 +166,12 @@ fn first_changes(page: &str, batch: &BatchReport, style: Style, review: Option<&
     let mut out = String::new();
     let (page, id) = (typed(page), short(&batch.id));
     for change in &batch.first {
-        let records = sentences::records(&change.diff, review);
+        let records = sentences::records(&change.id, &change.diff, review);
         if review.is_none() || !records.is_empty() {
             out += &format!("    {}\n", clean(&change.change));
         }
         for line in records {
-            out += &format!("      {}\n", diff_line(line, style));
+            out += &format!("      {}\n", diff_line(&line, style));
         }
     }
     let more = batch.operations - batch.first.len();
@@ -240,8 +237,8 @@ fn details(
     style: Style,
 ) -> String {
     let mut out = sentences::block(review, known, style);
-    for line in sentences::records(&operation.diff, review) {
-        out += &format!("    {}\n", diff_line(line, style));
+    for line in sentences::records(&operation.id, &operation.diff, review) {
+        out += &format!("    {}\n", diff_line(&line, style));
     }
     for ballot in &operation.ballots {
         let reason = match ballot.reason.as_str() {
@@ -293,14 +290,6 @@ pub fn standing(operation: &OperationReport) -> String {
         Some(at) if at > now => format!("{}; final from {} on", operation.reason, date(at)),
         Some(_) => format!("{}; final as soon as `djdns serve` runs", operation.reason),
     }
-}
-
-/// Whether an operation waits for a seal that has no due time, and its reason does not say what is missing.
-///
-/// No field of a report says whether enough nodes can sign. If too few can, the node's reason has a condition after
-/// "until".
-pub fn is_travelling(operation: &OperationReport) -> bool {
-    operation.seal_due.is_none() && !operation.reason.contains(" until ")
 }
 
 /// A competing operation: its id, change and author.
@@ -384,7 +373,7 @@ pub fn silent(awaited: &[String], more: usize, away: &[Away], known: &Acquaintan
 /// The delegates of a participant who is away.
 fn lent(away: &Away, known: &Acquaintances) -> String {
     let share = |(key, bp): &(String, u16)| {
-        format!("{} % to {}", percent(u32::from(*bp)), known.short(key))
+        format!("{} to {}", whole_or_padded_percent(*bp), known.short(key))
     };
     format!(" (away, lends {})", away.to.iter().map(share).collect::<Vec<_>>().join(" and "))
 }
@@ -396,11 +385,11 @@ fn missing(votes: Option<usize>) -> String {
 
 /// A line of a diff, in its colour.
 pub fn diff_line(line: &str, style: Style) -> String {
-    let paint = match line.bytes().next() {
-        Some(b'-') => Paint::Bad,
-        Some(b'+') => Paint::Good,
-        Some(b'~') => Paint::Notice,
-        _ => Paint::Plain,
+    let paint = match Line::of_report(line).kind {
+        Some(ChangeKind::Removed) => Paint::Bad,
+        Some(ChangeKind::Added) => Paint::Good,
+        Some(ChangeKind::Changed) => Paint::Notice,
+        None => Paint::Plain,
     };
     style.paint(paint, &clean(line))
 }

@@ -12,16 +12,16 @@ use super::{
     proposals, zone,
 };
 use crate::{
+    api::change::SiteChange,
     client::{
         ApplyOptions, Change, ClientError, NewRecord, ProposeOptions, Result, Reverted,
         signing::Acquaintances,
     },
-    control::{
-        report::OperationReport, request::PageSelector, sites::SITE_LINE, states::state_text,
-    },
+    control::{report::OperationReport, request::PageSelector, states::state_text},
     governance::operation::write_acceptance,
     key::Signature,
     page::{rdata, record::RecordType},
+    text::change::diff::{self, Line},
 };
 
 pub mod batch;
@@ -377,19 +377,30 @@ pub fn show(context: &mut Context, page: &str, operation: &OperationReport) -> R
         return output::print_json(operation);
     }
     output::print(&format!("{}\n", operation.id))?;
-    for line in operation.diff.iter().skip_while(|line| !line.starts_with(SITE_LINE)) {
-        context.note(output::clean(line));
+    for line in site_lines(context, page, operation) {
+        context.note(output::clean(&line.to_string()));
     }
     let known = Acquaintances::for_operations(context, page, std::slice::from_ref(operation));
     context.note(known.named(&tally(operation)));
-    if let Some(progress) =
-        operation.unsealed.as_ref().filter(|_| proposals::is_travelling(operation))
-    {
+    // If too few nodes can sign, the operation's reason already says what is missing.
+    let progress = operation.unsealed.as_ref().filter(|_| operation.seal_due.is_none());
+    if let Some(progress) = progress.filter(|_| context.can_be_sealed(page)) {
         context.note(known.named(progress));
     }
     proposals::warn(context, operation, &known);
     proposals::warn_of_rivals(context, page, operation, &known);
     Ok(())
+}
+
+/// The size, the changed files and the preview of a proposed site.
+fn site_lines(context: &mut Context, page: &str, operation: &OperationReport) -> Vec<Line> {
+    // An ended operation has no changed files, and its review would read the log.
+    if operation.height.is_some() || operation.track != 1 {
+        return Vec::new();
+    }
+    let reviews = context.reviews(page, [&operation.id]);
+    let site = reviews.get(&operation.id).and_then(|review| review.diffs.first()?.site.as_ref());
+    site.filter(|site| !matches!(site, SiteChange::Removed)).map(diff::site).unwrap_or_default()
 }
 
 /// The change, its state and what is missing, in a sentence.

@@ -18,11 +18,11 @@ use crate::{
     control::{
         report::{HostWord, PetitionReport},
         request::PageSelector,
-        review::Review,
         shell_word::typed,
         states::{PetitionState, state_text},
     },
     system,
+    text::review::Review,
     time::{self, left as time_left},
 };
 
@@ -163,8 +163,8 @@ fn details(
     style: Style,
 ) -> String {
     let mut out = sentences::block(review, known, style);
-    for line in sentences::records(&petition.diff, review) {
-        out += &format!("    {}\n", diff_line(line, style));
+    for line in sentences::records(&petition.id, &petition.diff, review) {
+        out += &format!("    {}\n", diff_line(&line, style));
     }
     if !petition.words.is_empty() {
         out += &format!("    {}: {}\n", known.short(&petition.author), one_line(&petition.words));

@@ -16,6 +16,7 @@ use crate::{
     },
     dns::Source,
     page::{name::Name, record::RecordType},
+    plural::padded_percent,
 };
 
 /// Resolve a name as the daemon does.
@@ -104,7 +105,7 @@ pub fn proof_text(step: &PageStep, style: Style) -> String {
 
 fn page_text(step: &PageStep, style: Style, with_seal: bool) -> String {
     let mut out = style.paint(Paint::Bold, &clean(&step.name)) + "\n";
-    let percent = |bp: u16| format!("{}.{:02} %", bp / 100, bp % 100);
+
     let mut table = Table::new(["", "", ""]);
     let mut row = |what: &str, value: String| {
         table.row([text(""), text(what).painted(Paint::Dim), text(value)]);
@@ -115,7 +116,8 @@ fn page_text(step: &PageStep, style: Style, with_seal: bool) -> String {
     }
     // Without attestations both are zero and mean nothing.
     if with_seal && (step.strength_bp > 0 || step.coherence_bp > 0) {
-        let (strength, coherence) = (percent(step.strength_bp), percent(step.coherence_bp));
+        let (strength, coherence) =
+            (padded_percent(step.strength_bp), padded_percent(step.coherence_bp));
         row("support", format!("{strength} strength, {coherence} coherence"));
     }
     if let Some(why) = step.stale.as_ref().filter(|_| step.forked.is_none()) {

@@ -2,14 +2,13 @@
 
 use super::output::{Paint, Style};
 use crate::{
+    api::change::Tense,
     client::signing::Acquaintances,
-    control::{
-        names::DIFF_NOTE,
+    text::{
+        change::diff,
         review::Review,
-        sentence::{Reader, Tense, Text, Word, words},
+        sentence::{Reader, Text, Word, words},
     },
-    music::album::MUSIC_TYPES,
-    page::record::RecordType,
 };
 
 /// A text with the names that the user knows.
@@ -26,15 +25,15 @@ pub fn lines(review: &Review, tense: Tense, known: &Acquaintances) -> Vec<String
 /// The sentence with its parts, notes and songs, indented below a row of a table. Empty without a review.
 pub fn block(review: Option<&Review>, known: &Acquaintances, style: Style) -> String {
     let Some(review) = review else { return String::new() };
-    let mut out = String::new();
-    for (n, line) in lines(review, review.tense, known).iter().enumerate() {
-        out += &match n {
-            0 => format!("    {}\n", style.paint(Paint::Bold, line)),
-            _ if line.starts_with("Warning: ") => {
-                format!("      {}\n", style.paint(Paint::Notice, line))
-            }
-            _ => format!("      {line}\n"),
-        };
+    let reader = Reader { name: &|key| known.short(key), own: None };
+    let mut out =
+        format!("    {}\n", style.paint(Paint::Bold, &review.sentence(reader).line(reader)));
+    for part in review.description.parts(review.tense) {
+        out += &format!("      {}\n", words!["* ", part].line(reader));
+    }
+    for note in &review.description.notes {
+        let paint = if note.is_warning { Paint::Notice } else { Paint::Plain };
+        out += &format!("      {}\n", style.paint(paint, &note.line(reader)));
     }
     for album in &review.albums {
         let songs = album.songs.iter().map(|song| Word::Quoted(song.title.clone()).into());
@@ -45,19 +44,10 @@ pub fn block(review: Option<&Review>, known: &Acquaintances, style: Style) -> St
     out
 }
 
-/// The lines of a diff that add something to its review. Music records are hashes, and `--json` has them.
-pub fn records<'d>(diff: &'d [String], review: Option<&Review>) -> Vec<&'d String> {
-    let is_music = |line: &String| {
-        let rtype = line.get(2..).and_then(|record| record.split(' ').nth(2));
-        rtype
-            .and_then(|word| word.parse::<RecordType>().ok())
-            .is_some_and(|it| MUSIC_TYPES.contains(&it))
-    };
-    let has_music = diff.iter().any(is_music);
-    let is_told = |line: &&String| {
-        is_music(line)
-            || has_music && line.starts_with("  and ")
-            || line.starts_with(DIFF_NOTE) && !line.contains('`')
-    };
-    diff.iter().filter(|line| review.is_none() || !is_told(line)).collect()
+/// The lines of a diff that add something to its review. Without the diff as data, all lines of the report.
+pub fn records(id: &str, report: &[String], review: Option<&Review>) -> Vec<String> {
+    match review.and_then(|review| review.diff(id)) {
+        Some(diff) => diff::strings(diff::below_sentence(diff)),
+        None => report.to_vec(),
+    }
 }

@@ -18,9 +18,9 @@ use crate::{
         report::{BatchReport, OperationReport},
         request::PageSelector,
     },
-    daemon::api::operations::shortened,
     governance::ballot::Choice,
     limits::VOTE_INPUT_BYTES_MAX,
+    text::shortened,
     text_file,
 };
 

@@ -148,8 +148,8 @@ impl Client {
         let home = std::env::home_dir().and_then(|home| file_names::real_path(&home).ok());
         let folder = created.program.as_ref().and_then(|program| program.parent());
         if folder.is_some() && folder == home.as_deref() {
-            self.note(
-                "warning: the program is in your home folder, so its tasks can read your files, except djdns's own\n\
+            self.warn(
+                "the program is in your home folder, so its tasks can read your files, except djdns's own\n\
                  To prevent that, give the program a folder of its own",
             );
         }

@@ -145,7 +145,7 @@ impl Client {
         let Some(code) = report.long.clone() else { return Err(no_address(self, &report)?) };
         for address in field::addresses(&report.addresses) {
             if address.ip().is_loopback() {
-                self.note(format!("warning: other machines cannot reach {address}"));
+                self.warn(format!("other machines cannot reach {address}"));
             }
         }
         Ok((field::key(&report.key)?, code))

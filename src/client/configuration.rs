@@ -81,7 +81,7 @@ impl Client {
             return Err(ClientError::refused(unused.join("\n")));
         }
         for line in unused {
-            self.note(format!("warning: {line}"));
+            self.warn(line);
         }
         read.transfer_rules().map_err(ClientError::refused)?;
         let files = read.tls_files();

@@ -1,7 +1,7 @@
 //! Tells the node that the user has done something that concerns other machines, which permits the public DHT (D3).
 
 use super::Client;
-use crate::{api::calls, id::Id};
+use crate::{api::calls, client::NoteKind, id::Id};
 
 /// Permits the DHT, and prints the notice if this is the first time. Returns whether the DHT is joined, or about to be.
 ///
@@ -9,7 +9,7 @@ use crate::{api::calls, id::Id};
 pub fn permit(client: &mut Client, page: Option<Id>, is_shared: bool) -> bool {
     match client.call(calls::enter_dht(page, is_shared)) {
         Ok((notice, is_joined)) => {
-            notice.into_iter().for_each(|notice| client.note(format!("note: {notice}")));
+            notice.into_iter().for_each(|notice| client.note_of_kind(NoteKind::PublicDht, notice));
             is_joined
         }
         Err(error) => {

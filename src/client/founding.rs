@@ -90,9 +90,7 @@ impl Client {
             None => (self.create_for_friends(name, friends, &key)?, friends),
         };
         if expected != friends {
-            self.note(format!(
-                "note: {name} was founded for {expected} friends, and that number stays"
-            ));
+            self.hint(format!("{name} was founded for {expected} friends, and that number stays"));
         }
         // Each step is repeated, in case the earlier call was interrupted.
         let report = self.page_report(&page)?;
@@ -158,8 +156,8 @@ impl Client {
     /// Warns of a page that one lost key would lock (G12).
     fn warn_of_few_friends(&self, friends: u32) {
         if friends < 3 {
-            self.note(format!(
-                "warning: with {} participants, every change of participants and every seal needs all of them\n\
+            self.warn(format!(
+                "with {} participants, every change of participants and every seal needs all of them\n\
                  One lost key then locks the list of participants. With 4 or more participants it does not",
                 friends + 1
             ));

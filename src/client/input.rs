@@ -10,7 +10,7 @@ use std::{
 };
 
 use super::{ClientError, Result};
-use crate::{os::platform::Platform, system::path_error};
+use crate::{os::platform::Platform, plural::exact_size, system::path_error};
 
 /// The size limit for one kind of input.
 #[derive(Clone, Copy)]
@@ -63,7 +63,7 @@ impl Input {
             return Ok(());
         }
         let Limit { bytes, of, remedy } = limit;
-        let (name, size) = (&self.name, size(bytes));
+        let (name, size) = (&self.name, exact_size(bytes));
         Err(ClientError::refused(format!(
             "{name} is too large\nThe limit for {of} is {size}.\n{remedy}"
         )))
@@ -143,15 +143,6 @@ pub fn out_of_memory(name: &str) -> ClientError {
 
 fn unreadable(name: &str, error: &io::Error) -> ClientError {
     ClientError::refused(format!("{name} cannot be read: {error}"))
-}
-
-/// Formats a size in the largest unit that needs no fraction.
-fn size(bytes: u64) -> String {
-    let units = [("GiB", 30), ("MiB", 20), ("KiB", 10)];
-    match units.iter().find(|(_, shift)| bytes > 0 && bytes.trailing_zeros() >= *shift) {
-        Some((unit, shift)) => format!("{} {unit}", bytes >> shift),
-        None => format!("{bytes} bytes"),
-    }
 }
 
 #[cfg(test)]

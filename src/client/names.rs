@@ -190,7 +190,7 @@ impl Client {
         }
         let released = self.call_about_name(calls::updates::release(name.clone()))?;
         let proposal = self.give_back(&released, options.key.clone()).unwrap_or_else(|error| {
-            self.note(format!("warning: the page above was not changed: {error}"));
+            self.warn(format!("the page above was not changed: {error}"));
             None
         });
         Ok(Release { released, proposal })

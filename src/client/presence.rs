@@ -17,7 +17,6 @@ use crate::{
         shares::Shares,
         shell_word::typed,
     },
-    daemon::api::operations::shortened,
     governance::{
         presence::{Presence, is_name},
         speakers::OLD_NODE_LOST,
@@ -28,7 +27,9 @@ use crate::{
     limits::PERSON_NAME_CHARS_MAX,
     page::name::Name,
     plural::agree,
-    system, time,
+    system,
+    text::shortened,
+    time,
 };
 
 /// Options of [`Client::host`].
@@ -120,7 +121,7 @@ impl Client {
         let report = self.call(calls::page(page))?;
         dht_entry::permit(self, Id::from_hex(&report.summary.page_id), false);
         if options.old_node_lost {
-            self.note("warning: if the old node still runs, both may vote, and the page can fork");
+            self.warn("if the old node still runs, both may vote, and the page can fork");
         }
         let own = updated.participant.to_string();
         self.continue_founding(&report, key)?;
@@ -207,8 +208,8 @@ impl Client {
         if updated.until.is_some() {
             let report = self.call(calls::page(page))?;
             if report.hosted < report.quorum {
-                self.note(format!(
-                    "warning: the delegation ends only with a final change after that time\n\
+                self.warn(format!(
+                    "the delegation ends only with a final change after that time\n\
                      Changes of {0} become final once the nodes of {1} have signed\n\
                      `djdns delegate {0} --back` ends it at any time",
                     updated.page,

@@ -149,7 +149,7 @@ impl Client {
                 report.troubles.iter().chain(&report.steps).for_each(|step| self.note(step));
             }
             _ if host.is_err() => {}
-            _ => self.note("warning: it is unknown what does not work yet. Run `djdns status`"),
+            _ => self.warn("it is unknown what does not work yet. Run `djdns status`"),
         }
         // The daemon may belong to another user than the one who restores.
         self.disconnect();
@@ -326,8 +326,8 @@ impl Arriving<'_> {
         };
         restoring.finish(tell).map_err(|error| failed(&dir, error))?;
         if self.damaged_music > 0 {
-            self.client.note(format!(
-                "warning: skipped {}. The damage happened before the backup was made",
+            self.client.warn(format!(
+                "skipped {}. The damage happened before the backup was made",
                 counted(self.damaged_music, "damaged music file")
             ));
         }
@@ -453,7 +453,7 @@ fn open_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
     let pages = client.call(calls::pages())?;
     for page in pages.iter().filter(|page| page.is_too_large()) {
         if let Err(refusal) = client.call(calls::page(&page.page_id)) {
-            client.note(format!("warning: {refusal}"));
+            client.warn(refusal);
         }
     }
     Ok(pages)

@@ -3,7 +3,9 @@
 use std::collections::HashMap;
 
 use super::Client;
-use crate::{api::calls, control::review::Review, id::Id, limits::REVIEWS_MAX};
+use crate::{
+    api::calls, control::machines::MachinesOf, id::Id, limits::REVIEWS_MAX, text::review::Review,
+};
 
 /// Reviews by the id of their proposal, batch or petition.
 #[derive(Clone, Debug, Default)]
@@ -21,6 +23,12 @@ impl Reviews {
 }
 
 impl Client {
+    /// Whether enough nodes of a page can sign, now or when they are next online.
+    pub(crate) fn can_be_sealed(&mut self, page: &str) -> bool {
+        let machines = self.call_optional(calls::machines(MachinesOf::Page(page.to_owned())));
+        machines.is_some_and(|all| all.pages.iter().any(|page| page.seal.obstacle.is_none()))
+    }
+
     /// Describes proposals, batches and petitions of a page, by their ids as reports have them.
     ///
     /// The result is empty if the daemon is too old for that. Callers then show the summary and the records of the report.

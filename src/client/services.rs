@@ -113,8 +113,8 @@ impl Client {
         if removed.is_named && !options.no_propose {
             match self.edit_record(&removed, options, &edit) {
                 Ok(proposed) => proposal = Some(proposed),
-                Err(error) => self.note(format!(
-                    "note: the service is off, but the deletion of its SERVICE record was not proposed\n{error}"
+                Err(error) => self.hint(format!(
+                    "the service is off, but the deletion of its SERVICE record was not proposed\n{error}"
                 )),
             }
         }

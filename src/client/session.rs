@@ -373,7 +373,7 @@ impl Client {
         }
         let client = Connection::connect(service_dir()?).transpose()?;
         Some(client.inspect(|_| {
-            self.note(format!("note: using the system service, whose data is in {SERVICE}"));
+            self.hint(format!("using the system service, whose data is in {SERVICE}"));
         }))
     }
 
@@ -423,7 +423,7 @@ impl Client {
             node.sites().set_settings(SiteSettings::load(&config).unwrap_or_default());
         }
         for notice in node.notices_beside_damage() {
-            self.note(format!("note: {notice}"));
+            self.hint(notice);
         }
         Link::Direct(daemon::session(node))
     }
@@ -442,11 +442,6 @@ impl Client {
     /// Shows a command for copying.
     pub(crate) fn suggest(&self, command: &str) {
         self.ui.suggest(command);
-    }
-
-    /// Shows a remark.
-    pub(crate) fn note(&self, message: impl std::fmt::Display) {
-        self.ui.note(&message.to_string());
     }
 }
 

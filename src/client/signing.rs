@@ -6,7 +6,6 @@ use super::{
     Client, ClientError, Result, key_prefix,
     keys::{people::People, ring::Keyring},
     participant,
-    text::percent,
 };
 use crate::{
     api::calls,
@@ -30,6 +29,7 @@ use crate::{
     limits::{BALLOT_ROWS_MAX, BATCH_ROWS_MAX, BATCH_SLOTS, OPEN_OPERATIONS_MAX},
     page::{entry::Rdata, name::Owner},
     pasted,
+    plural::whole_or_padded_percent,
 };
 
 /// Attempts to sign statements again after another command took their slot or sequence number (choice).
@@ -171,8 +171,7 @@ fn own_or_demo(client: &Client, name: &str) -> Result<Option<PublicKey>> {
     if let (Some(own), Some(friend)) = (own, friend)
         && own != friend
     {
-        client
-            .note(format!("note: `{name}` is your own key here, and also your name for {friend}"));
+        client.hint(format!("`{name}` is your own key here, and also your name for {friend}"));
     }
     let own = own.or(friend);
     Ok(own.or_else(|| demo::key(name).map(|key| key.public())))
@@ -358,9 +357,9 @@ pub(crate) fn more_slots(page: &str, draft: &Draft, slots: u32) -> String {
     let bp = parameter(draft, "track2_bp");
     let slots = slots.min(OPEN_OPERATIONS_MAX);
     format!(
-        "`djdns propose {} params open_operations_max={slots}`, which needs {} % of the votes",
+        "`djdns propose {} params open_operations_max={slots}`, which needs {} of the votes",
         typed(page),
-        percent(bp)
+        whole_or_padded_percent(bp)
     )
 }
 
@@ -518,7 +517,7 @@ fn submit_for(client: &mut Client, petition: Option<Id>, statements: &[Statement
     match client.call(call) {
         Ok(()) => Ok(()),
         // The node knows only the keys of people.
-        Err(ClientError::Failed(failure)) if failure.message.contains("did:key:") => {
+        Err(ClientError::Failed(failure)) => {
             let message = Acquaintances::of(client).named(&failure.message);
             Err(ClientError::Failed(Failure { message, ..failure }))
         }

@@ -15,6 +15,7 @@ use super::{
 };
 use crate::{
     api::calls,
+    client::NoteKind,
     control::{
         plain_text::clean,
         shell_word::{typed, typed_page},
@@ -144,7 +145,10 @@ impl Client {
         let page = &place.selector;
         match key {
             _ if place.sets.iter().any(is_served) => {
-                self.note(format!("{name} already has exactly these files"));
+                self.note_of_kind(
+                    NoteKind::Result,
+                    format!("{name} already has exactly these files"),
+                );
             }
             None => self.set_claimed_site(name, Some(data))?,
             Some(key) if signing::drafted(self, page, &key.public(), Vec::new(), 0)?.takes_part => {
@@ -158,7 +162,7 @@ impl Client {
             Some(_) => suggest_request(self, name, &place, layout.record),
         }
         if !self.daemon_runs()? {
-            self.note("note: other nodes can fetch the files only while `djdns serve` runs here");
+            self.hint("other nodes can fetch the files only while `djdns serve` runs here");
         }
         Ok(published)
     }
@@ -218,7 +222,10 @@ impl Client {
     fn set_claimed_site(&mut self, name: &Name, record: Option<Rdata>) -> Result<()> {
         let result = if record.is_some() { "is served" } else { "is removed" };
         self.call_or_explain(calls::sites::set_record(name.clone(), record), UNSUPPORTED)?;
-        self.note(format!("the site of {name} {result}. A claimed name needs no vote"));
+        self.note_of_kind(
+            NoteKind::Result,
+            format!("the site of {name} {result}. A claimed name needs no vote"),
+        );
         Ok(())
     }
 
@@ -275,8 +282,8 @@ fn check_records(client: &Client, name: &Name, place: &SitePlace) -> Result<()> 
         )));
     }
     if has(RecordType::A) || has(RecordType::AAAA) {
-        client.note(format!(
-            "note: the addresses of {name} stay, but the gateway will show this site instead of their server"
+        client.hint(format!(
+            "the addresses of {name} stay, but the gateway will show this site instead of their server"
         ));
     }
     Ok(())
@@ -297,15 +304,18 @@ fn describe(client: &Client, folder: &Folder, place: &SitePlace) {
             paths.push("…".to_owned());
         }
         if count > 0 {
-            client.note(format!("left out {}: {}", counted(count, noun), paths.join(", ")));
+            client.note_of_kind(
+                NoteKind::Result,
+                format!("left out {}: {}", counted(count, noun), paths.join(", ")),
+            );
         }
     }
     if folder.files.iter().all(|file| file.path != "index.html") {
-        client.note("warning: the folder has no index.html, so the site has no start page");
+        client.warn("the folder has no index.html, so the site has no start page");
     }
     if folder.bytes > place.host_bytes_max {
-        client.note(format!(
-            "warning: hosts may not keep a copy of this site, because it is larger than {}\n\
+        client.warn(format!(
+            "hosts may not keep a copy of this site, because it is larger than {}\n\
              Each host can raise `sites-host-size` in [content] in its configuration",
             size(place.host_bytes_max)
         ));

@@ -469,7 +469,7 @@ fn runner(client: &Client, root: &Root) -> impl FnMut(&[Vec<String>]) -> Vec<Str
     move |commands| {
         if is_real {
             let (run, skipped) = plan::runnable(commands, has_services);
-            skipped.iter().for_each(|why| client.note(format!("note: {why}")));
+            skipped.iter().for_each(|why| client.hint(why));
             return probe::run(&run);
         }
         for command in commands {
@@ -484,7 +484,7 @@ fn runner(client: &Client, root: &Root) -> impl FnMut(&[Vec<String>]) -> Vec<Str
 
 fn finish(client: &Client, done: &Done) -> Result<()> {
     for note in &done.notes {
-        client.note(format!("note: {note}"));
+        client.hint(note);
     }
     if !done.failed.is_empty() {
         return Err(ClientError::refused(format!(

@@ -1,15 +1,47 @@
 //! The interface through which a client reaches its user.
 
-use std::sync::Arc;
+use std::{fmt::Display, sync::Arc};
 
 use zeroize::Zeroizing;
 
-use super::error::{ClientError, Result};
+use super::{
+    Client,
+    error::{ClientError, Result},
+};
 
 /// A passphrase, which is erased from memory when it is dropped. Make one with `String::into`.
 pub type Passphrase = Zeroizing<String>;
 
-/// Prompts and remarks during an action. A [`Client`](super::Client) never prints and never reads a terminal itself.
+/// The kind of a note, for a [`Ui`] that shows some notes more prominently than others.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum NoteKind {
+    /// A step of the action, or a line of a list.
+    Detail,
+    /// A part of the result that the user may not expect.
+    Result,
+    /// Something that is useful to know.
+    Hint,
+    /// Something that did not work, or may cause harm.
+    Warning,
+    /// The action has created a key, whose file the user has to keep.
+    NewKey,
+    /// The node now uses the public DHT, where strangers can see its address.
+    PublicDht,
+}
+
+impl NoteKind {
+    /// The text that precedes a note of this kind in a terminal. It may be empty.
+    pub fn label(self) -> &'static str {
+        match self {
+            NoteKind::Warning => "warning: ",
+            NoteKind::Hint | NoteKind::PublicDht => "note: ",
+            NoteKind::Detail | NoteKind::Result | NoteKind::NewKey => "",
+        }
+    }
+}
+
+/// Prompts and remarks during an action. A [`Client`] never prints and never reads a terminal itself.
 ///
 /// Every method has a default for a program without a user.
 ///
@@ -51,6 +83,16 @@ pub trait Ui: Send + Sync {
     /// Shows a remark or warning. It may quote other people's text, so escape it for the place where it is shown.
     fn note(&self, _message: &str) {}
 
+    /// Receives every note with its kind. By default, passes it to [`Ui::note`] after the kind's label.
+    fn note_of_kind(&self, kind: NoteKind, message: &str) {
+        self.note(&format!("{}{message}", kind.label()));
+    }
+
+    /// How the user consents to replacing a page or public names. It ends the error that asks for this consent.
+    fn how_to_replace(&self) -> &'static str {
+        "add --replace"
+    }
+
     /// Shows a command that the user may want to copy.
     fn suggest(&self, command: &str) {
         self.note(command);
@@ -69,6 +111,25 @@ pub trait Ui: Send + Sync {
 pub struct Silent;
 
 impl Ui for Silent {}
+
+impl Client {
+    /// Shows a note of the kind [`NoteKind::Detail`].
+    pub(crate) fn note(&self, message: impl Display) {
+        self.note_of_kind(NoteKind::Detail, message);
+    }
+
+    pub(crate) fn hint(&self, message: impl Display) {
+        self.note_of_kind(NoteKind::Hint, message);
+    }
+
+    pub(crate) fn warn(&self, message: impl Display) {
+        self.note_of_kind(NoteKind::Warning, message);
+    }
+
+    pub(crate) fn note_of_kind(&self, kind: NoteKind, message: impl Display) {
+        self.ui().note_of_kind(kind, &message.to_string());
+    }
+}
 
 /// Reports the progress of a task, and its end when dropped.
 pub(crate) struct Progress {

@@ -3,7 +3,7 @@
 use maud::{DOCTYPE, Markup, html};
 
 use super::{
-    ActionReport, Route, View,
+    ActionReport, Notes, Route, View,
     markup::{Tone, clean, sentence},
     player,
     ui::{Icon, command_toggle, icon, notice},
@@ -112,31 +112,23 @@ fn outcome(report: &ActionReport) -> Markup {
     let mut result = lines(&report.result);
     let headline = result.next().unwrap_or_default();
     let headline = if report.succeeded { headline.to_owned() } else { capitalised(headline) };
-    let (warnings, remarks): (Vec<&str>, Vec<&str>) =
-        lines(&report.notes).partition(|line| line.starts_with(WARNING));
-    let (details, remarks): (Vec<&str>, Vec<&str>) =
-        remarks.into_iter().partition(|line| line.starts_with(DETAIL));
-    let detail = |line: &&str| html! { p { (sentence(&capitalised(&line[DETAIL.len()..]))) } };
+    let Notes { remarks, warnings, details } = &report.notes;
+    let remarks = remarks.iter().flat_map(|remark| lines(remark));
+    let paragraph = |text: &str| html! { p { (sentence(&capitalised(text))) } };
     let body = html! {
         @for line in result.chain(remarks) { p { (sentence(line)) } }
-        @if !details.is_empty() { (super::ui::fold("Details", html! { @for line in &details { (detail(line)) } })) }
+        @if !details.is_empty() { (super::ui::fold("Details", html! { @for detail in details { (paragraph(detail)) } })) }
         @if !report.command.is_empty() { (command_toggle(&report.command)) }
     };
     html! {
         div .stack {
             (notice(if report.succeeded { Tone::Good } else { Tone::Bad }, &headline, body))
             @for warning in warnings {
-                (notice(Tone::Notice, "", html! { p { (sentence(&capitalised(&warning[WARNING.len()..]))) } }))
+                (notice(Tone::Notice, "", paragraph(warning)))
             }
         }
     }
 }
-
-/// How the client begins a note that is a warning.
-const WARNING: &str = "warning: ";
-
-/// How an action begins a note that is folded away.
-pub const DETAIL: &str = "detail: ";
 
 fn lines(text: &str) -> impl Iterator<Item = &str> {
     text.lines().map(str::trim).filter(|line| !line.is_empty())
@@ -174,7 +166,10 @@ mod tests {
         let report = ActionReport {
             succeeded: true,
             result: "You founded club.\nIt has 2 participants.".to_owned(),
-            notes: "warning: the key of <b> is public".to_owned(),
+            notes: Notes {
+                warnings: vec!["the key of <b> is public".to_owned()],
+                ..Notes::default()
+            },
             ..ActionReport::default()
         };
         let html = outcome(&report).into_string();

@@ -9,15 +9,15 @@ use super::{
     ui::{Icon, avatar, card, icon, notice, row, tile},
 };
 use crate::{
-    api::calls,
+    api::{calls, change::Tense},
     control::{
         excerpt::{ExcerptOf, HistoryOf, HistoryPart, Position, Subject},
         history::Event,
         report::PageSummary,
         request::Failure,
-        review::{FinalChange, Review, Timeline, Votes},
-        sentence::Tense,
+        review::{FinalChange, Timeline, Votes},
     },
+    text::review::Review,
 };
 
 /// Changes or events in one view (choice: some screens).
@@ -33,13 +33,14 @@ fn timeline(
     below: Option<u64>,
     count: usize,
     is_recent: bool,
-) -> Result<Timeline, Failure> {
+) -> Result<Timeline<Review>, Failure> {
     console.call(calls::timeline(page, below, count, is_recent))
 }
 
 /// A list of the newest final changes of a page. Empty if there are none.
 pub fn recent(console: &mut Console<'_>, page: &PageSummary, most: usize) -> Markup {
-    let changes = timeline(console, &page.page_id, None, most, true).unwrap_or_default().changes;
+    let changes =
+        timeline(console, &page.page_id, None, most, true).map_or(Vec::new(), |it| it.changes);
     let voice = Voice::of(console);
     html! {
         @if !changes.is_empty() {
@@ -57,8 +58,9 @@ const ORIGINS_SEARCHED: usize = 50;
 
 /// The recent final change that an explanation cites by its short id, as an item of a `ul.rows`. Empty if there is none.
 pub fn cited(console: &mut Console<'_>, page: &str, explanation: &[String]) -> Markup {
-    let changes = timeline(console, page, None, ORIGINS_SEARCHED, true).unwrap_or_default().changes;
-    let is_cited = |change: &&FinalChange| {
+    let changes =
+        timeline(console, page, None, ORIGINS_SEARCHED, true).map_or(Vec::new(), |it| it.changes);
+    let is_cited = |change: &&FinalChange<Review>| {
         let id = short(&change.review.id.to_string());
         explanation.iter().any(|words| words.contains(&id))
     };
@@ -122,7 +124,7 @@ fn change_row(
     console: &Console<'_>,
     page: &PageSummary,
     seats: &[OwnKey],
-    change: &FinalChange,
+    change: &FinalChange<Review>,
 ) -> Markup {
     let (voice, review) = (Voice::of(console), &change.review);
     let cast = review.votes.as_ref().map(Votes::cast).unwrap_or_default();

@@ -18,6 +18,7 @@ use crate::{
         review::VotedPage,
         states::{OperationState, PetitionState},
     },
+    text::quorum::{self, Advice},
 };
 
 /// The user's requests that are listed (choice: a screen).
@@ -155,6 +156,11 @@ fn notices(console: &mut Console<'_>, inbox: &InboxReport) -> Markup {
     let own: Vec<OwnKey> =
         own_keys(console).iter().filter(|own| own.key == inbox.key).cloned().collect();
     let (people, voice) = (console.people, Voice::of(console));
+    let viewer = viewers(&own).pop().filter(|_| !inbox.unsealed.is_empty());
+    let unsealed: Vec<Advice> = match viewer.map(|key| console.call(calls::obstacles(key))) {
+        Some(Ok(obstacles)) => obstacles.iter().map(quorum::obstacle).collect(),
+        _ => inbox.unsealed.iter().map(|message| Advice::of_lines(message)).collect(),
+    };
     html! {
         @for page in &inbox.unhosted {
             (notice(Tone::Notice, &format!("No machine hosts {} for you yet", bare(page)), html! {
@@ -166,7 +172,7 @@ fn notices(console: &mut Console<'_>, inbox: &InboxReport) -> Markup {
                 (command(&["host", bare(page)]))
             }))
         }
-        @for words in &inbox.unsealed { (advice(Tone::Notice, people, words)) }
+        @for why in &unsealed { (advice(Tone::Notice, people, why)) }
         @for page in inbox.pages.iter().filter(|page| !page.superseded.is_empty()) {
             @let replaced = &page.superseded[..page.superseded.len().min(REQUESTS_SHOWN)];
             @let ids: Vec<&str> = replaced.iter().flat_map(|one| [&*one.id, &*one.by.id]).collect();

@@ -16,6 +16,9 @@ use crate::{
         connections::{Connections, Route},
         machines::{Machines, MachinesOf, NextSeal},
         report::Participant,
+    },
+    text::{
+        quorum::{self, Advice},
         sentence::{Text, Word, words},
     },
 };
@@ -144,9 +147,11 @@ pub fn seal(console: &Console<'_>, seal: &NextSeal) -> Markup {
             )
         }
     };
+    let obstacle = seal.obstacle_data.as_ref().map(quorum::obstacle);
+    let obstacle = obstacle.or_else(|| seal.obstacle.as_deref().map(Advice::of_lines));
     html! {
         ul .rows .seal { (row(picture, title, about, html! {})) }
-        @if let Some(why) = &seal.obstacle { (advice(Tone::Notice, people, why)) }
-        @if let Some(why) = &seal.delay { (advice(Tone::Notice, people, why)) }
+        @if let Some(why) = &obstacle { (advice(Tone::Notice, people, why)) }
+        @if let Some(why) = &seal.delay { (advice(Tone::Notice, people, &Advice::of_lines(why))) }
     }
 }

@@ -9,11 +9,14 @@ use super::{
     proposals::{hidden, signature},
     ui::{Icon, card, copy_box, field, fold, icon},
 };
-use crate::control::{
-    machines::MachinesOf,
-    report::{PageReport, Participant},
-};
 use crate::limits::BASIS_POINTS;
+use crate::{
+    control::{
+        machines::MachinesOf,
+        report::{PageReport, Participant},
+    },
+    plural::percent,
+};
 
 pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
     let PageReport { summary, roster, .. } = page;
@@ -40,17 +43,17 @@ pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -
     }
 }
 
-fn percent(basis_points: u32) -> String {
+fn share_text(basis_points: u32) -> String {
     match basis_points {
         0 => "less than 0.01 %".to_owned(),
-        _ => format!("{} %", f64::from(basis_points) / 100.0),
+        _ => percent(basis_points),
     }
 }
 
 /// A participant's share if the shares differ, and to whom the vote is lent.
 fn vote(console: &Console<'_>, one: &Participant, is_equal: bool) -> Markup {
     html! {
-        @if !is_equal { " · " (percent(one.share_bp)) " of the vote power" }
+        @if !is_equal { " · " (share_text(one.share_bp)) " of the vote power" }
         @if !one.away.is_empty() { p { "Lends " (loans(console, one)) } }
     }
 }
@@ -59,7 +62,7 @@ fn loans(console: &Console<'_>, one: &Participant) -> Markup {
     html! {
         @for (n, (to, share)) in one.away.iter().enumerate() {
             @if n > 0 { " and " }
-            @if *share < BASIS_POINTS { (percent((*share).into())) " of " }
+            @if *share < BASIS_POINTS { (share_text((*share).into())) " of " }
             "the vote to " (plain(&console.people.name(to)))
         }
         @if let Some(until) = one.until { ", ending " (time(until, console.now)) }

@@ -18,6 +18,7 @@ use crate::{
         request::Failure,
     },
     key::PublicKey,
+    text::quorum::Advice,
     time::lasted,
 };
 
@@ -34,7 +35,7 @@ pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
             let main = html! {
                 (header)
                 @if super::welcome::daemon_runs(console) {
-                    (advice(Tone::Notice, console.people, &why.message))
+                    (advice(Tone::Notice, console.people, &Advice::of_lines(&why.message)))
                 } @else {
                     (super::welcome::stopped(console))
                 }
@@ -101,7 +102,7 @@ fn this_machine(console: &Console<'_>, peers: &Peers, network: &Network) -> Mark
     };
     let body = html! {
         ul .rows { (row(tile(symbol, tone), html! { (title) }, html! { (meaning) }, html! {})) }
-        @for remark in &peers.remarks { (advice(Tone::Notice, console.people, remark)) }
+        @for remark in &peers.remarks { (advice(Tone::Notice, console.people, &Advice::of_lines(remark))) }
         (fold("Addresses and details", facts))
     };
     card("This machine", html! {}, body)

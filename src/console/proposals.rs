@@ -24,10 +24,10 @@ use crate::{
     control::{
         report::{BatchReport, OperationReport, PageSummary, PetitionReport},
         request::Failure,
-        review::Review,
     },
     id::Id,
     key::{PublicKey, RawKey},
+    text::review::Review,
 };
 
 /// The most proposals, and the most requests, that are shown for one page (choice: each fills half a screen).

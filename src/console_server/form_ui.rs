@@ -4,7 +4,8 @@ use std::sync::{Arc, Mutex};
 
 use super::uploads::Upload;
 use crate::{
-    client::{ClientError, Passphrase, Result, Ui},
+    client::{ClientError, NoteKind, Passphrase, Result, Ui},
+    console::Notes,
     mutex::lock,
 };
 
@@ -13,7 +14,7 @@ use crate::{
 /// The passphrase is erased when the action's client is dropped.
 pub struct FormUi {
     pub passphrase: Option<Passphrase>,
-    pub notes: Arc<Mutex<Vec<String>>>,
+    pub notes: Arc<Mutex<Vec<(NoteKind, String)>>>,
     /// The upload whose browser shows the progress.
     pub upload: Option<Arc<Upload>>,
 }
@@ -24,7 +25,15 @@ impl Ui for FormUi {
     }
 
     fn note(&self, message: &str) {
-        lock(&self.notes).push(message.to_owned());
+        self.note_of_kind(NoteKind::Detail, message);
+    }
+
+    fn note_of_kind(&self, kind: NoteKind, message: &str) {
+        lock(&self.notes).push((kind, message.to_owned()));
+    }
+
+    fn how_to_replace(&self) -> &'static str {
+        "check the box in the form"
     }
 
     fn progress(&self, task: &str, done: u64, total: u64) {
@@ -33,6 +42,44 @@ impl Ui for FormUi {
         }
     }
 }
+
+/// Sorts the client's notes for display. A warning's first line gets its own box.
+pub fn sorted(notes: &[(NoteKind, String)]) -> Notes {
+    let mut sorted = Notes::default();
+    for (kind, note) in notes {
+        if *kind == NoteKind::Warning {
+            let (first, rest) = note.split_once('\n').unwrap_or((note, ""));
+            sorted.warnings.push(first.to_owned());
+            sorted.remarks.push(rest.to_owned());
+        } else {
+            sorted.remarks.push(format!("{}{note}", kind.label()));
+        }
+    }
+    sorted
+}
+
+/// Sorts the client's notes for a user who may never have seen a terminal. Only warnings and a summary stay in sight.
+pub fn folded(notes: &[(NoteKind, String)]) -> Notes {
+    let mut folded = Notes::default();
+    for (kind, note) in notes {
+        let list =
+            if *kind == NoteKind::Warning { &mut folded.warnings } else { &mut folded.details };
+        list.push(note.lines().collect::<Vec<_>>().join(". ") + ".");
+    }
+    let summary = SUMMARIES.iter().filter(|(meant, _)| notes.iter().any(|(kind, _)| kind == meant));
+    let summary: Vec<&str> = summary.map(|(_, sentence)| *sentence).collect();
+    folded.remarks.extend((!summary.is_empty()).then(|| summary.join(" ")));
+    folded
+}
+
+/// The notes that the user must not miss, each with its sentence outside the fold.
+const SUMMARIES: [(NoteKind, &str); 2] = [
+    (NoteKind::NewKey, "You now have a key for voting. Keep a copy of its file."),
+    (
+        NoteKind::PublicDht,
+        "Friends find this machine through a public network, in which strangers can see its address.",
+    ),
+];
 
 /// The error for a form that has no passphrase for an encrypted key.
 pub fn passphrase_needed(key: &str) -> String {
@@ -44,8 +91,19 @@ mod tests {
     use super::*;
 
     #[test]
+    fn warnings_and_a_summary_stay_in_sight() {
+        let notes = folded(&[
+            (NoteKind::Warning, "few\nOne is lost".to_owned()),
+            (NoteKind::PublicDht, "the DHT\nTurn it off".to_owned()),
+        ]);
+        assert_eq!(notes.warnings, ["few. One is lost."]);
+        assert_eq!(notes.details, ["the DHT. Turn it off."]);
+        assert_eq!(notes.remarks, [SUMMARIES[1].1]);
+    }
+
+    #[test]
     fn a_form_has_a_passphrase_and_confirms_nothing() {
-        let notes: Arc<Mutex<Vec<String>>> = Arc::default();
+        let notes = Arc::new(Mutex::new(Vec::new()));
         let ui = FormUi {
             passphrase: Some("secret".to_owned().into()),
             notes: notes.clone(),
@@ -53,8 +111,8 @@ mod tests {
         };
         assert_eq!(ui.passphrase("ann").unwrap().as_str(), "secret");
         assert!(!ui.can_confirm() && !ui.confirm("Replace the page?").unwrap());
-        ui.note("a warning");
-        assert_eq!(*lock(&notes), ["a warning"]);
+        ui.note_of_kind(NoteKind::Warning, "a warning");
+        assert_eq!(*lock(&notes), [(NoteKind::Warning, "a warning".to_owned())]);
         let error = FormUi { passphrase: None, notes, upload: None }.passphrase("ann").unwrap_err();
         assert!(error.to_string().contains("`ann` has a passphrase"), "{error}");
     }

@@ -1,11 +1,13 @@
 //! Says what a vote or a proposal has done, in the sentences that the views use.
 
 use crate::{
+    api::change::Tense,
     client::{Choice, Client, Id, signing::Acquaintances},
     console::People,
-    control::{
-        review::{Review, Votes},
-        sentence::{Reader, Tense, Text, Word, words},
+    control::review::Votes,
+    text::{
+        review::Review,
+        sentence::{Reader, Text, Word, words},
     },
 };
 

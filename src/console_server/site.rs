@@ -15,7 +15,7 @@ use hyper::{
 
 use super::{
     actions,
-    form_ui::FormUi,
+    form_ui::{self, FormUi},
     gate::{Gate, Passage},
     joins::Joins,
     machine,
@@ -156,7 +156,8 @@ impl ConsoleSite {
                 (message, Some(Arc::new(refused)))
             }
         };
-        let notes = lock(&notes).join("\n");
+        let sort = if form.folds_notes { form_ui::folded } else { form_ui::sorted };
+        let notes = sort(&lock(&notes));
         (ActionReport { command, succeeded: refused.is_none(), result, notes, refused }, form.back)
     }
 }

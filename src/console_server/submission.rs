@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     client::{
-        Client, ClientError, Id, Name, Passphrase, ProposeOptions, SignOptions,
+        Client, ClientError, Id, Name, NoteKind, Passphrase, ProposeOptions, SignOptions,
         keys::file::KeyFileRefusal, parse,
     },
     console::{Fields, link},
@@ -95,7 +95,9 @@ pub struct Submission<'f> {
     /// The folder that the field `upload` names.
     pub upload: Option<Arc<Upload>>,
     /// The client's remarks, which are shown with the result.
-    pub notes: Arc<Mutex<Vec<String>>>,
+    pub notes: Arc<Mutex<Vec<(NoteKind, String)>>>,
+    /// Whether only warnings and a summary of the notes stay in sight.
+    pub folds_notes: bool,
 }
 
 impl<'f> Submission<'f> {
@@ -110,6 +112,7 @@ impl<'f> Submission<'f> {
             accepted_invitation: None,
             upload: None,
             notes: Arc::default(),
+            folds_notes: false,
         }
     }
 

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::report::Participant;
-use crate::key::RawKey;
+use crate::{api::quorum::Obstacle, key::RawKey};
 
 /// Which pages to report.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -52,4 +52,7 @@ pub struct NextSeal {
     pub delay: Option<String>,
     /// Why no seal is possible, and what helps, as a sentence with keys.
     pub obstacle: Option<String>,
+    /// The same as data. Version 0.3 does not send it.
+    #[serde(default)]
+    pub obstacle_data: Option<Obstacle>,
 }

@@ -7,9 +7,6 @@ use serde::{Deserialize, Serialize};
 use super::{report::PetitionReport, states::PetitionState};
 use crate::{id::Id, key::RawKey, page::name::Name};
 
-/// The start of a line in a diff that explains the change, and is not a record.
-pub(crate) const DIFF_NOTE: &str = "  note: ";
-
 impl PetitionReport {
     /// Whether the petition requests a link to this page, and no participant has decided yet.
     pub(crate) fn awaits_link_to(&self, page: &Id) -> bool {

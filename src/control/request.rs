@@ -307,7 +307,7 @@ pub enum Answer {
     Https(HttpsReport),
     Services(Vec<ShareReport>),
     Site(super::sites::SiteAnswer),
-    Review(super::review::ReviewAnswer),
+    Review(super::review::ReviewAnswer<crate::text::review::Review>),
     Machines(super::machines::Machines),
     WebNames(Vec<super::gateway::WebLink>),
     Day(Vec<super::day::HourReport>),
@@ -318,6 +318,8 @@ pub enum Answer {
     /// Whether the page keeps its whole history.
     KeepsHistory(bool),
     Problems(Box<StatusWithProblems>),
+    /// The response to a [`Request::Review`] that accepts data.
+    Changes(super::review::ReviewAnswer<crate::api::change::Change>),
 }
 
 /// The settings to change (see [`Request::Follow`]). `None` keeps a setting.

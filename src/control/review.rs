@@ -1,12 +1,10 @@
-//! Requests and responses that present proposals to voters: a sentence, what to look at, and the votes as people.
+//! Requests and responses about proposals for voters: the changes, and the votes as people.
 
 use serde::{Deserialize, Serialize};
 
-use super::{
-    report::{BatchReport, OperationReport},
-    sentence::{Description, Reader, Tense, Text, Word, count, number, words},
-};
+use super::report::{BatchReport, OperationReport};
 use crate::{
+    api::quorum::Obstacle,
     governance::{ballot::Choice, petition::edit::Edit},
     id::Id,
     key::RawKey,
@@ -16,47 +14,59 @@ use crate::{
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum ReviewRequest {
     /// Describes operations, batches, ballots and petitions. Unknown ids are left out.
-    Describe { page: String, ids: Vec<Id>, viewers: Vec<RawKey> },
+    Describe {
+        page: String,
+        ids: Vec<Id>,
+        viewers: Vec<RawKey>,
+        #[serde(default)]
+        accepts_data: bool,
+    },
     /// Describes `count` operations of a batch, after skipping `from`.
-    Members { page: String, batch: Id, from: usize, count: usize },
+    Members {
+        page: String,
+        batch: Id,
+        from: usize,
+        count: usize,
+        #[serde(default)]
+        accepts_data: bool,
+    },
     /// Counts the proposals, batches and petitions that wait for these keys.
     Waiting { viewers: Vec<RawKey> },
     /// The open and the recently ended proposals that these keys have voted on.
-    Voted { viewers: Vec<RawKey> },
+    Voted {
+        viewers: Vec<RawKey>,
+        #[serde(default)]
+        accepts_data: bool,
+    },
     /// About `count` final changes below a height, newest first. `is_recent` reads only the end of the log.
-    Timeline { page: String, below: Option<u64>, count: usize, is_recent: bool },
+    Timeline {
+        page: String,
+        below: Option<u64>,
+        count: usize,
+        is_recent: bool,
+        #[serde(default)]
+        accepts_data: bool,
+    },
     /// The change that a petition in a page's inbox requests (G13).
     Requested { page: Id, petition: Id },
+    /// Why changes do not become final on the pages for which this key has named no node.
+    Obstacles { viewer: RawKey },
 }
 
-/// The response to a [`ReviewRequest`].
+/// The response to a [`ReviewRequest`]. `R` is a change as data, or in sentences.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum ReviewAnswer {
-    Reviews(Vec<Review>),
+pub enum ReviewAnswer<R> {
+    Reviews(Vec<R>),
     Members {
-        reviews: Vec<Review>,
+        reviews: Vec<R>,
         total: usize,
     },
     Waiting(usize),
-    Voted(Vec<VotedPage>),
-    Timeline(Timeline),
+    Voted(Vec<VotedPage<R>>),
+    Timeline(Timeline<R>),
     /// The change, or why it is unknown.
     Requested(Result<Edit, String>),
-}
-
-/// An operation, a batch or a petition, as a voter sees it.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Review {
-    pub id: Id,
-    pub author: String,
-    pub tense: Tense,
-    pub description: Description,
-    /// The albums that it adds or changes.
-    pub albums: Vec<ProposedAlbum>,
-    /// The names of proposed sites, with the addresses of their previews.
-    pub previews: Vec<(String, String)>,
-    /// `None` for a petition, and if the votes on an ended proposal were not looked up.
-    pub votes: Option<Votes>,
+    Obstacles(Vec<Obstacle>),
 }
 
 /// An album in a proposal.
@@ -128,18 +138,18 @@ pub enum Needed {
 
 /// The proposals of one page that a user has voted on, newest vote first.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct VotedPage {
+pub struct VotedPage<R> {
     pub page: String,
     pub page_id: String,
-    pub reviews: Vec<Review>,
+    pub reviews: Vec<R>,
     pub batches: Vec<BatchReport>,
     pub operations: Vec<OperationReport>,
 }
 
 /// The final changes of a page, newest first.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Timeline {
-    pub changes: Vec<FinalChange>,
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Timeline<R> {
+    pub changes: Vec<FinalChange<R>>,
     /// The height below which the next part begins. `None` after the oldest stored change.
     pub next: Option<u64>,
     /// When the page was founded, in seconds since 1970, and with how many participants.
@@ -150,34 +160,24 @@ pub struct Timeline {
 
 /// An operation, a batch or a presence that a seal applied.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct FinalChange {
-    pub review: Review,
+pub struct FinalChange<R> {
+    pub review: R,
     /// The time of the seal, in seconds since 1970.
     pub time: u64,
     /// Whether it changed only records, so that `djdns propose PAGE revert` undoes it.
     pub can_undo: bool,
 }
 
-impl Review {
-    /// A review without anything to look at, and without votes.
-    pub fn new(id: Id, author: String, tense: Tense, description: Description) -> Review {
-        let (albums, previews) = Default::default();
-        Review { id, author, tense, description, albums, previews, votes: None }
-    }
-
-    pub fn sentence(&self, reader: Reader<'_>) -> Text {
-        self.description.sentence(&self.author, self.tense, reader)
-    }
-
-    /// The sentence, and then a line for each part and each note.
-    pub fn lines(&self, reader: Reader<'_>) -> Vec<String> {
-        let mut lines = vec![self.sentence(reader).line(reader)];
-        let parts = self.description.parts(self.tense);
-        lines.extend(parts.iter().map(|part| words!["* ", part.clone()].line(reader)));
-        lines.extend(self.description.notes.iter().map(|note| {
-            format!("{}{}", if note.is_warning { "Warning: " } else { "" }, note.text.line(reader))
-        }));
-        lines
+impl ReviewRequest {
+    /// Whether the response may have each [`Change`](crate::api::change::Change) as data, in place of its sentences.
+    pub fn accepts_data(&self) -> bool {
+        match self {
+            ReviewRequest::Describe { accepts_data, .. }
+            | ReviewRequest::Members { accepts_data, .. }
+            | ReviewRequest::Voted { accepts_data, .. }
+            | ReviewRequest::Timeline { accepts_data, .. } => *accepts_data,
+            _ => false,
+        }
     }
 }
 
@@ -188,102 +188,5 @@ impl Group {
 
     pub fn is_empty(&self) -> bool {
         self.len() == 0
-    }
-
-    fn text(&self, last: &str) -> Text {
-        if self.named.is_empty() {
-            return count(self.more, "participant").into();
-        }
-        let people = self.named.iter().map(|voter| Word::Person(voter.key.clone()).into());
-        Text::list(people, self.more, last)
-    }
-}
-
-impl Votes {
-    /// Who agreed and who is against, as sentences. Empty without votes.
-    pub fn cast(&self) -> Vec<Text> {
-        let groups = [(&self.agreed, " agreed."), (&self.against, " voted against.")];
-        let cast = groups.into_iter().filter(|(group, _)| !group.is_empty());
-        cast.map(|(group, verb)| group.text("and").and(verb)).collect()
-    }
-
-    /// How many more votes are needed and whose, as sentences. Empty if no vote is needed.
-    pub fn outlook(&self) -> Vec<Text> {
-        let votes = |least: usize, most: usize| match (least, most) {
-            (1, 1) => "1 more vote is needed".to_owned(),
-            _ if least == most => format!("{} more votes are needed", number(least)),
-            _ => format!("{} to {} more votes are needed", number(least), number(most)),
-        };
-        let mut sentences = match &self.needed {
-            None => return Vec::new(),
-            Some(Needed::Blocked) => {
-                vec![
-                    "Too few votes remain. A participant who voted against must agree instead."
-                        .into(),
-                ]
-            }
-            Some(Needed::About { least, most }) => {
-                vec![words!["About ", votes(*least, *most), ". Lent votes can change that number."]]
-            }
-            Some(Needed::Between { least, most, .. }) if least == most => {
-                let from = match *least {
-                    _ if self.missing.more > 0 => Text::default(),
-                    all if all == self.missing.len() => words![", from ", self.missing.text("and")],
-                    1 => words![", from ", self.missing.text("or")],
-                    _ => words![", from any of ", self.missing.text("and")],
-                };
-                vec![words![votes(*least, *most), from, "."]]
-            }
-            Some(Needed::Between { least, most, enough }) => {
-                let mut sentences = vec![words![votes(*least, *most), ", depending on who votes."]];
-                let people = enough.iter().map(|key| Word::Person(key.clone()).into());
-                if !enough.is_empty() {
-                    let of = if *least == 1 { "A vote from " } else { "Votes from " };
-                    sentences.push(words![of, Text::list(people, 0, "and"), " would be enough."]);
-                }
-                sentences
-            }
-        };
-        if self.is_uneven {
-            sentences.push("Some of the changes have more votes.".into());
-        }
-        sentences
-    }
-
-    /// [`Votes::cast`] and [`Votes::outlook`] on one line.
-    pub fn line(&self, reader: Reader<'_>) -> String {
-        let sentences = self.cast().into_iter().chain(self.outlook());
-        sentences.map(|text| text.line(reader)).collect::<Vec<_>>().join(" ")
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::control::sentence::tests::READER;
-
-    fn group(keys: &[&str], more: usize) -> Group {
-        let voter = |key: &&str| Voter { key: (*key).to_owned(), ..Voter::default() };
-        Group { named: keys.iter().map(voter).collect(), more }
-    }
-
-    #[test]
-    fn votes_are_told_as_people() {
-        let told = |missing: Group, least, most, enough: &[&str]| {
-            let enough = enough.iter().map(|key| (*key).to_owned()).collect();
-            let needed = Some(Needed::Between { least, most, enough });
-            let votes =
-                Votes { agreed: group(&["me", "ben"], 0), missing, needed, ..Votes::default() };
-            votes.line(READER).strip_prefix("You and ben agreed. ").unwrap().to_owned()
-        };
-        let three = || group(&["a", "b", "c"], 0);
-        assert_eq!(told(three(), 1, 1, &[]), "1 more vote is needed, from a, b or c.");
-        assert_eq!(told(three(), 2, 2, &[]), "2 more votes are needed, from any of a, b and c.");
-        assert_eq!(told(three(), 3, 3, &[]), "3 more votes are needed, from a, b and c.");
-        assert_eq!(
-            told(three(), 1, 3, &["a"]),
-            "1 to 3 more votes are needed, depending on who votes. A vote from a would be enough."
-        );
-        assert_eq!(told(group(&[], 299_998), 90_028, 90_028, &[]), "90,028 more votes are needed.");
     }
 }

@@ -1,7 +1,9 @@
 //! Words for the power of participants who have to act together.
 
+use serde::{Deserialize, Serialize};
+
 /// The power of all participants of a page. They are counted if each has the same.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Shares {
     total: u64,
     /// The power that each of them has.

@@ -10,11 +10,6 @@ use crate::{
     },
 };
 
-/// How the first line about the files of a site begins in a proposal's diff.
-pub(crate) const SITE_LINE: &str = "  site: ";
-/// How the line with the address of a preview begins in a proposal's diff. No record's line begins so.
-pub(crate) const PREVIEW_LINE: &str = "  preview: http://";
-
 /// A request about sites.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum SiteRequest {

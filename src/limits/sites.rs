@@ -50,6 +50,8 @@ pub(crate) const SITE_SOURCES_ASKED: usize = 8;
 pub(crate) const SITE_VERSIONS_FETCHED: usize = 2;
 /// How long a report about proposals waits for missing indexes (choice: a list of proposals stays quick).
 pub(crate) const SITE_REVIEW_PATIENCE: Duration = Duration::from_secs(2);
+/// How long a review waits for missing indexes (choice: the report of its proposals has just waited for them).
+pub(crate) const SITE_REVIEW_REPEAT_PATIENCE: Duration = Duration::from_millis(200);
 /// Proposals of one response whose files are compared (choice: each needs two indexes in memory).
 pub(crate) const SITE_REVIEWS_MAX: usize = 8;
 /// Changed files that the report of a proposal lists (choice: a few screens; the counts are always complete).

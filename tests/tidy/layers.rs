@@ -38,7 +38,7 @@ pub const LAYERS: [&[&str]; 9] = [
     &["config", "console", "demo", "system"],
     &["node"],
     &["peers"],
-    &["daemon"],
+    &["daemon", "compat"],
     &["main", "cli", "client", "console_server", "mcp", "simulation", "fuzzing"],
 ];
 
@@ -281,7 +281,7 @@ mod tests {
 
     #[test]
     fn a_map_that_differs_from_the_layers_is_refused() {
-        let map = "//! Text.\n//! layer 8  main, cli, client, console_server, mcp, simulation, fuzzing  commands\n//! layer 7  daemon\n//! layer 6  peers\n\
+        let map = "//! Text.\n//! layer 8  main, cli, client, console_server, mcp, simulation, fuzzing  commands\n//! layer 7  daemon, compat\n//! layer 6  peers\n\
             //! layer 5  node  pages\n//! layer 4  config, console, demo, system   settings\n\
             //! layer 3  dns, http, control, api, text  faces\n//! layer 2  network, discovery\n\
             //! layer 1  store, os, runtime  disk\n//! layer 0  limits, time, id, key, text_file, beacon,   pure\n\

@@ -3,6 +3,7 @@
 use clap::Args;
 
 use crate::{
+    api::change::Tense,
     cli::{
         args,
         context::Context,
@@ -18,7 +19,6 @@ use crate::{
     control::{
         history::{Event, SealEvent},
         request::PageSelector,
-        sentence::Tense,
     },
     plural::agree,
     time::date,

@@ -9,7 +9,6 @@ use super::{
 use crate::{
     cli::{
         anchor, args,
-        attestations::percent as share,
         context::Context,
         output::{self, Paint, clean},
         table::{Table, key, number, text},
@@ -18,11 +17,11 @@ use crate::{
         ClientError, Result,
         pages::{anchor::check_name, lookup},
         signing::Acquaintances,
-        text::{percent, short},
+        text::short,
     },
     control::{report::Participant, request::PageSelector, sync_status},
     page::name::Name,
-    plural::counted,
+    plural::{counted, padded_percent, whole_or_padded_percent},
     system,
     time::{date, since},
 };
@@ -202,7 +201,8 @@ impl Show {
         let fresh = if report.fresh { "fresh" } else { "stale" };
         row(fresh, report.freshness.clone());
         if report.strength_bp > 0 {
-            let (strength, coherence) = (share(report.strength_bp), share(report.coherence_bp));
+            let (strength, coherence) =
+                (padded_percent(report.strength_bp), padded_percent(report.coherence_bp));
             row("support", format!("{strength} strength, {coherence} coherence"));
         }
         row("state root", report.state_root.clone());
@@ -244,7 +244,7 @@ impl Show {
 /// A parameter's value with its unit.
 fn with_unit(name: &str, value: u32) -> String {
     match name {
-        "track1_bp" | "track2_bp" => format!("{value} ({}.{:02} %)", value / 100, value % 100),
+        "track1_bp" | "track2_bp" => format!("{value} ({})", padded_percent(value)),
         "seal_interval" | "soft_ttl_max" => format!("{value} s"),
         _ => value.to_string(),
     }
@@ -264,7 +264,7 @@ impl Participants {
             table.row([
                 key(&participant.key, &Acquaintances::stub(&participant.key)),
                 number(participant.power),
-                number(format!("{}.{:02} %", share / 100, share % 100)),
+                number(padded_percent(share)),
                 text(known.name(&participant.key).unwrap_or_default()),
                 text(nodes(participant, &known)),
                 text(lending(participant, &known)),
@@ -302,8 +302,9 @@ fn contradiction(participant: &Participant, known: &Acquaintances) -> String {
 
 /// The delegates of a participant who is away, with their shares.
 fn lending(participant: &Participant, known: &Acquaintances) -> String {
-    let share =
-        |(key, bp): &(String, u16)| format!("{} {} %", known.short(key), percent(u32::from(*bp)));
+    let share = |(key, bp): &(String, u16)| {
+        format!("{} {}", known.short(key), whole_or_padded_percent(*bp))
+    };
     let mut text = participant.away.iter().map(share).collect::<Vec<_>>().join(", ");
     if let Some(until) = participant.until {
         text += &format!(" until {}", date(until));

@@ -68,11 +68,11 @@ impl Client {
     /// Tells the owner what the policy does not prevent.
     pub(super) fn warn_about(&self, name: &str, report: &PolicyReport) {
         for warning in &report.warnings {
-            self.note(format!("warning: {warning}"));
+            self.warn(warning);
         }
         if report.policy.only_from.is_empty() {
-            self.note(format!(
-                "note: anyone may give tasks to {name}. `djdns agent restrict` with --only-from limits that"
+            self.hint(format!(
+                "anyone may give tasks to {name}. `djdns agent restrict` with --only-from limits that"
             ));
         }
     }

@@ -223,7 +223,10 @@ impl Client {
         let own = Keyring::open(self).and_then(|ring| ring.names()).unwrap_or_default();
         let mut taken = own.iter().chain(page.roster.iter().filter_map(|seat| seat.name.as_ref()));
         if taken.any(|taken| taken.to_lowercase() == name.to_lowercase()) {
-            return self.note(format!("warning: the name {name} is already in use. In commands, name this person by the key {}", key.stub()));
+            return self.warn(format!(
+                "the name {name} is already in use. In commands, name this person by the key {}",
+                key.stub()
+            ));
         }
         let Ok(mut people) = People::open(self) else { return };
         if people.rows.iter().all(|(known, _)| known != key)

@@ -54,7 +54,7 @@ impl Client {
         let (keys, mut errors) = Keyring::open(self)?.all()?;
         let failure = if keys.is_empty() { errors.pop() } else { None };
         for error in &errors {
-            self.note(format!("warning: {error}"));
+            self.warn(error);
         }
         failure.map_or_else(|| Ok(keys.into_iter().map(Identity::of).collect()), Err)
     }

@@ -14,11 +14,11 @@ use super::{
 };
 use crate::{
     client::{Client, ClientError, Result},
-    daemon::api::operations::shortened,
     key::PublicKey,
     os::{file_names, file_system, permissions, platform::Platform},
     store::disk::sync_dir,
     system::path_error,
+    text::shortened,
 };
 
 /// The longest name of a key, in characters (choice).

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     client::{
-        Client, ClientError, ProposeOptions, ProposedBatch, Result, participant,
+        Client, ClientError, NoteKind, ProposeOptions, ProposedBatch, Result, participant,
         propose::apply::{self, first_names},
         signing,
     },
@@ -178,8 +178,8 @@ fn forecast(
     };
     let needed: u64 = albums.iter().map(new_bytes).sum();
     if let Some(free) = listing.free_bytes.filter(|free| *free < needed) {
-        client.note(format!(
-            "warning: the new files need {}, and the storage limit leaves {}: enough for {}\n\
+        client.warn(format!(
+            "the new files need {}, and the storage limit leaves {}: enough for {}\n\
              Unless the files are already stored, raise `max-size` in [content] of the configuration first",
             size(needed),
             size(free),
@@ -205,8 +205,8 @@ fn note_relations(client: &Client, page: &str, albums: &[Merged], changes: &Chan
     let apart = albums.iter().filter(|merged| merged.has_namesake);
     let apart: Vec<String> = apart.map(|merged| format!("`{}`", merged.album.title)).collect();
     if !apart.is_empty() {
-        client.note(format!(
-            "note: listed apart from an album of the same title, because the date or the tracks differ: {}\n\
+        client.hint(format!(
+            "listed apart from an album of the same title, because the date or the tracks differ: {}\n\
              To keep only one of them, remove the other with `djdns track unlist`",
             first_names(apart.iter().map(String::as_str))
         ));
@@ -214,22 +214,30 @@ fn note_relations(client: &Client, page: &str, albums: &[Merged], changes: &Chan
     let joined = albums.iter().filter(|merged| merged.joined > 0);
     let joined: Vec<String> = joined.map(|merged| format!("`{}`", merged.album.title)).collect();
     if !joined.is_empty() {
-        client.note(format!(
-            "note: tracks that are listed separately are joined into one album: {}",
+        client.hint(format!(
+            "tracks that are listed separately are joined into one album: {}",
             first_names(joined.iter().map(String::as_str))
         ));
     }
-    for (ids, text) in [
-        (&changes.including, "some of this music is already proposed, with other tracks"),
+    for (ids, kind, text) in [
+        (
+            &changes.including,
+            NoteKind::Detail,
+            "some of this music is already proposed, with other tracks",
+        ),
         (
             &changes.awaited,
+            NoteKind::Result,
             "this adds to another participant's proposal, which has to be accepted too",
         ),
     ] {
         if !ids.is_empty() {
             let ids: Vec<String> = ids.iter().map(Id::short).collect();
             let ids = first_names(ids.iter().map(String::as_str));
-            client.note(format!("{text}: {ids}\n`djdns proposals {}` shows it", typed(page)));
+            client.note_of_kind(
+                kind,
+                format!("{text}: {ids}\n`djdns proposals {}` shows it", typed(page)),
+            );
         }
     }
 }
@@ -265,7 +273,7 @@ fn confirm_replacements(
     }
     let text = format!("{} would be replaced:\n{}", counted(count, "track"), lines.join("\n"));
     if options.dry_run || options.yes || !client.ui().can_confirm() {
-        client.note(text);
+        client.note_of_kind(NoteKind::Result, text);
     } else if !client.confirm(&format!("{text}\nPropose this?"))? {
         return Err(ClientError::refused("nothing was proposed"));
     }

@@ -33,7 +33,7 @@ pub fn find(client: &Client, paths: &[PathBuf]) -> Result<Vec<TaggedFile>> {
     drop(progress);
     left_out.sort();
     for (path, why) in &left_out {
-        client.note(format!("warning: {} is left out: {why}", path.display()));
+        client.warn(format!("{} is left out: {why}", path.display()));
     }
     if !errors.is_empty() {
         return Err(ClientError::refused(format!(
@@ -48,8 +48,8 @@ pub fn find(client: &Client, paths: &[PathBuf]) -> Result<Vec<TaggedFile>> {
         )));
     }
     for TaggedFile { path, .. } in found.iter().filter(|file| file.tags.is_damaged) {
-        client.note(format!(
-            "warning: the tags of {} are damaged, so its name is used as its title",
+        client.warn(format!(
+            "the tags of {} are damaged, so its name is used as its title",
             path.display()
         ));
     }

@@ -159,6 +159,6 @@ fn picture(client: &Client, sources: &[&Source]) -> Option<Vec<u8>> {
         let folders =
             [first.path.parent()?.canonicalize().ok(), Some(first.location.album.clone())];
         let folders: BTreeSet<_> = folders.into_iter().flatten().collect();
-        folders.iter().rev().find_map(|folder| tags::picture_in(folder, &|why| client.note(why)))
+        folders.iter().rev().find_map(|folder| tags::picture_in(folder, &|why| client.hint(why)))
     })
 }

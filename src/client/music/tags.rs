@@ -213,7 +213,7 @@ pub fn picture_in(folder: &Path, tell: &dyn Fn(String)) -> Option<Vec<u8>> {
             Some(_) if bytes.len() > CONTENT_PICTURE_BYTES_MAX => "it is larger than 16 MiB",
             Some(_) => return Some(bytes),
         };
-        tell(format!("note: the picture {} is not used: {why}", path.display()));
+        tell(format!("the picture {} is not used: {why}", path.display()));
         None
     })
 }

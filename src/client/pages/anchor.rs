@@ -178,13 +178,14 @@ impl NewAnchor<'_> {
         if self.replaces {
             client.note(facts);
             if missing.is_some() {
-                client.note(format!(
-                    "warning: names below {} do not resolve until the new page arrives",
+                client.warn(format!(
+                    "names below {} do not resolve until the new page arrives",
                     self.name
                 ));
             }
             return Ok(());
         }
+        let how_to_replace = client.ui().how_to_replace();
         let unconfirmed =
             |message| ClientError::WouldReplacePage { current: comparison.current, message };
         if let Some(fetch) = missing {
@@ -192,7 +193,7 @@ impl NewAnchor<'_> {
                 "{facts}\n\
                  State of the download: {}\n\
                  Nothing was changed. The search continues for {} minutes: run this command again.\n\
-                 To trust the page without a comparison, add --replace",
+                 To trust the page without a comparison, {how_to_replace}",
                 fetch.words,
                 CANDIDATE_KEPT.as_secs() / 60
             )));
@@ -201,7 +202,7 @@ impl NewAnchor<'_> {
             format!(
                 "{facts}\n\
                  Nothing was changed. Check the new page id with participants you know.\n\
-                 To replace the page, add --replace"
+                 To replace the page, {how_to_replace}"
             )
         } else if client.confirm(&format!("{facts}\nReplace the page on this machine?"))? {
             return Ok(());

@@ -88,11 +88,11 @@ impl Client {
         let entries = entries.map(|(owner, sets)| Rdata(Entry::initial(owner, sets)));
         warn_of_others(self, name)?;
         if let Some(taken) = taken(name) {
-            self.note(format!("warning: {taken}"));
+            self.warn(taken);
         }
         let page = stage::found(self, Rdata(genesis.encode().into()), entries)?;
         if let Some(warning) = &warning {
-            self.note(format!("warning: {warning}"));
+            self.warn(warning);
         }
 
         Ok(CreatedPage {
@@ -117,8 +117,8 @@ fn warn_of_others(client: &mut Client, name: &Name) -> Result<()> {
     let pages = lookup::all(client)?;
     for other in pages.iter().filter(|page| page.name == name) {
         let used = if other.linked { ", which is in use" } else { "" };
-        client.note(format!(
-            "warning: the name {name} already has a page{used}: {}\n\
+        client.warn(format!(
+            "the name {name} already has a page{used}: {}\n\
              This command founds another page with that name, and only one page can be linked",
             other.page_id
         ));

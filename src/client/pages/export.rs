@@ -212,15 +212,15 @@ fn zone(client: &mut Client, source: &Source, out: &mut Output<'_>) -> Result<()
     for server in
         without_address.filter(|_| are_public && source.height.is_none()).unwrap_or_default()
     {
-        client.note(format!(
-            "warning: the nameserver `{server}` is inside the page but has no address record\n\
+        client.warn(format!(
+            "the nameserver `{server}` is inside the page but has no address record\n\
              Other nameservers will refuse the zone.\n\
              Add an address: `djdns propose {page} set {server} A ADDRESS`"
         ));
     }
     if !are_public {
-        client.note(
-            "note: the SOA and NS records name this machine, so the file is not for the public DNS\n\
+        client.hint(
+            "the SOA and NS records name this machine, so the file is not for the public DNS\n\
              To name other nameservers, set them under [public] in the configuration",
         );
     }
@@ -307,8 +307,8 @@ fn export_bundle(
         from = next.filter(|next| *next > start);
     }
     if has_short_forms {
-        client.note(
-            "note: djdns 0.1 cannot import this bundle\n\
+        client.hint(
+            "djdns 0.1 cannot import this bundle\n\
              The bundle has large batches or seals in a newer, shorter encoding.\n\
              For a node with version 0.1, export with `--format snapshot`",
         );

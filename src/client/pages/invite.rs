@@ -75,8 +75,8 @@ pub fn invitation(client: &mut Client, page: &PageSummary) -> Result<Invitation>
     let (line, has_address) =
         client.call_or_explain(calls::invite(&page.page_id), "made no invitation")?;
     if !has_address {
-        client.note(
-            "note: no address of this node is known, so your friends find the page only in the DHT or on this network",
+        client.hint(
+            "no address of this node is known, so your friends find the page only in the DHT or on this network",
         );
     }
     Ok(Invitation { name, page: id, line, has_address })

@@ -4,7 +4,7 @@ use crate::{
     api::calls,
     beacon::{Code, Invitation, InvitationRefusal, hints::Hints},
     client::{
-        Client, ClientError, HostOptions, Result, Silent, TrustedPage, dht_entry,
+        Client, ClientError, HostOptions, NoteKind, Result, Silent, TrustedPage, dht_entry,
         keys::{file::KeyFile, people::People, ring::Keyring},
         pages::{
             anchor::{NewAnchor, check_name},
@@ -229,8 +229,8 @@ fn look_for_inviter(client: &mut Client, invitation: &Invitation, line: &str) ->
     let Some(beacon) = &invitation.beacon else { return false };
     let connected = client.call(calls::connect(Code::Long(beacon.clone()).to_string()));
     if let Err(error) = &connected {
-        client.note(format!(
-            "note: the node that invited you cannot be reached ({error}). Other nodes may have the page"
+        client.hint(format!(
+            "the node that invited you cannot be reached ({error}). Other nodes may have the page"
         ));
     }
     connected.is_ok()
@@ -259,11 +259,14 @@ pub(crate) fn signer_or_new_key(
     let key = SecretKey::from_seed(&system::random());
     people.check_free(name, &key.public())?;
     let stored = ring.add(name, KeyFile::plain(&key))?;
-    client.note(format!(
-        "you have a new key, {name}: {}\n\
+    client.note_of_kind(
+        NoteKind::NewKey,
+        format!(
+            "you have a new key, {name}: {}\n\
  Keep this file secret, and keep a copy in a safe place. You cannot vote without it",
-        stored.path.display()
-    ));
+            stored.path.display()
+        ),
+    );
     Ok((key, name.to_owned()))
 }
 

@@ -3,10 +3,9 @@
 //! Computed from the participants' powers and the thresholds, before a page is founded.
 
 use crate::{
-    client::text::percent,
     governance::{seal::quorum, tally::voters_needed},
     page::genesis::{Parameters, reaches},
-    plural::counted,
+    plural::{counted, whole_or_padded_percent},
 };
 
 /// The losses that a page survives in the worst case, when the most powerful participants fail.
@@ -101,13 +100,13 @@ pub fn warning(powers: &[u32], parameters: &Parameters) -> Option<String> {
             .to_owned(),
         _ => format!(
             "A page of four participants with equal power still works if one key is lost.\n\
-             With unequal power, no participant should have more than {} % of the total",
-            percent(10_000 - u32::from(parameters.track2_bp))
+             With unequal power, no participant should have more than {} of the total",
+            whole_or_padded_percent(10_000 - u32::from(parameters.track2_bp))
         ),
     };
     Some(format!(
-        "{whose} the participants can never be changed again\nSuch a change needs {} % of the power.\n{remedies}",
-        percent(parameters.track2_bp.into())
+        "{whose} the participants can never be changed again\nSuch a change needs {} of the power.\n{remedies}",
+        whole_or_padded_percent(parameters.track2_bp)
     ))
 }
 

@@ -27,7 +27,8 @@ impl Client {
         let message = if !self.ui().can_confirm() {
             format!(
                 "{facts}\n\
-                 Nothing was changed. If the page's participants may decide where these names lead, add --replace"
+                 Nothing was changed. If the page's participants may decide where these names lead, {}",
+                self.ui().how_to_replace()
             )
         } else if self.confirm(&format!("{facts}\nLet the page replace these names?"))? {
             return Ok(());
@@ -43,8 +44,8 @@ impl Client {
         if name.parent().is_some_and(|above| self.has_anchor_at_or_above(&above).unwrap_or(false)) {
             return;
         }
-        self.note(format!(
-            "warning: {name} {}\n\
+        self.warn(format!(
+            "{name} {}\n\
              On this machine the page now replaces all {} below {name}\n\
              To undo this, run `djdns page forget {} --untrust`",
             usage.fact(),

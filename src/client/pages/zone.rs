@@ -111,13 +111,13 @@ const SEARCHED_BYTES_MAX: usize = 4 << 20;
 /// Reports the warnings of a zone file, and the record types that were ignored.
 pub fn report(client: &Client, contents: &ZoneContents) {
     for warning in &contents.warnings {
-        client.note(format!("warning: {warning}"));
+        client.warn(warning);
     }
     if contents.more_warnings > 0 {
-        client.note(format!("warning: and {} similar warnings", contents.more_warnings));
+        client.warn(format!("and {} similar warnings", contents.more_warnings));
     }
     if contents.entries.is_empty() {
-        client.note("warning: the file has no records for the page");
+        client.warn("the file has no records for the page");
     }
     let counts = contents.left_aside.iter().map(|(rtype, count)| format!("{count} {rtype}"));
     let counts = counts.collect::<Vec<_>>().join(", ");

@@ -8,9 +8,9 @@ use crate::{
     page::{
         entry::{RecordSet, RecordSets},
         name::{Name, Owner},
-        rdata::{self, Style},
         record::RecordType,
     },
+    text::change::diff::record_texts,
 };
 
 /// One entry, before and after.
@@ -140,15 +140,7 @@ impl Differing {
 }
 
 fn record_lines(owner: &Owner, sets: &[RecordSet]) -> BTreeSet<String> {
-    let mut lines = BTreeSet::new();
-    for set in sets {
-        for data in &set.rdata {
-            let mut line = format!("{owner} {} {} ", set.ttl, set.rtype);
-            rdata::write_text(set.rtype, &data.0, Style::Mnemonic, &mut line);
-            lines.insert(line);
-        }
-    }
-    lines
+    record_texts(owner, sets).into_iter().map(|(_, text)| text).collect()
 }
 
 #[cfg(test)]

@@ -80,7 +80,7 @@ pub fn owner(client: &Client, page: &Name, text: &str) -> Result<Owner> {
     let owner = Owner::parse(&ascii, page).map_err(refused)?;
     let doubt = Some(text).filter(|text| !text.ends_with('.'));
     let doubt = doubt.and_then(|text| rdata::of_owner(text, page));
-    doubt.iter().for_each(|doubt| client.note(format!("note: {doubt}")));
+    doubt.iter().for_each(|doubt| client.hint(doubt));
     Ok(owner)
 }
 
@@ -110,7 +110,7 @@ pub fn typed(client: &Client, rtype: RecordType, words: &[String], page: &Name) 
     }
     let data = data(rtype, words, page)?;
     let doubt = rdata::tokens_of(words).ok().and_then(|words| rdata::doubt(rtype, &words, page));
-    doubt.iter().for_each(|doubt| client.note(format!("note: {doubt}")));
+    doubt.iter().for_each(|doubt| client.hint(doubt));
     Ok(data)
 }
 
@@ -125,7 +125,7 @@ pub fn check_beacons(client: &Client, rtype: RecordType, data: &Rdata) {
     };
     for text in texts {
         if let Err(refusal) = text.parse::<Code>() {
-            client.note(format!("warning: `{text}` is not a valid beacon: {refusal}"));
+            client.warn(format!("`{text}` is not a valid beacon: {refusal}"));
         }
     }
 }

@@ -69,8 +69,8 @@ impl Proposer {
                     "the page {id} cannot be linked as {at}, because its name is {name}"
                 )));
             }
-            None => client.note(format!(
-                "warning: the page {id} is not on this machine, so its name cannot be checked\n\
+            None => client.warn(format!(
+                "the page {id} is not on this machine, so its name cannot be checked\n\
                  The link works only if the name is {at}\nTo get the page, run `djdns page import {} FILE.bundle`",
                 typed(&at)
             )),

@@ -171,7 +171,7 @@ fn restart_advice(machine: &Machine) -> &'static str {
 fn enabled(client: &Client, machine: &Machine, already: bool) -> Result<SystemChange> {
     let (table, routes) = machine.routes(system::now())?;
     for obstacle in status::obstacles(machine, &routes) {
-        client.note(format!("note: {obstacle}"));
+        client.hint(obstacle);
     }
     Ok(SystemChange::Enabled { addresses: table.servers(), domains: table.suffixes(), already })
 }

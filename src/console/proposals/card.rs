@@ -11,9 +11,12 @@ use crate::{
     },
     control::{
         report::{OperationReport, PetitionReport},
+        states::OperationState,
+    },
+    text::{
+        quorum::{self, Advice},
         review::Review,
         sentence::{Word, words},
-        states::OperationState,
     },
     time::left,
 };
@@ -31,15 +34,18 @@ impl Cards<'_, '_> {
     pub fn card(&self, item: Item<'_>) -> Markup {
         let (voice, people) = (Voice::of(self.console), self.console.people);
         let (id, review) = (item.id(), self.reviews.get(item.id()));
-        let (author, summary, seconds_left, diffs): (_, _, _, Vec<&[String]>) = match item {
+        let (author, summary, seconds_left, diffs) = match item {
             Item::Operation(one) => {
-                (&one.author, one.change.clone(), one.seconds_left, vec![&one.diff])
+                (&one.author, one.change.clone(), one.seconds_left, vec![(&one.id, &one.diff)])
             }
-            Item::Petition(one) => {
-                (&one.author, one.change.clone(), Some(one.seconds_left), vec![&one.diff])
-            }
+            Item::Petition(one) => (
+                &one.author,
+                one.change.clone(),
+                Some(one.seconds_left),
+                vec![(&one.id, &one.diff)],
+            ),
             Item::Batch(batch) => {
-                let diffs = batch.first.iter().map(|one| &one.diff[..]).collect();
+                let diffs = batch.first.iter().map(|one| (&one.id, &one.diff)).collect();
                 (&batch.author, format!("{} changes", batch.operations), batch.seconds_left, diffs)
             }
         };
@@ -53,7 +59,7 @@ impl Cards<'_, '_> {
             }),
         };
         let needs_votes = votes.is_none_or(|votes| votes.needed.is_some());
-        let records = contents::records(&diffs);
+        let records = contents::records(review, &diffs);
         html! {
             article .card .proposal id={ "p" (short(id)) } {
                 header {
@@ -73,7 +79,7 @@ impl Cards<'_, '_> {
                 }
                 @if let Some(reason) = reason.filter(|reason| !reason.is_empty()) { blockquote { (plain(reason)) } }
                 @match review {
-                    Some(review) => { (self.contents(item, review, &diffs)) }
+                    Some(review) => { (self.contents(item, review)) }
                     // Without a sentence, the records are all that a voter can read.
                     None => { (records) }
                 }
@@ -92,7 +98,7 @@ impl Cards<'_, '_> {
         }
     }
 
-    fn contents(&self, item: Item<'_>, review: &Review, diffs: &[&[String]]) -> Markup {
+    fn contents(&self, item: Item<'_>, review: &Review) -> Markup {
         html! {
             (contents::details(Voice::of(self.console), review))
             @if let Item::Batch(batch) = item {
@@ -103,7 +109,7 @@ impl Cards<'_, '_> {
             @if !review.albums.is_empty() {
                 div .cards { @for album in &review.albums { (contents::album(album, self.media)) } }
             }
-            (contents::sites(review, diffs))
+            (contents::sites(review))
         }
     }
 
@@ -112,9 +118,11 @@ impl Cards<'_, '_> {
         use OperationState::{Faulty, Outvoted, Passed, Ratified, Waiting, Withdrawn};
         let (voice, people) = (Voice::of(self.console), self.console.people);
         let state = OperationState::parse(&operation.state);
+        let warning = self.reviews.get(&operation.id).and_then(|it| it.quorum_warning.as_ref());
+        let warning = warning.map_or_else(|| Advice::of_lines(&operation.warning), quorum::warning);
         let due = operation.seal_due.filter(|due| *due > self.console.now);
         html! {
-            @if !operation.warning.is_empty() { (advice(Tone::Notice, people, &operation.warning)) }
+            @if !operation.warning.is_empty() { (advice(Tone::Notice, people, &warning)) }
             @for rival in &operation.excludes {
                 (notice(Tone::Notice, "", html! { p {
                     (voice.text(&words!["This conflicts with ", Word::Possessive(rival.author.clone()), " "]))

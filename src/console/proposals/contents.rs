@@ -4,16 +4,18 @@ use maud::{Markup, html};
 
 use super::Voice;
 use crate::{
+    api::change::{FileChanges, SiteChange},
     console::{
         markup::{Tone, counted, plain, sentence},
         player::{self, Song},
         ui::{Icon, fold, icon, notice},
     },
-    control::{
-        names::DIFF_NOTE,
-        review::{ProposedAlbum, Review},
-        sites::{PREVIEW_LINE, SITE_LINE},
+    control::review::ProposedAlbum,
+    text::{
+        change::diff::{self, Line},
+        review::Review,
     },
+    web::site::changes::ChangeKind,
 };
 
 /// The parts that the sentence summarizes, and the notes. Every view of a sentence must show them.
@@ -71,21 +73,16 @@ pub fn album(album: &ProposedAlbum, media: Option<&str>) -> Markup {
     }
 }
 
-/// The lines of a diff about records, and the lines about the files of a site.
-fn split(diff: &[String]) -> (&[String], &[String]) {
-    let site = diff.iter().position(|line| line.starts_with(SITE_LINE));
-    diff.split_at(site.unwrap_or(diff.len()))
-}
-
 /// The previews of proposed sites, and how their files change.
-pub fn sites(review: &Review, diffs: &[&[String]]) -> Markup {
-    let lines = diffs.iter().flat_map(|diff| split(diff).1);
-    let lines =
-        lines.filter(|line| !line.starts_with(SITE_LINE) && !line.starts_with(PREVIEW_LINE));
-    let (files, remarks): (Vec<&String>, Vec<&String>) =
-        lines.partition(|line| !line.starts_with(' ') || line.starts_with("  and "));
+pub fn sites(review: &Review) -> Markup {
+    let sites = review.diffs.iter().filter_map(|diff| match &diff.site {
+        Some(SiteChange::Published { changes, .. }) => Some(changes),
+        _ => None,
+    });
+    let sites: Vec<&FileChanges> = sites.collect();
+    let files: Vec<Line> = sites.iter().flat_map(|changes| diff::file_lines(changes)).collect();
     html! {
-        @if !review.previews.is_empty() || !remarks.is_empty() {
+        @if !review.previews.is_empty() || !sites.is_empty() {
             div .proposed-site .stack {
                 div .cluster {
                     @for (name, url) in &review.previews {
@@ -94,39 +91,47 @@ pub fn sites(review: &Review, diffs: &[&[String]]) -> Markup {
                         }
                     }
                 }
-                @for remark in remarks {
-                    @match remark.trim_start().strip_prefix("files: ") {
-                        Some(counts) => { p .dim .small { "Files: " (plain(counts)) } }
-                        None => { (notice(Tone::Notice, "", html! { p { (sentence(remark.trim_start())) } })) }
-                    }
+                @for changes in sites {
+                    @if let Some(warning) = diff::file_warning(changes) { (notice(Tone::Notice, "", html! { p { (sentence(&warning)) } })) }
+                    @if let Some(totals) = diff::file_totals(changes) { p .dim .small { "Files: " (totals) } }
                 }
-                @if !files.is_empty() { (fold("Changed files", lines_list(files.into_iter()))) }
+                @if !files.is_empty() { (fold("Changed files", lines_list(&files))) }
             }
         }
     }
 }
 
-/// The removed and added records. Empty if there are none.
-pub fn records(diffs: &[&[String]]) -> Markup {
-    let lines = diffs.iter().flat_map(|diff| split(diff).0);
-    let lines: Vec<&String> = lines.filter(|line| !line.starts_with(DIFF_NOTE)).collect();
-    html! { @if !lines.is_empty() { (lines_list(lines.into_iter())) } }
+/// The removed and added records of operations or a petition, given their ids and the lines of their reports.
+/// Empty if there are none.
+pub fn records(review: Option<&Review>, reports: &[(&String, &Vec<String>)]) -> Markup {
+    let mut lines = Vec::new();
+    for (id, report) in reports {
+        let Some(data) = review.and_then(|review| review.diff(id)) else {
+            lines.extend(report.iter().map(|line| Line::of_report(line)));
+            continue;
+        };
+        lines.extend(diff::records(&data.entry, data.lists_unchanged, true));
+        if let Some(removed @ SiteChange::Removed) = &data.site {
+            lines.extend(diff::site(removed));
+        }
+    }
+    html! { @if !lines.is_empty() { (lines_list(&lines)) } }
 }
 
-fn lines_list<'l>(lines: impl Iterator<Item = &'l String>) -> Markup {
+fn lines_list(lines: &[Line]) -> Markup {
     html! {
         ul .diff {
             @for line in lines {
-                @let (class, sign, meaning) = match line.as_bytes().first() {
-                    Some(b'-') => ("gone", "−", "removed: "),
-                    Some(b'+') => ("new", "+", "added: "),
-                    Some(b'~') => ("changed", "~", "changed: "),
-                    _ => ("kept", "", ""),
+                @let (class, sign, meaning) = match line.kind {
+                    Some(ChangeKind::Removed) => ("gone", "−", "removed: "),
+                    Some(ChangeKind::Added) => ("new", "+", "added: "),
+                    Some(ChangeKind::Changed) => ("changed", "~", "changed: "),
+                    None => ("kept", "", ""),
                 };
                 li class=(class) {
                     span .sign aria-hidden="true" { (sign) }
                     span .visually-hidden { (meaning) }
-                    code { (plain(line.get(1..).unwrap_or_default().trim_start())) }
+                    code { (plain(&line.text)) }
                 }
             }
         }

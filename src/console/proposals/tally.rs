@@ -8,10 +8,8 @@ use crate::{
         markup::plain,
         ui::{Icon, icon, progress},
     },
-    control::{
-        review::{Group, Needed, Voter, Votes},
-        sentence::{count, number},
-    },
+    control::review::{Group, Needed, Voter, Votes},
+    text::sentence::{count, number},
 };
 
 /// `author` is the key whose reason the card shows elsewhere.

@@ -8,7 +8,8 @@ use crate::{
         markup::{Tone, sentence},
         ui::{fold, notice},
     },
-    control::{
+    text::{
+        quorum::Advice,
         review::Review,
         sentence::{Reader, Text, Word},
     },
@@ -69,12 +70,9 @@ impl<'v> Voice<'v> {
     }
 }
 
-/// A message of the daemon as a notice. Its remedies need a terminal, so they are folded away.
-pub fn advice(tone: Tone, people: &People, message: &str) -> Markup {
-    let message = people.named(message);
-    let end = message.find('\n').or_else(|| message.find(": ").filter(|_| message.contains('`')));
-    let (fact, remedy) = message.split_at(end.unwrap_or(message.len()));
-    let remedy = remedy.trim_start_matches([':', ' ', '\n']);
+/// A fact as a notice. Its remedy needs a terminal, so it is folded away.
+pub fn advice(tone: Tone, people: &People, advice: &Advice) -> Markup {
+    let (fact, remedy) = (&people.named(&advice.fact), &people.named(&advice.remedy));
     let body = html! {
         p { (sentence(&full_sentence(fact))) }
         @if !remedy.is_empty() { (fold("What helps", html! { p { (sentence(&full_sentence(remedy))) } })) }
@@ -95,7 +93,7 @@ fn full_sentence(clause: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::control::sentence::words;
+    use crate::text::sentence::words;
 
     #[test]
     fn text_in_a_record_stays_text() {

@@ -5,7 +5,7 @@ use crate::{
     console::{People, link},
     console_server::submission::{AtField, Parsed, Submission, action},
     limits::BASIS_POINTS,
-    time,
+    plural, time,
 };
 
 pub fn parse(form: &mut Submission<'_>) -> Parsed {
@@ -36,7 +36,7 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
                 )?;
                 let part = match share {
                     BASIS_POINTS => String::new(),
-                    share => format!("{} % of ", f64::from(share) / 100.0),
+                    share => plural::percent(share) + " of ",
                 };
                 let (page, to) = (page_name(&update.page), name_of(client, &to));
                 Ok(format!("You lent {part}your vote on {page} to {to}."))

@@ -188,7 +188,7 @@ fn share(
         None => format!("{} now leads to port {port} of this machine.", target.name),
     };
     if !shared.service.is_listening {
-        client.note(format!("warning: no app listens on port {port}. Start the app, or add the name again with the right port."));
+        client.warn(format!("no app listens on port {port}. Start the app, or add the name again with the right port."));
     }
     Ok(result)
 }

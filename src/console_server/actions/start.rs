@@ -8,14 +8,13 @@ use crate::{
         AdmitOptions, Client, ClientError, FoundOptions, FoundingState, HostOptions, Id,
         JoinOptions, Name, NewPage, Result, TrustedPage, parse, presence::person_name, signing,
     },
-    console::{DETAIL, link, short},
+    console::{link, short},
     console_server::{
         command_line::abbreviated,
         joins,
         submission::{AtField, Parsed, Refusal, Submission, action},
     },
     governance::founding::FRIENDS_MAX,
-    mutex::lock,
     page::icann,
     plural::counted,
     web::host::{self, of_name},
@@ -25,15 +24,6 @@ use crate::{
 const FIRST_STEPS: [&str; 6] =
     ["found-for-friends", "join", "admit", "host", "end-founding", "start-daemon"];
 
-/// Words of the notes that the user must not miss, and the sentence for each note outside the fold.
-const SUMMARIES: [(&str, &str); 2] = [
-    ("you have a new key", "You now have a key for voting. Keep a copy of its file."),
-    (
-        "public DHT",
-        "Friends find this machine through a public network, in which strangers can see its address.",
-    ),
-];
-
 /// The reason that a refused person reads.
 const DECLINED: &str = "no reason was given";
 
@@ -42,23 +32,9 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
     let is_first_step = FIRST_STEPS.contains(&form.get("act"));
     action(move |client, form| {
         let result = perform(client, form)?;
-        if is_first_step {
-            fold_notes(&mut lock(&form.notes));
-        }
+        form.folds_notes = is_first_step;
         Ok(result)
     })
-}
-
-/// The client's notes are written for a terminal. Only warnings and a summary stay in sight.
-fn fold_notes(notes: &mut Vec<String>) {
-    let summary = SUMMARIES.iter().filter(|(sign, _)| notes.iter().any(|note| note.contains(sign)));
-    let summary = summary.map(|(_, sentence)| *sentence).collect::<Vec<_>>().join(" ");
-    for note in notes.iter_mut() {
-        let text = note.trim_start_matches("note: ").lines().collect::<Vec<_>>().join(". ");
-        let kind = if text.starts_with("warning: ") { "" } else { DETAIL };
-        *note = format!("{kind}{text}.");
-    }
-    notes.push(summary);
 }
 
 fn parse_fields(form: &mut Submission<'_>) -> Parsed {
@@ -172,9 +148,7 @@ fn create(client: &mut Client, name: Name, participants: &[(String, u32)]) -> Re
             return Err(ClientError::invalid(format!("`{text}` is listed twice")));
         }
         if signing::is_demonstration(&key) {
-            client.note(format!(
-                "warning: the key of `{text}` is public, so anyone can vote with it"
-            ));
+            client.warn(format!("the key of `{text}` is public, so anyone can vote with it"));
         }
         new = new.participant(key, *power);
     }
@@ -347,8 +321,7 @@ fn join(form: &mut Submission<'_>) -> Parsed {
 fn consent_refusal(error: ClientError) -> Refusal {
     match error {
         ClientError::WouldReplacePage { .. } | ClientError::WouldReplacePublicNames { .. } => {
-            let message = error.to_string().replace("add --replace", "check the box in the form");
-            Refusal::at("replace", message)
+            Refusal::at("replace", error.to_string())
         }
         other => other.into(),
     }
@@ -376,22 +349,5 @@ pub fn next_step(page: &Name, founding: FoundingState) -> String {
              All votes become equal once every friend has finished joining and a friend has approved this."
         ),
         FoundingState::Ended => "A new participant needs 70 % of the votes.".to_owned(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn warnings_and_a_summary_stay_in_sight() {
-        let mut notes = ["warning: few\nOne is lost", "note: the public DHT\nTurn it off"]
-            .map(str::to_owned)
-            .to_vec();
-        fold_notes(&mut notes);
-        assert_eq!(
-            notes,
-            ["warning: few. One is lost.", "detail: the public DHT. Turn it off.", SUMMARIES[1].1]
-        );
     }
 }

@@ -4,7 +4,7 @@ use std::path::{MAIN_SEPARATOR, Path, PathBuf};
 
 use super::record_fields;
 use crate::{
-    client::{ClientError, PublishOptions, RecordType, music::AddOptions},
+    client::{ClientError, NoteKind, PublishOptions, RecordType, music::AddOptions},
     console::bare,
     console_server::{
         outcome,
@@ -16,9 +16,6 @@ use crate::{
 
 /// Remarks about a folder that are shown (choice: a few lines).
 const NOTES_SHOWN: usize = 6;
-/// Words of the client's unlabelled notes that the user has to see.
-const REMARKS: [&str; 4] =
-    ["already has", "has to be accepted too", "needs no vote", "would be replaced"];
 
 pub fn parse(form: &mut Submission<'_>) -> Parsed {
     match form.get("act") {
@@ -93,17 +90,13 @@ fn about_folder(error: ClientError, folder: &Path) -> Refusal {
 /// Keeps the remarks about the folder, and drops the lists of songs and records that are meant for a terminal.
 fn tidy_notes(form: &Submission<'_>, folder: &Path) {
     let mut notes = lock(&form.notes);
-    let is_remark = |note: &&String| {
-        let is_labelled =
-            ["warning:", "note:", "left out"].iter().any(|start| note.starts_with(start));
-        is_labelled || REMARKS.iter().any(|words| note.contains(words))
-    };
-    let mut kept: Vec<String> =
-        notes.iter().filter(is_remark).map(|note| without_folder(note, folder)).collect();
+    let remarks = notes.iter().filter(|(kind, _)| *kind != NoteKind::Detail);
+    let mut kept: Vec<_> =
+        remarks.map(|(kind, note)| (*kind, without_folder(note, folder))).collect();
     if kept.len() > NOTES_SHOWN {
         let more = kept.len() - NOTES_SHOWN;
         kept.truncate(NOTES_SHOWN);
-        kept.push(format!("and {}", counted(more, "more remark")));
+        kept.push((NoteKind::Result, format!("and {}", counted(more, "more remark"))));
     }
     *notes = kept;
 }

@@ -8,7 +8,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use super::operations::{data_text, describe, shortened, word};
+use super::operations::word;
 use super::sealed_nodes::SealedNodes;
 use crate::{
     control::request::Failure,
@@ -36,8 +36,12 @@ use crate::{
         entry::{Rdata, RecordSet},
         genesis::Genesis,
     },
-    plural::counted,
+    plural::{counted, percent},
     store::Cursor,
+    text::{
+        change::{diff::data_text, summary},
+        shortened,
+    },
     time,
 };
 
@@ -337,7 +341,7 @@ const RECORDS_CHARS: usize = 200;
 
 /// An operation in one line, with the records that it sets.
 fn describe_records(operation: &Operation) -> String {
-    let text = describe(operation);
+    let text = summary::operation(operation);
     let Change::SetEntry(set) = &operation.change else { return text };
     let of_set = |set: &RecordSet| {
         let rtype = set.rtype;
@@ -366,7 +370,7 @@ fn describe_presence(presence: &Presence) -> String {
     let lent: Vec<String> = presence
         .away
         .iter()
-        .map(|(key, bp)| format!("{} % to {}", f64::from(*bp) / 100.0, word(*key)))
+        .map(|(key, bp)| format!("{} to {}", percent(*bp), word(*key)))
         .collect();
     let until = match presence.until {
         0 => String::new(),

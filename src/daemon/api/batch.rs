@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// The number of operations that are listed with a batch (choice: a few lines).
-const FIRST: usize = 3;
+pub(super) const FIRST: usize = 3;
 
 /// The open batches of a page, and with `all` the closed ones. The set contains their ids and those
 /// of their operations.

@@ -1,6 +1,6 @@
 //! Reads a bounded part of a page, in a time that hardly grows with it.
 
-use super::{Api, history, keys, operations::data_text};
+use super::{Api, history, keys};
 use crate::{
     control::{
         excerpt::{Excerpt, ExcerptOf, NameRow, RecordRow, Subject},
@@ -16,6 +16,7 @@ use crate::{
         record::RecordType,
         zonefile::canonical,
     },
+    text::change::diff::data_text,
 };
 
 /// Participants that are listed as signers of the newest seal (choice: a line).

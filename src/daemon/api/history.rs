@@ -2,10 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{
-    audit_log::{self, Row},
-    operations,
-};
+use super::audit_log::{self, Row};
 use crate::{
     control::{
         excerpt::{HistoryOf, HistoryPart, Position},
@@ -16,12 +13,9 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::CONTROL_PART_BYTES,
-    node::{
-        Node,
-        log::versions::{Changed, Versions},
-        sentence,
-    },
+    node::{Node, log::versions::Versions, sentence},
     store::Cursor,
+    text::change::{diff, summary},
 };
 
 /// The history of a page, newest first.
@@ -126,13 +120,13 @@ fn event_with_diff(row: Row, contradicting: &[(PublicKey, u64)], versions: &Vers
     let changed = versions.changed(&row.id);
     let mut event = event(row, contradicting);
     if let Some(changed) = changed {
-        event.what = describe(&changed);
-        event.diff = diff(&changed);
+        event.what = summary::entry(&changed);
+        event.diff = diff::strings(diff::records(&changed, false, true));
     }
     // The records are with the operations, so a seal only names these.
     for (id, what) in event.seal.iter_mut().flat_map(|seal| &mut seal.applied) {
         let changed = Id::from_hex(id).and_then(|id| versions.changed(&id));
-        changed.iter().for_each(|changed| *what = describe(changed));
+        changed.iter().for_each(|changed| *what = summary::entry(changed));
     }
     event
 }
@@ -180,7 +174,8 @@ pub fn with_replaced(
         node.history().changes(page.page(), &ids)?.into_iter().zip(places)
     {
         if let Some(changed) = changed {
-            (*change, *lines) = (describe(&changed), diff(&changed));
+            (*change, *lines) =
+                (summary::entry(&changed), diff::strings(diff::records(&changed, false, true)));
         }
     }
     Ok(answer)
@@ -188,24 +183,6 @@ pub fn with_replaced(
 
 /// Bytes of an event in a message, excluding its texts (choice: a slight overestimate).
 const EVENT_BYTES: usize = 300;
-
-/// A change of an entry in one line.
-pub(super) fn describe(changed: &Changed) -> String {
-    let Changed { owner, before, after } = changed;
-    match before {
-        Some(before) => operations::describe_entry(owner, before, after.as_slice()),
-        None if after.is_empty() => format!("delete {owner}"),
-        None => format!("set {owner}"),
-    }
-}
-
-fn diff(changed: &Changed) -> Vec<String> {
-    let Changed { owner, before, after } = changed;
-    match before {
-        Some(before) => operations::diff(owner, before, after),
-        None => vec!["  the previous records are not stored here".to_owned()],
-    }
-}
 
 fn event(row: Row, contradicting: &[(PublicKey, u64)]) -> Event {
     let at = |height: u64| contradicting.iter().filter(move |(_, at)| *at == height);

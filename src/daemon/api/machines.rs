@@ -16,6 +16,7 @@ use crate::{
     governance::{Governance, State, rounds::progress::Awaited},
     key::{PublicKey, RawKey},
     limits::REVIEW_PEOPLE_MAX,
+    text,
 };
 
 /// The pages, and the participants of each, that are listed (choice: a few screens).
@@ -66,6 +67,7 @@ fn next_seal(api: Api<'_>, page: &Governance, seats: &Seats<'_>) -> NextSeal {
     nodes.remove(&api.node.key().raw());
     let listed = if waiting > 0 { nodes.len().min(REVIEW_PEOPLE_MAX) } else { 0 };
     let awaited = page.speakers().filter(|speaker| nodes.remove(&speaker.node.raw())).take(listed);
+    let obstacle = (!is_possible).then(|| seats.obstacle(page));
     NextSeal {
         waiting,
         sealed,
@@ -75,6 +77,7 @@ fn next_seal(api: Api<'_>, page: &Governance, seats: &Seats<'_>) -> NextSeal {
         percent: progress.map_or(0, |progress| progress.percent),
         awaited: awaited.map(|speaker| speaker.participant.to_string()).collect(),
         delay: operations::unsealed(api.node, page).filter(|_| waiting > 0),
-        obstacle: (!is_possible).then(|| seats.missing(page)),
+        obstacle: obstacle.as_ref().map(|data| text::quorum::obstacle(data).to_string()),
+        obstacle_data: obstacle,
     }
 }

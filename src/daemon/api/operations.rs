@@ -6,6 +6,10 @@ use super::{
     undone,
 };
 use crate::{
+    api::{
+        change::{Diff, EntryChange, PageContext},
+        quorum::QuorumWarning,
+    },
     control::{
         report::{Away, BallotReport, OperationReport, Power, ROSTER, Rival},
         request::{Answer, Failure},
@@ -16,7 +20,7 @@ use crate::{
         Cast, Governance, Proposal, State,
         ballot::Choice,
         history::Outcome,
-        operation::{Change, Operation, Register, RosterChange},
+        operation::{Change, Operation, Register},
         statement::Statement,
         tally::{self, Tally},
     },
@@ -24,13 +28,15 @@ use crate::{
     key::{PublicKey, RawKey},
     limits::{OPERATION_LIFE, POWER_UNITS},
     node::{Node, forks},
-    page::{
-        entry::{RecordSet, RecordSets},
-        name::Owner,
-        rdata::{self, Style},
-        record::RecordType,
-    },
+    page::{entry::RecordSets, name::Owner},
     plural::agree,
+    text::{
+        self,
+        change::{
+            diff::{full, strings},
+            summary,
+        },
+    },
     time::lasted,
 };
 
@@ -247,10 +253,7 @@ pub fn operation(page: &Governance, seats: &Seats, proposal: &Proposal) -> Opera
     };
     let expires = proposal.base_time() + OPERATION_LIFE.as_secs();
     let counts = proposal.cast().filter(|(_, cast)| cast.choice != Choice::Withdraw);
-    let mut outline = outline(page, proposal.statement(), proposal.operation(), proposal.tally());
-    if let (Change::SetEntry(set), Some(sets)) = (&proposal.operation().change, proposal.sets()) {
-        outline.diff.extend(super::grant::notes(page, &set.owner, sets));
-    }
+    let outline = outline(page, proposal.statement(), proposal.operation(), proposal.tally());
     OperationReport {
         excludes: rivals_of(page, proposal, &state),
         state: open_word(proposal, &state).to_owned(),
@@ -265,15 +268,22 @@ pub fn operation(page: &Governance, seats: &Seats, proposal: &Proposal) -> Opera
             .then_some(due),
         unsealed: (waits_for_a_seal && page.awaits_nodes(proposal))
             .then(|| "final once every participant has run `djdns host`".to_owned()),
-        warning: match (&proposal.operation().change, &state) {
-            (Change::SetRoster(set), State::Open | State::Passed | State::Waiting) => {
-                seats.quorum_warning(page, &set.change).unwrap_or_default()
-            }
-            _ => String::new(),
-        },
+        warning: quorum_warning(page, seats, proposal)
+            .map_or_else(String::new, |warning| text::quorum::warning(&warning).to_string()),
         ballots: counts.map(ballot).collect(),
         ..outline
     }
+}
+
+/// How an operation that can still take effect would make seals harder.
+pub(super) fn quorum_warning(
+    page: &Governance,
+    seats: &Seats,
+    proposal: &Proposal,
+) -> Option<QuorumWarning> {
+    let Change::SetRoster(set) = &proposal.operation().change else { return None };
+    let is_pending = matches!(page.state(proposal), State::Open | State::Passed | State::Waiting);
+    is_pending.then(|| seats.quorum_warning(page, &set.change)).flatten()
 }
 
 /// The report about a closed operation, with its last tally.
@@ -312,8 +322,9 @@ fn outline(
             Register::Entry(owner) => owner.to_string(),
             Register::Roster => ROSTER.to_owned(),
         },
-        change: describe_in(page, operation),
-        diff: diff_of(page, change),
+        change: summary_in(page, operation),
+        diff: diff(page, statement.id(), operation)
+            .map_or_else(Vec::new, |diff| strings(full(&diff))),
         excludes: Vec::new(),
         approve: Power(tally.approve),
         reject: Power(tally.reject),
@@ -356,7 +367,7 @@ fn rivals_of(page: &Governance, proposal: &Proposal, state: &State) -> Vec<Rival
     let rival = |other: &Proposal| Rival {
         id: other.statement().id().to_string(),
         author: other.statement().author().to_string(),
-        change: describe_in(page, other.operation()),
+        change: summary_in(page, other.operation()),
     };
     let rivals = page.rivals(proposal).take(RIVALS_SOUGHT_MAX).filter(may_count);
     rivals.take(RIVALS_MAX).map(rival).collect()
@@ -541,120 +552,30 @@ pub(super) fn least_votes(page: &Governance, proposal: &Proposal) -> Option<usiz
 }
 
 /// The operation in one line, with the record types that it changes.
-pub(crate) fn describe_in(page: &Governance, operation: &Operation) -> String {
-    match &operation.change {
-        Change::SetEntry(set) => {
-            let before = at_version(page, &set.owner, set.parent);
-            describe_entry(&set.owner, &before, &set.sets)
-        }
-        _ => describe(operation),
-    }
+pub(crate) fn summary_in(page: &Governance, operation: &Operation) -> String {
+    let Change::SetEntry(set) = &operation.change else { return summary::operation(operation) };
+    summary::of_sets(&set.owner, Some(&at_version(page, &set.owner, set.parent)), &set.sets)
 }
 
-/// A change of an entry in one line, with the record types that it changes.
-pub fn describe_entry(owner: &Owner, before: &RecordSets, sets: &[RecordSet]) -> String {
-    if sets.is_empty() {
-        return format!("delete {owner}");
-    }
-    let mut text = format!("set {owner}");
-    let new = sets.iter().filter(|new| before.get(new.rtype) != Some(new));
-    let gone = before.iter().filter(|old| sets.iter().all(|new| new.rtype != old.rtype));
-    new.for_each(|set| text.push_str(&format!(" {}", set.rtype)));
-    gone.for_each(|set| text.push_str(&format!(" -{}", set.rtype)));
-    text
-}
-
-/// The operation in one line, without looking at the page. The audit log hashes this text, so it must not change.
-pub fn describe(operation: &Operation) -> String {
-    match &operation.change {
-        Change::SetEntry(set) if set.sets.is_empty() => format!("delete {}", set.owner),
-        Change::SetEntry(set) => format!("set {}", set.owner),
-        Change::SetLink(link) => match link.page.first() {
-            Some(page) => format!("relink {} to page {}", link.owner, page.short()),
-            None => format!("unlink {}", link.owner),
-        },
-        Change::SetRoster(set) => match &set.change {
-            RosterChange::Add(new) => format!("add {} with power {}", short(new.key), new.power),
-            RosterChange::Remove(key) => format!("remove {}", short(*key)),
-            RosterChange::SetPower(power) => {
-                format!("set the power of {} to {}", short(power.key), power.power)
-            }
-            RosterChange::Replace(replacement) => {
-                format!("replace {} by {}", short(replacement.old), short(replacement.new))
-            }
-            RosterChange::SetParameters(parameters) => {
-                let rows = parameters.rows().map(|(name, value)| format!("{name}={value}"));
-                format!("parameters {}", rows.join(" "))
-            }
-        },
-    }
-}
-
-/// The short form of a key for summaries.
-pub(crate) fn short(key: RawKey) -> String {
-    PublicKey::admit(key).map_or_else(|refusal| refusal.to_string(), |key| key.stub())
-}
-
-/// Lines of a diff, and characters of each (choice: a large entry must keep a list readable and a
-/// message small).
-const DIFF_LINES: usize = 40;
-const LINE_CHARS: usize = 400;
-
-/// The number of unchanged records that are listed (choice: one or two addresses are shown, more
-/// become one line).
-const STAYING_LINES: usize = 2;
-
-/// The records that a change adds, removes and keeps.
-fn diff_of(page: &Governance, change: &Change) -> Vec<String> {
-    let Change::SetEntry(set) = change else { return Vec::new() };
-    let before = at_version(page, &set.owner, set.parent);
+/// The records that an operation removes, adds and keeps. `None` for an operation on track 2.
+pub(super) fn diff(page: &Governance, id: Id, operation: &Operation) -> Option<Diff> {
+    let Change::SetEntry(set) = &operation.change else { return None };
+    let before = Some(at_version(page, &set.owner, set.parent));
     let after = RecordSets::admit(set.sets.clone(), &set.owner, page.page().name());
-    let after = after.unwrap_or_default();
-    let mut lines = diff(&set.owner, &before, &after);
-    lines.extend(unchanged(&set.owner, &before, &after));
-    lines
+    let entry = EntryChange { owner: set.owner.clone(), before, after: after.unwrap_or_default() };
+    let grant = page.proposal(&id).and_then(Proposal::sets).and_then(|_| grant(page, &entry));
+    Some(Diff { id, entry, lists_unchanged: true, grant, site: None })
 }
 
-/// The records that a change keeps.
-fn unchanged(owner: &Owner, before: &RecordSets, after: &RecordSets) -> Vec<String> {
-    let held = lines(owner, before);
-    let stays: Vec<String> =
-        lines(owner, after).into_iter().filter(|line| held.contains(line)).collect();
-    if stays.len() <= STAYING_LINES {
-        let line = |line| format!("  {} stays", shortened(line, LINE_CHARS));
-        return stays.into_iter().map(line).collect();
-    }
-    let types: Vec<String> = after
-        .iter()
-        .filter(|set| {
-            let old = before.get(set.rtype).filter(|old| old.ttl == set.ttl);
-            old.is_some_and(|old| old.rdata.iter().any(|rdata| set.rdata.contains(rdata)))
-        })
-        .map(|set| set.rtype.to_string())
-        .collect();
-    vec![format!("  {} more records stay: {}", stays.len(), types.join(", "))]
+/// The page, if a change creates a link to a subpage and so grants a name away (U1).
+pub(super) fn grant(page: &Governance, entry: &EntryChange) -> Option<PageContext> {
+    let is_new_link =
+        entry.after.page_link().is_some() && page.ratified(&entry.owner).0.page_link().is_none();
+    is_new_link.then(|| context(page))
 }
 
-/// The records at `owner` that are removed and added.
-pub fn diff(owner: &Owner, before: &RecordSets, after: &RecordSets) -> Vec<String> {
-    let (before, after) = (lines(owner, before), lines(owner, after));
-    let gone = before.iter().filter(|line| !after.contains(line)).map(|line| format!("- {line}"));
-    let new = after.iter().filter(|line| !before.contains(line)).map(|line| format!("+ {line}"));
-    let mut lines: Vec<String> = gone.chain(new).map(|line| shortened(line, LINE_CHARS)).collect();
-    if lines.len() > DIFF_LINES {
-        let more = lines.len() - DIFF_LINES;
-        lines.truncate(DIFF_LINES);
-        lines.push(format!("  and {more} more"));
-    }
-    lines
-}
-
-/// Cuts a long text, and adds its length.
-pub fn shortened(text: String, chars: usize) -> String {
-    match text.char_indices().nth(chars) {
-        Some((at, _)) => format!("{}… ({} bytes)", &text[..at], text.len()),
-        None => text,
-    }
+pub(super) fn context(page: &Governance) -> PageContext {
+    PageContext { name: page.page().name().clone(), track2_bp: page.page().parameters().track2_bp }
 }
 
 /// The record sets in a version of an entry.
@@ -663,22 +584,6 @@ pub fn at_version(page: &Governance, owner: &Owner, version: Id) -> RecordSets {
         return page.page().entry(owner).map(|entry| entry.sets).unwrap_or_default();
     }
     page.proposal(&version).and_then(Proposal::sets).cloned().unwrap_or_default()
-}
-
-fn lines(owner: &Owner, sets: &RecordSets) -> Vec<String> {
-    let line = |rtype: RecordType, ttl: u32, rdata: &[u8]| {
-        format!("{owner} {ttl} {rtype} {}", data_text(rtype, rdata))
-    };
-    sets.iter()
-        .flat_map(|set| set.rdata.iter().map(move |rdata| line(set.rtype, set.ttl, &rdata.0)))
-        .collect()
-}
-
-/// A record's data in presentation format.
-pub fn data_text(rtype: RecordType, rdata: &[u8]) -> String {
-    let mut text = String::new();
-    rdata::write_text(rtype, rdata, Style::Mnemonic, &mut text);
-    text
 }
 
 #[cfg(test)]

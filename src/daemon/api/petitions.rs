@@ -5,7 +5,7 @@
 use std::cmp::Reverse;
 
 use super::{
-    Api, batch, operations,
+    Api, batch, operations, petition_changes,
     quorum::{Attendance, Seats},
     removed, superseded, survey,
 };
@@ -35,10 +35,14 @@ use crate::{
             inbox, outbox, requested,
         },
     },
-    page::entry::{Rdata, RecordSets},
+    page::entry::Rdata,
     sync::{
         message::PetitionAnswer,
         outbox::{Sent, SentFate},
+    },
+    text::change::{
+        diff::{full, strings},
+        summary,
     },
 };
 
@@ -363,29 +367,6 @@ pub fn petition_report(
     report_with_edit(page, petition, Edit::read(petition.asking()).1.as_ref(), status, now)
 }
 
-/// The entry before and after a petition, as people are shown it.
-///
-/// Without an edit, or with one that no longer fits the entry, it is the whole entry of the petition.
-pub(super) fn shown_change(
-    page: &Governance,
-    petition: &Petition,
-    edit: Option<&Edit>,
-    before: RecordSets,
-) -> (RecordSets, RecordSets) {
-    let asking = petition.asking();
-    let admit = |sets| RecordSets::admit(sets, &asking.owner, page.page().name()).ok();
-    let edited = |before: &RecordSets| admit(edit?.apply(&asking.sets, &before.clone().into_vec()));
-    let whole = || admit(asking.sets.clone()).unwrap_or_default();
-    match edited(&before).unwrap_or_else(whole) {
-        // Once the request is granted, the version that it changed is forgotten. The requested records are shown then.
-        after if after == before => {
-            let requested = edited(&RecordSets::NONE).filter(|sets| *sets != RecordSets::NONE);
-            (RecordSets::NONE, requested.unwrap_or_else(whole))
-        }
-        after => (before, after),
-    }
-}
-
 fn report_with_edit(
     page: &Governance,
     petition: &Petition,
@@ -397,22 +378,13 @@ fn report_with_edit(
     // Another participant may have proposed it, also on another node.
     let proposed = inbox::proposed(page, petition);
     let operation = proposed.or(status.operation);
-    let proposal = operation.and_then(|operation| page.proposal(&operation));
-    // An accepted petition may be ratified already. The diff shows the version that it changed.
-    let before = match proposal.map(|proposal| proposal.operation().change.parent()) {
-        Some(parent) => operations::at_version(page, &asking.owner, parent),
-        None => page.ratified(&asking.owner).0,
-    };
-    let (before, after) = shown_change(page, petition, edit, before);
     let joining = petition.joining();
     let (change, diff, words) = match &joining {
         Some(joining) if joining.name.is_empty() => ("join".to_owned(), Vec::new(), ""),
         Some(joining) => (format!("join as {}", joining.name), Vec::new(), ""),
         None => {
-            let mut diff = operations::diff(&asking.owner, &before, &after);
-            diff.extend(super::grant::notes(page, &asking.owner, &after));
-            let change = operations::describe_entry(&asking.owner, &before, &after.into_vec());
-            (change, diff, Edit::read(asking).0)
+            let diff = petition_changes::diff(page, petition, edit, operation);
+            (summary::entry(&diff.entry), strings(full(&diff)), Edit::read(asking).0)
         }
     };
     PetitionReport {

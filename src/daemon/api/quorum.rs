@@ -6,7 +6,8 @@ use imbl::OrdSet;
 
 use super::{Api, seal_progress::SealStatus};
 use crate::{
-    control::{shares::Shares, shell_word::typed},
+    api::quorum::{Obstacle, Participants, QuorumWarning, Shortfall},
+    control::shares::Shares,
     governance::{
         Governance, operation::RosterChange, presence::Presence, rounds::waiting::Online,
         seal::quorum, statement::Statement,
@@ -17,18 +18,14 @@ use crate::{
     node::{Node, liveness::Liveness},
     page::genesis::Roster,
     peers::Peers,
-    plural::agree,
     store::Cursor,
     sync::last_heard::LastHeard,
-    time::lasted,
+    text,
 };
 
 /// How long after its last connection a node still counts as there (choice: a restart, or a laptop that is carried to
 /// another room).
 const THERE_SECONDS: u64 = 60;
-
-/// Participants that are listed by name (choice: a line or two).
-const NAMED_MAX: usize = 5;
 
 /// What this node knows about the other nodes that vote on seals.
 #[derive(Clone)]
@@ -164,73 +161,45 @@ impl Attendance<'_> {
         self.power(page, roster, |node| self.lost_for(page, node).is_none())
     }
 
-    /// The condition that must hold before this page can be sealed.
-    fn condition(&self, page: &Governance, roster: &Roster, quorum: u64) -> String {
+    fn shortfall(&self, page: &Governance, roster: &Roster, quorum: u64) -> Shortfall {
         let shares = Shares::of(roster.iter().map(|(_, power)| power));
-        let (who, named) = (shares.reaching(quorum), self.power(page, roster, |_| true));
-        match named < quorum {
-            true => format!("{who} have named a node (so far {})", shares.number(named)),
-            false => format!(
-                "the nodes of {who} can sign (now {})",
-                shares.number(self.able(page, roster))
-            ),
-        }
+        let (named, able) = (self.power(page, roster, |_| true), self.able(page, roster));
+        Shortfall { shares, quorum, named, able }
     }
 
-    /// Advice for when too few nodes can sign, as a sentence fragment.
-    fn advice(&self, page: &Governance, roster: &Roster, quorum: u64) -> String {
-        let name = typed(page.page().name());
-        let (mut lost, mut unnamed, mut new) = (Vec::new(), Vec::new(), 0);
-        let (mut moved, mut least_lost) = (Vec::new(), None);
+    /// The participants of this roster whose nodes cannot sign.
+    fn obstacle(&self, page: &Governance, roster: &Roster, quorum: u64) -> Obstacle {
+        let [mut moved, mut lost, mut unnamed] = <[Participants; 3]>::default();
+        let (mut newcomers, mut can_remove_lost) = (0, false);
         for (key, power) in roster.iter() {
             let chosen = page.presence(key).and_then(Statement::as_presence);
             match self.voter(page, key) {
                 Voter::Named => {}
                 Voter::Lost(_) if chosen.and_then(Presence::node) == Some(self.own) => {
-                    moved.push(key);
+                    moved.add(key.raw(), None);
                 }
                 Voter::Lost(seconds) => {
-                    lost.push(format!("{key} (not seen for {})", lasted(seconds)));
-                    least_lost = Some(least_lost.unwrap_or(power).min(power));
+                    lost.add(key.raw(), Some(seconds));
+                    can_remove_lost |= roster.total() - u64::from(power) >= quorum;
                 }
                 Voter::Unnamed => {
-                    unnamed.push(key);
+                    unnamed.add(key.raw(), None);
                     let is_sealed = std::ptr::eq(roster, page.page().roster());
-                    new += usize::from(!is_sealed && page.page().roster().power(key).is_none());
+                    newcomers +=
+                        usize::from(!is_sealed && page.page().roster().power(key).is_none());
                 }
             }
         }
-        let mut ways = Vec::new();
-        if !moved.is_empty() {
-            ways.push(format!(
-                "start the old node of {0}, or if it is permanently lost, have {0} run `djdns host {name} \
-                 --old-node-lost` here",
-                listed(&moved)
-            ));
+        Obstacle {
+            page: page.page().name().clone(),
+            is_demonstration: page.page().is_demonstration(),
+            shortfall: self.shortfall(page, roster, quorum),
+            moved,
+            lost,
+            unnamed,
+            newcomers,
+            can_remove_lost,
         }
-        if !lost.is_empty() {
-            let nodes = agree(lost.len(), "node", "nodes");
-            ways.push(format!("start the {nodes} of {}", listed(&lost)));
-        }
-        if !unnamed.is_empty() {
-            let place = match (page.page().is_demonstration(), unnamed.len()) {
-                (true, _) => "",
-                (false, 1) => " on their machine",
-                (false, _) => ", each on their own machine",
-            };
-            let after = match new {
-                0 => "",
-                new if new == unnamed.len() => " right after the change",
-                _ => " (new participants: right after the change)",
-            };
-            ways.push(format!("have {} run `djdns host {name}`{place}{after}", listed(&unnamed)));
-        }
-        if let Some(least) = least_lost {
-            // A seal without the lost node has to be possible, or its participant cannot be removed.
-            let others_suffice = roster.total() - u64::from(least) >= quorum;
-            ways.push(lost_node(&name, others_suffice));
-        }
-        ways.join("; ")
     }
 }
 
@@ -246,27 +215,6 @@ fn named_at(page: &Governance, node: &PublicKey) -> u64 {
 fn signer(page: &Governance, participant: &PublicKey, own: &PublicKey) -> Option<PublicKey> {
     let node = page.speaker(participant)?.node;
     (!page.page().is_demonstration() || node == *own).then_some(node)
-}
-
-/// Advice for a permanently lost node.
-fn lost_node(name: &str, others_suffice: bool) -> String {
-    let removal = match others_suffice {
-        true => format!(
-            ", or vote them out with `djdns propose {name} participant remove KEY` once enough other nodes can sign"
-        ),
-        false => String::new(),
-    };
-    format!(
-        "if a node is permanently lost, have its participant run `djdns host {name} --old-node-lost` on another \
-         machine{removal}"
-    )
-}
-
-/// The first of many, and how many more there are.
-fn listed(all: &[impl ToString]) -> String {
-    let mut first: Vec<String> = all.iter().take(NAMED_MAX).map(ToString::to_string).collect();
-    first.extend((all.len() > NAMED_MAX).then(|| format!("{} more", all.len() - NAMED_MAX)));
-    first.join(", ")
 }
 
 /// The nodes that vote on the next seal of a page.
@@ -313,7 +261,7 @@ impl Seats<'_> {
         }
         let condition = match able >= quorum {
             true => String::new(),
-            false => attendance.condition(page, roster, quorum),
+            false => text::quorum::condition(&attendance.shortfall(page, roster, quorum)),
         };
         Seats { attendance, own, held, quorum, condition, able, online, has_quorum_online }
     }
@@ -339,12 +287,12 @@ impl Seats<'_> {
 
     /// Why changes do not become final, whose nodes are missing, and what helps.
     pub fn missing(&self, page: &Governance) -> String {
-        format!(
-            "changes of {} do not become final, though names can still be changed, until {}: {}",
-            page.page().name(),
-            self.condition,
-            self.attendance.advice(page, page.page().roster(), self.quorum)
-        )
+        text::quorum::obstacle(&self.obstacle(page)).to_string()
+    }
+
+    /// The participants whose nodes cannot sign the next seal.
+    pub fn obstacle(&self, page: &Governance) -> Obstacle {
+        self.attendance.obstacle(page, page.page().roster(), self.quorum)
     }
 
     /// A warning if every node has to sign after a change of participants.
@@ -353,24 +301,23 @@ impl Seats<'_> {
         page: &Governance,
         roster: &Roster,
         quorum: u64,
-    ) -> Option<String> {
+    ) -> Option<QuorumWarning> {
         let now = page.page().roster();
         if takes_all(page, now, self.quorum) || !takes_all(page, roster, quorum) {
             return None;
         }
-        let name = page.page().name();
-        Some(format!(
-            "after this change, changes of {name} become final only once the nodes of all {} participants have \
-             signed\n\
-             To depend on one node only, choose a node that is always on and have each participant name it: `djdns \
-             host {} --node KEY`",
-            roster.len(),
-            typed(name)
-        ))
+        Some(QuorumWarning::AllNeeded {
+            page: page.page().name().clone(),
+            participants: roster.len(),
+        })
     }
 
     /// A warning if too few nodes can sign the seals after a change of participants.
-    pub fn quorum_warning(&self, page: &Governance, change: &RosterChange) -> Option<String> {
+    pub fn quorum_warning(
+        &self,
+        page: &Governance,
+        change: &RosterChange,
+    ) -> Option<QuorumWarning> {
         let (roster, parameters) = page.roster_after(change).ok()?;
         let quorum = quorum(parameters.track2_bp, roster.total());
         let able = self.attendance.able(page, &roster);
@@ -383,12 +330,7 @@ impl Seats<'_> {
         if !is_worse && !adds {
             return None;
         }
-        Some(format!(
-            "after this change, changes of {} do not become final until {}: {}",
-            page.page().name(),
-            self.attendance.condition(page, &roster, quorum),
-            self.attendance.advice(page, &roster, quorum)
-        ))
+        Some(QuorumWarning::Obstacle(Box::new(self.attendance.obstacle(page, &roster, quorum))))
     }
 }
 
@@ -571,6 +513,7 @@ pub(super) mod tests {
         let check = |page: &Governance, met: &[(u8, u64)], change, expect: Option<&str>| {
             let attendance = attendance(page, Some(met));
             let said = Seats::of(page, &attendance).quorum_warning(page, &change);
+            let said = said.map(|warning| text::quorum::warning(&warning).to_string());
             assert_eq!(said.is_some(), expect.is_some(), "{said:?}");
             assert!(said.is_none_or(|said| said.contains(expect.unwrap_or_default())));
         };

@@ -1,6 +1,6 @@
 //! The answer to `djdns resolve`, with the pages that led to it and their proofs.
 
-use super::{Api, attestations, light, operations::data_text};
+use super::{Api, attestations, light};
 use crate::{
     control::report::{AnswerRow, ForwardedStep, PageStep, Resolution},
     dns::{
@@ -19,6 +19,7 @@ use crate::{
         record::RecordType,
     },
     system,
+    text::change::diff::data_text,
 };
 
 /// Resolves a name as the DNS server does. With `offline`, only with the pages stored here.

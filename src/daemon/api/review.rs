@@ -1,12 +1,9 @@
-//! Presents operations, batches and petitions to voters, as sentences with their votes.
-//!
-//! A description is complete: each changed record is part of a clause, or is counted in a note.
+//! Collects what voters have to know about operations, batches and petitions, as [`Change`]s with their votes.
 
 mod batch;
 mod music;
 mod past;
 mod power;
-mod records;
 mod roster;
 mod votes;
 
@@ -15,45 +12,56 @@ use std::{
     collections::{BTreeMap, HashSet},
 };
 
-use super::{Api, operations::at_version, petitions, sites};
+use super::{
+    Api,
+    batch::FIRST,
+    operations,
+    petition_changes::{self, Stored},
+    petitions,
+    quorum::{Attendance, Seats},
+    sites, survey,
+};
 use crate::{
+    api::change::{Change, Content, Diff, EntryChange, Tense},
     control::{
         request::Failure,
-        review::{Needed, Review, ReviewAnswer, ReviewRequest},
-        sentence::{Clause, Description, Tense, Word, count, words},
+        review::{Needed, ReviewAnswer, ReviewRequest},
     },
     governance::{
         Governance, Proposal, State,
         ballot::{Ballot, Choice},
         history::Outcome,
-        operation::Change,
-        petition::{Petition, edit::Edit},
+        operation::{self, Track},
         statement::Statement,
     },
     id::Id,
     key::{PublicKey, RawKey},
-    limits::{REVIEW_ENDED_MAX, REVIEW_PARTS_MAX, REVIEWS_MAX},
+    limits::{REVIEW_ENDED_MAX, REVIEW_PARTS_MAX, REVIEWS_MAX, SITE_REVIEW_REPEAT_PATIENCE},
     node::{
         Node,
-        log::versions::{Changed, Versions},
-        petitions::{inbox, outbox, requested},
+        log::versions::Versions,
+        petitions::{inbox, requested},
         sites::site_of,
     },
 };
 use power::Powers;
 
 /// Responds to a request.
-pub(super) fn handle(api: Api<'_>, request: ReviewRequest) -> Result<ReviewAnswer, Failure> {
+pub(super) fn handle(
+    api: Api<'_>,
+    request: ReviewRequest,
+) -> Result<ReviewAnswer<Change>, Failure> {
     let keys = |keys: Vec<RawKey>| -> Result<Vec<PublicKey>, Failure> {
         keys.into_iter().map(|key| PublicKey::admit(key).map_err(Failure::refused)).collect()
     };
     Ok(match request {
-        ReviewRequest::Describe { page, mut ids, viewers } => {
+        ReviewRequest::Describe { page, mut ids, viewers, .. } => {
             ids.truncate(REVIEWS_MAX);
             let page = api.node.select(&page)?;
-            ReviewAnswer::Reviews(Reviewer::new(api, &page).all(&ids, &keys(viewers)?)?)
+            let changes = Reviewer::new(api, &page).complete(&ids, &keys(viewers)?)?;
+            ReviewAnswer::Reviews(changes)
         }
-        ReviewRequest::Members { page, batch, from, count } => {
+        ReviewRequest::Members { page, batch, from, count, .. } => {
             let page = api.node.select(&page)?;
             let mut reviewer = Reviewer::new(api, &page);
             let statement = reviewer.statement(&batch);
@@ -66,10 +74,22 @@ pub(super) fn handle(api: Api<'_>, request: ReviewRequest) -> Result<ReviewAnswe
         ReviewRequest::Waiting { viewers } => {
             ReviewAnswer::Waiting(waiting(api.node, &keys(viewers)?)?)
         }
-        ReviewRequest::Voted { viewers } => ReviewAnswer::Voted(past::voted(api, &keys(viewers)?)?),
-        ReviewRequest::Timeline { page, below, count, is_recent } => {
+        ReviewRequest::Voted { viewers, .. } => {
+            ReviewAnswer::Voted(past::voted(api, &keys(viewers)?)?)
+        }
+        ReviewRequest::Timeline { page, below, count, is_recent, .. } => {
             let page = api.node.select(&page)?;
             ReviewAnswer::Timeline(past::timeline(api, &page, below, count, is_recent)?)
+        }
+        ReviewRequest::Obstacles { viewer } => {
+            let attendance = Attendance::of(api);
+            let pages = pages_of(api.node, &keys(vec![viewer])?).into_iter();
+            let held_up = pages.filter(|(page, keys)| {
+                keys.iter().all(|key| page.speaker(key).is_none())
+                    && survey::unsealed_page(page, &attendance).is_some()
+            });
+            let obstacles = held_up.map(|(page, _)| Seats::of(&page, &attendance).obstacle(&page));
+            ReviewAnswer::Obstacles(obstacles.collect())
         }
         ReviewRequest::Requested { page, petition } => {
             let page = api.node.select(&page.to_string())?;
@@ -111,16 +131,16 @@ fn waiting(node: &Node, viewers: &[PublicKey]) -> Result<usize, Failure> {
     Ok(count)
 }
 
-/// What an operation does.
-enum Effect {
-    Entry(Changed),
+/// An operation as this machine knows it.
+enum Found {
+    Entry(EntryChange),
     /// A change on track 2.
     Other(Statement),
     /// The operation is not on this machine.
     Unknown,
 }
 
-/// Describes the statements of one page.
+/// Reads the statements of one page.
 struct Reviewer<'a> {
     api: Api<'a>,
     page: &'a Governance,
@@ -141,40 +161,77 @@ impl<'a> Reviewer<'a> {
         self.powers.get_or_init(|| self.page.page().roster().iter().map(|(_, own)| own).collect())
     }
 
-    fn all(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<Review>, Failure> {
+    fn change(&self, id: Id, author: PublicKey, tense: Tense, content: Content) -> Change {
+        let (author, page) = (author.raw(), operations::context(self.page));
+        let (previews, votes, diffs, quorum_warning) = Default::default();
+        Change {
+            id,
+            author,
+            page,
+            tense,
+            content,
+            previews,
+            votes,
+            diffs,
+            quorum_warning,
+            more_in_seal: 0,
+        }
+    }
+
+    fn all(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<Change>, Failure> {
         let statements: Vec<Option<Statement>> = ids.iter().map(|id| self.statement(id)).collect();
         let ballots = statements.iter().flatten().filter_map(Statement::as_ballot);
         let targets: Vec<Statement> = ballots.filter_map(|ballot| self.target(ballot)).collect();
         let described = statements.iter().flatten().chain(&targets);
         let members = described.flat_map(|statement| self.members(statement));
-        self.load(members.collect())?;
-        let mut reviews = Vec::new();
+        self.load(members.chain(statements.iter().flatten().flat_map(first_operations)).collect())?;
+        let mut changes = Vec::new();
         for (id, statement) in ids.iter().zip(statements) {
-            reviews.extend(match statement {
-                Some(statement) => {
-                    self.of_ballot(&statement).or_else(|| self.of_statement(&statement, viewers))
-                }
-                None => self
-                    .petition(id)?
-                    .map(|(petition, edit)| self.of_petition(&petition, edit.as_ref())),
+            changes.extend(match statement {
+                Some(statement) => self.of_ballot(&statement).or_else(|| {
+                    let diffs = first_operations(&statement).into_iter();
+                    let diffs = diffs.filter_map(|id| self.diff(id)).collect();
+                    Some(Change { diffs, ..self.of_statement(&statement, viewers)? })
+                }),
+                None => self.of_petition(id)?,
             });
         }
-        Ok(reviews)
+        Ok(changes)
+    }
+
+    /// [`Reviewer::all`] with the changed files of sites, and with warnings about the quorum.
+    fn complete(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<Change>, Failure> {
+        let mut changes = self.all(ids, viewers)?;
+        let diffs = changes.iter_mut().flat_map(|change| &mut change.diffs);
+        let (proposed, diffs): (Vec<_>, Vec<_>) =
+            diffs.filter_map(|diff| Some((sites::proposed(self.page, &diff.id)?, diff))).unzip();
+        let compared = sites::compare(self.api, &proposed, SITE_REVIEW_REPEAT_PATIENCE);
+        diffs.into_iter().zip(compared).for_each(|(diff, site)| diff.site = Some(site));
+        let (attendance, seats) = (Attendance::of(self.api), OnceCell::new());
+        for change in &mut changes {
+            let proposal = self.page.proposal(&change.id);
+            if let Some(proposal) =
+                proposal.filter(|it| it.operation().change.track() == Track::Two)
+            {
+                let seats = seats.get_or_init(|| Seats::of(self.page, &attendance));
+                change.quorum_warning = operations::quorum_warning(self.page, seats, proposal);
+            }
+        }
+        Ok(changes)
+    }
+
+    fn diff(&self, id: Id) -> Option<Diff> {
+        if let Some(proposal) = self.page.proposal(&id) {
+            return operations::diff(self.page, id, proposal.operation());
+        }
+        let entry = self.versions.as_ref()?.changed(&id)?;
+        Some(Diff { id, entry, lists_unchanged: false, grant: None, site: None })
     }
 
     fn statement(&self, id: &Id) -> Option<Statement> {
         let open = self.page.proposal(id).map(Proposal::statement).or_else(|| self.page.batch(id));
         let stored = || self.api.node.history().stored_statement(&self.page.page().id(), id);
         open.cloned().or_else(stored)
-    }
-
-    fn petition(&self, id: &Id) -> Result<Option<(Petition, Option<Edit>)>, Failure> {
-        let (node, page) = (self.api.node, self.page.page().id());
-        match inbox::with_prefix(node, &page, &id.to_string())?.pop() {
-            Some(row) => Ok(Some((row.petition.clone(), requested::edit(node, self.page, &row)))),
-            None => Ok(outbox::row(node, &page, id)?
-                .map(|row| (row.petition.clone(), Edit::read(row.petition.asking()).1))),
-        }
     }
 
     /// The operations that the description of a statement covers.
@@ -201,26 +258,26 @@ impl<'a> Reviewer<'a> {
         Ok(())
     }
 
-    fn effect(&self, id: &Id) -> Effect {
+    fn find(&self, id: &Id) -> Found {
         let Some(proposal) = self.page.proposal(id) else {
-            let Some(versions) = &self.versions else { return Effect::Unknown };
+            let Some(versions) = &self.versions else { return Found::Unknown };
             let statement = versions.statement(id);
             return match (statement, versions.operation(id).map(|operation| &operation.change)) {
-                (_, Some(Change::SetEntry(_))) => {
-                    versions.changed(id).map_or(Effect::Unknown, Effect::Entry)
+                (_, Some(operation::Change::SetEntry(_))) => {
+                    versions.changed(id).map_or(Found::Unknown, Found::Entry)
                 }
-                (Some(statement), Some(_)) => Effect::Other(statement.clone()),
-                _ => Effect::Unknown,
+                (Some(statement), Some(_)) => Found::Other(statement.clone()),
+                _ => Found::Unknown,
             };
         };
-        let Change::SetEntry(set) = &proposal.operation().change else {
-            return Effect::Other(proposal.statement().clone());
+        let operation::Change::SetEntry(set) = &proposal.operation().change else {
+            return Found::Other(proposal.statement().clone());
         };
         let is_known = set.parent == self.page.page().version(&set.owner)
             || self.page.proposal(&set.parent).is_some();
-        Effect::Entry(Changed {
+        Found::Entry(EntryChange {
             owner: set.owner.clone(),
-            before: is_known.then(|| at_version(self.page, &set.owner, set.parent)),
+            before: is_known.then(|| operations::at_version(self.page, &set.owner, set.parent)),
             after: proposal.sets().cloned().unwrap_or_default(),
         })
     }
@@ -234,7 +291,7 @@ impl<'a> Reviewer<'a> {
         }
     }
 
-    fn of_statement(&self, statement: &Statement, viewers: &[PublicKey]) -> Option<Review> {
+    fn of_statement(&self, statement: &Statement, viewers: &[PublicKey]) -> Option<Change> {
         let size = match statement.as_batch() {
             Some(batch) => batch.operations.len(),
             None => statement.as_operation().map(|_| 1)?,
@@ -249,13 +306,15 @@ impl<'a> Reviewer<'a> {
             _ => Tense::Wanted,
         });
         let tense = tense.unwrap_or(Tense::Wanted);
-        let mut review = match members.is_empty() {
-            true => batch::counted(statement.id(), statement.author(), tense, size),
-            false => self.of_operations(statement.id(), statement.author(), tense, &members),
+        let (id, author) = (statement.id(), statement.author());
+        let mut change = if members.is_empty() {
+            self.change(id, author, tense, Content::Counted(size))
+        } else {
+            self.of_operations(id, author, tense, &members)
         };
         let open: Vec<&Proposal> = members.iter().filter_map(|id| self.page.proposal(id)).collect();
-        review.votes = votes::of(self, &open, viewers);
-        Some(review)
+        change.votes = votes::of(self, &open, viewers);
+        Some(change)
     }
 
     /// The operation or batch that a ballot votes on, if the ballot has only one vote.
@@ -264,57 +323,34 @@ impl<'a> Reviewer<'a> {
         self.statement(id)
     }
 
-    /// "ann approved ben's proposal to …". `None` for other statements.
-    fn of_ballot(&self, statement: &Statement) -> Option<Review> {
+    /// `None` for other statements.
+    fn of_ballot(&self, statement: &Statement) -> Option<Change> {
         let ballot = statement.as_ballot()?;
-        let proposals = match self.target(ballot).and_then(|target| self.of_statement(&target, &[]))
-        {
-            Some(review) => {
-                words![Word::Possessive(review.author), " proposal ", review.description.aim()]
-            }
-            None => words![count(ballot.rows.len(), "proposal")],
+        let target = self.target(ballot).and_then(|target| self.of_statement(&target, &[]));
+        let is_all = |meant: &Choice| ballot.rows.iter().all(|(_, choice)| choice == meant);
+        let content = Content::Ballot {
+            votes: ballot.rows.len(),
+            choice: [Choice::Approve, Choice::Reject, Choice::Withdraw].into_iter().find(is_all),
+            target: target.map(Box::new),
+            reason: ballot.reason.clone(),
         };
-        let is_all = |meant: Choice| ballot.rows.iter().all(|(_, choice)| *choice == meant);
-        let mut description = Description::of(if is_all(Choice::Approve) {
-            Clause::act("approve", proposals)
-        } else if is_all(Choice::Reject) {
-            Clause::act("vote", words!["against ", proposals])
-        } else if is_all(Choice::Withdraw) {
-            Clause::act("take", words!["back the vote on ", proposals])
-        } else {
-            Clause::act("vote", words!["on ", proposals])
-        });
-        if !ballot.reason.is_empty() {
-            description.note(words!["Reason: ", records::quoted(&ballot.reason)]);
-        }
-        Some(Review::new(statement.id(), statement.author().to_string(), Tense::Done, description))
+        Some(self.change(statement.id(), statement.author(), Tense::Done, content))
     }
 
-    fn of_operations(&self, id: Id, author: PublicKey, tense: Tense, ids: &[Id]) -> Review {
-        let effects: Vec<Effect> = ids.iter().map(|id| self.effect(id)).collect();
-        let mut review = batch::describe(self, id, author, tense, &effects);
-        // A batch can list any operation, but a vote on it counts only for its author's operations (G5b).
+    fn of_operations(&self, id: Id, author: PublicKey, tense: Tense, ids: &[Id]) -> Change {
+        let found: Vec<Found> = ids.iter().map(|id| self.find(id)).collect();
+        let mut ranked = batch::rank(self, &author, &found);
         let is_foreign = |id: &&Id| self.author_of(id).is_some_and(|other| other != author);
-        let foreign = ids.iter().filter(is_foreign).count();
-        if foreign > 0 {
-            review.description.warn(words![
-                format!(
-                    "{} in this batch came from other participants, not from ",
-                    count(foreign, "change")
-                ),
-                Word::Person(author.to_string()),
-                ". A vote on the batch counts only for its author's changes."
-            ]);
-        }
-        let open = ids.iter().zip(&effects).filter(|(id, _)| self.has_preview(id));
-        let previews = open.filter_map(|(_, effect)| {
-            let Effect::Entry(Changed { owner, before, after }) = effect else { return None };
+        ranked.foreign = ids.iter().filter(is_foreign).count();
+        let open = ids.iter().zip(&found).filter(|(id, _)| self.has_preview(id));
+        let previews = open.filter_map(|(_, found)| {
+            let Found::Entry(entry) = found else { return None };
             let site =
-                site_of(after).filter(|new| before.as_ref().and_then(site_of) != Some(*new))?;
-            Some((records::full_name(self.page, owner), sites::preview_url(self.api, site)?))
+                site_of(&entry.after).filter(|new| site_of(entry.known_before()) != Some(*new))?;
+            Some((entry.owner.clone(), sites::preview_url(self.api, site)?))
         });
-        review.previews = previews.take(REVIEW_PARTS_MAX).collect();
-        review
+        let previews = previews.take(REVIEW_PARTS_MAX).collect();
+        Change { previews, ..self.change(id, author, tense, Content::Operations(Box::new(ranked))) }
     }
 
     fn author_of(&self, id: &Id) -> Option<PublicKey> {
@@ -331,18 +367,34 @@ impl<'a> Reviewer<'a> {
     }
 
     /// A petition is not a proposal yet, so its songs cannot be played and its site has no preview.
-    fn of_petition(&self, petition: &Petition, edit: Option<&Edit>) -> Review {
-        let (id, author, page) = (petition.id(), petition.author(), self.page);
+    fn of_petition(&self, id: &Id) -> Result<Option<Change>, Failure> {
+        let page = self.page;
+        let Some(Stored { petition, edit, operation }) =
+            petition_changes::find(self.api.node, page, id)?
+        else {
+            return Ok(None);
+        };
+        let change = |content| self.change(*id, petition.author(), Tense::Wants, content);
         if petition.joining().is_some() {
-            let name = Word::Name(records::page_name(page));
-            let mut description = Description::of(Clause::act("join", words![name]));
-            roster::note_newcomer(self, &author, &mut description);
-            return Review::new(id, author.to_string(), Tense::Wants, description);
+            return Ok(Some(change(Content::Join(roster::with_newcomer(
+                self,
+                &petition.author(),
+            )))));
         }
-        let owner = petition.asking().owner.clone();
-        let (before, after) =
-            petitions::shown_change(page, petition, edit, page.ratified(&owner).0);
-        let effect = Effect::Entry(Changed { owner, before: Some(before), after });
-        Review { albums: Vec::new(), ..batch::describe(self, id, author, Tense::Wants, &[effect]) }
+        let ratified = page.ratified(&petition.asking().owner).0;
+        let entry = petition_changes::shown_change(page, &petition, edit.as_ref(), ratified);
+        let mut ranked = batch::rank(self, &petition.author(), &[Found::Entry(entry)]);
+        ranked.music.playable.clear();
+        let operation = inbox::proposed(page, &petition).or(operation);
+        let diffs = vec![petition_changes::diff(page, &petition, edit.as_ref(), operation)];
+        Ok(Some(Change { diffs, ..change(Content::Operations(Box::new(ranked))) }))
+    }
+}
+
+/// The operations whose records are shown with a statement: the operation itself, or the first operations of a batch.
+fn first_operations(statement: &Statement) -> Vec<Id> {
+    match statement.as_batch() {
+        Some(batch) => batch.operations.iter().take(FIRST).copied().collect(),
+        None => statement.as_operation().map(|_| statement.id()).into_iter().collect(),
     }
 }

@@ -8,6 +8,7 @@ use super::{
     stats, trust,
 };
 use crate::{
+    compat,
     config::peers::Contact,
     control::{
         peers::{ARE_OFF, OfferedPage},
@@ -25,11 +26,12 @@ use crate::{
     limits::{
         BATCH_ROWS_MAX, CONTROL_PART_BYTES, FOUNDING_ENTRIES_MAX, LOG_WAIT, OPEN_OPERATIONS_MAX,
     },
-    node::history::History,
     node::{
         Node, Progress,
+        behind::Behind,
         export_snapshot::Records,
         follow_policy,
+        history::History,
         import::{self, Imported},
         log::{
             replay::{self, PageLog},
@@ -39,9 +41,10 @@ use crate::{
         memory,
         petitions::inbox,
         resolve_fork::{self, Resolved},
-        sentence, verify,
+        sentence,
+        stored_files::StoredFiles,
+        verify,
     },
-    node::{behind::Behind, stored_files::StoredFiles},
     os::{control_socket, platform::Platform, users},
     page::{entry::Rdata, name::Owner},
     peers::Peers,
@@ -198,7 +201,10 @@ impl Session for NodeSession {
                 Answer::Staged
             }
             Request::Name(request) => super::names::handle(api, request)?,
-            Request::Review(request) => Answer::Review(super::review::handle(api, request)?),
+            Request::Review(request) => {
+                let accepts_data = request.accepts_data();
+                compat::review::answer(super::review::handle(api, request)?, accepts_data)
+            }
             Request::Machines(of) => Answer::Machines(super::machines::report(api, &of)?),
             Request::Light(request) => Answer::Light(super::light::handle(api, request, progress)?),
             Request::OwnPetitions => petitions::own(&node, node.now())?,

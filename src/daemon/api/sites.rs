@@ -1,16 +1,20 @@
 //! Responds to requests about sites, and adds the changed files to reports of proposals (W1).
 
-use std::sync::{Arc, mpsc};
+use std::{
+    sync::{Arc, mpsc},
+    time::Duration,
+};
 
 use futures_util::future::{OptionFuture, join, join_all};
 use tokio::time::timeout;
 
 use super::{Api, operations::at_version};
 use crate::{
+    api::change::{FileChanges, SiteChange, Totals},
     control::{
         report::{BatchReport, OperationReport},
         request::{Answer, Failure},
-        sites::{SITE_LINE, SiteAnswer, SitePlace, SiteRequest, SiteRow, SitesReport},
+        sites::{SiteAnswer, SitePlace, SiteRequest, SiteRow, SitesReport},
     },
     daemon::{
         handle::DaemonHandle,
@@ -26,13 +30,13 @@ use crate::{
         record::RecordType,
         zonefile::TTL_DEFAULT,
     },
-    plural::{counted, size},
+    text::change::diff,
     update,
     web::{
         host,
         site::{
             Index, Part,
-            changes::{self, ChangeKind, FileChange},
+            changes::{self, ChangeKind},
             retention::{self, Listed},
         },
     },
@@ -159,9 +163,8 @@ pub(super) fn preview_url(api: Api<'_>, record: SiteRecord) -> Option<String> {
     Some(host::preview_url(&record.label(), daemon.web()?.port()))
 }
 
-/// A proposal that changes the site of a name, and the diff of its report.
-struct Review<'a> {
-    diff: &'a mut Vec<String>,
+/// The versions of a site before and after a proposal.
+pub(super) struct Proposed {
     before: Option<SiteRecord>,
     after: Option<SiteRecord>,
     is_open: bool,
@@ -196,30 +199,9 @@ pub(crate) fn with_changed_files(
         }
         _ => {}
     }
-    let mut compared = compare(api, &reviews).into_iter();
-    for Review { diff, after, is_open, .. } in reviews {
-        let Some(after) = after else {
-            diff.push("  the site and all its files are removed".to_owned());
-            continue;
-        };
-        diff.push(format!("{SITE_LINE}{}, {}", counted(after.files, "file"), size(after.bytes)));
-        diff.extend(compared.next().unwrap_or_else(|| {
-            vec![
-                match api.daemon {
-                    Some(_) => {
-                        "  the changed files are not listed, because so many sites are proposed"
-                    }
-                    None => "  to see the changed files and a preview, start `djdns serve`",
-                }
-                .to_owned(),
-            ]
-        }));
-        diff.extend(
-            is_open
-                .then(|| preview_url(api, after))
-                .flatten()
-                .map(|url| format!("  preview: {url}")),
-        );
+    let (proposed, diffs): (Vec<_>, Vec<_>) = reviews.into_iter().unzip();
+    for (lines, site) in diffs.into_iter().zip(compare(api, &proposed, SITE_REVIEW_PATIENCE)) {
+        lines.extend(diff::strings(diff::site(&site)));
     }
     answer
 }
@@ -233,8 +215,16 @@ fn diffs<'a>(
     operations.iter_mut().map(|one| (&one.id, &mut one.diff)).chain(first)
 }
 
-fn review<'a>(page: &Governance, (id, diff): (&String, &'a mut Vec<String>)) -> Option<Review<'a>> {
-    let proposal = page.proposal(&Id::from_hex(id)?)?;
+fn review<'a>(
+    page: &Governance,
+    (id, diff): (&String, &'a mut Vec<String>),
+) -> Option<(Proposed, &'a mut Vec<String>)> {
+    Some((proposed(page, &Id::from_hex(id)?)?, diff))
+}
+
+/// `None` unless the operation is open or ratified, and changes a site.
+pub(super) fn proposed(page: &Governance, id: &Id) -> Option<Proposed> {
+    let proposal = page.proposal(id)?;
     let Change::SetEntry(set) = &proposal.operation().change else { return None };
     let before = site_of(&at_version(page, &set.owner, set.parent));
     let after = site_of(proposal.sets()?);
@@ -243,12 +233,29 @@ fn review<'a>(page: &Governance, (id, diff): (&String, &'a mut Vec<String>)) -> 
     }
     let state = page.state(proposal);
     let is_open = matches!(state, State::Open | State::Outvoted(_)) && !proposal.is_taken_back();
-    (is_open || state == State::Ratified).then_some(Review { diff, before, after, is_open })
+    (is_open || state == State::Ratified).then_some(Proposed { before, after, is_open })
 }
 
-/// The lines about the files of each review with a new version, up to a limit. Waits a short time for missing indexes.
-fn compare(api: Api<'_>, reviews: &[Review<'_>]) -> Vec<Vec<String>> {
-    let pairs = reviews.iter().filter_map(|review| Some((review.before, review.after?)));
+/// The change of each site. Waits up to `patience` for missing indexes.
+pub(super) fn compare(api: Api<'_>, proposed: &[Proposed], patience: Duration) -> Vec<SiteChange> {
+    let mut compared = compare_files(api, proposed, patience).into_iter();
+    let unknown =
+        if api.daemon.is_some() { FileChanges::TooManySites } else { FileChanges::NoDaemon };
+    let change = |site: &Proposed| {
+        let Some(after) = site.after else { return SiteChange::Removed };
+        SiteChange::Published {
+            files: after.files,
+            bytes: after.bytes,
+            changes: compared.next().unwrap_or_else(|| unknown.clone()),
+            preview: site.is_open.then(|| preview_url(api, after)).flatten(),
+        }
+    };
+    proposed.iter().map(change).collect()
+}
+
+/// The changed files of each site with a new version, up to a limit.
+fn compare_files(api: Api<'_>, proposed: &[Proposed], patience: Duration) -> Vec<FileChanges> {
+    let pairs = proposed.iter().filter_map(|site| Some((site.before, site.after?)));
     let pairs: Vec<_> = pairs.take(SITE_REVIEWS_MAX).collect();
     let running = api.daemon.and_then(|daemon| Some((daemon.runtime(), daemon.sites()?.clone())));
     let Some((runtime, sites)) = running.filter(|_| !pairs.is_empty()) else { return Vec::new() };
@@ -256,53 +263,37 @@ fn compare(api: Api<'_>, reviews: &[Review<'_>]) -> Vec<Vec<String>> {
     runtime.spawn(async move {
         let mut opening = Vec::new();
         for (before, after) in pairs {
-            let before = OptionFuture::from(before.map(|before| open(&sites, before)));
-            opening.push(join(before, open(&sites, after)));
+            let before = OptionFuture::from(before.map(|before| open(&sites, before, patience)));
+            opening.push(join(before, open(&sites, after, patience)));
         }
         let _ = sender.send(join_all(opening).await);
     });
-    let lines = |(before, after): (Option<Opened>, Opened)| match (before.transpose(), after) {
-        (_, Err(error @ SiteError::Invalid(_))) => vec![format!("  warning: {error}")],
-        (_, Err(error)) => vec![format!("  the changed files are not known: {error}")],
+    let changes = |(before, after): (Option<Opened>, Opened)| match (before.transpose(), after) {
+        (_, Err(error @ SiteError::Invalid(_))) => FileChanges::Invalid(error.to_string()),
+        (_, Err(error)) => FileChanges::Unavailable(error.to_string()),
         (Ok(before), Ok(after)) => {
-            file_lines(before.as_deref().map(OpenSite::index), after.index())
+            files(before.as_deref().map(OpenSite::index), after.index(), false)
         }
-        (Err(_), Ok(after)) => {
-            let note =
-                "  the version that it replaces cannot be read, so every file is listed as added";
-            [vec![note.to_owned()], file_lines(None, after.index())].concat()
-        }
+        (Err(_), Ok(after)) => files(None, after.index(), true),
     };
-    opened.recv().unwrap_or_default().into_iter().map(lines).collect()
+    opened.recv().unwrap_or_default().into_iter().map(changes).collect()
 }
 
 type Opened = Result<Arc<OpenSite>, SiteError>;
 
-async fn open(sites: &Sites, record: SiteRecord) -> Opened {
+async fn open(sites: &Sites, record: SiteRecord, patience: Duration) -> Opened {
     let late = |_| Err(SiteError::Unavailable("no peer has sent it so far".to_owned()));
-    timeout(SITE_REVIEW_PATIENCE, sites.open(&record)).await.unwrap_or_else(late)
+    timeout(patience, sites.open(&record)).await.unwrap_or_else(late)
 }
 
-/// The numbers of added, changed and removed files, and a line for each file.
-fn file_lines(before: Option<&Index>, after: &Index) -> Vec<String> {
-    let changes = changes::between(before, after);
+fn files(before: Option<&Index>, after: &Index, is_old_unreadable: bool) -> FileChanges {
+    let mut changes = changes::between(before, after);
     let count = |kind| changes.iter().filter(|change| change.kind == kind).count();
     let [added, changed, removed] =
         [ChangeKind::Added, ChangeKind::Changed, ChangeKind::Removed].map(count);
-    let mut lines = vec![format!("  files: {added} added, {changed} changed, {removed} removed")];
     // Changed files come first, so that many new files cannot hide them.
-    let mut listed: Vec<&FileChange<'_>> = changes.iter().collect();
-    listed.sort_by_key(|change| change.kind != ChangeKind::Changed);
-    lines.extend(listed.iter().take(SITE_CHANGES_LISTED).map(|change| {
-        let sign = match change.kind {
-            ChangeKind::Added => '+',
-            ChangeKind::Changed => '~',
-            ChangeKind::Removed => '-',
-        };
-        format!("{sign} /{} ({})", change.path, size(change.size))
-    }));
-    if changes.len() > SITE_CHANGES_LISTED {
-        lines.push(format!("  and {} more", changes.len() - SITE_CHANGES_LISTED));
-    }
-    lines
+    changes.sort_by_key(|change| change.kind != ChangeKind::Changed);
+    let first = changes.iter().take(SITE_CHANGES_LISTED);
+    let first = first.map(|change| (change.kind, change.path.to_owned(), change.size)).collect();
+    FileChanges::Known { totals: Totals { added, changed, removed }, first, is_old_unreadable }
 }

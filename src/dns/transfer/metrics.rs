@@ -17,6 +17,7 @@ use crate::{
     dns::{Transport, options::Client},
     mutex::lock,
     page::name::Name,
+    plural::traffic_size,
 };
 
 /// Receives the outcome of transfer requests, on the thread that answers DNS.
@@ -165,7 +166,7 @@ impl Course {
     pub(super) fn end(&mut self) {
         let Some((page, serial, end)) = self.what.take() else { return };
         add(&self.seen.ends[end as usize], 1);
-        let (to, records, bytes) = (self.to, self.records, size(self.bytes));
+        let (to, records, bytes) = (self.to, self.records, traffic_size(self.bytes));
         tracing::info!(
             "transferred {page} with serial {serial} to {to} ({}, {records} records, {bytes})",
             end.label()
@@ -188,29 +189,6 @@ impl Drop for Course {
     }
 }
 
-/// Formats a number of bytes.
-fn size(bytes: u64) -> String {
-    match bytes {
-        0..1000 => format!("{bytes} bytes"),
-        1000..1_000_000 => format!("{:.1} kB", bytes as f64 / 1e3),
-        _ => format!("{:.1} MB", bytes as f64 / 1e6),
-    }
-}
-
 fn add(number: &AtomicU64, more: u64) {
     number.fetch_add(more, Ordering::Relaxed);
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn sizes_have_a_fitting_unit() {
-        let check = |bytes, expect| assert_eq!(size(bytes), expect);
-        check(999, "999 bytes");
-        check(1000, "1.0 kB");
-        check(1_340, "1.3 kB");
-        check(2_500_000, "2.5 MB");
-    }
 }

@@ -8,8 +8,8 @@ use crate::{
         Change, ClientError, Id, LightCopy, Name, NewRecord, Page, Proposal, RecordType, Result,
         pages::export, parse, review::Reviews, signing::Acquaintances,
     },
-    control::sentence::Reader,
     limits::MCP_ROWS_MAX,
+    text::sentence::Reader,
 };
 
 const NAME: Parameter = required("name", Kind::Text, "A domain name, such as www.ourclub");

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use crate::{
+    api::change::EntryChange,
     control::request::Failure,
     governance::{
         operation::{Change, Operation, Register},
@@ -43,14 +44,6 @@ pub struct Versions {
     cached: BTreeMap<(Owner, Id), RecordSets>,
 }
 
-/// One change of an entry: the records before and after it.
-pub struct Changed {
-    pub owner: Owner,
-    /// `None` if the log does not reach back so far.
-    pub before: Option<RecordSets>,
-    pub after: RecordSets,
-}
-
 /// Reads earlier states and statements of pages from their logs.
 #[derive(Clone, Copy)]
 pub(crate) struct PageHistory<'a> {
@@ -69,7 +62,11 @@ impl PageHistory<'_> {
     ///
     /// # Errors
     /// [`Failure`] when the log cannot be read.
-    pub(crate) fn changes(&self, page: &Page, ids: &[Id]) -> Result<Vec<Option<Changed>>, Failure> {
+    pub(crate) fn changes(
+        &self,
+        page: &Page,
+        ids: &[Id],
+    ) -> Result<Vec<Option<EntryChange>>, Failure> {
         let below = self.node.state().pages.get(&page.id()).and_then(|held| held.below.clone());
         let recent = |id: &Id| {
             let statement = self.stored_statement(&page.id(), id)?;
@@ -81,7 +78,7 @@ impl PageHistory<'_> {
             let below = below.as_ref().filter(|below| below.version(&set.owner) == set.parent)?;
             let before = below.entry(&set.owner).map(|entry| entry.sets).unwrap_or_default();
             let after = RecordSets::admit(set.sets.clone(), &set.owner, page.name()).ok()?;
-            Some(Some(Changed { owner: set.owner.clone(), before: Some(before), after }))
+            Some(Some(EntryChange { owner: set.owner.clone(), before: Some(before), after }))
         };
         if let Some(all) = ids.iter().map(recent).collect() {
             return Ok(all);
@@ -295,12 +292,12 @@ impl Versions {
     }
 
     /// The change that an operation makes to an entry; `None` for other operations.
-    pub fn changed(&self, id: &Id) -> Option<Changed> {
+    pub fn changed(&self, id: &Id) -> Option<EntryChange> {
         let change = &self.operation(id)?.change;
         let Register::Entry(owner) = change.register() else { return None };
         let before = self.entry(&owner, change.parent());
         let after = self.entry(&owner, *id).unwrap_or_default();
-        Some(Changed { owner, before, after })
+        Some(EntryChange { owner, before, after })
     }
 
     /// The records of a version of an entry; `None` if the log does not have it.

@@ -1,10 +1,12 @@
 //! The files that differ between two versions of a site (W1).
 
+use serde::{Deserialize, Serialize};
+
 use super::Index;
 
-/// How a file differs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ChangeKind {
+/// How a file or a record differs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ChangeKind {
     Added,
     Changed,
     Removed,

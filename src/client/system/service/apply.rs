@@ -103,8 +103,8 @@ fn apply(client: &Client, machine: &Machine, step: &Step) -> anyhow::Result<()> 
         Step::OpenFirewall => {
             // The firewall may be off or replaced by another product.
             if let Err(error) = open_firewall(&layout.program()) {
-                client.note(format!(
-                    "note: no firewall rule was added, so peers may not reach this machine\n\
+                client.hint(format!(
+                    "no firewall rule was added, so peers may not reach this machine\n\
                      {error}\nAllow inbound UDP for {}",
                     layout.program()
                 ));

@@ -1,142 +1,89 @@
-//! Describes one or many operations together. The changes that matter most come first, and the rest is counted by kind.
+//! Ranks one or many operations. The changes that matter most are listed, and the rest is counted by kind.
 
-use std::collections::BTreeMap;
-
-use super::{Effect, Reviewer, music, records, roster};
+use super::{Found, Reviewer, music, roster};
 use crate::{
-    control::{
-        review::Review,
-        sentence::{Clause, Description, Tense, Text, count, number, words},
-    },
-    id::Id,
-    key::PublicKey,
-    limits::REVIEW_PARTS_MAX,
-    node::log::versions::Changed,
-    page::record::RecordType,
+    api::change::{Effect, EffectKind, EntryChange, EntryEffect, Operations},
+    governance::{Governance, presence::Presence, statement::Statement},
+    key::{PublicKey, RawKey},
+    limits::{REVIEW_PARTS_MAX, REVIEW_VALUES_MAX},
+    music::album::data,
+    page::{entry::RecordSets, rdata::ServiceRecord, record::RecordType},
 };
 
-/// The kinds of change, in the order in which a voter should read them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Kind {
-    Governance,
-    Delegation,
-    Wildcard,
-    Removal,
-    Replacement,
-    Publication,
-    Addition,
-}
-
-impl Kind {
-    /// `None` if the effect is unknown, or changes only music.
-    fn of(effect: &Effect) -> Option<Kind> {
-        let changed = match effect {
-            Effect::Entry(changed) => changed,
-            Effect::Other(_) => return Some(Kind::Governance),
-            Effect::Unknown => return None,
-        };
-        let types = records::changed_types(changed);
-        let has = |meant: &[RecordType]| types.iter().any(|rtype| meant.contains(rtype));
-        let Changed { owner, before, after } = changed;
-        Some(match before {
-            Some(_) if !types.is_empty() && types.iter().copied().all(music::is_music) => {
-                return None;
-            }
-            _ if has(&[RecordType::PAGE, RecordType::NS, RecordType::DNAME]) => Kind::Delegation,
-            _ if owner.is_wildcard() => Kind::Wildcard,
-            _ if after.is_empty() => Kind::Removal,
-            None => Kind::Replacement,
-            Some(before) if !before.is_empty() => Kind::Replacement,
-            _ if has(&[RecordType::SITE, RecordType::SERVICE, RecordType::AGENT]) => {
-                Kind::Publication
-            }
-            _ => Kind::Addition,
-        })
-    }
-
-    fn counted(self, n: usize) -> String {
-        match self {
-            Kind::Governance => count(n, "change") + " of participants, rules or links",
-            Kind::Delegation => count(n, "change") + " of who controls a name",
-            Kind::Wildcard => count(n, "wildcard"),
-            Kind::Removal => count(n, "removed name"),
-            Kind::Replacement => count(n, "changed name"),
-            Kind::Publication => count(n, "new name") + " with a site, service or agent",
-            Kind::Addition => count(n, "new name"),
+/// `None` if the operation is unknown, or changes only music.
+fn kind(found: &Found) -> Option<EffectKind> {
+    let entry = match found {
+        Found::Entry(entry) => entry,
+        Found::Other(_) => return Some(EffectKind::Governance),
+        Found::Unknown => return None,
+    };
+    let types = entry.changed_types();
+    let has = |meant: &[RecordType]| types.iter().any(|rtype| meant.contains(rtype));
+    let EntryChange { owner, before, after } = entry;
+    Some(match before {
+        Some(_) if !types.is_empty() && types.iter().copied().all(music::is_music) => return None,
+        _ if has(&[RecordType::PAGE, RecordType::NS, RecordType::DNAME]) => EffectKind::Delegation,
+        _ if owner.is_wildcard() => EffectKind::Wildcard,
+        _ if after.is_empty() => EffectKind::Removal,
+        None => EffectKind::Replacement,
+        Some(before) if !before.is_empty() => EffectKind::Replacement,
+        _ if has(&[RecordType::SITE, RecordType::SERVICE, RecordType::AGENT]) => {
+            EffectKind::Publication
         }
-    }
+        _ => EffectKind::Addition,
+    })
 }
 
-/// A review that only says how many changes there were.
-pub(super) fn counted(id: Id, author: PublicKey, tense: Tense, changes: usize) -> Review {
-    let clause = Clause::act("make", count(changes, "change").into());
-    Review::new(id, author.to_string(), tense, Description::of(clause))
-}
-
-pub(super) fn describe(
-    reviewer: &Reviewer<'_>,
-    id: Id,
-    author: PublicKey,
-    tense: Tense,
-    effects: &[Effect],
-) -> Review {
-    let mut ranked: Vec<(Kind, &Effect)> =
-        effects.iter().filter_map(|effect| Some((Kind::of(effect)?, effect))).collect();
-    ranked.sort_by_key(|(kind, effect)| match effect {
-        Effect::Entry(changed) => (*kind, Some(changed.owner.wire().get(1..).unwrap_or_default())),
+pub(super) fn rank(reviewer: &Reviewer<'_>, author: &PublicKey, all: &[Found]) -> Operations {
+    let mut ranked: Vec<(EffectKind, &Found)> =
+        all.iter().filter_map(|found| Some((kind(found)?, found))).collect();
+    ranked.sort_by_key(|(kind, found)| match found {
+        Found::Entry(entry) => (*kind, Some(entry.owner.wire().get(1..).unwrap_or_default())),
         _ => (*kind, None),
     });
-    let mut description = Description::default();
-    for (_, effect) in ranked.iter().take(REVIEW_PARTS_MAX) {
-        let one = match effect {
-            Effect::Entry(changed) => records::describe(reviewer, &author, changed),
-            Effect::Other(statement) => roster::describe(reviewer, &author, statement),
-            Effect::Unknown => continue,
-        };
-        description.summary.clone_from(&one.summary);
-        description.extend(one);
-    }
-    let entries = effects.iter().filter_map(|effect| match effect {
-        Effect::Entry(changed) => Some(changed),
+    let (listed, unlisted) = ranked.split_at(ranked.len().min(REVIEW_PARTS_MAX));
+    let listed = listed.iter().filter_map(|(_, found)| match found {
+        Found::Entry(entry) => Some(Effect::Entry(entry_effect(reviewer, author, entry))),
+        Found::Other(statement) => roster::effect(reviewer, statement),
+        Found::Unknown => None,
+    });
+    let entries = all.iter().filter_map(|found| match found {
+        Found::Entry(entry) => Some(entry),
         _ => None,
     });
-    let (music, albums) = music::describe(reviewer.page, entries);
-    let music_summary = music.summary.clone();
-    description.extend(music);
-
-    let unlisted = ranked.get(REVIEW_PARTS_MAX..).unwrap_or_default();
-    note_unlisted(unlisted.iter().map(|(kind, _)| *kind), &mut description);
-    let unknown = effects.iter().filter(|effect| matches!(effect, Effect::Unknown)).count();
-    if unknown > 0 {
-        description.warn(format!(
-            "This machine has not received {} of the changes, so it cannot show them. A vote counts for them too.",
-            number(unknown)
-        ));
+    Operations {
+        count: all.len(),
+        listed: listed.collect(),
+        unlisted: unlisted.chunk_by(|a, b| a.0 == b.0).map(|run| (run[0].0, run.len())).collect(),
+        music: music::of(reviewer.page, entries),
+        unknown: all.iter().filter(|found| matches!(found, Found::Unknown)).count(),
+        foreign: 0,
     }
-    let is_partial = unknown > 0 || !unlisted.is_empty() || music_summary.is_some();
-    let all = || Clause::act("make", count(effects.len(), "change").into());
-    description.summary = match effects {
-        [Effect::Other(_)] => description.summary.take(),
-        _ if ranked.is_empty() && unknown == 0 => music_summary,
-        [Effect::Entry(changed)] if description.clauses.len() > 2 => {
-            let name = records::name(reviewer.page, &changed.owner);
-            Some(Clause::act(
-                "make",
-                words![count(description.clauses.len(), "change"), " to ", name],
-            ))
-        }
-        _ => is_partial.then(all),
-    };
-    Review { albums, ..Review::new(id, author.to_string(), tense, description) }
 }
 
-fn note_unlisted(kinds: impl Iterator<Item = Kind>, description: &mut Description) {
-    let mut counts: BTreeMap<Kind, usize> = BTreeMap::new();
-    for kind in kinds {
-        *counts.entry(kind).or_default() += 1;
+fn entry_effect(reviewer: &Reviewer<'_>, author: &PublicKey, entry: &EntryChange) -> EntryEffect {
+    let linked = entry.after.page_link().and_then(|link| reviewer.api.node.page(&link.page));
+    let nodes_only_in = |sets: &RecordSets, other: &RecordSets| -> Vec<RawKey> {
+        let services = data(sets.as_slice(), RecordType::SERVICE);
+        let changed = services.filter(|record| {
+            data(other.as_slice(), RecordType::SERVICE).all(|kept| kept != *record)
+        });
+        changed.take(REVIEW_VALUES_MAX).filter_map(ServiceRecord::read).map(|it| it.node).collect()
+    };
+    let (before, after) = (entry.known_before(), &entry.after);
+    let nodes = nodes_only_in(before, after).into_iter().chain(nodes_only_in(after, before));
+    EntryEffect {
+        entry: entry.clone(),
+        linked_participants: linked.map(|page| page.page().roster().len()),
+        hosts: nodes.filter_map(|node| Some((node, host(reviewer.page, author, node)?))).collect(),
     }
-    let Some(gravest) = counts.keys().next().copied() else { return };
-    let list = Text::list(counts.into_iter().map(|(kind, n)| kind.counted(n).into()), 0, "and");
-    let text = words!["Not listed here: ", list, "."];
-    if gravest < Kind::Addition { description.warn(text) } else { description.note(text) }
+}
+
+/// The participant who hosts the page on a node, preferably the author.
+fn host(page: &Governance, author: &PublicKey, node: RawKey) -> Option<RawKey> {
+    let own = page.presence(author).and_then(Statement::as_presence).and_then(Presence::node);
+    if own.is_some_and(|own| own.raw() == node) {
+        return Some(author.raw());
+    }
+    page.hosted().find(|(_, named)| named.raw() == node).map(|(owner, _)| owner.raw())
 }

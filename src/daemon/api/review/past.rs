@@ -7,12 +7,12 @@ use std::{
     collections::{BTreeMap, HashMap, HashSet},
 };
 
-use super::{Effect, Reviewer, batch, pages_of};
+use super::{Found, Reviewer, pages_of};
 use crate::{
+    api::change::{Change, Content, Tense},
     control::{
         request::{Answer, Failure},
-        review::{FinalChange, Group, Review, Timeline, VotedPage, Voter, Votes},
-        sentence::{Clause, Description, Tense, Text, Word, count, words},
+        review::{FinalChange, Group, Timeline, VotedPage, Voter, Votes},
     },
     daemon::api::{
         Api, batch as batch_report,
@@ -35,7 +35,6 @@ use crate::{
     },
     node::{Node, sentence},
     store::Cursor,
-    time::date,
 };
 
 /// A seal that applied something.
@@ -133,8 +132,8 @@ impl Tail {
     }
 
     /// The votes on an ended operation or batch. Approvals that are older than the tail are only counted.
-    fn votes(&self, page: &Governance, review: &Review, viewers: &[PublicKey]) -> Votes {
-        let cast = || self.ballots.get(&review.id).into_iter().flatten();
+    fn votes(&self, page: &Governance, id: &Id, viewers: &[PublicKey]) -> Votes {
+        let cast = || self.ballots.get(id).into_iter().flatten();
         let group = |meant: Choice| {
             let mut voters: Vec<_> =
                 cast().filter(|(_, (_, choice, _))| *choice == meant).collect();
@@ -147,7 +146,7 @@ impl Tail {
             Group { named: named.collect(), more: voters.len().saturating_sub(REVIEW_PEOPLE_MAX) }
         };
         let mut agreed = group(Choice::Approve);
-        if let Some(tally) = page.ended(&review.id).and_then(|ended| ended.tally) {
+        if let Some(tally) = page.ended(id).and_then(|ended| ended.tally) {
             agreed.more = (tally.approvers as usize).saturating_sub(agreed.named.len());
         }
         let own = cast()
@@ -176,7 +175,10 @@ impl Tail {
 }
 
 /// The proposals that the viewers have voted on, by page.
-pub(super) fn voted(api: Api<'_>, viewers: &[PublicKey]) -> Result<Vec<VotedPage>, Failure> {
+pub(super) fn voted(
+    api: Api<'_>,
+    viewers: &[PublicKey],
+) -> Result<Vec<VotedPage<Change>>, Failure> {
     let (node, attendance) = (api.node, Attendance::of(api));
     let mut pages = Vec::new();
     for (page, keys) in pages_of(node, viewers) {
@@ -186,12 +188,12 @@ pub(super) fn voted(api: Api<'_>, viewers: &[PublicKey]) -> Result<Vec<VotedPage
             continue;
         }
         let mut reviewer = Reviewer::new(api, &page);
-        let mut reviews = reviewer.all(&ids, &keys)?;
+        let mut reviews = reviewer.complete(&ids, &keys)?;
         let seats = Seats::of(&page, &attendance);
         let (mut batches, mut reports) = (Vec::new(), Vec::new());
         for review in &mut reviews {
             if review.votes.is_none() {
-                review.votes = Some(tail.votes(&page, review, &keys));
+                review.votes = Some(tail.votes(&page, &review.id, &keys));
             }
             let Some(statement) = reviewer.statement(&review.id) else { continue };
             match (statement.as_batch(), page.proposal(&review.id)) {
@@ -248,7 +250,7 @@ pub(super) fn timeline(
     below: Option<u64>,
     count: usize,
     is_recent: bool,
-) -> Result<Timeline, Failure> {
+) -> Result<Timeline<Change>, Failure> {
     let (node, id, count) = (api.node, page.page().id(), count.clamp(1, REVIEW_ENDED_MAX));
     let is_meant = |seal: &&Sealed| below.is_none_or(|below| seal.height < below);
     let mut tail = Tail::read(node, &id)?;
@@ -311,24 +313,24 @@ fn of_seal(
     tail: &Tail,
     seal: &Sealed,
     groups: &[(Id, Vec<Id>)],
-) -> Vec<FinalChange> {
+) -> Vec<FinalChange<Change>> {
     let mut changes = Vec::new();
     for (id, ids) in groups.iter().take(REVIEW_ENDED_MAX) {
         let Some(author) = reviewer.statement(id).map(|said| said.author()) else { continue };
         let is_small = ids.len() <= REVIEW_ENDED_MAX;
-        let mut review = match is_small {
-            true => reviewer.of_operations(*id, author, Tense::Done, ids),
-            false => batch::counted(*id, author, Tense::Done, ids.len()),
+        let mut review = if is_small {
+            reviewer.of_operations(*id, author, Tense::Done, ids)
+        } else {
+            reviewer.change(*id, author, Tense::Done, Content::Counted(ids.len()))
         };
-        review.votes = Some(tail.votes(reviewer.page, &review, &[]));
-        let is_entry = |id: &Id| matches!(reviewer.effect(id), Effect::Entry(_));
+        review.votes = Some(tail.votes(reviewer.page, id, &[]));
+        let is_entry = |id: &Id| matches!(reviewer.find(id), Found::Entry(_));
         let can_undo = !is_small || ids.iter().all(is_entry);
         changes.push(FinalChange { review, time: seal.time, can_undo });
     }
-    let more: usize = groups.iter().skip(REVIEW_ENDED_MAX).map(|(_, ids)| ids.len()).sum();
-    if let Some(last) = changes.last_mut().filter(|_| more > 0) {
-        let more = count(more, "more change");
-        last.review.description.note(format!("{more} became final at the same time."));
+    if let Some(last) = changes.last_mut() {
+        last.review.more_in_seal =
+            groups.iter().skip(REVIEW_ENDED_MAX).map(|(_, ids)| ids.len()).sum();
     }
     for id in seal.presences.iter().take(REVIEW_PARTS_MAX) {
         let Some(statement) = reviewer.statement(id) else { continue };
@@ -336,46 +338,26 @@ fn of_seal(
         let earlier = tail.presences.iter().filter_map(Statement::as_presence).filter(|other| {
             other.participant == presence.participant && other.sequence < presence.sequence
         });
-        let description = match earlier.max_by_key(|other| other.sequence) {
-            None if !tail.is_whole() && presence.away.is_empty() => Description::of(Clause::act(
-                "update",
-                "the settings for hosting and lending".into(),
-            )),
+        let content = match earlier.max_by_key(|other| other.sequence) {
+            None if !tail.is_whole() && presence.away.is_empty() => Some(Content::PresenceUpdate),
             None if !tail.is_whole() => {
                 of_presence(Some(&Presence { away: Vec::new(), ..presence.clone() }), presence)
             }
             earlier => of_presence(earlier, presence),
         };
-        if !description.clauses.is_empty() {
-            let review = Review::new(*id, statement.author().to_string(), Tense::Done, description);
+        if let Some(content) = content {
+            let review = reviewer.change(*id, statement.author(), Tense::Done, content);
             changes.push(FinalChange { review, time: seal.time, can_undo: false });
         }
     }
     changes
 }
 
-/// What a presence changed of a participant's machine and lending.
-fn of_presence(before: Option<&Presence>, after: &Presence) -> Description {
-    let mut description = Description::default();
-    let (had_node, lent) = before.map_or((None, &[][..]), |before| (before.node(), &before.away));
-    description.clauses.extend(match (had_node, after.node()) {
-        (old, new) if old == new => None,
-        (None, _) => Some(Clause::act("start", "hosting the page".into())),
-        (_, None) => Some(Clause::act("stop", "hosting the page".into())),
-        _ => Some(Clause::act("move", "the page to another machine".into())),
-    });
-    if after.away.is_empty() && !lent.is_empty() {
-        description.clauses.push(Clause::act("take", "the lent vote back".into()));
-    } else if after.away != lent {
-        let shares = after.away.iter().filter_map(|(to, share)| {
-            let to = Word::Person(PublicKey::admit(*to).ok()?.to_string());
-            Some(words![format!("{} % of the vote to ", f64::from(*share) / 100.0), to])
-        });
-        let until = match after.until {
-            0 => String::new(),
-            until => format!(" until {}", date(until).split('T').next().unwrap_or_default()),
-        };
-        description.clauses.push(Clause::act("lend", Text::list(shares, 0, "and").and(until)));
-    }
-    description
+/// `None` if a presence changes neither the participant's machine nor the lending.
+fn of_presence(before: Option<&Presence>, after: &Presence) -> Option<Content> {
+    let (node, lent) = before.map_or((None, &[][..]), |before| (before.node(), &before.away));
+    (node != after.node() || after.away != lent).then(|| Content::Presence {
+        before: before.cloned().map(Box::new),
+        after: Box::new(after.clone()),
+    })
 }

@@ -1,15 +1,11 @@
-//! Describes changes of participants, rules and links, and what they do to the number of votes that changes need (G4).
+//! Finds what changes of participants and rules do to the number of votes that changes need (G4).
 
-use super::{
-    Reviewer,
-    power::Powers,
-    records::{self, exactly},
-};
+use super::{Reviewer, power::Powers};
 use crate::{
-    control::sentence::{Clause, Description, Text, Word, count, number, words},
+    api::change::{Effect, RosterEffect, RosterOutlook, Threshold, Thresholds},
     governance::{
         founding,
-        operation::{Change, RosterChange, SetLink, SetRoster, Track},
+        operation::{Change, RosterChange, SetRoster, Track},
         statement::Statement,
     },
     id::Id,
@@ -18,136 +14,47 @@ use crate::{
     page::{genesis::Parameters, origin_roster_version},
 };
 
-/// Describes an operation on track 2. `subject` is the person with whom the sentence begins.
-pub(super) fn describe(
-    reviewer: &Reviewer<'_>,
-    subject: &PublicKey,
-    statement: &Statement,
-) -> Description {
-    match statement.as_operation().map(|operation| &operation.change) {
-        Some(Change::SetLink(link)) => of_link(reviewer, link),
-        Some(Change::SetRoster(set)) => of_roster(reviewer, subject, statement, set),
-        _ => Description::default(),
-    }
-}
-
-fn of_link(reviewer: &Reviewer<'_>, link: &SetLink) -> Description {
-    let name = records::name(reviewer.page, &link.owner);
-    let Some(linked) = link.page.first() else {
-        let rest = words![name.clone(), " back from its separate page"];
-        let mut description = Description::of(Clause::act("take", rest));
-        description.warn(words![name, " and all names below it then stop working."]);
-        return description;
+/// The effect of an operation on track 2.
+pub(super) fn effect(reviewer: &Reviewer<'_>, statement: &Statement) -> Option<Effect> {
+    let set = match &statement.as_operation()?.change {
+        Change::SetRoster(set) => set,
+        Change::SetLink(link) => return Some(Effect::Link(link.clone())),
+        Change::SetEntry(_) => return None,
     };
-    let mut description = Description::of(Clause::act("link", words![name, " to another page"]));
-    records::warn_of_link(reviewer, &link.owner, linked, &mut description);
-    description
-}
-
-fn key_text(key: RawKey) -> String {
-    PublicKey::admit(key).map_or_else(|refusal| refusal.to_string(), |key| key.to_string())
-}
-
-fn of_roster(
-    reviewer: &Reviewer<'_>,
-    subject: &PublicKey,
-    statement: &Statement,
-    set: &SetRoster,
-) -> Description {
-    let page = reviewer.page;
-    let name = Word::Name(records::page_name(page));
-    let person = |key: RawKey| Word::Person(key_text(key));
-    let proposal = page.proposal(&statement.id());
-    let before = proposal.map(|_| Club::at(reviewer, set.parent));
-    let mut description = match &set.change {
-        RosterChange::Add(new) => {
-            let power = match new.power {
-                1 => String::new(),
-                power => format!(", with a vote power of {}", number(power as usize)),
-            };
-            let rest = words![person(new.key), " to ", name, power];
-            let mut description = Description::of(Clause::act("admit", rest));
-            if proposal.is_some() {
-                description.note(words![
-                    "Anyone can choose any name. If in doubt, ask whether ",
-                    Word::Possessive(key_text(new.key)),
-                    format!(" key begins with {}", key_stub(new.key))
-                ]);
-            }
-            description
-        }
-        RosterChange::Remove(key) if *key == subject.raw() => {
-            Description::of(Clause::act("leave", name.into()))
-        }
-        RosterChange::Remove(key) => {
-            Description::of(Clause::act("remove", words![person(*key), " from ", name]))
-        }
-        RosterChange::SetPower(_) if is_handover(reviewer, statement, set) => {
-            let rest = words!["the founding of ", name, ", so that every participant has one vote"];
-            Description::of(Clause::act("end", rest))
-        }
+    let before = reviewer.page.proposal(&statement.id()).map(|_| Club::at(reviewer, set.parent));
+    let mut effect = RosterEffect {
+        change: set.change.clone(),
+        ends_founding: false,
+        old_power: None,
+        old_parameters: None,
+        outlook: before.as_ref().map(|before| outlook(reviewer, before, &set.change)),
+    };
+    match &set.change {
         RosterChange::SetPower(new) => {
-            let old = before.as_ref().and_then(|club| club.power(reviewer, new.key));
-            let old = old.map_or_else(String::new, |old| format!(" from {}", number(old as usize)));
-            let whose = Word::Possessive(key_text(new.key));
-            let to = format!(" to {}", number(new.power as usize));
-            Description::of(Clause::act("change", words![whose, " vote power", old, to]))
+            effect.ends_founding = is_handover(reviewer, statement, set);
+            effect.old_power = before.and_then(|club| club.power(reviewer, new.key));
         }
-        RosterChange::Replace(keys) => {
-            let (old, new) = (Word::Possessive(key_text(keys.old)), key_stub(keys.new));
-            let rest = words![old.clone(), format!(" key with the new key {new}")];
-            let mut description = Description::of(Clause::act("replace", rest));
-            if proposal.is_some() {
-                description.warn(words![
-                    "The holder of the new key takes over ",
-                    old,
-                    " vote. Check in person or by phone that the key is correct."
-                ]);
-            }
-            description
+        RosterChange::SetParameters(_) => {
+            let open = before.map(|club| club.parameters);
+            effect.old_parameters = open.or_else(|| past_parameters(reviewer, set.parent));
         }
-        RosterChange::SetParameters(new) => {
-            let old = before.as_ref().map(|club| club.parameters.clone());
-            rules(old.or_else(|| past_parameters(reviewer, set.parent)).as_ref(), new, name)
-        }
-    };
-    if let Some(before) = before {
-        let mut after = before.clone();
-        after.apply(reviewer, &set.change);
-        if before.earlier > 0 {
-            description.note(format!(
-                "This takes effect only after {} of participants.",
-                count(before.earlier, "earlier change")
-            ));
-        }
-        note_thresholds(reviewer, &before, &after, &set.change, &mut description);
+        _ => {}
     }
-    description
+    Some(Effect::Roster(Box::new(effect)))
 }
 
-fn key_stub(key: RawKey) -> String {
-    PublicKey::admit(key).map_or_else(|refusal| refusal.to_string(), |key| key.stub())
-}
-
-/// Says what admitting the author of a request to join does to the thresholds.
-pub(super) fn note_newcomer(
-    reviewer: &Reviewer<'_>,
-    key: &PublicKey,
-    description: &mut Description,
-) {
+/// The thresholds before and after admitting a key. `None` if the key takes part already.
+pub(super) fn with_newcomer(reviewer: &Reviewer<'_>, key: &PublicKey) -> Option<Thresholds> {
     if reviewer.page.page().roster().power(key).is_some() {
-        return;
+        return None;
     }
-    description.note(format!(
-        "Anyone can send a request under any name. This person's key begins with {}",
-        key.stub()
-    ));
-    if reviewer.page.founder().is_none() {
-        let before = Club::at(reviewer, reviewer.page.version_for_newcomer());
-        let mut after = before.clone();
-        after.powers.add(1);
-        compare(&before, &after, description);
+    if reviewer.page.founder().is_some() {
+        return Some(Thresholds::default());
     }
+    let before = Club::at(reviewer, reviewer.page.version_for_newcomer());
+    let mut after = before.clone();
+    after.powers.add(1);
+    Some(thresholds(&before, &after))
 }
 
 /// The participants and rules at a version of the roster.
@@ -209,57 +116,35 @@ impl Club {
         }
     }
 
-    /// "2 of 5", or "2 to 4 of 5" with unequal power.
-    fn threshold(&self, track: Track) -> Option<(usize, String)> {
+    fn threshold(&self, track: Track) -> Option<Threshold> {
         let (least, most) = self.powers.threshold(track, &self.parameters)?;
-        let range = if least == most { String::new() } else { format!(" to {}", number(most)) };
-        Some((least, format!("{}{range} of {}", number(least), number(self.powers.count()))))
+        Some(Threshold { least, most, participants: self.powers.count() })
     }
 }
 
-fn note_thresholds(
-    reviewer: &Reviewer<'_>,
-    before: &Club,
-    after: &Club,
-    change: &RosterChange,
-    description: &mut Description,
-) {
+fn outlook(reviewer: &Reviewer<'_>, before: &Club, change: &RosterChange) -> RosterOutlook {
+    let earlier = before.earlier;
+    if let (Some((founder, _)), RosterChange::Add(new)) = (reviewer.page.founder(), change)
+        && new.power == 1
+    {
+        return RosterOutlook { earlier, founder: Some(founder.raw()), ..RosterOutlook::default() };
+    }
+    let mut after = before.clone();
+    after.apply(reviewer, change);
     let empowered = match change {
         RosterChange::Add(new) => Some((new.key, new.power)),
         RosterChange::SetPower(new) => Some((new.key, new.power)),
         _ => None,
     };
-    if let (Some((founder, _)), RosterChange::Add(new)) = (reviewer.page.founder(), change)
-        && new.power == 1
-    {
-        let founder = Word::Possessive(founder.to_string());
-        return description.note(words![
-            "Until the founding ends, only ",
-            founder,
-            " vote decides."
-        ]);
-    }
-    if let Some((key, power)) = empowered.filter(|_| !after.powers.is_equal()) {
-        let tenths = u128::from(power) * 1000 / after.powers.total().max(1);
-        let share = format!(" vote then has {} % of all vote power.", tenths as f64 / 10.0);
-        description.note(words![Word::Possessive(key_text(key)), share]);
-    }
-    compare(before, after, description);
+    let share = empowered.filter(|_| !after.powers.is_equal()).map(|(key, power)| {
+        let thousandths = u128::from(power) * 1000 / after.powers.total().max(1);
+        (key, thousandths as u16 * 10)
+    });
+    RosterOutlook { earlier, founder: None, share, thresholds: thresholds(before, &after) }
 }
 
-fn compare(before: &Club, after: &Club, description: &mut Description) {
-    for (track, what) in [(Track::One, "names"), (Track::Two, "participants or rules")] {
-        let (Some(old), Some(new)) = (before.threshold(track), after.threshold(track)) else {
-            continue;
-        };
-        if old != new {
-            description
-                .note(format!("A change of {what} then needs {} votes (now {}).", new.1, old.1));
-        }
-        if new.0 == 1 && old.0 > 1 {
-            description.warn(format!("One participant can then change {what} alone."));
-        }
-    }
+fn thresholds(before: &Club, after: &Club) -> Thresholds {
+    [Track::One, Track::Two].map(|track| before.threshold(track).zip(after.threshold(track)))
 }
 
 /// The changes that led to a version of the roster, newest first, and whether they reach back to the founding.
@@ -298,53 +183,4 @@ fn is_handover(reviewer: &Reviewer<'_>, statement: &Statement, set: &SetRoster) 
         && new.key == statement.author().raw()
         && founder.is_some_and(|(founder, _)| founder.raw() == new.key)
         && !changes_before(reviewer, set.parent).0.iter().any(is_of_founder)
-}
-
-/// A clause for each rule that changes. Without the previous rules, for every rule.
-fn rules(old: Option<&Parameters>, new: &Parameters, page: Word) -> Description {
-    let old = old.map(rule_texts);
-    let mut description = Description::default();
-    for (n, (rule, value)) in rule_texts(new).into_iter().enumerate() {
-        description.clauses.extend(match old.as_ref().map(|old| &old[n].1) {
-            Some(old) if *old == value => None,
-            Some(old) => {
-                Some(Clause::act("change", format!("{rule} from {old} to {value}").into()))
-            }
-            None => Some(Clause::act("set", format!("{rule} to {value}").into())),
-        });
-    }
-    match description.clauses.len() {
-        0 => description.clauses.push(Clause::act("confirm", words!["the rules of ", page])),
-        1 => {}
-        _ if *new == Parameters::default() => {
-            description.summary =
-                Some(Clause::act("switch", words![page, " to the default rules"]));
-        }
-        2 => {}
-        _ => {
-            description.summary =
-                Some(Clause::act("change", Text::from("the rules of ").and(page)));
-        }
-    }
-    description
-}
-
-fn rule_texts(parameters: &Parameters) -> [(&'static str, String); 6] {
-    let Parameters {
-        track1_bp,
-        track2_bp,
-        min_voters,
-        seal_interval,
-        soft_ttl_max,
-        open_operations_max,
-    } = parameters;
-    let percent = |bp: &u16| format!("{} %", f64::from(*bp) / 100.0);
-    [
-        ("the share of votes for a change of names", percent(track1_bp)),
-        ("the share of votes for a change of participants or rules", percent(track2_bp)),
-        ("the minimum number of people who must agree", number(*min_voters as usize)),
-        ("the time until changes become final", exactly(*seal_interval)),
-        ("the cache time of changes that are not final", exactly(*soft_ttl_max)),
-        ("the limit of open proposals for each participant", number(*open_operations_max as usize)),
-    ]
 }

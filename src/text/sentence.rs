@@ -1,11 +1,11 @@
-//! Describes a change in words: "ben wants wiki.ourclub to point to www.ourclub".
+//! The parts of a sentence about a change: "ben wants wiki.ourclub to point to www.ourclub".
 //!
-//! The daemon builds a [`Description`], and the console, the commands and the MCP server render it. Keys and users' text
+//! [`super::change`] builds a [`Description`], and the console, the commands and the MCP server render it. Keys and users' text
 //! stay separate [`Word`]s, so that a reader's names replace only real keys, and a record cannot imitate the sentence.
 
 use serde::{Deserialize, Serialize};
 
-use super::plain_text::clean;
+use crate::{api::change::Tense, control::plain_text::clean};
 
 /// A piece of a sentence.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,7 +29,7 @@ pub struct Text(pub Vec<Word>);
 /// Joins strings, words and texts to a [`Text`].
 macro_rules! words {
     ($($part:expr),* $(,)?) => {
-        $crate::control::sentence::Text::default()$(.and($part))*
+        $crate::text::sentence::Text::default()$(.and($part))*
     };
 }
 pub(crate) use words;
@@ -174,23 +174,18 @@ fn past(verb: &str) -> String {
     }
 }
 
-/// How far a change is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Tense {
-    /// It is proposed or requested.
-    Wants,
-    /// It ended without taking effect, or the sentence is about the time of the proposal.
-    Wanted,
-    /// It is in effect.
-    Done,
-}
-
 /// A consequence that the sentence does not state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Note {
     pub text: Text,
     /// Whether the change gives control away, or cannot be checked.
     pub is_warning: bool,
+}
+
+impl Note {
+    pub fn line(&self, reader: Reader<'_>) -> String {
+        format!("{}{}", if self.is_warning { "Warning: " } else { "" }, self.text.line(reader))
+    }
 }
 
 /// Everything that a change does.

@@ -2,82 +2,39 @@
 
 use std::collections::BTreeSet;
 
-use super::{Reviewer, music::is_music};
+use super::{bare, diff::data_text, key_text, name, quoted};
 use crate::{
-    control::sentence::{Clause, Description, Text, Word, count, number, words},
-    daemon::api::operations::data_text,
-    governance::{Governance, presence::Presence, statement::Statement},
+    api::change::{EntryEffect, PageContext},
     id::Id,
     key::PublicKey,
-    limits::{REVIEW_TEXT_CHARS_MAX, REVIEW_VALUES_MAX},
-    node::log::versions::Changed,
+    limits::REVIEW_VALUES_MAX,
+    music::album::MUSIC_TYPES,
     page::{
         entry::RecordSets,
         name::Owner,
         rdata::{AgentEntry, ServiceRecord, SiteRecord},
         record::{PageLink, RecordType},
     },
-    plural::{agree, size},
+    plural::{agree, percent, size},
+    text::sentence::{Clause, Description, Text, Word, count, number, words},
     time::lasted,
 };
 
 /// A new record that is cached for longer than this many seconds gets a note (choice: a day is the longest common TTL).
 const TTL_NOTED: u32 = 86_400;
 
-/// The name of a page without the final dot.
-pub(super) fn page_name(page: &Governance) -> String {
-    full_name(page, &Owner::apex())
-}
-
-/// A whole domain name without the final dot. International labels stay in their `xn--` form, which has no look-alikes.
-pub(super) fn full_name(page: &Governance, owner: &Owner) -> String {
-    bare(&owner.at(page.page().name()).map_or_else(|_| owner.to_string(), |name| name.to_string()))
-}
-
-pub(super) fn name(page: &Governance, owner: &Owner) -> Word {
-    Word::Name(full_name(page, owner))
-}
-
-fn bare(name: &str) -> String {
-    name.strip_suffix('.').filter(|bare| !bare.is_empty()).unwrap_or(name).to_owned()
-}
-
-/// A user's text. If it is too long, the sentence says that it is cut.
-pub(super) fn quoted(text: &str) -> Text {
-    match text.char_indices().nth(REVIEW_TEXT_CHARS_MAX) {
-        None => Word::Quoted(text.to_owned()).into(),
-        Some((at, _)) => words![
-            Word::Quoted(format!("{}…", &text[..at])),
-            format!(" (cut here, {} in all)", count(text.chars().count(), "character")),
-        ],
-    }
-}
-
-/// The types whose records or TTL differ.
-pub(super) fn changed_types(changed: &Changed) -> BTreeSet<RecordType> {
-    let none = RecordSets::NONE;
-    let (before, after) = (changed.before.as_ref().unwrap_or(&none), &changed.after);
-    let types = before.iter().chain(after.iter()).map(|set| set.rtype);
-    types.filter(|rtype| before.get(*rtype) != after.get(*rtype)).collect()
-}
-
 /// Never empty, unless only music changes.
-pub(super) fn describe(
-    reviewer: &Reviewer<'_>,
-    author: &PublicKey,
-    changed: &Changed,
-) -> Description {
-    let none = RecordSets::NONE;
-    let (page, owner) = (reviewer.page, &changed.owner);
-    let (before, after) = (changed.before.as_ref().unwrap_or(&none), &changed.after);
-    let entry = Entry { reviewer, author, owner, name: name(page, owner), before, after };
-    let types = changed_types(changed);
+pub(super) fn describe(page: &PageContext, effect: &EntryEffect) -> Description {
+    let changed = &effect.entry;
+    let (owner, before, after) = (&changed.owner, changed.known_before(), &changed.after);
+    let entry = Entry { page, effect, owner, name: name(&page.name, owner), before, after };
+    let types = changed.changed_types();
     let mut description = Description::default();
     // Addresses of both families read as one list.
     let family =
         |rtype: &RecordType| if *rtype == RecordType::AAAA { RecordType::A } else { *rtype };
     let families: BTreeSet<RecordType> =
-        types.iter().filter(|rtype| !is_music(**rtype)).map(family).collect();
+        types.iter().filter(|rtype| !MUSIC_TYPES.contains(rtype)).map(family).collect();
     let is_plain = families.iter().all(|rtype| !rtype.is_private());
     if after.is_empty() && is_plain && (!families.is_empty() || types.is_empty()) {
         let held = families.iter().map(|rtype| entry.things(*rtype, &records(before, *rtype)));
@@ -92,7 +49,7 @@ pub(super) fn describe(
     }
     types.iter().for_each(|rtype| entry.describe_ttl(*rtype, &mut description));
     if let Some(above) = owner.parent().filter(|_| owner.is_wildcard()) {
-        let above = name(page, &above);
+        let above = name(&page.name, &above);
         description.note(words![
             "This applies to every name below ",
             above,
@@ -126,8 +83,8 @@ fn without<'a>(all: &[Record<'a>], other: &[Record<'a>]) -> Vec<Record<'a>> {
 
 /// The change of one name.
 struct Entry<'a> {
-    reviewer: &'a Reviewer<'a>,
-    author: &'a PublicKey,
+    page: &'a PageContext,
+    effect: &'a EntryEffect,
     owner: &'a Owner,
     name: Word,
     before: &'a RecordSets,
@@ -225,9 +182,8 @@ impl Entry<'_> {
         if self.before.page_link().is_some_and(|old| old.page == link.page) {
             return None;
         }
-        warn_of_link(self.reviewer, self.owner, &link.page, description);
-        let linked = self.reviewer.api.node.page(&link.page);
-        Some(match linked.map(|page| page.page().roster().len()).filter(|people| *people > 1) {
+        warn_of_link(self.page, self.owner, &link.page, description);
+        Some(match self.effect.linked_participants.filter(|people| *people > 1) {
             Some(people) => Clause::act(
                 "link",
                 words![self.name.clone(), " to a page with ", count(people, "participant")],
@@ -314,16 +270,10 @@ impl Entry<'_> {
         })
     }
 
-    /// A node by the participant who hosts the page on it, preferably the author.
+    /// A node by the participant who hosts the page on it.
     fn machine(&self, node: &PublicKey) -> Text {
-        let page = self.reviewer.page;
-        let own = page.presence(self.author).and_then(Statement::as_presence);
-        let owner = match own.and_then(Presence::node) == Some(*node) {
-            true => Some(*self.author),
-            false => page.hosted().find(|(_, named)| named == node).map(|(owner, _)| owner),
-        };
-        match owner {
-            Some(owner) => words![Word::Possessive(owner.to_string()), " machine"],
+        match self.effect.hosts.iter().find(|(host, _)| *host == node.raw()) {
+            Some((_, owner)) => words![Word::Possessive(key_text(*owner)), " machine"],
             None => format!("a machine that hosts this page for no participant ({})", node.stub())
                 .into(),
         }
@@ -332,16 +282,18 @@ impl Entry<'_> {
 
 /// Says what a link to a subpage grants (U1).
 pub(super) fn warn_of_link(
-    reviewer: &Reviewer<'_>,
+    page: &PageContext,
     owner: &Owner,
     linked: &Id,
     description: &mut Description,
 ) {
-    let percent = f64::from(reviewer.page.page().parameters().track2_bp) / 100.0;
+    let votes = percent(page.track2_bp);
     description.warn(words![
         format!("The owner of that page ({}) then controls ", linked.short()),
-        name(reviewer.page, owner),
-        format!(" and all names below it, without a vote. Taking them back needs {percent} % of the votes."),
+        name(&page.name, owner),
+        format!(
+            " and all names below it, without a vote. Taking them back needs {votes} of the votes."
+        ),
     ]);
 }
 

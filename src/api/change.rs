@@ -1,0 +1,298 @@
+//! A change of a page as plain data: what an operation, a batch, a petition, a ballot or a presence does.
+//!
+//! `daemon::api::review` collects the data, and [`crate::text::change`] describes it.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::quorum::QuorumWarning;
+use crate::{
+    control::review::{ProposedAlbum, Votes},
+    governance::{
+        ballot::Choice,
+        operation::{RosterChange, SetLink},
+        presence::Presence,
+    },
+    id::Id,
+    key::RawKey,
+    page::{
+        entry::{EntryRefusal, RecordSet, RecordSets},
+        genesis::Parameters,
+        name::{Name, Owner},
+        record::RecordType,
+    },
+    web::site::changes::ChangeKind,
+};
+
+/// A statement or a petition, with everything that a voter has to know about it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Change {
+    pub id: Id,
+    pub author: RawKey,
+    pub page: PageContext,
+    pub tense: Tense,
+    pub content: Content,
+    /// The names of proposed sites, with the addresses of their previews.
+    pub previews: Vec<(Owner, String)>,
+    /// `None` for a petition, and if the votes on an ended proposal were not looked up.
+    pub votes: Option<Votes>,
+    /// The records of an operation, of a petition, or of the first operations of a batch.
+    pub diffs: Vec<Diff>,
+    pub quorum_warning: Option<QuorumWarning>,
+    /// In a timeline, the number of further changes in the same seal that are not listed.
+    pub more_in_seal: usize,
+}
+
+/// The page that a change belongs to.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct PageContext {
+    pub name: Name,
+    /// The share of the votes that takes a subpage back, in basis points.
+    pub track2_bp: u16,
+}
+
+/// How far a change is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Tense {
+    /// It is proposed or requested.
+    Wants,
+    /// It ended without taking effect, or the sentence is about the time of the proposal.
+    Wanted,
+    /// It is in effect.
+    Done,
+}
+
+/// The substance of a [`Change`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Content {
+    /// An operation, a batch, or a petition for records.
+    Operations(Box<Operations>),
+    /// The size of an ended batch that is too large to read.
+    Counted(usize),
+    /// A request to join, with the thresholds after the admission. `None` if the author takes part already.
+    Join(Option<Thresholds>),
+    /// A ballot. `target` is the proposal of a ballot with only one vote, and `choice` is `None` if the votes differ.
+    Ballot { votes: usize, choice: Option<Choice>, target: Option<Box<Change>>, reason: String },
+    /// A presence, and the author's previous presence.
+    Presence { before: Option<Box<Presence>>, after: Box<Presence> },
+    /// A presence whose predecessor is older than the part of the log that was read.
+    PresenceUpdate,
+}
+
+/// One or many operations. Each operation is listed, counted, or part of the music.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Operations {
+    pub count: usize,
+    /// The operations that matter most.
+    pub listed: Vec<Effect>,
+    /// The numbers of the other operations, in the order of their kinds.
+    pub unlisted: Vec<(EffectKind, usize)>,
+    pub music: MusicChange,
+    /// The number of operations that this machine has not received.
+    pub unknown: usize,
+    /// The number of operations by other participants than the batch's author.
+    pub foreign: usize,
+}
+
+/// The kinds of operation, in the order in which a voter should read them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum EffectKind {
+    Governance,
+    Delegation,
+    Wildcard,
+    Removal,
+    Replacement,
+    Publication,
+    Addition,
+}
+
+/// The effect of one operation.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Effect {
+    Entry(EntryEffect),
+    Link(SetLink),
+    Roster(Box<RosterEffect>),
+}
+
+/// The records of one name before and after a change.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(try_from = "RawEntryChange")]
+pub struct EntryChange {
+    pub owner: Owner,
+    /// `None` if the log does not reach back so far.
+    pub before: Option<RecordSets>,
+    pub after: RecordSets,
+}
+
+#[derive(Deserialize)]
+struct RawEntryChange {
+    owner: Owner,
+    before: Option<Vec<RecordSet>>,
+    after: Vec<RecordSet>,
+}
+
+impl TryFrom<RawEntryChange> for EntryChange {
+    type Error = EntryRefusal;
+
+    fn try_from(raw: RawEntryChange) -> Result<EntryChange, EntryRefusal> {
+        // The page's name only limits the length of the owner.
+        let admit = |sets| RecordSets::admit(sets, &raw.owner, &Name::root());
+        let (before, after) = (raw.before.map(admit).transpose()?, admit(raw.after)?);
+        Ok(EntryChange { owner: raw.owner, before, after })
+    }
+}
+
+impl EntryChange {
+    /// The previous records, or none if they are unknown.
+    pub fn known_before(&self) -> &RecordSets {
+        static NONE: RecordSets = RecordSets::NONE;
+        self.before.as_ref().unwrap_or(&NONE)
+    }
+
+    /// The types whose records or TTL differ.
+    pub fn changed_types(&self) -> BTreeSet<RecordType> {
+        let (before, after) = (self.known_before(), &self.after);
+        let types = before.iter().chain(after.iter()).map(|set| set.rtype);
+        types.filter(|rtype| before.get(*rtype) != after.get(*rtype)).collect()
+    }
+}
+
+/// A change of records, with the pages and machines that the records refer to.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct EntryEffect {
+    pub entry: EntryChange,
+    /// The number of participants of the linked page, if that page is stored here.
+    pub linked_participants: Option<usize>,
+    /// The nodes of changed services, each with the participant for whom it hosts the page.
+    pub hosts: Vec<(RawKey, RawKey)>,
+}
+
+/// A change of participants or rules (G4).
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct RosterEffect {
+    pub change: RosterChange,
+    /// Whether the founder gives up deciding alone (G14).
+    pub ends_founding: bool,
+    /// The previous power or rules, if the change replaces them and they are known.
+    pub old_power: Option<u32>,
+    pub old_parameters: Option<Parameters>,
+    /// `None` after the operation has ended.
+    pub outlook: Option<RosterOutlook>,
+}
+
+/// The consequences of an open change of participants or rules.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct RosterOutlook {
+    /// The number of open operations that have to take effect first.
+    pub earlier: usize,
+    /// The founder who still decides alone after this admission.
+    pub founder: Option<RawKey>,
+    /// The participant who gets a new power, and its share in basis points. `None` if all powers are equal.
+    pub share: Option<(RawKey, u16)>,
+    pub thresholds: Thresholds,
+}
+
+/// The threshold of each track before and after a change. `None` if it cannot be reached, or does not matter yet.
+pub type Thresholds = [Option<(Threshold, Threshold)>; 2];
+
+/// The votes that a new proposal needs if the strongest participants vote, and if the weakest vote.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Threshold {
+    pub least: usize,
+    pub most: usize,
+    pub participants: usize,
+}
+
+/// Changes of music records, as albums.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct MusicChange {
+    /// The number of names whose music records change.
+    pub names: usize,
+    /// The first albums: removed, then changed, then added.
+    pub albums: Vec<AlbumChange>,
+    /// The numbers of all albums.
+    pub totals: Totals,
+    /// The number of songs in added albums.
+    pub added_songs: usize,
+    /// The first changed name that belongs to none of the albums, and the number of further names.
+    pub other_names: Option<(Owner, usize)>,
+    /// The number of new files that no album shows.
+    pub stray_files: usize,
+    /// The number of songs that new albums refer to and that the change does not contain.
+    pub missing_songs: usize,
+    /// The first changed and added albums, with their songs.
+    pub playable: Vec<ProposedAlbum>,
+}
+
+/// Numbers of albums or files.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct Totals {
+    pub added: usize,
+    pub changed: usize,
+    pub removed: usize,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct AlbumChange {
+    pub title: String,
+    pub artist: String,
+    pub action: AlbumAction,
+}
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub enum AlbumAction {
+    Add {
+        songs: usize,
+    },
+    Remove {
+        songs: usize,
+    },
+    /// A changed song is a renamed song.
+    Edit {
+        songs: Totals,
+        is_cover_new: bool,
+        is_title_new: bool,
+        is_artist_new: bool,
+    },
+}
+
+/// The records and files that one operation or petition changes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Diff {
+    pub id: Id,
+    pub entry: EntryChange,
+    /// Whether the records that stay are listed too.
+    pub lists_unchanged: bool,
+    /// The page that grants the name away, if the change creates a link to a subpage (U1).
+    pub grant: Option<PageContext>,
+    pub site: Option<SiteChange>,
+}
+
+/// A proposed change of the site at a name (W1).
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum SiteChange {
+    Removed,
+    Published { files: u32, bytes: u64, changes: FileChanges, preview: Option<String> },
+}
+
+/// The files that differ between two versions of a site, or why they are unknown.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum FileChanges {
+    /// The first files, with their paths and sizes. If the old version cannot be read, every file counts as added.
+    Known { totals: Totals, first: Vec<(ChangeKind, String, u64)>, is_old_unreadable: bool },
+    /// Only a running daemon compares sites.
+    NoDaemon,
+    /// The response has too many sites to compare them all.
+    TooManySites,
+    /// The error of an invalid version.
+    Invalid(String),
+    /// The error of a version that has not arrived.
+    Unavailable(String),
+}
+
+impl Totals {
+    pub fn sum(self) -> usize {
+        self.added + self.changed + self.removed
+    }
+}

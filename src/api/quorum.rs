@@ -1,0 +1,59 @@
+//! Why too few nodes can sign a page's seals, as plain data (S2, S8).
+
+use serde::{Deserialize, Serialize};
+
+use crate::{control::shares::Shares, key::RawKey, page::name::Name};
+
+/// Participants that are listed by name (choice: a line or two).
+const NAMED_MAX: usize = 5;
+
+/// The power that a seal needs, and the power that is available.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct Shortfall {
+    pub shares: Shares,
+    pub quorum: u64,
+    /// The power of the participants who have named a node.
+    pub named: u64,
+    /// The power of the participants whose nodes can sign, now or when they are next online.
+    pub able: u64,
+}
+
+/// The participants who keep the changes of a page from becoming final.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Obstacle {
+    pub page: Name,
+    pub is_demonstration: bool,
+    pub shortfall: Shortfall,
+    /// Participants who chose this node, but whose lost node still votes for them.
+    pub moved: Participants,
+    /// Participants whose node is lost.
+    pub lost: Participants,
+    /// Participants who have named no node, and how many of them the change admits.
+    pub unnamed: Participants,
+    pub newcomers: usize,
+    /// Whether a seal is possible without a lost node, so that its participant can be removed.
+    pub can_remove_lost: bool,
+}
+
+/// The number of some participants, and the first keys, each with the seconds since its node was last seen.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Participants {
+    pub count: usize,
+    pub first: Vec<(RawKey, Option<u64>)>,
+}
+
+impl Participants {
+    pub fn add(&mut self, key: RawKey, unseen_for: Option<u64>) {
+        self.count += 1;
+        self.first.extend((self.count <= NAMED_MAX).then_some((key, unseen_for)));
+    }
+}
+
+/// How a change of participants or rules would make seals harder.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum QuorumWarning {
+    /// Too few nodes could sign.
+    Obstacle(Box<Obstacle>),
+    /// The node of every participant would have to sign.
+    AllNeeded { page: Name, participants: usize },
+}

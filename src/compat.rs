@@ -1,0 +1,3 @@
+//! Released reports of strings, made from the data of [`crate::api`].
+
+pub mod review;

@@ -1,0 +1,198 @@
+//! Describes a [`Change`]: in sentences here, in one line in [`summary`], and record by record in [`diff`].
+//!
+//! A description is complete: each changed record is part of a clause, or is counted in a note.
+
+pub mod diff;
+mod music;
+mod records;
+mod roster;
+pub mod summary;
+pub mod undo;
+
+use super::sentence::{Clause, Description, Text, Word, count, number, words};
+use crate::{
+    api::change::{Change, Content, Effect, EffectKind, Operations},
+    governance::{ballot::Choice, presence::Presence},
+    key::{PublicKey, RawKey},
+    limits::REVIEW_TEXT_CHARS_MAX,
+    page::name::{Name, Owner},
+    plural::percent,
+    time::date,
+};
+
+pub fn describe(change: &Change) -> Description {
+    let mut description = match &change.content {
+        Content::Operations(operations) => of_operations(change, operations),
+        Content::Counted(operations) => Description::of(make_changes(*operations)),
+        Content::Join(thresholds) => roster::of_join(change, thresholds.as_ref()),
+        Content::Ballot { votes, choice, target, reason } => {
+            of_ballot(*votes, *choice, target.as_deref(), reason)
+        }
+        Content::Presence { before, after } => of_presence(before.as_deref(), after),
+        Content::PresenceUpdate => {
+            Description::of(Clause::act("update", "the settings for hosting and lending".into()))
+        }
+    };
+    if change.more_in_seal > 0 {
+        let more = count(change.more_in_seal, "more change");
+        description.note(format!("{more} became final at the same time."));
+    }
+    description
+}
+
+fn make_changes(changes: usize) -> Clause {
+    Clause::act("make", count(changes, "change").into())
+}
+
+fn of_operations(change: &Change, operations: &Operations) -> Description {
+    let Operations { count: total, listed, unlisted, music, unknown, foreign } = operations;
+    let mut description = Description::default();
+    for effect in listed {
+        let part = match effect {
+            Effect::Entry(effect) => records::describe(&change.page, effect),
+            Effect::Link(link) => roster::of_link(&change.page, link),
+            Effect::Roster(effect) => roster::describe(change, effect),
+        };
+        description.summary.clone_from(&part.summary);
+        description.extend(part);
+    }
+    let music = music::describe(&change.page.name, music);
+    let music_summary = music.summary.clone();
+    description.extend(music);
+
+    if let Some((gravest, _)) = unlisted.first() {
+        let list = Text::list(unlisted.iter().map(|(kind, n)| counted(*kind, *n).into()), 0, "and");
+        let text = words!["Not listed here: ", list, "."];
+        if *gravest < EffectKind::Addition {
+            description.warn(text);
+        } else {
+            description.note(text);
+        }
+    }
+    if *unknown > 0 {
+        description.warn(format!(
+            "This machine has not received {} of the changes, so it cannot show them. A vote counts for them too.",
+            number(*unknown)
+        ));
+    }
+    // A batch can list any operation, but a vote on it counts only for its author's operations (G5b).
+    if *foreign > 0 {
+        description.warn(words![
+            format!(
+                "{} in this batch came from other participants, not from ",
+                count(*foreign, "change")
+            ),
+            Word::Person(key_text(change.author)),
+            ". A vote on the batch counts only for its author's changes."
+        ]);
+    }
+    let is_partial = *unknown > 0 || !unlisted.is_empty() || music_summary.is_some();
+    description.summary = match (total, &listed[..]) {
+        (1, [Effect::Link(_) | Effect::Roster(_)]) => description.summary.take(),
+        (_, []) if *unknown == 0 => music_summary,
+        (1, [Effect::Entry(effect)]) if description.clauses.len() > 2 => {
+            let name = name(&change.page.name, &effect.entry.owner);
+            let changes = count(description.clauses.len(), "change");
+            Some(Clause::act("make", words![changes, " to ", name]))
+        }
+        _ => is_partial.then(|| make_changes(*total)),
+    };
+    description
+}
+
+fn counted(kind: EffectKind, n: usize) -> String {
+    match kind {
+        EffectKind::Governance => count(n, "change") + " of participants, rules or links",
+        EffectKind::Delegation => count(n, "change") + " of who controls a name",
+        EffectKind::Wildcard => count(n, "wildcard"),
+        EffectKind::Removal => count(n, "removed name"),
+        EffectKind::Replacement => count(n, "changed name"),
+        EffectKind::Publication => count(n, "new name") + " with a site, service or agent",
+        EffectKind::Addition => count(n, "new name"),
+    }
+}
+
+/// "ann approved ben's proposal to …".
+fn of_ballot(
+    votes: usize,
+    choice: Option<Choice>,
+    target: Option<&Change>,
+    reason: &str,
+) -> Description {
+    let proposals = match target {
+        Some(target) => {
+            words![Word::Possessive(key_text(target.author)), " proposal ", describe(target).aim()]
+        }
+        None => words![count(votes, "proposal")],
+    };
+    let mut description = Description::of(match choice {
+        Some(Choice::Approve) => Clause::act("approve", proposals),
+        Some(Choice::Reject) => Clause::act("vote", words!["against ", proposals]),
+        Some(Choice::Withdraw) => Clause::act("take", words!["back the vote on ", proposals]),
+        None => Clause::act("vote", words!["on ", proposals]),
+    });
+    if !reason.is_empty() {
+        description.note(words!["Reason: ", quoted(reason)]);
+    }
+    description
+}
+
+/// The changes of a participant's machine and lending.
+fn of_presence(before: Option<&Presence>, after: &Presence) -> Description {
+    let mut description = Description::default();
+    let (had_node, lent) = before.map_or((None, &[][..]), |before| (before.node(), &before.away));
+    description.clauses.extend(match (had_node, after.node()) {
+        (old, new) if old == new => None,
+        (None, _) => Some(Clause::act("start", "hosting the page".into())),
+        (_, None) => Some(Clause::act("stop", "hosting the page".into())),
+        _ => Some(Clause::act("move", "the page to another machine".into())),
+    });
+    if after.away.is_empty() && !lent.is_empty() {
+        description.clauses.push(Clause::act("take", "the lent vote back".into()));
+    } else if after.away != lent {
+        let shares = after.away.iter().filter_map(|(to, share)| {
+            let to = Word::Person(PublicKey::admit(*to).ok()?.to_string());
+            Some(words![percent(*share), " of the vote to ", to])
+        });
+        let until = match after.until {
+            0 => String::new(),
+            until => format!(" until {}", date(until).split('T').next().unwrap_or_default()),
+        };
+        description.clauses.push(Clause::act("lend", Text::list(shares, 0, "and").and(until)));
+    }
+    description
+}
+
+/// A key as `did:key:…`, or why it is invalid.
+pub fn key_text(key: RawKey) -> String {
+    PublicKey::admit(key).map_or_else(|refusal| refusal.to_string(), |key| key.to_string())
+}
+
+/// The short form of a key, or why it is invalid.
+fn key_stub(key: RawKey) -> String {
+    PublicKey::admit(key).map_or_else(|refusal| refusal.to_string(), |key| key.stub())
+}
+
+/// A whole domain name without the final dot. International labels stay in their `xn--` form, which has no look-alikes.
+pub fn full_name(page: &Name, owner: &Owner) -> String {
+    bare(&owner.at(page).map_or_else(|_| owner.to_string(), |name| name.to_string()))
+}
+
+fn name(page: &Name, owner: &Owner) -> Word {
+    Word::Name(full_name(page, owner))
+}
+
+fn bare(name: &str) -> String {
+    name.strip_suffix('.').filter(|bare| !bare.is_empty()).unwrap_or(name).to_owned()
+}
+
+/// A user's text. If it is too long, the sentence says that it is cut.
+fn quoted(text: &str) -> Text {
+    match text.char_indices().nth(REVIEW_TEXT_CHARS_MAX) {
+        None => Word::Quoted(text.to_owned()).into(),
+        Some((at, _)) => words![
+            Word::Quoted(format!("{}…", &text[..at])),
+            format!(" (cut here, {} in all)", count(text.chars().count(), "character")),
+        ],
+    }
+}

@@ -1,0 +1,254 @@
+//! Lists the records and files that a change removes, adds and keeps.
+
+use std::fmt;
+
+use crate::{
+    api::change::{Diff, EntryChange, FileChanges, SiteChange, Totals},
+    control::shell_word::{typed, typed_page},
+    music::album::MUSIC_TYPES,
+    page::{
+        entry::RecordSet,
+        name::Owner,
+        rdata::{self, Style},
+        record::RecordType,
+    },
+    plural::{counted, percent, size},
+    text::shortened,
+    web::site::changes::ChangeKind,
+};
+
+/// Lines of a diff, and characters of each (choice: a large entry must keep a list readable and a
+/// message small).
+const LINES_MAX: usize = 40;
+const LINE_CHARS_MAX: usize = 400;
+
+/// The number of unchanged records that are listed (choice: one or two addresses are shown, more
+/// become one line).
+const UNCHANGED_MAX: usize = 2;
+
+/// A line of a diff. It is displayed after `+`, `-`, `~` or a space.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Line {
+    /// `None` for an unchanged record and for a remark.
+    pub kind: Option<ChangeKind>,
+    pub text: String,
+}
+
+impl Line {
+    fn remark(text: impl Into<String>) -> Line {
+        Line { kind: None, text: text.into() }
+    }
+
+    /// Cuts a long line. The limit and the stated length include the sign.
+    fn cut(self) -> Line {
+        Line::of_report(&shortened(self.to_string(), LINE_CHARS_MAX))
+    }
+
+    /// Reads the sign of a line in a released report.
+    pub fn of_report(line: &str) -> Line {
+        let kind = match line.bytes().next() {
+            Some(b'+') => Some(ChangeKind::Added),
+            Some(b'-') => Some(ChangeKind::Removed),
+            Some(b'~') => Some(ChangeKind::Changed),
+            _ => None,
+        };
+        Line { kind, text: line.get(2..).unwrap_or_default().to_owned() }
+    }
+}
+
+impl fmt::Display for Line {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let sign = match self.kind {
+            Some(ChangeKind::Added) => '+',
+            Some(ChangeKind::Removed) => '-',
+            Some(ChangeKind::Changed) => '~',
+            None => ' ',
+        };
+        write!(f, "{sign} {}", self.text)
+    }
+}
+
+/// Lines as reports have them.
+pub fn strings(lines: Vec<Line>) -> Vec<String> {
+    lines.iter().map(Line::to_string).collect()
+}
+
+/// Every line of a diff.
+pub fn full(diff: &Diff) -> Vec<Line> {
+    let mut lines = records(&diff.entry, diff.lists_unchanged, true);
+    lines.extend(grant_notes(diff).into_iter().flatten());
+    lines.extend(diff.site.iter().flat_map(site));
+    lines
+}
+
+/// The lines that add something to the sentence about the change. Music records are hashes, and `--json` has them.
+pub fn below_sentence(diff: &Diff) -> Vec<Line> {
+    let mut lines = records(&diff.entry, diff.lists_unchanged, false);
+    lines.extend(grant_notes(diff).map(|[_, _, how_to_undo]| how_to_undo));
+    lines.extend(diff.site.iter().flat_map(site));
+    lines
+}
+
+/// The records that a change removes and adds, and optionally the records that it keeps.
+pub fn records(entry: &EntryChange, with_unchanged: bool, with_music: bool) -> Vec<Line> {
+    let Some(before) = &entry.before else {
+        return vec![Line::remark("the previous records are not stored here")];
+    };
+    let before = record_texts(&entry.owner, before.as_slice());
+    let after = record_texts(&entry.owner, entry.after.as_slice());
+    let (kept, added): (Vec<_>, Vec<_>) = after.iter().partition(|new| before.contains(new));
+    let removed = before.iter().filter(|old| !after.contains(old));
+    let changed: Vec<_> = removed
+        .map(|record| (ChangeKind::Removed, record))
+        .chain(added.into_iter().map(|record| (ChangeKind::Added, record)))
+        .collect();
+    let is_shown = |(rtype, _): &(RecordType, String)| with_music || !MUSIC_TYPES.contains(rtype);
+    let (first, more) = changed.split_at(changed.len().min(LINES_MAX));
+    let shown = first.iter().filter(|(_, record)| is_shown(record));
+    let line =
+        |(kind, (_, text)): &(_, &(_, String))| Line { kind: Some(*kind), text: text.clone() };
+    let mut lines: Vec<Line> = shown.map(line).map(Line::cut).collect();
+    if !more.is_empty() && lines.len() == first.len() {
+        lines.push(Line::remark(format!("and {} more", more.len())));
+    }
+    if with_unchanged && kept.len() <= UNCHANGED_MAX {
+        let kept = kept.into_iter().filter(|record| is_shown(record));
+        let stays = |text: &String| format!("{} stays", shortened(text.clone(), LINE_CHARS_MAX));
+        lines.extend(kept.map(|(_, text)| Line::remark(stays(text))));
+    } else if with_unchanged {
+        let mut types: Vec<String> = kept.iter().map(|(rtype, _)| rtype.to_string()).collect();
+        types.dedup();
+        lines.push(Line::remark(format!("{} more records stay: {}", kept.len(), types.join(", "))));
+    }
+    lines
+}
+
+/// Each record with its type, as a line of a zone file.
+pub fn record_texts(owner: &Owner, sets: &[RecordSet]) -> Vec<(RecordType, String)> {
+    let records = sets.iter().flat_map(|set| set.rdata.iter().map(move |data| (set, &data.0)));
+    records
+        .map(|(RecordSet { rtype, ttl, .. }, data)| {
+            (*rtype, format!("{owner} {ttl} {rtype} {}", data_text(*rtype, data)))
+        })
+        .collect()
+}
+
+/// A record's data in presentation format.
+pub fn data_text(rtype: RecordType, rdata: &[u8]) -> String {
+    let mut text = String::new();
+    rdata::write_text(rtype, rdata, Style::Mnemonic, &mut text);
+    text
+}
+
+/// Says what a new link to a subpage grants, and how to take it back (U1).
+fn grant_notes(diff: &Diff) -> Option<[Line; 3]> {
+    let (page, owner) = (diff.grant.as_ref()?, &diff.entry.owner);
+    let (name, votes) = (typed_page(owner.at(&page.name).ok()?), percent(page.track2_bp));
+    let (page, label) = (typed_page(&page.name), typed(owner));
+    let notes = [
+        format!("this grants {name} and all names below it to the owner of that subpage"),
+        format!("the owner then changes these names without a vote of {page}"),
+        format!(
+            "to take them back, with {votes} of the votes: `djdns propose {page} unlink {label}`"
+        ),
+    ];
+    Some(notes.map(|note| Line::remark(format!("note: {note}"))))
+}
+
+/// The size of a proposed site, its changed files and its preview.
+pub fn site(site: &SiteChange) -> Vec<Line> {
+    let SiteChange::Published { files, bytes, changes, preview } = site else {
+        return vec![Line::remark("the site and all its files are removed")];
+    };
+    let mut lines =
+        vec![Line::remark(format!("site: {}, {}", counted(*files, "file"), size(*bytes)))];
+    lines.extend(file_warning(changes).map(Line::remark));
+    lines.extend(file_totals(changes).map(|totals| Line::remark(format!("files: {totals}"))));
+    lines.extend(file_lines(changes));
+    lines.extend(preview.iter().map(|url| Line::remark(format!("preview: {url}"))));
+    lines
+}
+
+/// Why the changed files are missing or inexact.
+pub fn file_warning(changes: &FileChanges) -> Option<String> {
+    Some(match changes {
+        FileChanges::Known { is_old_unreadable: false, .. } => return None,
+        FileChanges::Known { .. } => {
+            "the version that it replaces cannot be read, so every file is listed as added".into()
+        }
+        FileChanges::NoDaemon => {
+            "to see the changed files and a preview, start `djdns serve`".into()
+        }
+        FileChanges::TooManySites => {
+            "the changed files are not listed, because so many sites are proposed".into()
+        }
+        FileChanges::Invalid(error) => format!("warning: {error}"),
+        FileChanges::Unavailable(error) => format!("the changed files are not known: {error}"),
+    })
+}
+
+/// "2 added, 1 changed, 0 removed".
+pub fn file_totals(changes: &FileChanges) -> Option<String> {
+    let FileChanges::Known { totals, .. } = changes else { return None };
+    let Totals { added, changed, removed } = totals;
+    Some(format!("{added} added, {changed} changed, {removed} removed"))
+}
+
+/// A line for each of the first changed files.
+pub fn file_lines(changes: &FileChanges) -> Vec<Line> {
+    let FileChanges::Known { totals, first, .. } = changes else { return Vec::new() };
+    let lines = first.iter().map(|(kind, path, bytes)| Line {
+        kind: Some(*kind),
+        text: format!("/{path} ({})", size(*bytes)),
+    });
+    let more = totals.sum().saturating_sub(first.len());
+    lines.chain((more > 0).then(|| Line::remark(format!("and {more} more")))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        api::change::PageContext,
+        id::Id,
+        page::{entry::RecordSets, name::Name},
+    };
+
+    fn diff(before: &[(RecordType, &[u8])], after: &[(RecordType, &[u8])]) -> Diff {
+        let page = Name::parse("club.").unwrap();
+        let owner = Name::parse("www.club.").unwrap().relative_to(&page).unwrap();
+        let sets = |records: &[(RecordType, &[u8])]| {
+            let records = records.iter().map(|(rtype, data)| (*rtype, 60, data.to_vec()));
+            RecordSets::gather(records, &owner, &page).unwrap()
+        };
+        let (before, after) = (Some(sets(before)), sets(after));
+        let entry = EntryChange { owner, before, after };
+        Diff { id: Id::ZERO, entry, lists_unchanged: true, grant: None, site: None }
+    }
+
+    #[test]
+    fn a_diff_lists_removed_added_and_kept_records() {
+        let text: (RecordType, &[u8]) = (RecordType::TXT, b"\x02hi");
+        let diff = diff(
+            &[(RecordType::A, &[192, 0, 2, 1]), text],
+            &[(RecordType::A, &[192, 0, 2, 2]), text],
+        );
+        let lines = full(&diff);
+        assert_eq!(
+            strings(lines.clone()),
+            ["- www 60 A 192.0.2.1", "+ www 60 A 192.0.2.2", "  www 60 TXT \"hi\" stays"]
+        );
+        assert!(lines.iter().all(|line| Line::of_report(&line.to_string()) == *line));
+    }
+
+    #[test]
+    fn below_a_sentence_a_grant_keeps_its_command() {
+        let grant = Some(PageContext { name: Name::parse("club.").unwrap(), track2_bp: 7000 });
+        let diff = Diff { grant, ..diff(&[], &[]) };
+        assert_eq!(full(&diff).len(), 3);
+        assert_eq!(
+            strings(below_sentence(&diff)),
+            ["  note: to take them back, with 70 % of the votes: `djdns propose club unlink www`"]
+        );
+    }
+}

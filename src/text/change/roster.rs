@@ -1,0 +1,185 @@
+//! Describes changes of participants, rules and links, and what they do to the number of votes that changes need (G4).
+
+use super::{
+    key_stub, key_text, name,
+    records::{exactly, warn_of_link},
+};
+use crate::{
+    api::change::{Change, PageContext, RosterEffect, RosterOutlook, Threshold, Thresholds},
+    governance::operation::{RosterChange, SetLink},
+    key::RawKey,
+    page::{genesis::Parameters, name::Owner},
+    plural::percent,
+    text::sentence::{Clause, Description, Text, Word, count, number, words},
+};
+
+pub(super) fn of_link(page: &PageContext, link: &SetLink) -> Description {
+    let name = name(&page.name, &link.owner);
+    let Some(linked) = link.page.first() else {
+        let rest = words![name.clone(), " back from its separate page"];
+        let mut description = Description::of(Clause::act("take", rest));
+        description.warn(words![name, " and all names below it then stop working."]);
+        return description;
+    };
+    let mut description = Description::of(Clause::act("link", words![name, " to another page"]));
+    warn_of_link(page, &link.owner, linked, &mut description);
+    description
+}
+
+pub(super) fn describe(change: &Change, effect: &RosterEffect) -> Description {
+    let name = name(&change.page.name, &Owner::apex());
+    let person = |key: RawKey| Word::Person(key_text(key));
+    let is_open = effect.outlook.is_some();
+    let mut description = match &effect.change {
+        RosterChange::Add(new) => {
+            let power = match new.power {
+                1 => String::new(),
+                power => format!(", with a vote power of {}", number(power as usize)),
+            };
+            let rest = words![person(new.key), " to ", name, power];
+            let mut description = Description::of(Clause::act("admit", rest));
+            if is_open {
+                description.note(words![
+                    "Anyone can choose any name. If in doubt, ask whether ",
+                    Word::Possessive(key_text(new.key)),
+                    format!(" key begins with {}", key_stub(new.key))
+                ]);
+            }
+            description
+        }
+        RosterChange::Remove(key) if *key == change.author => {
+            Description::of(Clause::act("leave", name.into()))
+        }
+        RosterChange::Remove(key) => {
+            Description::of(Clause::act("remove", words![person(*key), " from ", name]))
+        }
+        RosterChange::SetPower(_) if effect.ends_founding => {
+            let rest = words!["the founding of ", name, ", so that every participant has one vote"];
+            Description::of(Clause::act("end", rest))
+        }
+        RosterChange::SetPower(new) => {
+            let old = effect.old_power.map(|old| format!(" from {}", number(old as usize)));
+            let whose = Word::Possessive(key_text(new.key));
+            let to = format!(" to {}", number(new.power as usize));
+            let rest = words![whose, " vote power", old.unwrap_or_default(), to];
+            Description::of(Clause::act("change", rest))
+        }
+        RosterChange::Replace(keys) => {
+            let (old, new) = (Word::Possessive(key_text(keys.old)), key_stub(keys.new));
+            let rest = words![old.clone(), format!(" key with the new key {new}")];
+            let mut description = Description::of(Clause::act("replace", rest));
+            if is_open {
+                description.warn(words![
+                    "The holder of the new key takes over ",
+                    old,
+                    " vote. Check in person or by phone that the key is correct."
+                ]);
+            }
+            description
+        }
+        RosterChange::SetParameters(new) => rules(effect.old_parameters.as_ref(), new, name),
+    };
+    if let Some(outlook) = &effect.outlook {
+        note_outlook(outlook, &mut description);
+    }
+    description
+}
+
+/// A request to join. `thresholds` is `None` if its author takes part already.
+pub(super) fn of_join(change: &Change, thresholds: Option<&Thresholds>) -> Description {
+    let page = name(&change.page.name, &Owner::apex());
+    let mut description = Description::of(Clause::act("join", page.into()));
+    if let Some(thresholds) = thresholds {
+        description.note(format!(
+            "Anyone can send a request under any name. This person's key begins with {}",
+            key_stub(change.author)
+        ));
+        note_thresholds(thresholds, &mut description);
+    }
+    description
+}
+
+fn note_outlook(outlook: &RosterOutlook, description: &mut Description) {
+    if outlook.earlier > 0 {
+        description.note(format!(
+            "This takes effect only after {} of participants.",
+            count(outlook.earlier, "earlier change")
+        ));
+    }
+    if let Some(founder) = outlook.founder {
+        let founder = Word::Possessive(key_text(founder));
+        description.note(words!["Until the founding ends, only ", founder, " vote decides."]);
+    }
+    if let Some((key, share)) = outlook.share {
+        let share = format!(" vote then has {} of all vote power.", percent(share));
+        description.note(words![Word::Possessive(key_text(key)), share]);
+    }
+    note_thresholds(&outlook.thresholds, description);
+}
+
+fn note_thresholds(thresholds: &Thresholds, description: &mut Description) {
+    for (threshold, what) in thresholds.iter().zip(["names", "participants or rules"]) {
+        let Some((old, new)) = threshold else { continue };
+        if old != new {
+            let (old, new) = (votes(old), votes(new));
+            description.note(format!("A change of {what} then needs {new} votes (now {old})."));
+        }
+        if new.least == 1 && old.least > 1 {
+            description.warn(format!("One participant can then change {what} alone."));
+        }
+    }
+}
+
+/// "2 of 5", or "2 to 4 of 5" with unequal power.
+fn votes(&Threshold { least, most, participants }: &Threshold) -> String {
+    let range = if least == most { String::new() } else { format!(" to {}", number(most)) };
+    format!("{}{range} of {}", number(least), number(participants))
+}
+
+/// A clause for each rule that changes. Without the previous rules, for every rule.
+fn rules(old: Option<&Parameters>, new: &Parameters, page: Word) -> Description {
+    let old = old.map(rule_texts);
+    let mut description = Description::default();
+    for (n, (rule, value)) in rule_texts(new).into_iter().enumerate() {
+        description.clauses.extend(match old.as_ref().map(|old| &old[n].1) {
+            Some(old) if *old == value => None,
+            Some(old) => {
+                Some(Clause::act("change", format!("{rule} from {old} to {value}").into()))
+            }
+            None => Some(Clause::act("set", format!("{rule} to {value}").into())),
+        });
+    }
+    match description.clauses.len() {
+        0 => description.clauses.push(Clause::act("confirm", words!["the rules of ", page])),
+        1 => {}
+        _ if *new == Parameters::default() => {
+            description.summary =
+                Some(Clause::act("switch", words![page, " to the default rules"]));
+        }
+        2 => {}
+        _ => {
+            description.summary =
+                Some(Clause::act("change", Text::from("the rules of ").and(page)));
+        }
+    }
+    description
+}
+
+fn rule_texts(parameters: &Parameters) -> [(&'static str, String); 6] {
+    let Parameters {
+        track1_bp,
+        track2_bp,
+        min_voters,
+        seal_interval,
+        soft_ttl_max,
+        open_operations_max,
+    } = parameters;
+    [
+        ("the share of votes for a change of names", percent(*track1_bp)),
+        ("the share of votes for a change of participants or rules", percent(*track2_bp)),
+        ("the minimum number of people who must agree", number(*min_voters as usize)),
+        ("the time until changes become final", exactly(*seal_interval)),
+        ("the cache time of changes that are not final", exactly(*soft_ttl_max)),
+        ("the limit of open proposals for each participant", number(*open_operations_max as usize)),
+    ]
+}

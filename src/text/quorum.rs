@@ -1,0 +1,122 @@
+//! Says why changes of a page do not become final, and what helps (S2, S8).
+
+use std::fmt;
+
+use super::change::key_text;
+use crate::{
+    api::quorum::{Obstacle, Participants, QuorumWarning, Shortfall},
+    control::shell_word::typed,
+    plural::agree,
+    time::lasted,
+};
+
+/// A fact and its remedy. The console folds the remedy away, because it needs a terminal.
+pub struct Advice {
+    pub fact: String,
+    separator: &'static str,
+    pub remedy: String,
+}
+
+impl Advice {
+    /// A message whose first line says what happened.
+    pub fn of_lines(message: &str) -> Advice {
+        let (fact, remedy) = message.split_once('\n').unwrap_or((message, ""));
+        Advice { fact: fact.to_owned(), separator: "\n", remedy: remedy.trim_start().to_owned() }
+    }
+}
+
+impl fmt::Display for Advice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{}{}", self.fact, self.separator, self.remedy)
+    }
+}
+
+/// The condition that must hold before a page can be sealed. It follows "until".
+pub fn condition(&Shortfall { shares, quorum, named, able }: &Shortfall) -> String {
+    let who = shares.reaching(quorum);
+    if named < quorum {
+        format!("{who} have named a node (so far {})", shares.number(named))
+    } else {
+        format!("the nodes of {who} can sign (now {})", shares.number(able))
+    }
+}
+
+pub fn obstacle(obstacle: &Obstacle) -> Advice {
+    let (page, condition) = (&obstacle.page, condition(&obstacle.shortfall));
+    let fact = format!(
+        "changes of {page} do not become final, though names can still be changed, until {condition}"
+    );
+    Advice { fact, separator: ": ", remedy: remedies(obstacle) }
+}
+
+pub fn warning(warning: &QuorumWarning) -> Advice {
+    match warning {
+        QuorumWarning::Obstacle(obstacle) => {
+            let (page, condition) = (&obstacle.page, condition(&obstacle.shortfall));
+            let fact = format!(
+                "after this change, changes of {page} do not become final until {condition}"
+            );
+            Advice { fact, separator: ": ", remedy: remedies(obstacle) }
+        }
+        QuorumWarning::AllNeeded { page, participants } => Advice::of_lines(&format!(
+            "after this change, changes of {page} become final only once the nodes of all {participants} participants have \
+             signed\n\
+             To depend on one node only, choose a node that is always on and have each participant name it: `djdns \
+             host {} --node KEY`",
+            typed(page)
+        )),
+    }
+}
+
+fn remedies(obstacle: &Obstacle) -> String {
+    let Obstacle { moved, lost, unnamed, .. } = obstacle;
+    let name = typed(&obstacle.page);
+    let mut remedies = Vec::new();
+    if moved.count > 0 {
+        remedies.push(format!(
+            "start the old node of {0}, or if it is permanently lost, have {0} run `djdns host {name} \
+             --old-node-lost` here",
+            listed(moved)
+        ));
+    }
+    if lost.count > 0 {
+        let nodes = agree(lost.count, "node", "nodes");
+        remedies.push(format!("start the {nodes} of {}", listed(lost)));
+    }
+    if unnamed.count > 0 {
+        let place = match unnamed.count {
+            _ if obstacle.is_demonstration => "",
+            1 => " on their machine",
+            _ => ", each on their own machine",
+        };
+        let after = match obstacle.newcomers {
+            0 => "",
+            new if new == unnamed.count => " right after the change",
+            _ => " (new participants: right after the change)",
+        };
+        remedies.push(format!("have {} run `djdns host {name}`{place}{after}", listed(unnamed)));
+    }
+    if lost.count > 0 {
+        let mut remedy = format!(
+            "if a node is permanently lost, have its participant run `djdns host {name} --old-node-lost` on another \
+             machine"
+        );
+        if obstacle.can_remove_lost {
+            remedy += &format!(
+                ", or vote them out with `djdns propose {name} participant remove KEY` once enough other nodes can sign"
+            );
+        }
+        remedies.push(remedy);
+    }
+    remedies.join("; ")
+}
+
+/// The first participants, and how many more there are.
+fn listed(Participants { count, first }: &Participants) -> String {
+    let names = first.iter().map(|(key, unseen_for)| match unseen_for {
+        Some(seconds) => format!("{} (not seen for {})", key_text(*key), lasted(*seconds)),
+        None => key_text(*key),
+    });
+    let more = (*count > first.len()).then(|| format!("{} more", count - first.len()));
+    names.chain(more).collect::<Vec<_>>().join(", ")
+}

@@ -1,0 +1,192 @@
+//! Presents a proposal to voters: a sentence, what to look at, and the votes as people.
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    change::{describe, full_name, key_text},
+    sentence::{Description, Reader, Text, Word, count, number, words},
+};
+use crate::{
+    api::{
+        change::{Change, Content, Diff, Tense},
+        quorum::QuorumWarning,
+    },
+    control::review::{FinalChange, Group, Needed, ProposedAlbum, Timeline, VotedPage, Votes},
+    id::Id,
+};
+
+/// An operation, a batch or a petition, as a voter reads it. Version 0.3 sends it in place of a [`Change`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Review {
+    pub id: Id,
+    pub author: String,
+    pub tense: Tense,
+    pub description: Description,
+    /// The albums that it adds or changes.
+    pub albums: Vec<ProposedAlbum>,
+    /// The names of proposed sites, with the addresses of their previews.
+    pub previews: Vec<(String, String)>,
+    /// `None` for a petition, and if the votes on an ended proposal were not looked up.
+    pub votes: Option<Votes>,
+    /// Empty if the daemon sent sentences. The lines of its report are then all that can be shown.
+    #[serde(skip)]
+    pub diffs: Vec<Diff>,
+    #[serde(skip)]
+    pub quorum_warning: Option<QuorumWarning>,
+}
+
+impl Review {
+    pub fn of(change: Change) -> Review {
+        let description = describe(&change);
+        let Change {
+            id, author, page, tense, content, previews, votes, diffs, quorum_warning, ..
+        } = change;
+        let albums = match content {
+            Content::Operations(operations) => operations.music.playable,
+            _ => Vec::new(),
+        };
+        let previews =
+            previews.into_iter().map(|(owner, url)| (full_name(&page.name, &owner), url));
+        let (author, previews) = (key_text(author), previews.collect());
+        Review { id, author, tense, description, albums, previews, votes, diffs, quorum_warning }
+    }
+
+    pub fn all(changes: Vec<Change>) -> Vec<Review> {
+        changes.into_iter().map(Review::of).collect()
+    }
+
+    /// The diff of this operation or petition, or of one of the first operations of this batch.
+    pub fn diff(&self, id: &str) -> Option<&Diff> {
+        let id = Id::from_hex(id)?;
+        self.diffs.iter().find(|diff| diff.id == id)
+    }
+
+    pub fn sentence(&self, reader: Reader<'_>) -> Text {
+        self.description.sentence(&self.author, self.tense, reader)
+    }
+
+    /// The sentence, and then a line for each part and each note.
+    pub fn lines(&self, reader: Reader<'_>) -> Vec<String> {
+        let mut lines = vec![self.sentence(reader).line(reader)];
+        let parts = self.description.parts(self.tense);
+        lines.extend(parts.iter().map(|part| words!["* ", part.clone()].line(reader)));
+        lines.extend(self.description.notes.iter().map(|note| note.line(reader)));
+        lines
+    }
+}
+
+impl VotedPage<Change> {
+    pub fn described(self) -> VotedPage<Review> {
+        let VotedPage { page, page_id, reviews, batches, operations } = self;
+        VotedPage { page, page_id, reviews: Review::all(reviews), batches, operations }
+    }
+}
+
+impl Timeline<Change> {
+    pub fn described(self) -> Timeline<Review> {
+        let Timeline { changes, next, founded, has_gap } = self;
+        let changes = changes.into_iter().map(|FinalChange { review, time, can_undo }| {
+            FinalChange { review: Review::of(review), time, can_undo }
+        });
+        Timeline { changes: changes.collect(), next, founded, has_gap }
+    }
+}
+
+impl Group {
+    fn text(&self, last: &str) -> Text {
+        if self.named.is_empty() {
+            return count(self.more, "participant").into();
+        }
+        let people = self.named.iter().map(|voter| Word::Person(voter.key.clone()).into());
+        Text::list(people, self.more, last)
+    }
+}
+
+impl Votes {
+    /// Who agreed and who is against, as sentences. Empty without votes.
+    pub fn cast(&self) -> Vec<Text> {
+        let groups = [(&self.agreed, " agreed."), (&self.against, " voted against.")];
+        let cast = groups.into_iter().filter(|(group, _)| !group.is_empty());
+        cast.map(|(group, verb)| group.text("and").and(verb)).collect()
+    }
+
+    /// How many more votes are needed and whose, as sentences. Empty if no vote is needed.
+    pub fn outlook(&self) -> Vec<Text> {
+        let votes = |least: usize, most: usize| match (least, most) {
+            (1, 1) => "1 more vote is needed".to_owned(),
+            _ if least == most => format!("{} more votes are needed", number(least)),
+            _ => format!("{} to {} more votes are needed", number(least), number(most)),
+        };
+        let mut sentences = match &self.needed {
+            None => return Vec::new(),
+            Some(Needed::Blocked) => {
+                vec![
+                    "Too few votes remain. A participant who voted against must agree instead."
+                        .into(),
+                ]
+            }
+            Some(Needed::About { least, most }) => {
+                vec![words!["About ", votes(*least, *most), ". Lent votes can change that number."]]
+            }
+            Some(Needed::Between { least, most, .. }) if least == most => {
+                let from = match *least {
+                    _ if self.missing.more > 0 => Text::default(),
+                    all if all == self.missing.len() => words![", from ", self.missing.text("and")],
+                    1 => words![", from ", self.missing.text("or")],
+                    _ => words![", from any of ", self.missing.text("and")],
+                };
+                vec![words![votes(*least, *most), from, "."]]
+            }
+            Some(Needed::Between { least, most, enough }) => {
+                let mut sentences = vec![words![votes(*least, *most), ", depending on who votes."]];
+                let people = enough.iter().map(|key| Word::Person(key.clone()).into());
+                if !enough.is_empty() {
+                    let of = if *least == 1 { "A vote from " } else { "Votes from " };
+                    sentences.push(words![of, Text::list(people, 0, "and"), " would be enough."]);
+                }
+                sentences
+            }
+        };
+        if self.is_uneven {
+            sentences.push("Some of the changes have more votes.".into());
+        }
+        sentences
+    }
+
+    /// [`Votes::cast`] and [`Votes::outlook`] on one line.
+    pub fn line(&self, reader: Reader<'_>) -> String {
+        let sentences = self.cast().into_iter().chain(self.outlook());
+        sentences.map(|text| text.line(reader)).collect::<Vec<_>>().join(" ")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{control::review::Voter, text::sentence::tests::READER};
+
+    fn group(keys: &[&str], more: usize) -> Group {
+        let voter = |key: &&str| Voter { key: (*key).to_owned(), ..Voter::default() };
+        Group { named: keys.iter().map(voter).collect(), more }
+    }
+
+    #[test]
+    fn votes_are_told_as_people() {
+        let told = |missing: Group, least, most, enough: &[&str]| {
+            let enough = enough.iter().map(|key| (*key).to_owned()).collect();
+            let needed = Some(Needed::Between { least, most, enough });
+            let votes =
+                Votes { agreed: group(&["me", "ben"], 0), missing, needed, ..Votes::default() };
+            votes.line(READER).strip_prefix("You and ben agreed. ").unwrap().to_owned()
+        };
+        let three = || group(&["a", "b", "c"], 0);
+        assert_eq!(told(three(), 1, 1, &[]), "1 more vote is needed, from a, b or c.");
+        assert_eq!(told(three(), 2, 2, &[]), "2 more votes are needed, from any of a, b and c.");
+        assert_eq!(told(three(), 3, 3, &[]), "3 more votes are needed, from a, b and c.");
+        assert_eq!(
+            told(three(), 1, 3, &["a"]),
+            "1 to 3 more votes are needed, depending on who votes. A vote from a would be enough."
+        );
+        assert_eq!(told(group(&[], 299_998), 90_028, 90_028, &[]), "90,028 more votes are needed.");
+    }
+}
