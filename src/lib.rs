@@ -69,7 +69,7 @@
 //! | S5 | `store::journal`, `node::consensus`, `node::behind`, `node::recall`, `node::seal`, `node::seal_delay` | built |
 //! | S6 | `governance::sealing`, `governance::seal_date`, `node::seal`, `node::seal_clock` | built |
 //! | S7 | `governance::solo`, `node::seal` | built |
-//! | S8 | `governance::solo`, `daemon::api::status`, `daemon::api::seal_progress`, `sync::last_heard` | built |
+//! | S8 | `governance::solo`, `daemon::api::problems`, `daemon::api::seal_progress`, `sync::last_heard` | built |
 //! | S9 | `governance::height::carried`, `node::carrying`, `simulation::laptops` | built |
 //! | T1 | `governance::chain`, `governance::chain::certificate_chain`, `node::verify` | built |
 //! | T2 | `node::anchors`, `node::add_page`, `node::name_source`, `daemon::api::trust`, `peers::candidates`, `dns::view` | built |

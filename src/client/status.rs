@@ -19,7 +19,7 @@ use crate::{
     },
     config::paths,
     control::{connections::Connections, https::HttpsReport, report},
-    daemon::api::status_sentences,
+    compat,
     id::Id,
     limits::CONTROL_SILENCE,
     page::name::Name,
@@ -88,7 +88,7 @@ impl Client {
             Err(error) if error.kind() == ErrorKind::Unreachable && !was_silent => {
                 self.disconnect();
                 let status = self.node_status()?;
-                Ok(StatusWithProblems { problems: status_sentences::problems_of(&status), status })
+                Ok(StatusWithProblems { problems: compat::status::problems_of(&status), status })
             }
             result => result,
         }
@@ -104,7 +104,7 @@ impl Client {
         let unused = unused_settings(self, &report).into_iter();
         problems.extend(unused.map(|message| Problem::other(ProblemArea::General, message)));
         problems.sort_by_key(Problem::area);
-        status_sentences::set_sentences(&mut report, &problems);
+        compat::status::set_sentences(&mut report, &problems);
         let known = Acquaintances::of(self);
         let connections = report.peers.as_ref().and_then(|_| self.connections(&known));
         let web = report.daemon.and_then(|_| self.gateway_address());
@@ -113,7 +113,7 @@ impl Client {
         Ok(Status {
             health: report.health.clone(),
             // The first sentence is the health.
-            notices: status_sentences::in_words(&report)
+            notices: compat::status::in_words(&report)
                 .iter()
                 .skip(1)
                 .map(|one| known.named(one))

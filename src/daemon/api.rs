@@ -48,7 +48,6 @@ pub(crate) mod session;
 pub(crate) mod sites;
 pub(crate) mod stats;
 pub mod status;
-pub(crate) mod status_sentences;
 pub(crate) mod superseded;
 mod survey;
 pub(crate) mod trust;

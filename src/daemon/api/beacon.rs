@@ -4,7 +4,7 @@
 //! module only signs them.
 
 use super::Api;
-pub use super::status_sentences::reminders;
+pub use crate::compat::status::reminders;
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy},
     beacon::{Beacon, Short, beacons_at, beacons_of, beacons_of_node},

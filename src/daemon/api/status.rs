@@ -16,7 +16,7 @@ use crate::{
         },
         running::EncryptedDoors,
     },
-    daemon::api::status_sentences,
+    compat,
     daemon::{attached, handle::DaemonHandle},
     governance::{Governance, Proposal, presence::Presence, statement::Statement},
     key::{PublicKey, RawKey},
@@ -24,7 +24,7 @@ use crate::{
     page::{genesis::Roster, name::Name},
     peers::Peers,
 };
-pub use crate::{daemon::api::status_sentences::in_words, text::problem::QUERY_LOG_IS_ON};
+pub use crate::{compat::status::in_words, text::problem::QUERY_LOG_IS_ON};
 
 impl Api<'_> {
     /// The state of this node, with its problems as sentences.
@@ -32,7 +32,7 @@ impl Api<'_> {
         self.status_with_problems().status
     }
 
-    /// The state of this node, and its problems. They include why changes do not become final (S8).
+    /// The state of this node, and its problems.
     pub(crate) fn status_with_problems(self) -> StatusWithProblems {
         let (node, daemon, survey) = (self.node, self.daemon, Survey::of(self));
         let (pages, problems, anchors) = (&survey.pages, problems::all(&survey), node.anchors());
@@ -77,7 +77,7 @@ impl Api<'_> {
             petitions,
             ..Status::default()
         };
-        status_sentences::set_sentences(&mut status, &problems);
+        compat::status::set_sentences(&mut status, &problems);
         StatusWithProblems { status, problems }
     }
 

@@ -76,3 +76,23 @@ impl DaemonHandle {
         self.listener_problems().iter().map(Problem::to_string).collect()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_sentences_of_an_older_daemon_are_kept() {
+        let check = |health: &str, notices: &[&str], expect: Option<Severity>| {
+            let notices = notices.iter().map(ToString::to_string).collect();
+            let old = Status { health: health.to_owned(), notices, ..Status::default() };
+            let (problems, mut new) = (problems_of(&old), Status::default());
+            set_sentences(&mut new, &problems);
+            assert_eq!(in_words(&new), in_words(&old));
+            assert_eq!(problems.iter().map(|problem| problem.severity).max(), expect);
+        };
+        check("all is well", &[], None);
+        check("names resolve; there are notices, see below", &["a", "b"], Some(Severity::Warning));
+        check("the disk is full", &[], Some(Severity::Error));
+    }
+}
