@@ -1,6 +1,6 @@
 //! Imports a bundle: a page with its history, in one file.
 
-use super::{Client, ClientError, Result, input, pages::stage, parse, proposal::reported_id};
+use super::{Client, ClientError, Result, input, pages::stage, parse, report_fields as field};
 use crate::{
     control::{report::Carried, shell_word::typed, states::CarryOutcome},
     id::{Id, Kind},
@@ -65,7 +65,7 @@ impl Client {
         let report =
             carry(self, bundle, |genesis| page.map_or(Ok(()), |page| check_named(page, genesis)))?;
         Ok(ImportedBundle {
-            page_id: reported_id(&report.page.page_id)?,
+            page_id: field::id(&report.page.page_id)?,
             outcome: ImportOutcome::of(&report.outcome),
             statements: report.statements,
             seals: report.seals,

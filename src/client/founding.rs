@@ -6,7 +6,7 @@ pub(crate) mod reminders;
 
 use super::{
     Client, ClientError, HostOptions, Invitation, NewPage, Result, pages::join, participant,
-    signing::Acquaintances,
+    report_fields as field, signing::Acquaintances,
 };
 use crate::{
     api::calls,
@@ -99,7 +99,7 @@ impl Client {
             self.host_with(&page, &host, &key)?;
         }
         if !report.summary.linked {
-            self.trust_page(name, super::pages::summary::id_of(&page)?, false)?;
+            self.trust_page(name, field::id(&page)?, false)?;
         }
         let invitation = self.invite(&page)?;
         Ok(FoundedPage {
@@ -114,12 +114,7 @@ impl Client {
     pub(crate) fn founding_notice(&mut self, page: &str) -> Option<String> {
         // The two most powerful participants show it, however large the page is.
         let strongest = ExcerptOf { participants: 2, ..ExcerptOf::only(page, Subject::Overview) };
-        let Ok(excerpt) = self.call(calls::excerpt(strongest)) else {
-            // A daemon of version 0.1 has closed the connection.
-            self.disconnect();
-            return None;
-        };
-        admissions::founder(&excerpt.page?)?;
+        admissions::founder(&self.call_optional(calls::excerpt(strongest))?.page?)?;
         let (report, known) = (self.page_report(page).ok()?, Acquaintances::of(self));
         admissions::founding_notice(&report, |key| known.short(key))
     }

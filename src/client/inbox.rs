@@ -1,10 +1,7 @@
 //! Everything that waits for a participant, on all pages.
 
 use super::{
-    Batch, Client, Petition, Proposal, Result,
-    keys::ring::Keyring,
-    proposal::{reported_id, reported_key},
-    signing,
+    Batch, Client, Petition, Proposal, Result, keys::ring::Keyring, report_fields as field, signing,
 };
 use crate::{
     api::{
@@ -51,7 +48,7 @@ impl Inbox {
     fn of(report: InboxReport) -> Result<Inbox> {
         let pages = report.pages.iter().cloned().map(PageInbox::of).collect::<Result<_>>()?;
         Ok(Inbox {
-            key: reported_key(&report.key)?,
+            key: field::key(&report.key)?,
             pages,
             unhosted: report.unhosted.clone(),
             report,
@@ -68,7 +65,7 @@ impl PageInbox {
     fn of(report: InboxPage) -> Result<PageInbox> {
         Ok(PageInbox {
             page: report.selector.unwrap_or(report.page),
-            page_id: reported_id(&report.page_id)?,
+            page_id: field::id(&report.page_id)?,
             batches: report.batches.into_iter().map(Batch::of).collect::<Result<_>>()?,
             proposals: report.operations.into_iter().map(Proposal::of).collect::<Result<_>>()?,
             more: report.more_operations,

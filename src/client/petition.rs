@@ -3,10 +3,8 @@
 use std::time::Duration;
 
 use super::{
-    Change, Client, ClientError, NewRecord, ProposalState, Result, parse,
-    proposal::{reported_id, reported_key},
-    propose::entry,
-    signing,
+    Change, Client, ClientError, NewRecord, ProposalState, Result, parse, propose::entry,
+    report_fields as field, signing,
 };
 use crate::{
     api::calls,
@@ -108,9 +106,9 @@ impl PetitionState {
 impl Petition {
     pub(crate) fn of(report: PetitionReport) -> Result<Petition> {
         Ok(Petition {
-            id: reported_id(&report.id)?,
-            page_id: reported_id(&report.page_id)?,
-            author: reported_key(&report.author)?,
+            id: field::id(&report.id)?,
+            page_id: field::id(&report.page_id)?,
+            author: field::key(&report.author)?,
             summary: report.change.clone(),
             diff: report.diff.clone(),
             message: report.words.clone(),

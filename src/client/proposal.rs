@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Client, ClientError, Result, parse};
+use super::{Client, ClientError, Result, parse, report_fields as field};
 use crate::{
     api::calls::{self, Call},
     control::{
@@ -156,22 +156,12 @@ impl ProposalState {
     }
 }
 
-/// Parses an id in a report of the node.
-pub(super) fn reported_id(text: &str) -> Result<Id> {
-    Id::from_hex(text).ok_or(ClientError::UnexpectedResponse)
-}
-
-/// Parses a key in a report of the node.
-pub(super) fn reported_key(text: &str) -> Result<PublicKey> {
-    PublicKey::parse(text).map_err(|_| ClientError::UnexpectedResponse)
-}
-
 impl Proposal {
     pub(crate) fn of(report: OperationReport) -> Result<Proposal> {
         Ok(Proposal {
-            id: reported_id(&report.id)?,
+            id: field::id(&report.id)?,
             track: report.track,
-            author: reported_key(&report.author)?,
+            author: field::key(&report.author)?,
             name: (report.owner != ROSTER).then(|| report.owner.clone()),
             summary: report.change.clone(),
             diff: report.diff.clone(),
@@ -213,8 +203,8 @@ impl Vote {
 impl Batch {
     pub(crate) fn of(report: BatchReport) -> Result<Batch> {
         Ok(Batch {
-            id: reported_id(&report.id)?,
-            author: reported_key(&report.author)?,
+            id: field::id(&report.id)?,
+            author: field::key(&report.author)?,
             states: report
                 .states
                 .iter()

@@ -25,7 +25,7 @@ use crate::{
             people::People,
             ring::{self, Keyring},
         },
-        pages::summary::{key_of, name_of},
+        report_fields as field,
         session::{CONFIGURATION, DEFAULT, environment, service_dir},
         signing::Acquaintances,
     },
@@ -493,9 +493,9 @@ fn hosting(
                 None => format!("djdns host {name} --node {new}"),
             };
             found.push(HostingChange {
-                page: name_of(&page.name)?,
+                page: field::name(&page.name)?,
                 name: known.short(&seat.key),
-                participant: key_of(&seat.key)?,
+                participant: field::key(&seat.key)?,
                 command,
                 is_own: own.is_some(),
             });

@@ -9,9 +9,8 @@ pub use folder::{LeftOut, LeftOutReason};
 
 use super::{
     Client, ClientError, Proposal, ProposeOptions, Result, participant,
-    proposal::reported_id,
     propose::entry::{self, Sets},
-    signing,
+    report_fields as field, signing,
 };
 use crate::{
     api::calls,
@@ -203,10 +202,10 @@ impl Client {
         for row in &report.sites {
             sites.push(Site {
                 name: Name::parse(&row.name).map_err(|_| ClientError::UnexpectedResponse)?,
-                version: reported_id(&row.version)?,
+                version: field::id(&row.version)?,
                 files: row.files as usize,
                 bytes: row.bytes,
-                proposal: row.proposal.as_deref().map(reported_id).transpose()?,
+                proposal: row.proposal.as_deref().map(field::id).transpose()?,
                 is_complete: row.copy == "complete",
                 url: row.url.clone(),
             });

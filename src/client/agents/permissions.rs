@@ -130,12 +130,8 @@ impl Client {
     /// The names of senders that no page lists: their people, or else their names on this node.
     pub(super) fn sender_names(&mut self, senders: &[PublicKey]) -> Vec<Option<String>> {
         let call = calls::agents::senders(senders.iter().map(PublicKey::raw).collect());
-        let reports = if senders.is_empty() { Ok(Vec::new()) } else { self.call(call) };
-        let Ok(reports) = reports else {
-            // An older daemon closes the connection on an unknown request.
-            self.disconnect();
-            return vec![None; senders.len()];
-        };
+        let reports = if senders.is_empty() { None } else { self.call_optional(call) };
+        let Some(reports) = reports else { return vec![None; senders.len()] };
         let has_people = reports.iter().any(|report| !report.people.is_empty());
         let known = has_people.then(|| signing::Acquaintances::of(self));
         let names = reports.into_iter().map(|report| {

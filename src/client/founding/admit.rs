@@ -4,8 +4,7 @@ use crate::{
     client::{
         Client, ClientError, Petition, PetitionState, ProposalState, ProposeOptions, Result,
         keys::{people::People, ring::Keyring},
-        pages::summary::{key_of, name_of},
-        participant, signing,
+        participant, report_fields as field, signing,
     },
     control::{
         admissions::{self, Admissions},
@@ -151,7 +150,7 @@ impl Client {
         let before = self.founding_state(page)?;
         let report = self.page_report(page)?;
         let is_founder = admissions::founder(&report)
-            .is_some_and(|(founder, _)| key_of(founder).ok() == Some(key.public()));
+            .is_some_and(|(founder, _)| field::key(founder).ok() == Some(key.public()));
         check(
             &typed_page(&report.summary.name),
             before,
@@ -194,7 +193,7 @@ impl Client {
             }
             state => state,
         };
-        Ok(Admitted { page: name_of(&report.summary.name)?, proposals, founding })
+        Ok(Admitted { page: field::name(&report.summary.name)?, proposals, founding })
     }
 
     /// Ends the founding if this key is the founder's, and has just approved the last expected friend.

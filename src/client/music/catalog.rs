@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     api::calls,
-    client::{Client, ErrorKind, Result, proposal::reported_id},
+    client::{Client, ErrorKind, Result, report_fields as field},
     control::{
         content::{AlbumDetails, AlbumRow, Albums, SongDetails, TrackRow},
         plain_text::clean,
@@ -128,7 +128,7 @@ impl Track {
     fn of(album: &AlbumRow, n: usize, row: &TrackRow, song: Option<&SongDetails>) -> Result<Track> {
         let SongDetails { artists, genres, disc, number, .. } = song.cloned().unwrap_or_default();
         Ok(Track {
-            hash: reported_id(&row.content)?,
+            hash: field::id(&row.content)?,
             title: row.title.clone(),
             artist: row.artist.clone(),
             artists,

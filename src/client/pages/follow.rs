@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::{
     api::calls,
-    client::{Client, Result, pages::summary::id_of},
+    client::{Client, Result, report_fields as field},
     control::{report::Following, request::WishChange},
     id::Id,
     sync::Pace,
@@ -82,7 +82,7 @@ impl Client {
             _ => Pace::Every(Duration::from_secs(report.every_seconds.unwrap_or_default())),
         };
         Ok(FollowSettings {
-            page: id_of(&report.page_id)?,
+            page: field::id(&report.page_id)?,
             pace,
             max_size: report.bytes_max,
             max_rate: report.bytes_per_second_max,

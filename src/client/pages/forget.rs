@@ -2,7 +2,7 @@
 
 use crate::{
     api::calls,
-    client::{Client, ClientError, Result, pages::summary::id_of},
+    client::{Client, ClientError, Result, report_fields as field},
     control::{
         report::{Forgotten, PageSummary},
         shell_word::typed,
@@ -55,7 +55,7 @@ impl Client {
         let report = self.forget_page_unchecked(page, options.untrust)?;
         let name = |name: &Option<String>| name.as_deref().and_then(|name| Name::parse(name).ok());
         Ok(ForgottenPage {
-            page: id_of(&report.page_id)?,
+            page: field::id(&report.page_id)?,
             name: name(&report.name),
             trusted_for: name(&report.trusted),
             is_linked: report.linked,

@@ -2,10 +2,7 @@
 
 use crate::{
     api::calls,
-    client::{
-        Client, Result,
-        pages::summary::{id_of, key_of},
-    },
+    client::{Client, Result, report_fields as field},
     control::{
         excerpt::{ExcerptOf, HistoryOf, HistoryPart, Subject},
         history::Event,
@@ -84,8 +81,8 @@ impl HistoryEvent {
         };
         Ok(HistoryEvent {
             kind,
-            id: id_of(&event.id)?,
-            author: event.author.as_deref().map(key_of).transpose()?,
+            id: field::id(&event.id)?,
+            author: event.author.as_deref().map(field::key).transpose()?,
             summary: event.what,
             time: event.time,
             height: event.seal.map(|seal| seal.height),

@@ -2,7 +2,7 @@
 
 use crate::{
     api::calls,
-    client::{Client, Page, Result, pages::summary::id_of},
+    client::{Client, Page, Result, report_fields as field},
     control::report::{Chosen, FieldReport, Verified},
     id::Id,
 };
@@ -68,7 +68,7 @@ impl Client {
     pub fn verify_page(&mut self, page: &str, full: bool) -> Result<Verification> {
         let report = self.call(calls::verify(page, full))?;
         let Verified { height, statements, signatures, certificates, .. } = report;
-        let (page, fork) = (id_of(&report.page_id)?, report.forked.clone());
+        let (page, fork) = (field::id(&report.page_id)?, report.forked.clone());
         Ok(Verification { page, height, statements, signatures, certificates, fork, report })
     }
 
@@ -79,7 +79,7 @@ impl Client {
     pub fn attestations(&mut self, page: &str) -> Result<Freshness> {
         let report = self.call(calls::attestations(page))?;
         let FieldReport { fresh: is_fresh, height, strength_bp, coherence_bp, .. } = report;
-        let (reason, seal) = (report.freshness.clone(), id_of(&report.seal)?);
+        let (reason, seal) = (report.freshness.clone(), field::id(&report.seal)?);
         Ok(Freshness { is_fresh, reason, seal, height, strength_bp, coherence_bp, report })
     }
 
@@ -89,7 +89,7 @@ impl Client {
     /// If the page has no fork with such a seal.
     pub fn choose_seal(&mut self, page: &str, seal: &str) -> Result<ChosenSeal> {
         let report = self.call(calls::choose_seal(page, seal))?;
-        let (page, seal) = (Page::of(report.page.clone())?, id_of(&report.at.seal)?);
+        let (page, seal) = (Page::of(report.page.clone())?, field::id(&report.at.seal)?);
         Ok(ChosenSeal { page, seal, height: report.at.height, removed_seals: report.gone, report })
     }
 }

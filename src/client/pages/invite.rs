@@ -3,9 +3,7 @@
 use crate::{
     api::calls,
     client::{
-        Client, ClientError, HostOptions, Result, dht_entry,
-        pages::summary::{id_of, name_of},
-        participant,
+        Client, ClientError, HostOptions, Result, dht_entry, participant, report_fields as field,
     },
     control::{report::PageSummary, shell_word::typed},
     id::Id,
@@ -70,7 +68,7 @@ impl Client {
 /// # Errors
 /// When the daemon cannot be asked.
 pub fn invitation(client: &mut Client, page: &PageSummary) -> Result<Invitation> {
-    let (name, id) = (name_of(&page.name)?, id_of(&page.page_id)?);
+    let (name, id) = (field::name(&page.name)?, field::id(&page.page_id)?);
     dht_entry::permit(client, Some(id), true);
     let (line, has_address) =
         client.call_or_explain(calls::invite(&page.page_id), "made no invitation")?;

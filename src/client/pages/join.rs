@@ -6,11 +6,8 @@ use crate::{
     client::{
         Client, ClientError, HostOptions, NoteKind, Result, Silent, TrustedPage, dht_entry,
         keys::{file::KeyFile, people::People, ring::Keyring},
-        pages::{
-            anchor::{NewAnchor, check_name},
-            summary::{id_of, key_of},
-        },
-        participant, signing,
+        pages::anchor::{NewAnchor, check_name},
+        participant, report_fields as field, signing,
     },
     control::shell_word::typed,
     governance::{
@@ -153,8 +150,8 @@ impl Client {
                     "you have already sent a request, and the participants have not decided yet",
                 );
                 return Ok(Some(JoinRequest {
-                    key: key_of(&waiting.author)?,
-                    petition: id_of(&waiting.id)?,
+                    key: field::key(&waiting.author)?,
+                    petition: field::id(&waiting.id)?,
                 }));
             }
         }
@@ -220,11 +217,8 @@ fn look_for_inviter(client: &mut Client, invitation: &Invitation, line: &str) ->
         client.note("looking for the node that invited you");
     }
     let line = format!("{invitation} {}", Hints::find(line));
-    match client.call(calls::accept_invitation(line)) {
-        Ok(true) => return true,
-        Ok(false) => {}
-        // A daemon of version 0.2 has closed the connection.
-        Err(_) => client.disconnect(),
+    if client.call_optional(calls::accept_invitation(line)) == Some(true) {
+        return true;
     }
     let Some(beacon) = &invitation.beacon else { return false };
     let connected = client.call(calls::connect(Code::Long(beacon.clone()).to_string()));

@@ -3,13 +3,8 @@
 use crate::{
     api::calls,
     client::{
-        Client, ClientError, ErrorKind, Result, TrustedPage,
-        keys::ring::Keyring,
-        pages::{
-            anchor::check_name,
-            summary::{id_of, name_of},
-        },
-        participant,
+        Client, ClientError, ErrorKind, Result, TrustedPage, keys::ring::Keyring,
+        pages::anchor::check_name, participant, report_fields as field,
     },
     control::light::LightReport,
     id::Id,
@@ -61,8 +56,8 @@ impl Client {
         }
         let copy = |report: LightReport| {
             Ok(LightCopy {
-                name: name_of(&report.summary.name)?,
-                id: id_of(&report.summary.page_id)?,
+                name: field::name(&report.summary.name)?,
+                id: field::id(&report.summary.page_id)?,
                 height: report.summary.height,
                 buckets: report.light.buckets,
                 entries: report.summary.entries,

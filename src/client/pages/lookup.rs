@@ -2,7 +2,7 @@
 
 use crate::{
     api::calls,
-    client::{Client, ClientError, Result, pages::summary::id_of},
+    client::{Client, ClientError, Result, report_fields as field},
     control::report::{PageSummary, UNKNOWN_NAME},
     id::Id,
 };
@@ -35,7 +35,7 @@ fn among(pages: &[PageSummary], digits: &str) -> Result<Meant> {
     let found: Vec<_> = pages.iter().filter(|page| page.page_id.starts_with(digits)).collect();
     match found[..] {
         [page] => {
-            let id = id_of(&page.page_id)?;
+            let id = field::id(&page.page_id)?;
             let name = (page.name != UNKNOWN_NAME).then(|| page.name.clone());
             Ok(Meant { id, name })
         }

@@ -4,7 +4,8 @@ use crate::{
     api::calls,
     client::{
         Client, ClientError, Page, Result,
-        pages::{anchor::NewAnchor, create, export, stage, summary::id_of},
+        pages::{anchor::NewAnchor, create, export, stage},
+        report_fields as field,
     },
     control::{report::PageReport, shell_word::typed},
     governance::{seal::quorum, sealing::is_far_ahead},
@@ -50,7 +51,7 @@ impl Client {
         let (left, parameters) = (left(&old, &options.without, system::now())?, parameters(&old)?);
         let name = Name::parse(&old.summary.name).map_err(ClientError::refused)?;
         // The renewed page takes the name, also from a page other than the old one.
-        let page = id_of(&old.summary.page_id)?;
+        let page = field::id(&old.summary.page_id)?;
         let anchor = NewAnchor { name: &name, page, replaces: options.replace };
         if let Some(comparison) = anchor.compare(self)?.filter(|one| one.needs_consent) {
             anchor.get_consent(self, &comparison)?;
@@ -63,7 +64,7 @@ impl Client {
         };
         let entries = contents.entries.into_iter().map(entry).collect::<Result<Vec<Rdata>>>()?;
         let renewed = stage::found(self, Rdata(genesis.encode().into()), entries)?;
-        let id = id_of(&renewed.page_id)?;
+        let id = field::id(&renewed.page_id)?;
         self.call(calls::trust(name.clone(), id))?;
         self.warn_of_takeover(&name);
         Ok(RenewedPage { page: Page::of(renewed)?, previous: page })

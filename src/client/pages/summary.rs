@@ -2,7 +2,7 @@
 
 use crate::{
     api::calls,
-    client::{Client, ClientError, Result},
+    client::{Client, Result, report_fields as field},
     control::report::{self, PageReport, PageSummary},
     id::Id,
     key::PublicKey,
@@ -44,8 +44,8 @@ pub struct Page {
 impl Page {
     pub(crate) fn of(report: PageSummary) -> Result<Page> {
         Ok(Page {
-            name: name_of(&report.name)?,
-            id: id_of(&report.page_id)?,
+            name: field::name(&report.name)?,
+            id: field::id(&report.page_id)?,
             height: report.height,
             entries: report.entries,
             soft_entries: report.soft_entries,
@@ -98,7 +98,7 @@ impl PageDetails {
         Ok(PageDetails {
             summary: Page::of(report.summary.clone())?,
             created: report.created,
-            seal: id_of(&report.seal)?,
+            seal: field::id(&report.seal)?,
             sealed: report.sealed,
             parameters,
             participants: report.roster.iter().map(Participant::of).collect::<Result<_>>()?,
@@ -135,10 +135,10 @@ pub struct Participant {
 
 impl Participant {
     fn of(report: &report::Participant) -> Result<Participant> {
-        let node = |key: &Option<String>| key.as_deref().and_then(|key| key_of(key).ok());
-        let delegates = report.away.iter().map(|(key, share)| Ok((key_of(key)?, *share)));
+        let node = |key: &Option<String>| key.as_deref().and_then(|key| field::key(key).ok());
+        let delegates = report.away.iter().map(|(key, share)| Ok((field::key(key)?, *share)));
         Ok(Participant {
-            key: key_of(&report.key)?,
+            key: field::key(&report.key)?,
             name: report.name.clone(),
             power: report.power,
             node: node(&report.node),
@@ -171,21 +171,6 @@ impl Client {
     pub(crate) fn page_report(&mut self, page: &str) -> Result<PageReport> {
         self.call(calls::page(page))
     }
-}
-
-/// Reads an id in a report.
-pub fn id_of(text: &str) -> Result<Id> {
-    Id::from_hex(text).ok_or(ClientError::UnexpectedResponse)
-}
-
-/// Reads a key in a report.
-pub fn key_of(text: &str) -> Result<PublicKey> {
-    PublicKey::parse(text).map_err(|_| ClientError::UnexpectedResponse)
-}
-
-/// Reads a name in a report.
-pub fn name_of(text: &str) -> Result<Name> {
-    Name::parse(text).map_err(|_| ClientError::UnexpectedResponse)
 }
 
 #[cfg(test)]

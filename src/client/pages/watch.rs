@@ -7,10 +7,7 @@ use std::{collections::BTreeMap, ops::ControlFlow, time::Duration};
 
 use crate::{
     api::calls,
-    client::{
-        Client, Result,
-        pages::summary::{id_of, key_of},
-    },
+    client::{Client, Result, report_fields as field},
     control::{
         excerpt::{ExcerptOf, HistoryOf, Subject},
         states::OperationState,
@@ -190,19 +187,21 @@ impl Snapshot {
                 let summary = format!("a batch of {}", counted(batch.operations, "change"));
                 let decision = Decision::of_batch(&batch.states);
                 proposals.insert(
-                    id_of(&batch.id)?,
+                    field::id(&batch.id)?,
                     ProposalStatus { author: batch.author, summary, decision },
                 );
             }
             for operation in operations {
                 let (author, summary, decision) =
                     (operation.author, operation.change, Decision::of(&operation.state));
-                proposals
-                    .insert(id_of(&operation.id)?, ProposalStatus { author, summary, decision });
+                proposals.insert(
+                    field::id(&operation.id)?,
+                    ProposalStatus { author, summary, decision },
+                );
             }
             if is_last {
                 return Ok(Snapshot {
-                    seal: id_of(&report.seal)?,
+                    seal: field::id(&report.seal)?,
                     height: report.summary.height,
                     proposals,
                 });
@@ -215,7 +214,7 @@ impl Snapshot {
         for (&id, now) in &self.proposals {
             let earlier = before.proposals.get(&id);
             if earlier.is_none() {
-                let (author, summary) = (key_of(&now.author).ok(), now.summary.clone());
+                let (author, summary) = (field::key(&now.author).ok(), now.summary.clone());
                 changes.push(PageChange::Proposed { id, author, summary });
             }
             if let Some(decision) = now.decision
