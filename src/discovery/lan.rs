@@ -6,38 +6,32 @@
 
 use std::{
     net::{IpAddr, SocketAddr, SocketAddrV6},
-    sync::{Arc, Condvar, Mutex, PoisonError},
-    thread,
+    sync::{Arc, Mutex},
     time::Duration,
 };
 
 use mdns_sd::{
-    Receiver, RecvTimeoutError, ResolvedService, ScopedIp, ServiceDaemon, ServiceEvent,
-    ServiceInfo, TxtProperty,
+    Receiver, ResolvedService, ScopedIp, ServiceDaemon, ServiceEvent, ServiceInfo, TxtProperty,
 };
-use tokio::{runtime::Handle, task::AbortHandle, time::sleep};
+use tokio::{
+    task::{AbortHandle, yield_now},
+    time::{sleep, timeout},
+};
 
 use super::{
     DiscoveryError, NetworkChanges, Options, Sighting, SightingCallback,
     intake::{Intake, Taken},
     interfaces::lan_port,
 };
-use crate::{beacon::Beacon, limits::*, mutex::lock, os::process, sync::How};
+use crate::{beacon::Beacon, limits::*, mutex::lock, os::process, runtime, sync::How};
 
 const SERVICE: &str = "_djdns._udp.local.";
 
 /// The running announcement and browser, stopped when dropped.
 pub struct Lan {
-    shared: Arc<Shared>,
-    /// The task that reports changes of the network. None outside of a runtime.
-    following: Option<AbortHandle>,
-}
-
-/// The state that both threads share.
-struct Shared {
-    state: Mutex<State>,
-    /// Notified when discovery is stopped.
-    stopping: Condvar,
+    state: Arc<Mutex<State>>,
+    /// The browser, and the task that reports changes of the network.
+    tasks: [AbortHandle; 2],
 }
 
 struct State {
@@ -48,17 +42,11 @@ struct State {
 }
 
 struct Browser {
-    shared: Arc<Shared>,
+    state: Arc<Mutex<State>>,
     intake: Intake,
     now: fn() -> u64,
     ticks: fn() -> u64,
     found: SightingCallback,
-}
-
-/// Why browsing ended.
-enum Ended {
-    Stopped,
-    Flooded,
 }
 
 /// Decides when the responder's cache is measured. Times are in milliseconds.
@@ -96,7 +84,7 @@ impl CacheSchedule {
 }
 
 impl Lan {
-    /// Announces this node, and starts a thread that browses for other nodes.
+    /// Announces this node, and browses for other nodes, in the current runtime.
     ///
     /// # Errors
     /// If multicast DNS cannot be started.
@@ -104,27 +92,17 @@ impl Lan {
         let beacon = options.beacon.clone();
         let intake = Intake::new(beacon.key());
         let (daemon, events) = open(&beacon)?;
-        let state = State { beacon, daemon: Some(daemon), stopped: false };
-        let shared = Arc::new(Shared { state: Mutex::new(state), stopping: Condvar::new() });
+        let state = Arc::new(Mutex::new(State { beacon, daemon: Some(daemon), stopped: false }));
         let (now, ticks) = (options.now, options.ticks);
-        let browser = Browser { shared: shared.clone(), intake, now, ticks, found };
-        let thread = thread::Builder::new().name("dns-sd".to_owned());
-        let spawned = thread.spawn(move || browser.run(events));
-        let following = Handle::try_current().ok().map(|runtime| {
-            runtime
-                .spawn(follow_network(shared.clone(), NetworkChanges::subscribe()))
-                .abort_handle()
-        });
-        let lan = Lan { shared, following };
-        match spawned {
-            Ok(_) => Ok(lan),
-            Err(error) => Err(mdns_sd::Error::Msg(error.to_string()).into()),
-        }
+        let browser = Browser { state: state.clone(), intake, now, ticks, found };
+        let following = follow_network(state.clone(), NetworkChanges::subscribe());
+        let tasks = [runtime::spawn(browser.run(events)), runtime::spawn(following)];
+        Ok(Lan { state, tasks: tasks.map(|task| task.abort_handle()) })
     }
 
     /// Announces a new beacon.
     pub fn set_beacon(&self, beacon: Beacon) {
-        let mut state = lock(&self.shared.state);
+        let mut state = lock(&self.state);
         let before = std::mem::replace(&mut state.beacon, beacon);
         let Some(daemon) = &state.daemon else { return };
         if before.short() != state.beacon.short() {
@@ -139,10 +117,9 @@ impl Lan {
 
 impl Drop for Lan {
     fn drop(&mut self) {
-        self.following.iter().for_each(AbortHandle::abort);
-        let mut state = lock(&self.shared.state);
+        self.tasks.iter().for_each(AbortHandle::abort);
+        let mut state = lock(&self.state);
         state.stopped = true;
-        self.shared.stopping.notify_all();
         if let Some(daemon) = state.daemon.take() {
             // Unregistering sends a goodbye packet (RFC 6762 section 10.1).
             let _ = daemon.unregister(&fullname(&state.beacon));
@@ -152,21 +129,18 @@ impl Drop for Lan {
 }
 
 impl Browser {
-    fn run(mut self, mut events: Receiver<ServiceEvent>) {
-        while let Ended::Flooded = self.browse(&events) {
+    async fn run(mut self, mut events: Receiver<ServiceEvent>) {
+        loop {
+            self.browse(&events).await;
+            // Only `Lan::drop` has taken the responder before.
+            let Some(daemon) = lock(&self.state).daemon.take() else { return };
             tracing::warn!(
                 "a machine is flooding the local network with DNS-SD records. DNS-SD discovery pauses for {} s",
                 LAN_FLOOD_REST.as_secs()
             );
-            let daemon = lock(&self.shared.state).daemon.take();
-            daemon.map(|daemon| daemon.shutdown());
-            let waits = |state: &mut State| !state.stopped;
-            let rest = self.shared.stopping.wait_timeout_while(
-                lock(&self.shared.state),
-                LAN_FLOOD_REST,
-                waits,
-            );
-            let (mut state, _) = rest.unwrap_or_else(PoisonError::into_inner);
+            let _ = daemon.shutdown();
+            sleep(LAN_FLOOD_REST).await;
+            let mut state = lock(&self.state);
             if state.stopped {
                 return;
             }
@@ -181,28 +155,25 @@ impl Browser {
     }
 
     /// Handles events until discovery is stopped, or the network is flooded.
-    fn browse(&mut self, events: &Receiver<ServiceEvent>) -> Ended {
+    async fn browse(&mut self, events: &Receiver<ServiceEvent>) {
         let mut schedule = CacheSchedule::new((self.ticks)());
         loop {
             let rest = Duration::from_millis(schedule.looks_at.saturating_sub((self.ticks)()));
-            match events.recv_timeout(rest) {
-                Ok(ServiceEvent::ServiceResolved(service)) => self.hear(&service),
-                Ok(_) | Err(RecvTimeoutError::Timeout) => {}
-                Err(RecvTimeoutError::Disconnected) if lock(&self.shared.state).stopped => {
-                    return Ended::Stopped;
-                }
-                // The responder gave up, because events were not handled in time.
-                Err(RecvTimeoutError::Disconnected) => return Ended::Flooded,
+            match timeout(rest, events.recv_async()).await {
+                Ok(Ok(ServiceEvent::ServiceResolved(service))) => self.hear(&service),
+                // The responder was stopped, or gave up because events were not handled in time.
+                Ok(Err(_)) => return,
+                Ok(Ok(_)) | Err(_) => {}
+            }
+            // During a flood there is always another event.
+            if !events.is_empty() {
+                yield_now().await;
             }
             let ticks = (self.ticks)();
             if ticks >= schedule.looks_at && schedule.is_due(ticks, process::resident_bytes()) {
-                let daemon = lock(&self.shared.state).daemon.clone();
-                let Some(daemon) = daemon else { return Ended::Stopped };
-                let Some(count) = cached(&daemon).filter(|count| *count <= LAN_CACHED_RECORDS_MAX)
-                else {
-                    let stopped = lock(&self.shared.state).stopped;
-                    return if stopped { Ended::Stopped } else { Ended::Flooded };
-                };
+                let Some(daemon) = lock(&self.state).daemon.clone() else { return };
+                let count = cached(&daemon).await.filter(|count| *count <= LAN_CACHED_RECORDS_MAX);
+                let Some(count) = count else { return };
                 schedule.measured((self.ticks)(), count);
             }
         }
@@ -212,7 +183,7 @@ impl Browser {
         let Some(bytes) = beacon_bytes(service) else { return };
         let beacon = match self.intake.take(&bytes, None, (self.now)(), (self.ticks)()) {
             Taken::New(beacon) | Taken::Known(Some(beacon)) => beacon,
-            Taken::Own(beacon) if beacon != lock(&self.shared.state).beacon => beacon,
+            Taken::Own(beacon) if beacon != lock(&self.state).beacon => beacon,
             Taken::Known(None) | Taken::Own(_) | Taken::Refused => return,
         };
         let addresses = service.get_addresses().iter();
@@ -223,9 +194,9 @@ impl Browser {
 }
 
 /// Makes the responder list the interfaces after each change. It has no call for that, only an interval in seconds.
-async fn follow_network(shared: Arc<Shared>, changes: NetworkChanges) {
+async fn follow_network(state: Arc<Mutex<State>>, changes: NetworkChanges) {
     let list_every = |seconds: u32| {
-        if let Some(daemon) = &lock(&shared.state).daemon {
+        if let Some(daemon) = &lock(&state).daemon {
             let _ = daemon.set_ip_check_interval(seconds);
         }
     };
@@ -305,8 +276,9 @@ fn hint(ip: &ScopedIp, port: u16) -> Option<SocketAddr> {
 }
 
 /// The number of cached records; `None` if the responder is too busy to answer.
-fn cached(daemon: &ServiceDaemon) -> Option<i64> {
-    let metrics = daemon.get_metrics().ok()?.recv_timeout(LAN_ANSWER_PATIENCE).ok()?;
+async fn cached(daemon: &ServiceDaemon) -> Option<i64> {
+    let metrics = daemon.get_metrics().ok()?.into_recv_async();
+    let metrics = timeout(LAN_ANSWER_PATIENCE, metrics).await.ok()?.ok()?;
     Some(metrics.iter().filter(|(name, _)| name.starts_with("cached-")).map(|(_, n)| n).sum())
 }
 

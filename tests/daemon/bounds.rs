@@ -47,7 +47,7 @@ fn a_daemon_at_rest_has_few_threads_and_files() {
     };
 
     /// The main thread answers DNS over TCP. sled has `log flusher` and the seven threads `sled-io-N`.
-    const THREADS: [&str; 6] = ["djdns", "dns-sd", "log", "log flusher", "mDNS_daemon", "sync"];
+    const THREADS: [&str; 5] = ["djdns", "log", "log flusher", "mDNS_daemon", "sync"];
     /// Besides the standard streams and what else the daemon inherits.
     const FILES: usize = 40;
     /// Two sockets with a duplicate each, and a runtime.
