@@ -109,7 +109,7 @@ fn read_message<T: DeserializeOwned>(from: &mut impl Read) -> io::Result<Option<
     if bytes.len() < len {
         return Err(io::ErrorKind::UnexpectedEof.into());
     }
-    let message = codec::reader::from_slice(&bytes);
+    let message = codec::reader::from_named_slice(&bytes);
     message.map(Some).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
 }
 

@@ -21,7 +21,10 @@ use crate::{
     api::problem::{Outage, Problem, ProblemArea, ProblemKind, Severity},
     beacon::Beacon,
     config::settings::Settings,
-    control::{files::SYSTEM_RECORD, running::{EncryptedDoors, Forwarding, Mirror, Rule, UpstreamReport}},
+    control::{
+        files::SYSTEM_RECORD,
+        running::{EncryptedDoors, Forwarding, Mirror, Rule, UpstreamReport},
+    },
     dns::{
         Answer, Forward, QueryObserver, Rcode, Resolver, Upstream, View, encrypted::DOH_PATH,
         follow, forward::pool::Server, service::Wanted,
@@ -194,7 +197,8 @@ impl DaemonHandle {
         messages.extend(self.mirrors().into_iter().flatten().flat_map(|mirror| mirror.troubles));
         messages.extend(self.https().into_iter().flat_map(|https| https.report().problems));
         let mut problems = lock(&self.socket_problems).clone();
-        problems.extend(messages.iter().map(|message| Problem::other(ProblemArea::Daemon, message)));
+        problems
+            .extend(messages.iter().map(|message| Problem::other(ProblemArea::Daemon, message)));
         problems.extend(log_output::problem());
         problems
     }
@@ -204,7 +208,9 @@ impl DaemonHandle {
         let mut problems = self.listener_problems();
         // Port 53 matters once `djdns system enable` has made djdns the nameserver.
         if !Path::new(SYSTEM_RECORD).exists() {
-            problems.retain(|problem| !matches!(problem.kind, ProblemKind::DefaultPortUnavailable { .. }));
+            problems.retain(|problem| {
+                !matches!(problem.kind, ProblemKind::DefaultPortUnavailable { .. })
+            });
         }
         problems.extend(self.witness.is_logging().then(|| Problem::new(ProblemKind::QueryLogOn)));
         problems.extend(self.asked.load().problems(&self.forward.upstreams(), Clock::read()));
@@ -395,15 +401,18 @@ impl UpstreamSettings {
         };
         let (gone, silent) = (failing(FORWARD_FAILURES_OUTAGE), failing(FORWARD_FAILURES_TOLD));
         let works = gone.len() < asked.len() || looped.is_empty() && asked.is_empty();
-        let loops = servers.iter().filter(|server| server.looped).map(|server| {
-            ProblemKind::UpstreamLoop { upstream: server.upstream.to_string(), source: self.from.clone() }
-        });
+        let loops =
+            servers.iter().filter(|server| server.looped).map(|server| ProblemKind::UpstreamLoop {
+                upstream: server.upstream.to_string(),
+                source: self.from.clone(),
+            });
         let mut kinds: Vec<ProblemKind> = loops.collect();
         if !works && asked.is_empty() {
             kinds.insert(0, ProblemKind::NoUpstream { reason: None });
         } else if !works {
             let is_refused = gone.iter().any(|server| server.refusal.is_some());
-            kinds.insert(0, ProblemKind::UpstreamsDown { outage: outage(&gone, clock), is_refused });
+            kinds
+                .insert(0, ProblemKind::UpstreamsDown { outage: outage(&gone, clock), is_refused });
         } else if !silent.is_empty() && silent.len() == asked.len() {
             kinds.push(ProblemKind::QueryUnanswered { outage: outage(&silent, clock) });
         } else {
@@ -456,7 +465,8 @@ fn rule_fails(
 fn outage(servers: &[&Server], clock: Clock) -> Outage {
     let upstreams = servers.iter().map(|server| server.upstream.to_string()).collect();
     let since = servers.iter().map(|server| server.failing_since).max().unwrap_or_default();
-    let mut errors: Vec<String> = servers.iter().filter_map(|server| server.last_error.clone()).collect();
+    let mut errors: Vec<String> =
+        servers.iter().filter_map(|server| server.last_error.clone()).collect();
     errors.dedup();
     Outage { upstreams, since: clock.date(since), now: clock.now, errors }
 }

@@ -19,7 +19,6 @@ use super::{
     log_output,
 };
 use crate::{
-    text::problem::{details, summary},
     config::door::HttpDoor,
     control::{
         people,
@@ -33,6 +32,7 @@ use crate::{
     key::PublicKey,
     limits::METRICS_PAGES_MAX,
     node::Node,
+    text::problem::{details, summary},
 };
 
 /// The node and the daemon that the HTTP server reports on.
@@ -118,7 +118,9 @@ impl StatusProvider for StatusSource {
             let stub = PublicKey::parse(key).map_or_else(|_| key.clone(), |key| key.stub());
             Some(format!("{name} ({stub})"))
         };
-        let words = [summary(&report.problems)].into_iter().chain(details(&report.problems).map(ToString::to_string))
+        let words = [summary(&report.problems)]
+            .into_iter()
+            .chain(details(&report.problems).map(ToString::to_string))
             .map(|sentence| crate::control::plain_text::one_line(&people::named(&sentence, name)))
             .collect();
         Health { serves: report.status.resolves, words }

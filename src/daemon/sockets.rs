@@ -108,8 +108,11 @@ impl BoundSockets {
     pub(super) fn problems(&self) -> Vec<Problem> {
         let mut notes = self.notes.iter().cloned();
         let port = if self.lacks_default_port { notes.next() } else { None };
-        let port = port.map(|message| Problem::new(ProblemKind::DefaultPortUnavailable { message }));
-        port.into_iter().chain(notes.map(|note| Problem::other(ProblemArea::Daemon, note))).collect()
+        let port =
+            port.map(|message| Problem::new(ProblemKind::DefaultPortUnavailable { message }));
+        port.into_iter()
+            .chain(notes.map(|note| Problem::other(ProblemArea::Daemon, note)))
+            .collect()
     }
 
     /// Prints the notices.
@@ -165,7 +168,7 @@ impl BoundSockets {
                 let listeners = bind(&[second]).with_context(|| sentence(&error))?;
                 return Ok(BoundSockets {
                     notes: vec![fallback_notice(Platform::CURRENT, &error, second)],
- lacks_default_port: true,
+                    lacks_default_port: true,
                     ..BoundSockets::dns_only(listeners)
                 });
             }
@@ -176,7 +179,11 @@ impl BoundSockets {
             Err(ListenError::NoSuchAddress(_)) => BoundSockets::dns_only(listeners),
             Err(error) => {
                 let note = format!("{}. DNS is answered on {v4} only", sentence(&error));
-                BoundSockets { notes: vec![note], lacks_default_port: true, ..BoundSockets::dns_only(listeners) }
+                BoundSockets {
+                    notes: vec![note],
+                    lacks_default_port: true,
+                    ..BoundSockets::dns_only(listeners)
+                }
             }
         })
     }

@@ -8,8 +8,6 @@ use std::{
 
 use super::{Facts, Peers, lock};
 use crate::{
-    governance::history::has_expired,
-    page::name::Name,
     api::problem::{Problem, ProblemArea, ProblemKind},
     control::{
         peers::{
@@ -19,10 +17,12 @@ use crate::{
         request::Failure,
         running::PeerStats,
     },
+    governance::history::has_expired,
     id::Id,
     key::PublicKey,
     limits::{NETWORK_SILENT, PEERS_LOOK_PATIENCE},
     network::{Network, PeerLook},
+    page::name::Name,
     plural::counted,
     sync::{Beside, How, Known, PeerReport, Postponed, Progress},
 };
@@ -142,15 +142,20 @@ impl Peers {
     pub fn summary(&self) -> (Neighbourhood, Vec<Problem>) {
         let facts = self.shared.facts();
         let other = |message: &String| Problem::other(ProblemArea::Peers, message);
-        let mut problems: Vec<Problem> = self.shared.duplicate_warnings().iter().map(other).collect();
+        let mut problems: Vec<Problem> =
+            self.shared.duplicate_warnings().iter().map(other).collect();
         problems.extend(self.symmetric_router().iter().chain(&self.shared.unreached()).map(other));
         problems.extend(clock_problem(&facts));
-        problems.extend(facts.remarks.iter().chain(&self.shared.public_address_failure()).map(other));
+        problems
+            .extend(facts.remarks.iter().chain(&self.shared.public_address_failure()).map(other));
         // A missing page has a problem of its own.
         let view = self.shared.view.load();
         let name = |page: &Id| Some(view.page(page)?.meta().name.clone());
         problems.extend(facts.stuck.iter().filter_map(|(page, why)| {
-            Some(Problem::new(ProblemKind::PageNotInSync { page: name(page)?, reason: why.to_string() }))
+            Some(Problem::new(ProblemKind::PageNotInSync {
+                page: name(page)?,
+                reason: why.to_string(),
+            }))
         }));
         let beside = self.alongside();
         let postponed = beside.iter().filter_map(|(page, one)| Some((page, one.postponed?)));
@@ -160,7 +165,9 @@ impl Peers {
         };
         let postponed = postponed.filter(|(page, _)| !is_renewed(page));
         let now = node.now();
-        problems.extend(postponed.filter_map(|(page, seal)| Some(postponed_problem(name(page)?, &seal, now))));
+        problems.extend(
+            postponed.filter_map(|(page, seal)| Some(postponed_problem(name(page)?, &seal, now))),
+        );
         let followed = beside.values().filter(|one| one.peers > 0);
         let (pages, connected) = (followed.clone().count(), self.connected().len());
         let pages_in_step = followed.filter(|one| one.in_step).count();
@@ -429,7 +436,10 @@ mod tests {
 
     #[test]
     fn a_wrong_clock_is_reported_with_its_direction() {
-        let said = |seconds| clock_problem(&Facts { clock_off: Some(seconds), ..Facts::default() }).map(|problem| problem.to_string());
+        let said = |seconds| {
+            clock_problem(&Facts { clock_off: Some(seconds), ..Facts::default() })
+                .map(|problem| problem.to_string())
+        };
         assert!(said(7200).unwrap().contains("behind most peers' clocks"));
         assert!(said(-7200).unwrap().contains("ahead of most peers' clocks"));
         assert!(clock_problem(&Facts::default()).is_none());

@@ -386,9 +386,13 @@ fn sentence(kind: &ProblemKind, command: &str) -> String {
         SealPostponed { page, sealed, is_here, votes_expire } => {
             let date = date(*sealed);
             let state = if *is_here {
-                format!("is ahead of its peers: they accept its newest final state, dated {date}, only at that time")
+                format!(
+                    "is ahead of its peers: they accept its newest final state, dated {date}, only at that time"
+                )
             } else {
-                format!("is behind: its newest final state, dated {date}, is accepted here only at that time")
+                format!(
+                    "is behind: its newest final state, dated {date}, is accepted here only at that time"
+                )
             };
             let meanwhile = if *votes_expire {
                 "That is 30 days or more ahead, so proposals and votes of one side have expired on the other side\n\

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{survey::Survey, quorum::Seats};
+use super::{quorum::Seats, survey::Survey};
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy},
     governance::{Governance, sealing::is_far_ahead},

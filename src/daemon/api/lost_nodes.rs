@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, time::Duration};
 
-use super::{survey::Survey, quorum::Attendance};
+use super::{quorum::Attendance, survey::Survey};
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy},
     governance::{Governance, seal::quorum},

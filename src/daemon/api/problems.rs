@@ -2,18 +2,17 @@
 
 use super::{
     after_restore, agent_policy, attestations, beacon, clock, light, lost_nodes, names,
-    quorum::Seats, survey::{Survey, concerns_user, unsealed_page, waits_for_a_seal},
-    services, unchosen,
+    quorum::Seats,
+    services,
+    survey::{Survey, concerns_user, unsealed_page, waits_for_a_seal},
+    unchosen,
 };
 use crate::{
     api::problem::{Problem, ProblemArea, ProblemKind, Remedy},
     daemon::{handle::DaemonHandle, sites::hosting},
     governance::{Governance, Proposal, State},
     id::Id,
-    node::{
-        behind::Behind, forks, memory::Memory, petitions::inbox,
-        stored_files::StoredFiles,
-    },
+    node::{behind::Behind, forks, memory::Memory, petitions::inbox, stored_files::StoredFiles},
     page::name::Name,
     peers::{Peers, fetched_words},
 };
@@ -40,7 +39,13 @@ const SOURCES: &[fn(&Survey<'_>) -> Vec<Problem>] = &[
     |survey| survey.node.consensus().problems(),
     |survey| survey.node.fork_tracker().problems(),
     unchosen::only_sealed,
-    |survey| survey.api.daemon.and_then(DaemonHandle::sites).map_or_else(Vec::new, |sites| hosting::problems(sites)),
+    |survey| {
+        survey
+            .api
+            .daemon
+            .and_then(DaemonHandle::sites)
+            .map_or_else(Vec::new, |sites| hosting::problems(sites))
+    },
     |survey| services::problems(survey.api),
     waiting,
     |survey| survey.peer_problems.clone(),
@@ -59,7 +64,6 @@ fn daemon(survey: &Survey<'_>) -> Vec<Problem> {
     let none = || vec![Problem::new(ProblemKind::NoDaemon).with(Remedy::StartDaemon)];
     survey.api.daemon.map_or_else(none, DaemonHandle::problems)
 }
-
 
 fn storage(survey: &Survey<'_>) -> Vec<Problem> {
     let node = survey.node;

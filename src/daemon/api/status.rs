@@ -5,18 +5,19 @@ use std::cmp::Reverse;
 pub use super::survey::{in_order, unsealed_page};
 use super::{
     Api, attestations, history, operations,
-    problems::{self, awaiting_votes}, survey::{Survey, labels},
+    problems::{self, awaiting_votes},
     quorum::{Attendance, Seats},
+    survey::{Survey, labels},
 };
 use crate::{
     api::problem::{ProblemKind, StatusWithProblems},
+    compat,
     control::{
         report::{
             Anchor, Counted, Following, Kept, PageReport, PageSummary, Participant, Status, Waiting,
         },
         running::EncryptedDoors,
     },
-    compat,
     daemon::{attached, handle::DaemonHandle},
     governance::{Governance, Proposal, presence::Presence, statement::Statement},
     key::{PublicKey, RawKey},

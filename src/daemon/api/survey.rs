@@ -1,6 +1,9 @@
 //! Reads the pages of a node once for a report, and selects the pages that concern its user.
 
-use super::{Api, quorum::{Attendance, Seats}};
+use super::{
+    Api,
+    quorum::{Attendance, Seats},
+};
 use crate::{
     api::problem::Problem,
     control::peers::Neighbourhood,
@@ -33,10 +36,9 @@ impl<'a> Survey<'a> {
             node.name_sources().successor(page.page()).is_none()
                 && !node.retention().is_only_subpage(page)
         });
-        let own =
-            served.iter().filter(|page| concerns_user(node, page)).cloned().collect();
+        let own = served.iter().filter(|page| concerns_user(node, page)).cloned().collect();
         let (peers, peer_problems) = api.peers().map(Peers::summary).unzip();
- let (attendance, peer_problems) = (Attendance::of(api), peer_problems.unwrap_or_default());
+        let (attendance, peer_problems) = (Attendance::of(api), peer_problems.unwrap_or_default());
         Survey { api, node, pages, served, own, attendance, peers, peer_problems }
     }
 

@@ -59,7 +59,11 @@ pub(in crate::daemon) fn problems(sites: &Sites) -> Vec<Problem> {
         })
     };
     let listed = node.sites().listed();
-    listed.iter().filter(|one| one.is_hosted && one.proposal.is_none()).filter_map(problem).collect()
+    listed
+        .iter()
+        .filter(|one| one.is_hosted && one.proposal.is_none())
+        .filter_map(problem)
+        .collect()
 }
 
 async fn follow_pages(sites: Arc<Sites>, hosted: watch::Sender<Vec<SiteRecord>>) {

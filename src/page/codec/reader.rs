@@ -2,6 +2,9 @@
 //!
 //! The decoder of `rmp_serde` is compiled once more, with every kind of value, for each type that it reads: together an
 //! eighth of this program. Here the steps that no type changes are compiled once. The encodings are the same.
+//!
+//! A struct is an array in statements and files, and a map on the control socket. Each reader accepts one of these forms, so
+//! that no type is compiled for both.
 
 use std::{fmt, str};
 
@@ -21,15 +24,20 @@ const DEPTH_MAX: u8 = 128;
 #[derive(Debug)]
 pub struct ReadError(String);
 
-/// Reads a value from the start of these bytes.
+/// Reads a value, whose structs are arrays, from the start of these bytes.
 ///
 /// # Errors
 /// If they are not the encoding of such a value. What follows the value is ignored.
 pub fn from_slice<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> Result<T, ReadError> {
-    T::deserialize(&mut Reader { rest: bytes, depth: 0 })
+    T::deserialize(&mut Reader::<false> { rest: bytes, depth: 0 })
 }
 
-struct Reader<'de> {
+/// [`from_slice`] for a value whose structs are maps with the names of their fields.
+pub(crate) fn from_named_slice<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> Result<T, ReadError> {
+    T::deserialize(&mut Reader::<true> { rest: bytes, depth: 0 })
+}
+
+struct Reader<'de, const NAMED: bool> {
     rest: &'de [u8],
     depth: u8,
 }
@@ -48,7 +56,7 @@ enum Token<'de> {
     Map(u32),
 }
 
-impl<'de> Reader<'de> {
+impl<'de, const NAMED: bool> Reader<'de, NAMED> {
     fn token(&mut self) -> Result<Token<'de>, ReadError> {
         Ok(match Marker::from_u8(self.take(1)?[0]) {
             Marker::Null => Token::Nil,
@@ -120,7 +128,7 @@ impl<'de> Reader<'de> {
 
     /// Opens a list or map of this many elements.
     #[inline]
-    fn open(&mut self, len: u32) -> Result<Elements<'_, 'de>, ReadError> {
+    fn open(&mut self, len: u32) -> Result<Elements<'_, 'de, NAMED>, ReadError> {
         if self.depth == DEPTH_MAX {
             return Err(ReadError(format!("nested deeper than {DEPTH_MAX} levels")));
         }
@@ -185,7 +193,7 @@ macro_rules! texts {
     )+};
 }
 
-impl<'de> Deserializer<'de> for &mut Reader<'de> {
+impl<'de, const NAMED: bool> Deserializer<'de> for &mut Reader<'de, NAMED> {
     type Error = ReadError;
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
@@ -307,8 +315,8 @@ impl<'de> Deserializer<'de> for &mut Reader<'de> {
         visitor: V,
     ) -> Result<V::Value, ReadError> {
         match self.token()? {
-            Token::Array(len) => self.array(len, visitor),
-            Token::Map(len) => self.map(len, visitor),
+            Token::Array(len) if !NAMED => self.array(len, visitor),
+            Token::Map(len) if NAMED => self.map(len, visitor),
             other => Err(other.refused(&visitor)),
         }
     }
@@ -340,13 +348,13 @@ impl<'de> Deserializer<'de> for &mut Reader<'de> {
 }
 
 /// What is left of a list or map.
-struct Elements<'a, 'de> {
-    reader: &'a mut Reader<'de>,
+struct Elements<'a, 'de, const NAMED: bool> {
+    reader: &'a mut Reader<'de, NAMED>,
     len: u32,
     left: u32,
 }
 
-impl Elements<'_, '_> {
+impl<const NAMED: bool> Elements<'_, '_, NAMED> {
     #[inline]
     fn next(&mut self) -> bool {
         let has_next = self.left > 0;
@@ -365,7 +373,7 @@ impl Elements<'_, '_> {
     }
 }
 
-impl<'de> SeqAccess<'de> for Elements<'_, 'de> {
+impl<'de, const NAMED: bool> SeqAccess<'de> for Elements<'_, 'de, NAMED> {
     type Error = ReadError;
 
     #[inline]
@@ -384,7 +392,7 @@ impl<'de> SeqAccess<'de> for Elements<'_, 'de> {
     }
 }
 
-impl<'de> MapAccess<'de> for Elements<'_, 'de> {
+impl<'de, const NAMED: bool> MapAccess<'de> for Elements<'_, 'de, NAMED> {
     type Error = ReadError;
 
     fn next_key_seed<K: DeserializeSeed<'de>>(
@@ -404,13 +412,13 @@ impl<'de> MapAccess<'de> for Elements<'_, 'de> {
 }
 
 /// A variant of an enum: its name alone, or a map of its name to its content.
-struct Variant<'a, 'de> {
-    reader: &'a mut Reader<'de>,
+struct Variant<'a, 'de, const NAMED: bool> {
+    reader: &'a mut Reader<'de, NAMED>,
     has_content: bool,
 }
 
-impl<'a, 'de> Variant<'a, 'de> {
-    fn content(self, expected: &str) -> Result<&'a mut Reader<'de>, ReadError> {
+impl<'a, 'de, const NAMED: bool> Variant<'a, 'de, NAMED> {
+    fn content(self, expected: &str) -> Result<&'a mut Reader<'de, NAMED>, ReadError> {
         match self.has_content {
             true => Ok(self.reader),
             false => Err(Error::invalid_type(Unexpected::UnitVariant, &expected)),
@@ -418,7 +426,7 @@ impl<'a, 'de> Variant<'a, 'de> {
     }
 }
 
-impl<'de> EnumAccess<'de> for Variant<'_, 'de> {
+impl<'de, const NAMED: bool> EnumAccess<'de> for Variant<'_, 'de, NAMED> {
     type Error = ReadError;
     type Variant = Self;
 
@@ -427,7 +435,7 @@ impl<'de> EnumAccess<'de> for Variant<'_, 'de> {
     }
 }
 
-impl<'de> VariantAccess<'de> for Variant<'_, 'de> {
+impl<'de, const NAMED: bool> VariantAccess<'de> for Variant<'_, 'de, NAMED> {
     type Error = ReadError;
 
     fn unit_variant(self) -> Result<(), ReadError> {
@@ -525,9 +533,9 @@ mod tests {
             let arrays = rmp_serde::to_vec(&sample).unwrap();
             prop_assert_eq!(from_slice::<Sample>(&arrays).unwrap(), sample.clone());
             let named = rmp_serde::to_vec_named(&sample).unwrap();
-            prop_assert_eq!(from_slice::<Sample>(&named).unwrap(), sample);
+            prop_assert_eq!(from_named_slice::<Sample>(&named).unwrap(), sample);
             for len in 0..named.len() {
-                prop_assert!(from_slice::<Sample>(&named[..len]).is_err());
+                prop_assert!(from_named_slice::<Sample>(&named[..len]).is_err());
             }
         }
 
@@ -536,7 +544,7 @@ mod tests {
         fn damage_is_refused_or_read_alike(sample in sample(), at: prop::sample::Index, byte: u8) {
             let mut bytes = rmp_serde::to_vec_named(&sample).unwrap();
             *at.get_mut(&mut bytes) = byte;
-            if let Ok(read) = from_slice::<Sample>(&bytes) {
+            if let Ok(read) = from_named_slice::<Sample>(&bytes) {
                 let expected: Sample = rmp_serde::from_slice(&bytes).unwrap();
                 prop_assert_eq!(format!("{read:?}"), format!("{expected:?}"));
             }
@@ -551,7 +559,7 @@ mod tests {
             old: Vec<u8>,
         }
         let bytes = rmp_serde::to_vec_named(&newer).unwrap();
-        assert!(from_slice::<Older>(&bytes).unwrap().old.is_empty());
+        assert!(from_named_slice::<Older>(&bytes).unwrap().old.is_empty());
     }
 
     #[test]
