@@ -37,8 +37,6 @@ use crate::{
     },
     mutex::lock,
     network::{NetworkError, relay::RelayLimits},
-    node::history::History,
-    node::{behind::Behind, stored_files::StoredFiles},
     runtime::{SharedRuntime, Spawner, spawn_blocking},
     store::{disk::RealDisk, signature_times::SignatureTimes},
     sync::Book,
@@ -216,7 +214,7 @@ pub(crate) fn serve_with(
     public_address: PublicAddressSetting,
     Startup { runtime, hangup }: Startup,
 ) -> anyhow::Result<()> {
-    node.library().set_max(options.config.content.bytes_max());
+    node.set_content_max(options.config.content.bytes_max());
     // The number of accepted connections depends on this limit.
     open_files::allow_enough();
     let control = server::bind(node.data_dir()).with_context(|| {
@@ -231,10 +229,10 @@ pub(crate) fn serve_with(
     let mut setup = PeerSetup::of(node, &mut doors, options, public_address.get());
     let may_fetch = setup.is_some();
     if setup.as_ref().is_some_and(PeerSetup::has_known_peers) {
-        node.seal_delay().start();
-        Behind::of(node).note_peer();
+        node.start_seal_delay();
+        node.note_any_peer();
     }
-    Behind::of(node).go_on_if_always_alone();
+    node.continue_if_always_alone();
     let peers = Arc::new(PeersHandle::default());
     // Peers start only after the logs are loaded, so that they get complete answers about pages.
     if !node.is_loading() {
@@ -343,7 +341,7 @@ pub(crate) fn serve_with(
     peers.get().inspect(|peers| peers.stop());
     drop(shared_runtime);
     node.store.save_pending();
-    node.carried_votes().store_pending();
+    node.store_pending_carried();
     // Does not wait for a file or log that is still being read.
     runtime.shutdown_background();
     if !node.is_loading() {
@@ -392,13 +390,13 @@ fn load_in_background(
         }
     }
     server::step_back();
-    let sizes = Arc::new(Mutex::new(node.loader().log_sizes()));
+    let sizes = Arc::new(Mutex::new(node.log_sizes()));
     node.keep_images();
     let node = node.clone();
     let maintain_files = move || {
         server::step_back();
-        node.loader().renew_checkpoints(&mut lock(&sizes));
-        StoredFiles::of(&node).check();
+        node.renew_checkpoints(&mut lock(&sizes));
+        node.check_files();
     };
     daemon.runtime().spawn(async move {
         loop {
@@ -558,8 +556,8 @@ async fn seal_when_due(node: Arc<Node>) {
     let sealing = node.clone();
     let seal = move || {
         sealing.store.save_pending();
-        History::shorten_due(&sealing);
-        sealing.sealer().run_due()
+        Node::shorten_due_logs(&sealing);
+        sealing.run_due_seals()
     };
     while let Ok(next) = spawn_blocking(seal.clone()).await {
         let rest =

@@ -289,7 +289,7 @@ impl Node {
             _ => None,
         });
         let cut = cut.collect();
-        // `DamagedPages::keep_damage` reports a damaged page with its name.
+        // `Node::keep_damage` reports a damaged page with its name.
         let is_other = |notice: &&Notice| !matches!(notice, Notice::Damaged { .. });
         let mut notices: Vec<NodeNotice> =
             notices.iter().filter(is_other).map(NodeNotice::from).collect();
@@ -370,18 +370,18 @@ impl Node {
             log_lookups: Mutex::default(),
             opened_at,
         });
-        let is_copy = node.vote_recall().open_recall()?;
-        behind::Behind::of(&node).open(is_copy)?;
-        light::LightCopies::of(&node).load();
-        node.loader().load(progress)?;
+        let is_copy = node.open_recall()?;
+        node.open_behind(is_copy)?;
+        node.load_light_copies();
+        node.load_pages(progress)?;
         // A damaged page does not take its checkpoint.
         lock(&node.checkpoints).clear();
         if node.env.demonstration
             && anchors_bytes.is_empty()
             && !node.store.is_lost(files::ANCHORS)
-            && node.loader().holds_nothing_of_its_own()?
+            && node.holds_nothing_of_its_own()?
         {
-            node.loader().install_demonstration()?;
+            node.install_demonstration()?;
         }
         Ok(node)
     }
@@ -412,8 +412,8 @@ impl Node {
             self.view.store(Arc::new(view));
             state.is_shown = true;
             for id in state.held().map(|(id, _)| *id).collect::<Vec<Id>>() {
-                self.freshness().refresh(&mut state, &id, now);
-                self.fork_tracker().show_trouble(&state, &id);
+                self.refresh_page(&mut state, &id, now);
+                self.show_trouble(&state, &id);
             }
         }
         &self.view
@@ -560,8 +560,8 @@ impl Node {
     /// Puts a stored page into the state, in place of its older version.
     pub(crate) fn put(&self, state: &mut State, page: Governance) {
         state.directory.put(page.page().id(), page.page().name(), self.ticks());
-        self.sites().page_changed(page.page().id());
-        behind::Behind::of(self).compare_journal(state, &page);
+        self.note_site_change(page.page().id());
+        self.compare_journal(state, &page);
         state.history.note_change(page.page().id());
         let held = state.of(&page.page().id());
         if page.is_named(&self.key.public()) {
@@ -582,7 +582,7 @@ impl Node {
         }
         let id = page.page().id();
         self.put(state, page);
-        self.freshness().keep_fresh(state, &id, self.now());
+        self.keep_fresh(state, &id, self.now());
         self.tell_change(&id);
     }
 }

@@ -25,7 +25,7 @@ use crate::{
     limits::*,
     mutex::lock,
     network::{self, Bounds, Network, NetworkError, upnp::Routers},
-    node::{Node, light::LightCopies, retention::policy},
+    node::{Node, retention::policy},
     runtime::Spawner,
     sync::{Book, Event, Handed, Input, Moment, SyncEngine, Want},
     system,
@@ -263,7 +263,7 @@ impl Peers {
         if let Some(network) = shared.network.get() {
             shared.runtime.block_on(network.shutdown());
         }
-        shared.node.retention().save_query_times(true);
+        shared.node.save_query_times(true);
     }
 
     /// This node's beacon, if it has one.
@@ -302,16 +302,19 @@ impl Shared {
 
     /// Requests every trusted page that is not stored here, and every page that damage has destroyed.
     fn fetch_anchors(&self) {
-        for lacking in self.node.damaged_pages().pages_to_refetch() {
+        for lacking in self.node.pages_to_refetch() {
             self.queue.want(lacking, Want::Anchor);
         }
-        let copies = LightCopies::of(&self.node);
-        for copy in copies.all().into_iter().filter(|copy| copies.choice(&copy.id()) == Some(false))
+        for copy in self
+            .node
+            .light_copies()
+            .into_iter()
+            .filter(|copy| self.node.light_choice(&copy.id()) == Some(false))
         {
             self.queue.want(Lacking { page: copy.id(), name: copy.name }, Want::Anchor);
         }
         for (name, page) in self.node.anchors() {
-            if self.node.page(&page).is_none() && !self.node.damaged_pages().is_damaged(&page) {
+            if self.node.page(&page).is_none() && !self.node.is_damaged(&page) {
                 self.queue.want(Lacking { page, name }, Want::Anchor);
             }
         }
@@ -397,7 +400,7 @@ impl Shared {
                 tracing::warn!(page = %page.short(), "the page has two histories");
             }
             Event::ClockOff { seconds, known } => {
-                self.node.clock().note_peer_offset(known);
+                self.node.note_peer_offset(known);
                 let off = (seconds != 0).then_some(seconds);
                 self.update_facts(|facts| facts.clock_off = off);
             }

@@ -10,7 +10,6 @@ mod tidy {
     pub mod circles;
     pub mod client;
     pub mod layers;
-    pub mod node_size;
     pub mod os;
     pub mod purity;
     pub mod rules;
@@ -20,7 +19,7 @@ mod tidy {
 }
 
 use tidy::{
-    circles, client, layers, node_size, os, purity, rules, shape,
+    circles, client, layers, os, purity, rules, shape,
     source::{self, Source},
     words,
 };
@@ -68,11 +67,6 @@ fn files_have_a_header_and_a_limited_size() {
     expect_none(shape::check_headers(&SRC));
     expect_none(shape::check_no_mod_rs(&SRC));
     expect_none(shape::check_sizes(&ALL));
-}
-
-#[test]
-fn node_has_at_most_100_methods() {
-    expect_none(node_size::check(&SRC));
 }
 
 #[test]

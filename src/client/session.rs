@@ -419,8 +419,8 @@ impl Client {
     /// only reads would fork its pages.
     fn direct(&self, node: &Arc<Node>) -> Link {
         if let Ok(config) = self.config() {
-            node.library().set_max(config.content.bytes_max());
-            node.sites().set_settings(SiteSettings::load(&config).unwrap_or_default());
+            node.set_content_max(config.content.bytes_max());
+            node.set_site_settings(SiteSettings::load(&config).unwrap_or_default());
         }
         for notice in node.notices_beside_damage() {
             self.hint(notice);

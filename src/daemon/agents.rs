@@ -62,15 +62,15 @@ pub(super) async fn run(node: Arc<Node>, peers: Arc<PeersHandle>, launcher: Laun
     let (working, launcher) = (node.clone(), Arc::new(launcher));
     let begin_work = move || {
         working.wait_until_loaded();
-        if !working.agent_host().has_agents() {
+        if !working.has_agents() {
             return IDLE_LOOK_INTERVAL;
         }
-        if let Err(failure) = working.agent_host().look_after_agents() {
+        if let Err(failure) = working.look_after_agents() {
             tracing::warn!(%failure, "cannot process agent tasks; trying again later");
         }
         begin_jobs(&working, &peers, &launcher, &jobs);
         fetch_results(&working, &peers, &results);
-        working.agent_host().work_pause()
+        working.task_pause()
     };
     while let Ok(pause) = spawn_blocking(begin_work.clone()).await {
         let _ = timeout(pause, node.agents.work.notified()).await;
@@ -87,7 +87,7 @@ fn begin_jobs(
     loop {
         let running: Vec<Id> = lock(busy).iter().copied().collect();
         let now = node.now();
-        let next = node.agent_host().with_agents(|agents| {
+        let next = node.with_agents(|agents| {
             agents.reject_other_senders(&|| node.pages(), now);
             if running.len() < JOBS_AT_ONCE { agents.next_job(&running, now) } else { None }
         });
@@ -99,9 +99,7 @@ fn begin_jobs(
         let started = thread::Builder::new().spawn(move || {
             let outcome = work(&node, &peers, &launcher, &assignment);
             let now = node.now();
-            if let Err(failure) =
-                node.agent_host().with_agents(|agents| agents.end_job(&id, outcome, now))
-            {
+            if let Err(failure) = node.with_agents(|agents| agents.end_job(&id, outcome, now)) {
                 tracing::warn!(%failure, "the result of a task cannot be stored");
             }
             lock(&busy).remove(&id);
@@ -117,8 +115,7 @@ fn begin_jobs(
 
 /// Starts a thread for each result that is content and not here yet.
 fn fetch_results(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<Busy>) {
-    let wanted =
-        node.agent_host().with_agents(|agents| agents.wanted_results()).unwrap_or_default();
+    let wanted = node.with_agents(|agents| agents.wanted_results()).unwrap_or_default();
     for WantedResult { asked, content, from } in wanted {
         if !lock(busy).insert(asked) {
             continue;
@@ -127,7 +124,7 @@ fn fetch_results(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<Busy>) {
         let (node, peers, busy) = (node.clone(), peers.clone(), busy.clone());
         let started = thread::Builder::new().spawn(move || {
             let is_wanted = || {
-                let wanted = node.agent_host().with_agents(|agents| agents.wanted_results());
+                let wanted = node.with_agents(|agents| agents.wanted_results());
                 wanted.is_ok_and(|wanted| wanted.iter().any(|one| one.asked == asked))
             };
             let fetched = match fetch(&node, &peers, &content, from.as_ref(), u64::MAX, &is_wanted)
@@ -143,7 +140,7 @@ fn fetch_results(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<Busy>) {
             let now = node.now();
             if let Some(fetched) = fetched
                 && let Err(failure) =
-                    node.agent_host().with_agents(|agents| agents.note_result(&asked, fetched, now))
+                    node.with_agents(|agents| agents.note_result(&asked, fetched, now))
             {
                 tracing::warn!(%failure, "cannot record that the download of a task result has ended");
             }
@@ -186,7 +183,7 @@ fn work_in(
     if let Some(refusal) = confinement::refusal() {
         return failed(&refusal);
     }
-    let is_wanted = || node.agent_host().with_agents(|agents| agents.is_wanted(id)).unwrap_or(true);
+    let is_wanted = || node.with_agents(|agents| agents.is_wanted(id)).unwrap_or(true);
     let _ = remove_folder(folder);
     permissions::create_private_dirs(folder)?;
     let input = folder.join(INPUT);
@@ -200,9 +197,8 @@ fn work_in(
         }
         Attachment::Content(content) => {
             let giver = PublicKey::admitted_before(job.from);
-            let from = node
-                .agent_host()
-                .with_agents(|agents| agents.card_of(&giver).map(|card| card.home().clone()));
+            let from =
+                node.with_agents(|agents| agents.card_of(&giver).map(|card| card.home().clone()));
             let from = from.unwrap_or_default();
             match fetch(node, peers, content, from.as_ref(), job.order.deadline, &is_wanted) {
                 Ok(()) => decrypt(node, content, &input)?,
@@ -268,7 +264,7 @@ fn excerpt(path: &Path, from_end: bool) -> String {
 
 /// Writes encrypted content to a file.
 fn decrypt(node: &Node, content: &SealedContent, to: &Path) -> io::Result<()> {
-    let store = node.library().store().map_err(io::Error::other)?;
+    let store = node.content().map_err(io::Error::other)?;
     let mut from = store.read(&content.content, node.now()).map_err(io::Error::other)?;
     let key = <[u8; 32]>::try_from(&*content.key.0).map_err(io::Error::other)?;
     let (mut chunks, mut file) = (Chunks::open(&Zeroizing::new(key)), File::create(to)?);
@@ -290,7 +286,7 @@ fn attach(node: &Node, path: &PathBuf) -> io::Result<Attachment> {
         file.read_to_end(&mut bytes)?;
         return Ok(Attachment::Inline(Rdata(bytes.into())));
     }
-    let store = node.library().store().map_err(io::Error::other)?;
+    let store = node.content().map_err(io::Error::other)?;
     let key = Zeroizing::new(node.random());
     let (mut chunks, mut part) = (Chunks::seal(&key), vec![0; CONTENT_PIECE_BYTES]);
     let mut incoming = store.add(node.nonce()).map_err(io::Error::other)?;

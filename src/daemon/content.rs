@@ -60,7 +60,7 @@ impl NodeSource {
         }
         let (node, content) = (self.node.clone(), self.track.content);
         let read = spawn_blocking(move || {
-            let read = node.library().store().ok()?.proved_piece(&content, piece, node.now());
+            let read = node.content().ok()?.proved_piece(&content, piece, node.now());
             read.ok().flatten().map(Bytes::from)
         });
         let bytes = read.await.ok().flatten()?;
@@ -88,24 +88,20 @@ impl Source for NodeSource {
 
 impl Library for NodeLibrary {
     fn shelf(&self) -> Arc<Shelf> {
-        self.node.library().shelf()
+        self.node.shelf()
     }
 
     fn proposed(&self, content: &Id) -> Option<Listed> {
-        self.node.library().proposed(content)
+        self.node.proposed_music(content)
     }
 
     fn me(&self) -> PeerRow {
         let address = self.daemon.content().unwrap_or(USUAL);
         let (host, port) = (address.ip().to_string(), address.port());
-        let shelf = self.node.library().shelf();
+        let shelf = self.node.shelf();
         let is_here = |track: &Track| {
             is_audio(&track.media_type)
-                && self
-                    .node
-                    .library()
-                    .store()
-                    .is_ok_and(|store| store.get(&track.content).is_some())
+                && self.node.content().is_ok_and(|store| store.get(&track.content).is_some())
         };
         let available_tracks = shelf.all().iter().filter(|listed| is_here(&listed.track)).count();
         PeerRow { peer_id: self.node.key().to_string(), host, port, available_tracks }
@@ -116,7 +112,7 @@ impl Library for NodeLibrary {
             let Some(peers) = self.daemon.peers() else {
                 return Vec::new();
             };
-            let shelf = self.node.library().shelf();
+            let shelf = self.node.shelf();
             let tracks = shelf.all().iter().map(|listed| &listed.track);
             let tracks: Vec<Track> =
                 tracks.filter(|track| is_audio(&track.media_type)).cloned().collect();
@@ -131,8 +127,7 @@ impl Library for NodeLibrary {
     }
 
     fn open(&self, track: &Track) -> Option<Box<dyn Source>> {
-        let is_here =
-            self.node.library().store().is_ok_and(|store| store.get(&track.content).is_some());
+        let is_here = self.node.content().is_ok_and(|store| store.get(&track.content).is_some());
         (is_here || self.daemon.peers().is_some()).then(|| {
             let (piece, arriving) = Default::default();
             let (node, daemon) = (self.node.clone(), self.daemon.clone());
@@ -142,7 +137,7 @@ impl Library for NodeLibrary {
     }
 
     fn password(&self) -> Option<String> {
-        self.node.library().player_password().ok()
+        self.node.player_password().ok()
     }
 }
 
@@ -156,11 +151,11 @@ impl Host for NodeLibrary {
     }
 
     fn read(&self, file: PlayerFile) -> Result<Option<Vec<u8>>, String> {
-        Ok(Some(self.node.library().player_file(file)))
+        Ok(Some(self.node.player_file(file)))
     }
 
     fn write(&self, file: PlayerFile, content: &[u8]) -> Result<(), String> {
-        self.node.library().set_player_file(file, content).map_err(|error| error.to_string())
+        self.node.set_player_file(file, content).map_err(|error| error.to_string())
     }
 }
 

@@ -116,7 +116,7 @@ impl Https {
         }
         if !previous.is_empty() || !labels.is_empty() {
             let address = address.unwrap_or(Ipv4Addr::UNSPECIFIED).into();
-            node.publisher().set_gateway(address, &labels);
+            node.set_gateway(address, &labels);
         }
         for problem in problems.iter().filter(|problem| !state.problems.contains(problem)) {
             tracing::warn!("{problem}");

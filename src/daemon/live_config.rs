@@ -44,7 +44,7 @@ use crate::{
     http::ProxyNames,
     limits::HOSTS_BYTES_READ_FIRST,
     mutex::lock,
-    node::{Node, light::LightCopies},
+    node::Node,
     runtime::{Spawner, spawn_blocking},
     system,
 };
@@ -139,14 +139,14 @@ impl LiveConfig {
         let access = check(&config, doors)?;
         let rules = config.transfer_rules()?;
         log_left_out(&settings);
-        node.publisher().serve_by(&config);
-        node.publisher().set_own_names(settings.overrides.clone());
+        node.serve_by(&config);
+        node.set_own_names(settings.overrides.clone());
         if defers_hosts {
-            node.publisher().await_hosts_file();
+            node.await_hosts_file();
         }
-        node.publisher().set_network_zones(&settings.network_zones);
-        node.sites().set_settings(SiteSettings::load(&config)?);
-        LightCopies::of(node).allow(light::load(&config)?.unwrap_or(true));
+        node.set_network_zones(&settings.network_zones);
+        node.set_site_settings(SiteSettings::load(&config)?);
+        node.allow_light_copies(light::load(&config)?.unwrap_or(true));
         let http_names = ProxyNames::default();
         http_names.set(http_names::load(&config)?);
         let transfers = TransferService::new(node);
@@ -221,7 +221,7 @@ impl LiveConfig {
             reloaded.changed.push(http_names::NAME);
         }
         if (&config.allow_tld, &config.rules) != (&state.config.allow_tld, &state.config.rules) {
-            self.node.publisher().serve_by(&config);
+            self.node.serve_by(&config);
         }
         if settings != state.settings {
             self.apply(&mut state, settings, false);
@@ -239,14 +239,14 @@ impl LiveConfig {
                 peers.set_public_address(state.public_address.get());
             }
         }
-        if LightCopies::of(&self.node).allow(allows_light) {
+        if self.node.allow_light_copies(allows_light) {
             reloaded.changed.push("peers.light-copies");
             if let Some(peers) = self.running_peers() {
                 peers.fetch_anchors();
             }
         }
-        self.node.library().set_max(config.content.bytes_max());
-        if self.node.sites().set_settings(sites) {
+        self.node.set_content_max(config.content.bytes_max());
+        if self.node.set_site_settings(sites) {
             reloaded.changed.push("the limits of sites");
         }
         if let Some(peers) = self.running_peers() {
@@ -366,8 +366,8 @@ impl LiveConfig {
             true => self.forward.set_overrides(Overrides::default()),
             false => self.forward.set_rules(rules(&settings)),
         }
-        self.node.publisher().set_own_names(settings.overrides.clone());
-        self.node.publisher().set_network_zones(&settings.network_zones);
+        self.node.set_own_names(settings.overrides.clone());
+        self.node.set_network_zones(&settings.network_zones);
         if let Some(running) = self.daemon.get() {
             running.asks_by(&settings);
             if !only_names {

@@ -98,8 +98,7 @@ impl TransferService {
             // A zone's serial has 32 bits and wraps around (RFC 1982).
             let sealed = Sealed { serial: page.height() as u32, state: page.state().clone() };
             let serial = sealed.serial;
-            let stood =
-                self.node.fork_tracker().decisions(&page.id()).into_iter().map(|one| one.stood);
+            let stood = self.node.decisions(&page.id()).into_iter().map(|one| one.stood);
             let other = stood.max().filter(|stood| *stood > 0).map(|stood| stood as u32);
             if transfers.put(page.id(), page.name(), sealed, other) {
                 self.notifier.begin(page.name(), serial);

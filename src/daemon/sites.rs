@@ -162,7 +162,7 @@ impl OpenSite {
 
     /// The verified file of a part. `None` if the part has to be fetched.
     pub(crate) async fn stored_part(&self, part: Part) -> Option<std::fs::File> {
-        let path = self.parts.node.sites().store().path(&part);
+        let path = self.parts.node.site_store().path(&part);
         self.parts.verified.open(part, path).await
     }
 
@@ -218,7 +218,7 @@ impl Parts {
 
     async fn stored(&self, part: Part) -> Option<Bytes> {
         let node = self.node.clone();
-        spawn_blocking(move || node.sites().read(&part)).await.ok().flatten().map(Bytes::from)
+        spawn_blocking(move || node.read_site_part(&part)).await.ok().flatten().map(Bytes::from)
     }
 
     /// Fetches a part and stores it if it fits, or joins the running fetch. A fetch continues if its caller is dropped.
@@ -255,7 +255,7 @@ impl Parts {
         let bytes =
             Bytes::from(peers.fetch_part(site, part).await.map_err(SiteError::Unavailable)?);
         let (node, copy) = (self.node.clone(), bytes.clone());
-        if let Ok(Err(error)) = spawn_blocking(move || node.sites().write(part, &copy)).await {
+        if let Ok(Err(error)) = spawn_blocking(move || node.write_site_part(part, &copy)).await {
             tracing::debug!("a part of a site is served without being stored: {error}");
         }
         Ok(bytes)

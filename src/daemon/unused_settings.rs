@@ -85,9 +85,9 @@ impl UnusedSettings {
         let mut notices = self.notices.clone();
         // The root page has only some top-level domains.
         let rules = self.rules.iter().filter(|domain| !domain.is_root());
-        notices.extend(rules.filter(|domain| node.publisher().is_answered_by_page(domain)).map(
-            |domain| format!("the rule for {domain} has no effect: a page answers this domain"),
-        ));
+        notices.extend(rules.filter(|domain| node.is_answered_by_page(domain)).map(|domain| {
+            format!("the rule for {domain} has no effect: a page answers this domain")
+        }));
         if !self.public.is_empty() && !node.is_loading() {
             let pages = node.pages();
             let is_absent = |name: &&Name| pages.iter().all(|page| page.page().name() != *name);

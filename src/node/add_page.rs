@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use super::{
     Node, Progress, anchors,
-    light::LightCopies,
     log::replay::{self, Cause, Check, Note, PageLog, Reopened, checking},
     memory,
     publish::{built, with_page},
@@ -96,10 +95,10 @@ impl Node {
         let total = page_log.raw.entries.len() as u64;
         progress("writing", 0, total);
         let note = Note::new(self.now(), cause);
-        self.repairs().found_log(&id, page_log.records(note)).map_err(sentence)?;
+        self.found_log(&id, page_log.records(note)).map_err(sentence)?;
         self.state().update(&id, |page| (page.is_fetched, page.is_used) = (false, false));
         progress("showing", 0, total);
-        self.loader().show_reopened(reopened);
+        self.show_reopened(reopened);
         Ok(page)
     }
 
@@ -107,7 +106,7 @@ impl Node {
     pub(crate) fn show(&self, page: Governance) {
         let is_shown = self.state().is_shown;
         // Built before the state is locked, so that statements about other pages need not wait.
-        let early = is_shown.then(|| self.loader().new_view(&page));
+        let early = is_shown.then(|| self.new_view(&page));
         let mut state = self.state();
         // The page was removed after it was written.
         if !self.store.has(&page.page().id()) {
@@ -122,11 +121,11 @@ impl Node {
         }
         let id = page.page().id();
         self.put(&mut state, page);
-        super::late::LateOperations::of(self).restore(&mut state, &id);
-        self.freshness().keep_fresh(&mut state, &id, self.now());
+        self.restore_late(&mut state, &id);
+        self.keep_fresh(&mut state, &id, self.now());
         self.tell_change(&id);
         drop(state);
-        LightCopies::of(self).replace_by_whole(&id);
+        self.replace_by_whole(&id);
     }
 
     /// Trusts a page for a name and everything below it, durably (T2).
@@ -181,7 +180,7 @@ impl Node {
         }
         state.anchors = anchors;
         let stored = [before, id].into_iter().flatten().filter(|id| state.page(id).is_some());
-        stored.for_each(|id| self.retention().choice_changed(&id));
+        stored.for_each(|id| self.choice_changed(&id));
         Ok(before)
     }
 }

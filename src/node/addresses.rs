@@ -248,8 +248,8 @@ pub(crate) fn outdated_names(node: &Node) -> Vec<OutdatedName> {
     if lost.is_empty() {
         return Vec::new();
     }
-    let mut chosen = node.retention().all_kept();
-    chosen.retain(|id, kept| kept.is_users_choice() && node.name_keys().get(id).is_none());
+    let mut chosen = node.all_kept();
+    chosen.retain(|id, kept| kept.is_users_choice() && node.name_key(id).is_none());
     search.pages.retain(|id, _| chosen.contains_key(id));
     let filter = Filter {
         types: &ADDRESS_TYPES,

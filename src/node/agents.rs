@@ -76,26 +76,13 @@ pub struct ListedAgent {
     pub entry: AgentEntry,
 }
 
-/// Runs the agents of a node, and stores messages for agents elsewhere.
-#[derive(Clone, Copy)]
-pub(crate) struct AgentHost<'a> {
-    node: &'a Node,
-    room: &'a AgentRoom,
-}
-
 impl Node {
-    pub(crate) fn agent_host(&self) -> AgentHost<'_> {
-        AgentHost { node: self, room: &self.agents }
-    }
-}
-
-impl AgentHost<'_> {
     /// Calls `call` with the agents, and stores what it changes. If that fails, nothing has changed.
     ///
     /// # Errors
     /// When the files cannot be read or written.
-    pub(crate) fn with_agents<T>(&self, call: impl FnOnce(&mut Agents) -> T) -> Result<T, Failure> {
-        let mut opened = lock(&self.room.opened);
+    pub fn with_agents<T>(&self, call: impl FnOnce(&mut Agents) -> T) -> Result<T, Failure> {
+        let mut opened = lock(&self.agents.opened);
         if opened.is_none() {
             *opened = Some(self.open_agents()?);
         }
@@ -107,12 +94,12 @@ impl AgentHost<'_> {
         let changes = after.take_changes();
         if !changes.is_empty() {
             self.store_agents(&after, log, &changes)?;
-            self.room.wake();
+            self.agents.wake();
         }
         *agents = after;
         if log.is_mostly_old() || changes.contains(&Change::Erase) {
             let records = agents.rows().map(|(row, id, bytes)| record(row, id, bytes));
-            match self.node.store.rewrite_mail(self.node.nonce(), records) {
+            match self.store.rewrite_mail(self.nonce(), records) {
                 Ok(new) => *log = new,
                 Err(error) => tracing::warn!(%error, "the message log could not be compacted"),
             }
@@ -121,15 +108,15 @@ impl AgentHost<'_> {
     }
 
     /// Whether this node has agents of its own, or messages for others.
-    pub(crate) fn has_agents(&self) -> bool {
-        lock(&self.room.opened).is_some()
-            || self.node.store.has_mail().unwrap_or(true)
-            || self.node.store.load_secret(files::AGENTS).map_or(true, |agents| !agents.is_empty())
+    pub fn has_agents(&self) -> bool {
+        lock(&self.agents.opened).is_some()
+            || self.store.has_mail().unwrap_or(true)
+            || self.store.load_secret(files::AGENTS).map_or(true, |agents| !agents.is_empty())
     }
 
     fn open_agents(&self) -> Result<Opened, Failure> {
         let mut agents = Agents::default();
-        let own = self.node.store.load_secret(files::AGENTS).map_err(Failure::refused)?;
+        let own = self.store.load_secret(files::AGENTS).map_err(Failure::refused)?;
         if !own.is_empty() {
             agents.restore_own(&own).map_err(|why| {
                 Failure::refused(format!(
@@ -140,7 +127,7 @@ impl AgentHost<'_> {
         let log = match self.read_mail(&mut agents) {
             Err(error @ StoreError::Damaged(_)) => {
                 tracing::warn!("{error}");
-                self.node.store.give_up_file(files::MAIL).map_err(sentence)?;
+                self.store.give_up_file(files::MAIL).map_err(sentence)?;
                 let own = agents.encode_own();
                 agents = Agents::default();
                 agents.restore_own(&own).map_err(Failure::refused)?;
@@ -154,7 +141,7 @@ impl AgentHost<'_> {
     fn read_mail(&self, agents: &mut Agents) -> Result<MailLog, StoreError> {
         // The last record with an id counts.
         let mut rows: BTreeMap<(Row, Id), Vec<u8>> = BTreeMap::new();
-        let log = self.node.store.open_mail(self.node.nonce(), &mut |record| {
+        let log = self.store.open_mail(self.nonce(), &mut |record| {
             let Some(row) = Row::from_tag(record.kind & !REMOVED) else { return };
             match record.kind & REMOVED {
                 0 => _ = rows.insert((row, record.id), record.bytes),
@@ -163,7 +150,7 @@ impl AgentHost<'_> {
         })?;
         for ((row, id), bytes) in rows {
             if let Err(why) = agents.restore(row, id, &bytes) {
-                self.node.notice(format!("a message or task of an agent cannot be read: {why}"));
+                self.notice(format!("a message or task of an agent cannot be read: {why}"));
             }
         }
         Ok(log)
@@ -176,7 +163,7 @@ impl AgentHost<'_> {
         changes: &[Change],
     ) -> Result<(), Failure> {
         if changes.contains(&Change::Own) {
-            self.node.store.set_agents(&after.encode_own()).map_err(sentence)?;
+            self.store.set_agents(&after.encode_own()).map_err(sentence)?;
         }
         let records = changes.iter().filter_map(|change| match change {
             Change::Put(row, id, bytes) => Some(record(*row, *id, bytes.clone())),
@@ -187,11 +174,11 @@ impl AgentHost<'_> {
         });
         let records: Vec<Record> = records.collect();
         if !records.is_empty() {
-            self.node.store.append_mail(log, &records).map_err(sentence)?;
+            self.store.append_mail(log, &records).map_err(sentence)?;
         }
         for change in changes {
             if let Change::Forget(content) = change
-                && let Ok(store) = self.node.library().store()
+                && let Ok(store) = self.content()
                 // Another agent chooses the hash, and may name a song.
                 && store.get(content).is_some_and(|held| held.pin == Pin::Task)
                 && let Err(error) = store.forget(content)
@@ -203,27 +190,27 @@ impl AgentHost<'_> {
     }
 
     /// Notes this node's beacon, which the cards of its agents name.
-    pub(crate) fn set_home(&self, beacon: Option<Beacon>) {
-        let mut home = lock(&self.room.home);
+    pub fn set_home(&self, beacon: Option<Beacon>) {
+        let mut home = lock(&self.agents.home);
         if *home != beacon {
             *home = beacon;
-            self.room.refreshed.store(0, Ordering::Relaxed);
-            self.room.work.notify_one();
+            self.agents.refreshed.store(0, Ordering::Relaxed);
+            self.agents.work.notify_one();
         }
     }
 
     /// This node as the cards of its agents name it.
-    pub(crate) fn home(&self) -> NodeContact {
-        NodeContact { key: self.node.key(), beacon: lock(&self.room.home).clone() }
+    pub fn home(&self) -> NodeContact {
+        NodeContact { key: self.key(), beacon: lock(&self.agents.home).clone() }
     }
 
     /// Looks after keys, cards and tasks, where that is due.
     ///
     /// # Errors
     /// When the files cannot be read or written.
-    pub(crate) fn look_after_agents(&self) -> Result<(), Failure> {
-        let refreshed = self.room.refreshed.load(Ordering::Relaxed);
-        if self.node.now().abs_diff(refreshed) >= CARDS_LOOKED_EVERY.as_secs() {
+    pub fn look_after_agents(&self) -> Result<(), Failure> {
+        let refreshed = self.agents.refreshed.load(Ordering::Relaxed);
+        if self.now().abs_diff(refreshed) >= CARDS_LOOKED_EVERY.as_secs() {
             self.refresh_agents()?;
         }
         match self.with_agents(|agents| agents.has_open_tasks())? {
@@ -232,13 +219,13 @@ impl AgentHost<'_> {
         }
     }
 
-    /// The time until [`AgentHost::look_after_agents`] or a task is due, unless `work` is notified before.
-    pub(crate) fn work_pause(&self) -> Duration {
-        let opened = lock(&self.room.opened);
+    /// The time until [`Node::look_after_agents`] or a task is due, unless `work` is notified before.
+    pub(crate) fn task_pause(&self) -> Duration {
+        let opened = lock(&self.agents.opened);
         if opened.as_ref().is_none_or(|opened| opened.agents.has_work()) {
             return MAIL_LOOKED_EVERY;
         }
-        let passed = self.node.now().abs_diff(self.room.refreshed.load(Ordering::Relaxed));
+        let passed = self.now().abs_diff(self.agents.refreshed.load(Ordering::Relaxed));
         CARDS_LOOKED_EVERY.saturating_sub(Duration::from_secs(passed)).max(MAIL_LOOKED_EVERY)
     }
 
@@ -247,8 +234,8 @@ impl AgentHost<'_> {
         if !self.has_agents() {
             return IDLE_LOOK_INTERVAL;
         }
-        let next = lock(&self.room.opened).as_ref().map_or(0, |it| it.agents.next_due(checked));
-        let pause = Duration::from_secs(next.saturating_sub(self.node.now()));
+        let next = lock(&self.agents.opened).as_ref().map_or(0, |it| it.agents.next_due(checked));
+        let pause = Duration::from_secs(next.saturating_sub(self.now()));
         pause.clamp(MAIL_LOOKED_EVERY, MAIL_LOOKED_SELDOM)
     }
 
@@ -256,36 +243,35 @@ impl AgentHost<'_> {
     ///
     /// # Errors
     /// When the files cannot be read or written.
-    pub(crate) fn refresh_agents(&self) -> Result<(), Failure> {
+    pub fn refresh_agents(&self) -> Result<(), Failure> {
         let home = self.home();
-        let pages = self.node.pages();
+        let pages = self.pages();
         let nodes = |page: Option<&Id>| {
             let page = pages.iter().find(|one| Some(one.page().id()) == page.copied());
-            let hosts = page.map(|page| self.hosts_of(page)).unwrap_or_default();
+            let hosts = page.map(|page| self.agent_hosts_of(page)).unwrap_or_default();
             let others = hosts.into_iter().filter(|place| place.key != home.key);
             [home.clone()].into_iter().chain(others).take(1 + MAIL_HOSTS_OF_PAGE).collect()
         };
-        let (mut random, now) = (|| (self.node.env.random)(), self.node.now());
+        let (mut random, now) = (|| (self.env.random)(), self.now());
         let refreshed = self.with_agents(|agents| {
             agents.refresh(&nodes, &mut random, now)?;
-            agents.confirm_own(&self.node.key, now)
+            agents.confirm_own(&self.key, now)
         })?;
-        self.room.refreshed.store(now, Ordering::Relaxed);
-        self.note_page_hosts()?;
+        self.agents.refreshed.store(now, Ordering::Relaxed);
+        self.note_agent_hosts()?;
         refreshed.map_err(Failure::refused)
     }
 
     /// Tells the agents which nodes now host the pages of the other agents that they know (A6).
-    fn note_page_hosts(&self) -> Result<(), Failure> {
-        let mut listed = self.listed();
+    fn note_agent_hosts(&self) -> Result<(), Failure> {
+        let mut listed = self.listed_agent();
         let followed = self.with_agents(|agents| agents.followed())?;
         listed.retain(|(.., entry)| followed.contains(&entry.agent));
         let (mut of_page, mut hosts) = (BTreeMap::new(), BTreeMap::new());
         for (page, _, entry) in listed {
             let of_page = of_page.entry(page.page().id()).or_insert_with(|| {
-                let (mut hosts, is_hosted) =
-                    (self.hosts_of(&page), self.node.retention().is_hosted(&page));
-                hosts.retain(|host| is_hosted || host.key != self.node.key());
+                let (mut hosts, is_hosted) = (self.agent_hosts_of(&page), self.is_hosted(&page));
+                hosts.retain(|host| is_hosted || host.key != self.key());
                 hosts
             });
             hosts
@@ -293,20 +279,20 @@ impl AgentHost<'_> {
                 .or_insert_with(|| of_page.iter().take(HINTS_MAX).cloned().collect());
         }
         let has_hosts = !hosts.is_empty();
-        self.with_agents(|agents| agents.set_page_hosts(&self.node.key(), hosts))?;
+        self.with_agents(|agents| agents.set_page_hosts(&self.key(), hosts))?;
         // A new host gets cards and messages, although no stored row has changed.
         if has_hosts {
-            self.room.mail.notify_one();
+            self.agents.mail.notify_one();
         }
         Ok(())
     }
 
     /// The nodes that host a page, those with the most power first. The demonstration never leaves a machine.
-    fn hosts_of(&self, page: &Governance) -> Vec<NodeContact> {
+    fn agent_hosts_of(&self, page: &Governance) -> Vec<NodeContact> {
         if page.page().is_demonstration() {
             return Vec::new();
         }
-        let beacons = beacons_of(page, &mut self.node.verified());
+        let beacons = beacons_of(page, &mut self.verified());
         let place = |key: PublicKey| {
             let beacon = beacons.iter().find(|beacon| beacon.key() == key).cloned();
             NodeContact { key, beacon }
@@ -315,20 +301,20 @@ impl AgentHost<'_> {
     }
 
     /// The agents that pages here list. A page that only has the name of a trusted page cannot give names to agents.
-    fn listed(&self) -> Vec<(Governance, Owner, AgentEntry)> {
+    fn listed_agent(&self) -> Vec<(Governance, Owner, AgentEntry)> {
         let is_real = |page: &Governance| !page.page().is_demonstration();
-        let mut listed = self.node.library().listed_agents(is_real);
+        let mut listed = self.listed_agents(is_real);
         let mut shadowed = BTreeMap::new();
         listed.retain(|(page, ..)| {
             let page = page.page();
-            !*shadowed.entry(page.id()).or_insert_with(|| is_shadowed(self.node, page))
+            !*shadowed.entry(page.id()).or_insert_with(|| is_shadowed(self, page))
         });
         listed
     }
 
     /// The agents that pages here list, with their names.
-    pub(crate) fn agents_in_pages(&self) -> Vec<ListedAgent> {
-        let listed = self.listed();
+    pub fn agents_in_pages(&self) -> Vec<ListedAgent> {
+        let listed = self.listed_agent();
         let named = |(page, owner, entry): (Governance, Owner, AgentEntry)| {
             let name = owner.at(page.page().name()).ok()?.to_string();
             Some(ListedAgent { page, name: name.trim_end_matches('.').to_owned(), entry })
@@ -337,8 +323,8 @@ impl AgentHost<'_> {
     }
 
     /// An agent of a page, as something is sent to it.
-    pub(crate) fn recipient(&self, agent: &ListedAgent) -> Recipient {
-        let mut hints = self.hosts_of(&agent.page);
+    pub fn recipient(&self, agent: &ListedAgent) -> Recipient {
+        let mut hints = self.agent_hosts_of(&agent.page);
         if let Ok(Code::Long(beacon)) = agent.entry.beacon.parse()
             && hints.iter().all(|place| place.key != beacon.key())
         {
@@ -349,7 +335,7 @@ impl AgentHost<'_> {
     }
 
     /// Answers a request of a peer about cards or messages. `None` if it is malformed.
-    pub(crate) fn serve_agents(
+    pub fn serve_agents(
         &self,
         peer: PublicKey,
         address: IpAddr,
@@ -359,12 +345,12 @@ impl AgentHost<'_> {
         if !request.brings() && !self.has_agents() {
             return Some(request.decline());
         }
-        let (node, client) = (self.node.key(), Client { peer, address });
+        let (node, client) = (self.key(), Client { peer, address });
         let is_listed = |agent: &PublicKey| {
-            let listed = self.node.library().listed_agents(|page| hosts::is_host(self.node, page));
+            let listed = self.listed_agents(|page| hosts::is_host(self, page));
             listed.iter().any(|(.., entry)| entry.agent == *agent)
         };
-        let now = self.node.now();
+        let now = self.now();
         let served =
             self.with_agents(|agents| agents.serve(&request, client, &node, &is_listed, now));
         Some(served.unwrap_or_else(|failure| {
@@ -377,10 +363,10 @@ impl AgentHost<'_> {
     ///
     /// # Errors
     /// When the files cannot be read or written.
-    pub(crate) fn mail_due(&self, busy: &[PublicKey]) -> Result<Vec<Errand>, Failure> {
-        let (node, now) = (self.node.key(), self.node.now());
+    pub fn mail_due(&self, busy: &[PublicKey]) -> Result<Vec<Errand>, Failure> {
+        let (node, now) = (self.key(), self.now());
         let mut seal = |key: &[u8; 32], associated: &[u8], plain: &[u8]| {
-            seal::seal(key, associated, plain, (self.node.env.random)())
+            seal::seal(key, associated, plain, (self.env.random)())
         };
         self.with_agents(|agents| agents.due(&node, busy, &mut seal, now))
     }
@@ -389,7 +375,7 @@ impl AgentHost<'_> {
     ///
     /// # Errors
     /// When the files cannot be read or written.
-    pub(crate) fn advance_tasks(&self) -> Result<(), Failure> {
+    pub fn advance_tasks(&self) -> Result<(), Failure> {
         let listed = self.agents_in_pages();
         let offers = |capability: &str| -> Vec<Recipient> {
             let offer = |agent: &&ListedAgent| {
@@ -397,7 +383,7 @@ impl AgentHost<'_> {
             };
             listed.iter().filter(offer).map(|agent| self.recipient(agent)).collect()
         };
-        let (mut random, now) = (|| (self.node.env.random)(), self.node.now());
+        let (mut random, now) = (|| (self.env.random)(), self.now());
         self.with_agents(|agents| agents.advance(&offers, &mut random, now))
     }
 }

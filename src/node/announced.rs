@@ -12,79 +12,66 @@ use crate::{control::request::Failure, id::Id, limits::WISHES_MAX, mutex::lock, 
 #[derive(Default)]
 pub struct Announced(Mutex<Option<BTreeMap<Id, bool>>>);
 
-/// Decides which pages a node announces in the DHT.
-#[derive(Clone, Copy)]
-pub(crate) struct Announcements<'a> {
-    node: &'a Node,
-    announced: &'a Announced,
-}
-
 impl Node {
-    pub(crate) fn announcements(&self) -> Announcements<'_> {
-        Announcements { node: self, announced: &self.announced }
-    }
-}
-
-impl Announcements<'_> {
     /// Whether a page is announced.
-    pub(crate) fn is_announced(&self, page: &Id) -> bool {
-        let held = self.node.page(page);
+    pub fn is_announced(&self, page: &Id) -> bool {
+        let held = self.page(page);
         if held.as_ref().is_some_and(|held| held.page().is_demonstration()) {
             return false;
         }
-        let said = self.setting(page);
-        said.unwrap_or_else(|| held.is_some_and(|held| self.node.retention().is_hosted(&held)))
+        let said = self.announce_setting(page);
+        said.unwrap_or_else(|| held.is_some_and(|held| self.is_hosted(&held)))
     }
 
     /// What a person said about announcing a page, if anything.
-    pub(super) fn setting(&self, page: &Id) -> Option<bool> {
-        self.with_rows(|rows| rows.get(page).copied())
+    pub(super) fn announce_setting(&self, page: &Id) -> Option<bool> {
+        self.with_announced(|rows| rows.get(page).copied())
     }
 
     /// Announces a page from here on, or does not.
     ///
     /// # Errors
     /// When the file with these settings cannot be written, or has [`WISHES_MAX`] rows.
-    pub(crate) fn announce(&self, page: &Id, yes: bool) -> Result<(), Failure> {
-        let mut changed = self.with_rows(Clone::clone);
+    pub fn announce(&self, page: &Id, yes: bool) -> Result<(), Failure> {
+        let mut changed = self.with_announced(Clone::clone);
         changed.insert(*page, yes);
         if changed.len() > WISHES_MAX {
             return Err(Failure::refused(format!(
                 "{WISHES_MAX} pages already have a DHT announcement setting, which is the limit"
             )));
         }
-        self.store(changed)?;
-        self.node.retention().choice_changed(page);
+        self.store_announced(changed)?;
+        self.choice_changed(page);
         Ok(())
     }
 
     /// Stops announcing a page that is no longer trusted, so that a DNS query that fetches it again does not announce it.
     pub(crate) fn stop_announcing(&self, page: &Id) -> Result<(), Failure> {
-        if self.setting(page) != Some(true) {
+        if self.announce_setting(page) != Some(true) {
             return Ok(());
         }
-        let mut changed = self.with_rows(Clone::clone);
+        let mut changed = self.with_announced(Clone::clone);
         changed.remove(page);
-        self.store(changed)
+        self.store_announced(changed)
     }
 
-    fn store(&self, changed: BTreeMap<Id, bool>) -> Result<(), Failure> {
-        self.node.store.save(files::ANNOUNCED, &write(&changed)).map_err(sentence)?;
+    fn store_announced(&self, changed: BTreeMap<Id, bool>) -> Result<(), Failure> {
+        self.store.save(files::ANNOUNCED, &write(&changed)).map_err(sentence)?;
         *lock(&self.announced.0) = Some(changed);
         Ok(())
     }
 
     /// Announces a page, unless a person has said otherwise.
     pub(crate) fn announce_by_default(&self, page: &Id) -> Result<(), Failure> {
-        match self.setting(page) {
+        match self.announce_setting(page) {
             None => self.announce(page, true),
             Some(_) => Ok(()),
         }
     }
 
     /// Reads the settings, from the file the first time.
-    fn with_rows<T>(&self, read: impl FnOnce(&BTreeMap<Id, bool>) -> T) -> T {
-        let load = || parse(&self.node.store.load(files::ANNOUNCED));
+    fn with_announced<T>(&self, read: impl FnOnce(&BTreeMap<Id, bool>) -> T) -> T {
+        let load = || parse(&self.store.load(files::ANNOUNCED));
         read(lock(&self.announced.0).get_or_insert_with(load))
     }
 }

@@ -8,8 +8,6 @@ use std::{cell::OnceCell, collections::HashMap};
 use super::{
     State,
     log::{append::PendingAppend, replay::Note},
-    memory::Memory,
-    seal::Sealer,
     sentence,
 };
 use crate::{
@@ -20,6 +18,7 @@ use crate::{
         statement::Statement,
     },
     id::Id,
+    node::Node,
     store::Record,
 };
 
@@ -47,7 +46,7 @@ pub(super) enum AppendError {
     Disk(String),
 }
 
-impl<'a> Sealer<'a> {
+impl Node {
     /// Stores the next seal of a page as one change, and shows the page under it.
     pub(super) fn append_seal(
         &self,
@@ -96,9 +95,9 @@ impl<'a> Sealer<'a> {
             None => pending.seal(record, &find)?,
         }
         let records: Vec<Record> = [note.record()].into_iter().chain(pending.records).collect();
-        let fits = Memory::of(self.node, state).check_change(pending.page.page(), &records);
+        let fits = self.check_memory_for_change(state, pending.page.page(), &records);
         fits.map_err(|refusal| AppendError::Disk(refusal.to_string()))?;
-        let appended = self.node.store.append(id, &records);
+        let appended = self.store.append(id, &records);
         appended.map_err(|error| AppendError::Disk(sentence(error).message))?;
         state.of(id).certificates = Some(pending.certificates);
         self.show_seal(state, pending.page, (&record.seal, &record.certificate), &pending.changed);
@@ -109,11 +108,11 @@ impl<'a> Sealer<'a> {
     pub(super) fn logged_statements(
         &self,
         page: &Governance,
-    ) -> impl Fn(&Id) -> Option<Statement> + use<'a> {
+    ) -> impl Fn(&Id) -> Option<Statement> + use<'_> {
         let (id, page) = (page.page().id(), page.clone());
         // Most callers need no statement, and a page may have a hundred thousand.
         let open: OnceCell<HashMap<Id, Statement>> = OnceCell::new();
-        let store = &self.node.store;
+        let store = &self.store;
         move |wanted| {
             let stored = || Statement::reopen(&store.find_in(&id, wanted).ok()??.bytes).ok();
             open.get_or_init(|| page.said()).get(wanted).cloned().or_else(stored)

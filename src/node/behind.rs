@@ -28,20 +28,10 @@ pub(crate) struct Uncompared {
     has_had_peer: bool,
 }
 
-/// Decides whether a node may be behind.
-#[derive(Clone, Copy)]
-pub(crate) struct Behind<'a> {
-    node: &'a Node,
-}
-
-impl<'a> Behind<'a> {
-    pub(crate) fn of(node: &'a Node) -> Behind<'a> {
-        Behind { node }
-    }
-
+impl Node {
     /// Reads the stored pages of this state. In a copy of a data directory, all pages enter it.
-    pub(super) fn open(&self, is_copy: bool) -> Result<(), StoreError> {
-        let store = &self.node.store;
+    pub(super) fn open_behind(&self, is_copy: bool) -> Result<(), StoreError> {
+        let store = &self.store;
         let stored = store.load(files::BEHIND);
         let is_all = is_copy || stored == BEHIND_ON_ALL || store.is_lost(files::BEHIND);
         let line = |line: &str| {
@@ -58,42 +48,41 @@ impl<'a> Behind<'a> {
         // Versions before 0.4 have only the list of peers.
         let knows_peers = || {
             let book = store.load(files::PEERS);
-            !book.is_empty()
-                && !Book::read(&book, self.node.key(), 0).is_ok_and(|book| book.is_empty())
+            !book.is_empty() && !Book::read(&book, self.key(), 0).is_ok_and(|book| book.is_empty())
         };
         let is_unknown = store.is_lost(files::MET) || store.is_lost(files::PEERS);
         if is_all {
-            self.save(&pages);
+            self.save_behind(&pages);
         }
-        self.node.state().behind = Uncompared { pages, has_had_peer: store.has_file(files::MET) };
+        self.state().behind = Uncompared { pages, has_had_peer: store.has_file(files::MET) };
         if !store.has_file(files::MET) && (is_unknown || knows_peers()) {
-            self.note_peer();
+            self.note_any_peer();
         }
         Ok(())
     }
 
     /// Notes for good that this node has, or is told of, a peer.
-    pub(crate) fn note_peer(&self) {
-        if !std::mem::replace(&mut self.node.state().behind.has_had_peer, true)
-            && let Err(error) = self.node.store.save(files::MET, &[])
+    pub(crate) fn note_any_peer(&self) {
+        if !std::mem::replace(&mut self.state().behind.has_had_peer, true)
+            && let Err(error) = self.store.save(files::MET, &[])
         {
             tracing::debug!("cannot save that this node has had a peer: {}", sentence(error));
-            self.node.store.save_later(files::MET, &[]);
+            self.store.save_later(files::MET, &[]);
         }
     }
 
     /// Ends the state on all pages if no other node can have more, so that a first peer does not stop them later.
-    pub(crate) fn go_on_if_always_alone(&self) {
-        let behind = &mut self.node.state().behind;
+    pub(crate) fn continue_if_always_alone(&self) {
+        let behind = &mut self.state().behind;
         if !behind.has_had_peer && !behind.pages.is_empty() {
             behind.pages.clear();
-            self.save(&behind.pages);
+            self.save_behind(&behind.pages);
         }
     }
 
     /// Reads the vote journal of a page when the page first names this node.
     pub(super) fn compare_journal(&self, state: &mut State, page: &Governance) {
-        let (id, key, store) = (page.page().id(), self.node.key(), &self.node.store);
+        let (id, key, store) = (page.page().id(), self.key(), &self.store);
         if state.of(&id).voted.is_some() || !page.is_named(&key) {
             return;
         }
@@ -105,17 +94,17 @@ impl<'a> Behind<'a> {
         state.of(&id).voted = Some(voted);
         if self.lost_seal(state, page).is_some() && !state.behind.pages.contains_key(&id) {
             state.behind.pages.insert(id, BTreeSet::new());
-            self.save(&state.behind.pages);
+            self.save_behind(&state.behind.pages);
         }
     }
 
     /// Why this node neither seals a page nor takes changes of it.
-    pub(crate) fn message(&self, state: &State, page: &Governance) -> Option<String> {
-        self.problem(state, page).map(|problem| problem.to_string())
+    pub(crate) fn behind_message(&self, state: &State, page: &Governance) -> Option<String> {
+        self.behind_problem(state, page).map(|problem| problem.to_string())
     }
 
     /// The same as data.
-    pub(crate) fn problem(&self, state: &State, page: &Governance) -> Option<Problem> {
+    pub(crate) fn behind_problem(&self, state: &State, page: &Governance) -> Option<Problem> {
         let (id, name) = (page.page().id(), page.page().name());
         let held = state.pages.get(&id)?;
         let is_short = self.lost_seal(state, page);
@@ -124,7 +113,7 @@ impl<'a> Behind<'a> {
             state.behind.has_had_peer && state.behind.pages.contains_key(&id) && !held.has_recalled;
         if is_short.is_none() && !is_uncompared
             || page.page().is_demonstration()
-            || !page.is_named(&self.node.key())
+            || !page.is_named(&self.key())
         {
             return None;
         }
@@ -141,18 +130,18 @@ impl<'a> Behind<'a> {
 
     /// Notes that a peer fetches a page from this node.
     pub(super) fn note_newcomer(&self, id: &Id, peer: &PublicKey) {
-        let pages = &mut self.node.state().behind.pages;
+        let pages = &mut self.state().behind.pages;
         if pages
             .get_mut(id)
             .is_some_and(|known| known.len() < BEHIND_NEWCOMERS_MAX && known.insert(*peer))
         {
-            self.save(pages);
+            self.save_behind(pages);
         }
     }
 
     /// Ends the state if one of these peers, which have nothing more for the page, has a copy of its own.
-    pub(super) fn note_in_step(&self, id: &Id, peers: &mut dyn Iterator<Item = &PublicKey>) {
-        let mut state = self.node.state();
+    pub(super) fn note_peer_in_step(&self, id: &Id, peers: &mut dyn Iterator<Item = &PublicKey>) {
+        let mut state = self.state();
         let (Some(newcomers), Some(page)) = (state.behind.pages.get(id), state.page(id)) else {
             return;
         };
@@ -163,7 +152,7 @@ impl<'a> Behind<'a> {
         if peers.filter(counts).count() > 0 && self.lost_seal(&state, page).is_none() {
             state.behind.pages.remove(id);
             state.of(id).held_back = None;
-            self.save(&state.behind.pages);
+            self.save_behind(&state.behind.pages);
         }
     }
 
@@ -171,9 +160,9 @@ impl<'a> Behind<'a> {
     ///
     /// # Errors
     /// If the journal knows better, or other nodes seal the page too.
-    pub(crate) fn confirm(&self, page: &Governance) -> Result<bool, Failure> {
-        let (mut state, id) = (self.node.state(), page.page().id());
-        let message = self.message(&state, page);
+    pub(crate) fn confirm_not_behind(&self, page: &Governance) -> Result<bool, Failure> {
+        let (mut state, id) = (self.state(), page.page().id());
+        let message = self.behind_message(&state, page);
         match &message {
             Some(message) if self.lost_seal(&state, page).is_some() => {
                 return Err(Failure::refused(message));
@@ -187,9 +176,9 @@ impl<'a> Behind<'a> {
             }
             Some(_) => {
                 state.behind.pages.remove(&id);
-                self.save(&state.behind.pages);
+                self.save_behind(&state.behind.pages);
                 state.of(&id).seal_at(Some(0));
-                self.node.sealer().seal_in(&mut state, &id, self.node.now());
+                self.seal_in(&mut state, &id, self.now());
             }
             None => {}
         }
@@ -208,22 +197,19 @@ impl<'a> Behind<'a> {
     }
 
     fn seals_alone(&self, page: &Governance) -> bool {
-        let height = OpenHeight::new(page, &self.node.key());
+        let height = OpenHeight::new(page, &self.key());
         let electorate = height.electorate();
-        electorate
-            .power
-            .get(&self.node.key().raw())
-            .is_some_and(|power| *power >= electorate.quorum)
+        electorate.power.get(&self.key().raw()).is_some_and(|power| *power >= electorate.quorum)
     }
 
-    fn save(&self, pages: &Pages) {
+    fn save_behind(&self, pages: &Pages) {
         let line = |(page, newcomers): (&Id, &BTreeSet<PublicKey>)| {
             let words =
                 [page.to_string()].into_iter().chain(newcomers.iter().map(ToString::to_string));
             words.collect::<Vec<String>>().join(" ") + "\n"
         };
         let lines: String = pages.iter().map(line).collect();
-        if let Err(error) = self.node.store.save(files::BEHIND, lines.as_bytes()) {
+        if let Err(error) = self.store.save(files::BEHIND, lines.as_bytes()) {
             tracing::debug!(
                 "cannot save on which pages this node may be behind: {}",
                 sentence(error)

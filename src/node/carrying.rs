@@ -20,25 +20,13 @@ pub(crate) enum Stored {
     Current(Revision),
 }
 
-/// Stores and restores the votes on the next seal of each page.
-#[derive(Clone, Copy)]
-pub(crate) struct CarriedVotes<'a> {
-    node: &'a Node,
-}
-
 impl Node {
-    pub(crate) fn carried_votes(&self) -> CarriedVotes<'_> {
-        CarriedVotes { node: self }
-    }
-}
-
-impl CarriedVotes<'_> {
     /// Gives a height that has just been opened its stored messages.
     pub(super) fn load_carried(&self, held: &mut PageState, id: &Id, height: &mut OpenHeight) {
         if held.carried == Stored::Nothing {
             return;
         }
-        held.carried = match self.node.store.page_file(id, PageFile::Carried) {
+        held.carried = match self.store.page_file(id, PageFile::Carried) {
             None => Stored::Nothing,
             Some(stored) if height.take_carried(&stored) => {
                 height.revision().map_or(Stored::Outdated, Stored::Current)
@@ -60,8 +48,7 @@ impl CarriedVotes<'_> {
             return 0;
         }
         let content = height.filter(|_| wanted != Stored::Nothing).map(OpenHeight::carried);
-        if let Err(error) = self.node.store.set_page_file(id, PageFile::Carried, content.as_deref())
-        {
+        if let Err(error) = self.store.set_page_file(id, PageFile::Carried, content.as_deref()) {
             let why = sentence(error).message;
             tracing::warn!(page = %id, "the votes on the next seal could not be stored: {why}");
         }
@@ -88,10 +75,10 @@ impl CarriedVotes<'_> {
     }
 
     /// Stores what is otherwise stored within a second. For a daemon that stops.
-    pub(crate) fn store_pending(&self) {
-        let mut state = self.node.state();
+    pub(crate) fn store_pending_carried(&self) {
+        let mut state = self.state();
         state.pages.values_mut().for_each(|held| held.carried_pause = 0);
-        self.store_all_carried(&mut state, self.node.ticks());
-        self.node.activity().store_all_heard(&mut state);
+        self.store_all_carried(&mut state, self.ticks());
+        self.store_all_heard(&mut state);
     }
 }

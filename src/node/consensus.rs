@@ -22,35 +22,21 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::{ANSWER_BYTES_MAX, REQUEST_BYTES_MAX, SEAL_LOOK_INTERVAL},
-    node::behind::Behind,
     store::{Vote, page_files::PageFile},
 };
 
 /// Nodes with contradicting votes that are remembered of each page (choice: a few lines of a report).
 const CONTRADICTING_KEPT_MAX: usize = 8;
 
-/// Runs the voting rounds in which the nodes of a page agree on its next seal.
-#[derive(Clone, Copy)]
-pub(crate) struct Consensus<'a> {
-    node: &'a Node,
-}
-
 impl Node {
-    pub(crate) fn consensus(&self) -> Consensus<'_> {
-        Consensus { node: self }
-    }
-}
-
-impl Consensus<'_> {
     /// Does what this node can do now for the next seal of a page. Returns whether there is a new one.
     ///
     /// `is_due`: by this node's own state and clock, something is to be sealed.
     pub(super) fn step_height(&self, state: &mut State, id: &Id, is_due: bool, now: u64) -> bool {
         let Some(page) = state.page(id).cloned() else { return false };
         let Some(mut height) = self.take_height(state, &page) else { return false };
-        self.node.vote_recall().recall_votes(state, &page, &mut height);
-        let clocks =
-            Clocks { unix: self.node.clock().seal_time(&page, now), ticks: self.node.ticks() };
+        self.recall_votes(state, &page, &mut height);
+        let clocks = Clocks { unix: self.seal_time(&page, now), ticks: self.ticks() };
         let held = state.of(id);
         held.online = held.online_now(Clocks { unix: now, ..clocks });
         if held.peers.is_tracked {
@@ -58,12 +44,12 @@ impl Consensus<'_> {
         }
         let was_open = height.is_open();
         let electorate = height.electorate();
-        let power = electorate.power.get(&self.node.key().raw()).copied().unwrap_or_default();
+        let power = electorate.power.get(&self.key().raw()).copied().unwrap_or_default();
         let is_alone = power >= electorate.quorum;
-        let behind = is_alone.then(|| Behind::of(self.node).message(state, &page)).flatten();
-        let is_delayed = || behind.is_some() || self.node.seal_delay().must_wait_to_seal(id);
+        let behind = is_alone.then(|| self.behind_message(state, &page)).flatten();
+        let is_delayed = || behind.is_some() || self.must_wait_to_seal(id);
         match is_due && power > 0 && !(is_alone && is_delayed()) {
-            true => height.start(self.node.ticks()),
+            true => height.start(self.ticks()),
             false if page.check_ready(clocks.unix) == Err(Unready::Nothing) => {
                 height.rest();
             }
@@ -89,27 +75,24 @@ impl Consensus<'_> {
             held.height = Some(height);
             // The others are to be asked what they know.
             if is_due && !is_alone {
-                self.node.tell_change(id);
+                self.tell_change(id);
             }
             return false;
         }
         state.of(id).has_recalled |= power > 0 && !is_alone;
-        let said = self.node.sealer().logged_statements(&page);
+        let said = self.logged_statements(&page);
         let mut held_back = None;
-        let mut may_propose = |proposal: &SealProposal| match self
-            .node
-            .sealer()
-            .may_sign(&page, proposal, is_alone, now)
-        {
-            Ok(()) => true,
-            Err(why) => {
-                tracing::debug!(page = %id, "not sealed: {why}");
-                held_back = Some(why);
-                false
-            }
-        };
+        let mut may_propose =
+            |proposal: &SealProposal| match self.may_sign(&page, proposal, is_alone, now) {
+                Ok(()) => true,
+                Err(why) => {
+                    tracing::debug!(page = %id, "not sealed: {why}");
+                    held_back = Some(why);
+                    false
+                }
+            };
         let proposed = height.own_proposal();
-        let stepped = height.step(&page, &self.node.key, clocks, &said, &mut may_propose);
+        let stepped = height.step(&page, &self.key, clocks, &said, &mut may_propose);
         let Stepped { has_spoken, decided } = stepped;
         tracing::debug!(page = %id, has_spoken, is_decided = decided.is_some(), "{height}");
         state.of(id).held_back = held_back;
@@ -123,16 +106,10 @@ impl Consensus<'_> {
         if has_spoken && !is_alone {
             // A proposal that no peer has yet would be lost in a crash, and its round could only time out.
             if height.own_proposal() != proposed {
-                self.node.carried_votes().store_carried(
-                    &mut state.of(id).carried,
-                    id,
-                    Some(&height),
-                );
+                self.store_carried(&mut state.of(id).carried, id, Some(&height));
             }
             let journal = height.journal();
-            if let Err(error) =
-                self.node.store.note_open_height(id, &self.node.key().raw(), &journal)
-            {
+            if let Err(error) = self.store.note_open_height(id, &self.key().raw(), &journal) {
                 // No peer may see what is not stored. The node begins again with what it stored before.
                 tracing::error!(page = %id, "a vote could not be recorded: {error}");
                 return false;
@@ -142,7 +119,7 @@ impl Consensus<'_> {
         let has_opened = !was_open && height.is_open();
         state.of(id).height = Some(height);
         if has_spoken || has_opened {
-            self.node.tell_change(id);
+            self.tell_change(id);
         }
         false
     }
@@ -167,7 +144,7 @@ impl Consensus<'_> {
         }
         let mut height =
             self.restore_height(page).map_err(|why| held.held_back = Some(why)).ok()?;
-        self.node.carried_votes().load_carried(held, &id, &mut height);
+        self.load_carried(held, &id, &mut height);
         Some(height)
     }
 
@@ -176,9 +153,9 @@ impl Consensus<'_> {
     /// # Errors
     /// The journal is damaged, or it is ahead of the page: this node has voted there before (S5).
     fn restore_height(&self, page: &Governance) -> Result<OpenHeight, String> {
-        let (id, key, next) = (page.page().id(), self.node.key(), page.page().height() + 1);
+        let (id, key, next) = (page.page().id(), self.key(), page.page().height() + 1);
         let damaged = |refusal| format!("the journal of this node's votes is damaged: {refusal}");
-        let journal = self.node.store.open_height(&id, &key.raw());
+        let journal = self.store.open_height(&id, &key.raw());
         let journal = journal.map_err(|error| sentence(error).message)?;
         let restored = journal.as_ref().map(|journal| OpenHeight::restore(page, &key, journal));
         let restored = restored.transpose().map_err(damaged)?.flatten();
@@ -188,8 +165,7 @@ impl Consensus<'_> {
         if electorate.power.get(&key.raw()).is_none_or(|power| *power >= electorate.quorum) {
             return Ok(height);
         }
-        let sealed =
-            self.node.store.vote(&id, &key.raw()).map_err(|error| sentence(error).message)?;
+        let sealed = self.store.vote(&id, &key.raw()).map_err(|error| sentence(error).message)?;
         let open = journal.as_deref().and_then(OpenHeight::height_in).filter(|open| *open > next);
         match open.max(sealed.map(|vote| vote.height)).filter(|voted| *voted >= next) {
             None => Ok(height),
@@ -210,10 +186,10 @@ impl Consensus<'_> {
     /// Why this node cannot seal the page now.
     pub(super) fn seal_early(&self, state: &mut State, id: &Id, now: u64) -> Result<(), String> {
         let page = state.page(id).cloned().ok_or("the page is not here")?;
-        let time = self.node.clock().seal_time(&page, now);
+        let time = self.seal_time(&page, now);
         let (record, proposal) =
-            page.seal_alone_early(&self.node.key, time).map_err(|why| why.to_string())?;
-        self.node.sealer().may_sign(&page, &proposal, true, now)?;
+            page.seal_alone_early(&self.key, time).map_err(|why| why.to_string())?;
+        self.may_sign(&page, &proposal, true, now)?;
         if !self.write_seal(state, &record, &proposal, now) {
             return Err("the seal could not be written. See `djdns logs`".to_owned());
         }
@@ -231,7 +207,7 @@ impl Consensus<'_> {
     ) -> bool {
         let (id, note) = (&record.seal.page, Note::new(now, Cause::Sealed));
         if let Err(error) =
-            self.node.sealer().append_seal(state, id, record, SealOrigin::Decided(proposal), &note)
+            self.append_seal(state, id, record, SealOrigin::Decided(proposal), &note)
         {
             tracing::error!(page = %id, "a seal could not be written: {error}");
             state.of(id).next_seal = Some(now.saturating_add(SEAL_LOOK_INTERVAL.as_secs()));
@@ -240,9 +216,7 @@ impl Consensus<'_> {
         // Log before journal: a seal that this node makes alone was seen by no peer if it is in neither, and one in the
         // log is found there.
         let (height, seal) = (record.seal.height, record.seal.id());
-        if let Err(error) =
-            self.node.store.note_vote(id, &self.node.key().raw(), Vote { height, seal })
-        {
+        if let Err(error) = self.store.note_vote(id, &self.key().raw(), Vote { height, seal }) {
             tracing::error!(page = %id, "a vote could not be recorded: {error}");
         }
         true
@@ -251,10 +225,10 @@ impl Consensus<'_> {
     /// Notes the connected peers that hold a page.
     pub(crate) fn note_page_peers(&self, id: &Id, peers: &[PublicKey]) {
         if !peers.is_empty() {
-            Behind::of(self.node).note_peer();
+            self.note_any_peer();
         }
-        let now = self.clocks();
-        self.node.state().update(id, |held| {
+        let now = self.round_clocks();
+        self.state().update(id, |held| {
             let has_seat =
                 |node: &PublicKey| held.governance.iter().any(|page| page.is_named(node));
             held.peers.update(peers, has_seat, now);
@@ -263,7 +237,7 @@ impl Consensus<'_> {
 
     /// Runs the timers of a page's next seal. None: no seal is being decided.
     pub(crate) fn run_rounds(&self, id: &Id) -> Option<OpenRounds> {
-        let (mut state, now) = (self.node.state(), self.clocks());
+        let (mut state, now) = (self.state(), self.round_clocks());
         self.resume_height(&mut state, id);
         let held = state.pages.get(id)?;
         if held.open_rounds(now.unix)?.wake_at <= now.ticks || held.online != held.online_now(now) {
@@ -275,7 +249,7 @@ impl Consensus<'_> {
         let is_signal_due = held.peers.take_signal(is_stalled, now.ticks);
         let wake_at = open.wake_at.min(held.peers.wake_at(now.ticks).unwrap_or(u64::MAX));
         if is_signal_due {
-            self.node.freshness().signal_online(&mut state, id, now.unix);
+            self.signal_online(&mut state, id, now.unix);
         }
         Some(OpenRounds { wake_at, ..open })
     }
@@ -284,7 +258,7 @@ impl Consensus<'_> {
     fn resume_height(&self, state: &mut State, id: &Id) {
         let unread = state.pages.get(id).filter(|held| held.carried == Stored::Unread);
         let Some(page) = unread.and_then(|held| held.governance.clone()) else { return };
-        if self.node.store.page_file(id, PageFile::Carried).is_some() {
+        if self.store.page_file(id, PageFile::Carried).is_some() {
             state.of(id).height = self.take_height(state, &page);
         }
         if state.of(id).carried == Stored::Unread {
@@ -294,33 +268,33 @@ impl Consensus<'_> {
 
     /// How far the next seal of a page is. None if this node follows no consensus there.
     pub(crate) fn seal_progress(&self, id: &Id) -> Option<Progress> {
-        let mut state = self.node.state();
+        let mut state = self.state();
         let page = state.page(id)?.clone();
         let height = self.take_height(&mut state, &page)?;
         Some(state.of(id).height.insert(height).progress())
     }
 
     /// The nodes of a page that are online. None if no peer of the page was connected since the start.
-    pub(crate) fn online(&self, id: &Id) -> Option<Online> {
-        let state = self.node.state();
+    pub(crate) fn online_sealers(&self, id: &Id) -> Option<Online> {
+        let state = self.state();
         let held = state.pages.get(id).filter(|held| held.peers.has_met())?;
-        Some(held.online_now(self.clocks()))
+        Some(held.online_now(self.round_clocks()))
     }
 
-    fn clocks(&self) -> Clocks {
-        Clocks { unix: self.node.now(), ticks: self.node.ticks() }
+    fn round_clocks(&self) -> Clocks {
+        Clocks { unix: self.now(), ticks: self.ticks() }
     }
 
     /// Whether a peer lacks something about a page's next seal.
     pub(crate) fn round_news(&self, id: &Id, peer: &PublicKey) -> News {
-        let state = self.node.state();
+        let state = self.state();
         let height = state.pages.get(id).and_then(|page| page.height.as_ref());
         height.map_or(News::None, |height| height.news_for(peer))
     }
 
     /// What a peer lacks, as a request.
     pub(crate) fn round_request(&self, id: &Id, peer: &PublicKey) -> Option<RoundMessages> {
-        let mut state = self.node.state();
+        let mut state = self.state();
         let height = state.of(id).height.as_mut()?;
         let messages = height.messages_for(peer, &[], REQUEST_BYTES_MAX / 2);
         height.told(peer);
@@ -338,7 +312,7 @@ impl Consensus<'_> {
         messages: &RoundMessages,
         is_answer: bool,
     ) -> Result<Option<RoundMessages>, String> {
-        let mut state = self.node.state();
+        let mut state = self.state();
         let Some(page) = state.page(id).cloned() else { return Ok(None) };
         if page.page().is_demonstration() || state.is_forked(id) {
             return Ok(None);
@@ -356,10 +330,10 @@ impl Consensus<'_> {
         }
         state.of(id).height = Some(height);
         if received? {
-            let is_sealed = self.step_height(&mut state, id, false, self.node.now());
+            let is_sealed = self.step_height(&mut state, id, false, self.now());
             // Nodes that are not connected to this peer get its votes through this node.
             if !is_sealed && !is_answer {
-                self.node.tell_change(id);
+                self.tell_change(id);
             }
         }
         let Some(height) = state.of(id).height.as_mut().filter(|_| !is_answer) else {
@@ -372,14 +346,14 @@ impl Consensus<'_> {
 
     /// Nodes that voted for two seals of this page, each with the newest such height, since this node started.
     pub(crate) fn contradicting_at(&self, id: &Id) -> Vec<(PublicKey, u64)> {
-        let state = self.node.state();
+        let state = self.state();
         let page = state.pages.get(id);
         page.into_iter().flat_map(|page| page.contradicting.clone()).collect()
     }
 
     /// The nodes that voted for two seals at one height, since this node started.
-    pub(crate) fn problems(&self) -> Vec<Problem> {
-        let state = self.node.state();
+    pub(crate) fn voting_problems(&self) -> Vec<Problem> {
+        let state = self.state();
         let pages = state.pages.values().filter_map(|page| Some((page.governance.as_ref()?, page)));
         let kinds = pages.flat_map(|(governance, page)| {
             page.contradicting.iter().map(|(node, height)| ProblemKind::NodeVotedTwice {
@@ -393,17 +367,17 @@ impl Consensus<'_> {
 
     /// Statements that proposed seals list and that are not here.
     pub(crate) fn round_lacking(&self, id: &Id) -> Vec<Id> {
-        let state = self.node.state();
+        let state = self.state();
         let Some(page) = state.pages.get(id) else { return Vec::new() };
         let (Some(governance), Some(height)) = (&page.governance, &page.height) else {
             return Vec::new();
         };
-        height.lacking(&self.node.sealer().logged_statements(governance))
+        height.lacking(&self.logged_statements(governance))
     }
 
     /// Notes that a request about a page's next seal failed: the peer may lack what was in it.
-    pub(crate) fn rounds_untold(&self, id: &Id, peer: &PublicKey) {
-        if let Some(height) = &mut self.node.state().of(id).height {
+    pub(crate) fn unsent_round_news(&self, id: &Id, peer: &PublicKey) {
+        if let Some(height) = &mut self.state().of(id).height {
             height.untold(peer);
         }
     }

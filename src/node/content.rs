@@ -130,25 +130,12 @@ impl Listing {
     }
 }
 
-/// The content of a node: listings, stored files, and copies kept for other nodes.
-#[derive(Clone, Copy)]
-pub(crate) struct ContentLibrary<'a> {
-    node: &'a Node,
-    library: &'a Library,
-}
-
 impl Node {
-    pub(crate) fn library(&self) -> ContentLibrary<'_> {
-        ContentLibrary { node: self, library: &self.library }
-    }
-}
-
-impl<'a> ContentLibrary<'a> {
     /// The stored content.
     ///
     /// # Errors
     /// When its directory cannot be read.
-    pub(crate) fn store(&self) -> Result<&'a ContentStore, Failure> {
+    pub fn content(&self) -> Result<&ContentStore, Failure> {
         if let Some(store) = self.library.store.get() {
             return Ok(store);
         }
@@ -156,25 +143,25 @@ impl<'a> ContentLibrary<'a> {
             0 => CONTENT_STORE_BYTES,
             max => max,
         };
-        let store = ContentStore::open(&self.node.data_dir, max, self.node.now())
-            .map_err(Failure::refused)?;
+        let store =
+            ContentStore::open(&self.data_dir, max, self.now()).map_err(Failure::refused)?;
         Ok(self.library.store.get_or_init(|| store))
     }
 
     /// Sets how many bytes all content may take.
-    pub(crate) fn set_max(&self, max: u64) {
+    pub fn set_content_max(&self, max: u64) {
         self.library.max.store(max, Ordering::Relaxed);
         self.library.store.get().inspect(|store| store.set_max(max));
     }
 
     /// Albums and tracks of all pages, as they are now.
-    pub(crate) fn shelf(&self) -> Arc<Shelf> {
-        self.listings().shelf.clone()
+    pub fn shelf(&self) -> Arc<Shelf> {
+        self.music_listings().shelf.clone()
     }
 
     /// A file that an open proposal would list.
-    pub(crate) fn proposed(&self, content: &Id) -> Option<Listed> {
-        let pages = self.node.retention().listing_pages(|page| page.proposals().next().is_some());
+    pub(crate) fn proposed_music(&self, content: &Id) -> Option<Listed> {
+        let pages = self.listing_pages(|page| page.proposals().next().is_some());
         pages.iter().find_map(|page| {
             page.proposals().filter(|proposal| !proposal.is_taken_back()).find_map(|proposal| {
                 let records = proposal.sets()?.get(RecordType::TRACK)?.rdata.iter();
@@ -187,12 +174,12 @@ impl<'a> ContentLibrary<'a> {
     }
 
     /// The agents that pages list, with the page and the name of each. `is_meant` chooses the pages.
-    pub(crate) fn listed_agents(
+    pub fn listed_agents(
         &self,
         is_meant: impl Fn(&Governance) -> bool,
     ) -> Vec<(Governance, Owner, AgentEntry)> {
-        let pages = self.node.pages();
-        let listings = self.listings();
+        let pages = self.pages();
+        let listings = self.music_listings();
         let mut agents = Vec::new();
         for page in pages.into_iter().filter(is_meant) {
             let Some(listing) = listings.pages.get(&page.page().id()) else { continue };
@@ -207,11 +194,11 @@ impl<'a> ContentLibrary<'a> {
     }
 
     /// What the pages list, as they are now.
-    fn listings(&self) -> MutexGuard<'a, Listings> {
+    fn music_listings(&self) -> MutexGuard<'_, Listings> {
         let mut listings = lock(&self.library.listings);
         let Listings { pages: known, shelf } = &mut *listings;
         let mut skipped = Vec::new();
-        let pages = self.node.retention().listing_pages(|page| {
+        let pages = self.listing_pages(|page| {
             let id = page.page().id();
             let stays_empty = known.get(&id).is_some_and(|listing| listing.stays_empty(page));
             skipped.extend(stays_empty.then_some(id));
@@ -237,15 +224,15 @@ impl<'a> ContentLibrary<'a> {
     ///
     /// # Errors
     /// When its file cannot be read or written.
-    pub(crate) fn player_password(&self) -> Result<String, Failure> {
-        let path = self.node.data_dir.join("player-password");
+    pub fn player_password(&self) -> Result<String, Failure> {
+        let path = self.data_dir.join("player-password");
         let failed = |error: io::Error| Failure::refused(format!("{}: {error}", path.display()));
         match crate::config::file::read_text(&path) {
             Ok(text) if !text.trim().is_empty() => return Ok(text.trim().to_owned()),
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(failed(error)),
             _ => {}
         }
-        let password = BASE32_NOPAD.encode(&(self.node.env.random)()[..15]).to_lowercase();
+        let password = BASE32_NOPAD.encode(&(self.env.random)()[..15]).to_lowercase();
         let file =
             permissions::private_options().write(true).create(true).truncate(true).open(&path);
         file.and_then(|mut file| writeln!(file, "{password}")).map_err(failed)?;
@@ -254,7 +241,7 @@ impl<'a> ContentLibrary<'a> {
 
     /// What players have saved in a file. It is empty if the file does not exist, or was set aside.
     pub(crate) fn player_file(&self, file: PlayerFile) -> Vec<u8> {
-        self.node.store.load(declared(file))
+        self.store.load(declared(file))
     }
 
     pub(crate) fn set_player_file(
@@ -262,19 +249,19 @@ impl<'a> ContentLibrary<'a> {
         file: PlayerFile,
         content: &[u8],
     ) -> Result<(), StoreError> {
-        self.node.store.save(declared(file), content)
+        self.store.save(declared(file), content)
     }
 
     /// The pages of whose content this node keeps copies.
     ///
     /// # Errors
     /// When the file with them cannot be read.
-    pub(crate) fn keeps(&self) -> Result<BTreeMap<Id, Keep>, Failure> {
+    pub fn keeps(&self) -> Result<BTreeMap<Id, Keep>, Failure> {
         let mut keeps = lock(&self.library.keeps);
         if let Some(keeps) = &*keeps {
             return Ok(keeps.clone());
         }
-        let read = read_keeps(&self.node.store.load(files::KEEPS));
+        let read = read_keeps(&self.store.load(files::KEEPS));
         Ok(keeps.insert(read).clone())
     }
 
@@ -294,7 +281,7 @@ impl<'a> ContentLibrary<'a> {
                  Stop keeping the content of a page with `djdns track keep PAGE --copies 0`"
             )));
         }
-        self.node.store.save(files::KEEPS, &write_keeps(&changed)).map_err(sentence)?;
+        self.store.save(files::KEEPS, &write_keeps(&changed)).map_err(sentence)?;
         *lock(&self.library.keeps) = Some(changed);
         Ok(())
     }

@@ -109,28 +109,16 @@ pub(super) fn is_repairable(error: &Reopening, genesis: Option<&Genesis>) -> boo
     is_damage && genesis.is_none_or(|genesis| !genesis.raw().demonstration)
 }
 
-/// Records and reports the pages whose logs are damaged.
-#[derive(Clone, Copy)]
-pub(crate) struct DamagedPages<'a> {
-    node: &'a Node,
-}
-
 impl Node {
-    pub(crate) fn damaged_pages(&self) -> DamagedPages<'_> {
-        DamagedPages { node: self }
-    }
-}
-
-impl DamagedPages<'_> {
     /// Marks a stored page as damaged.
     pub(crate) fn keep_damage(&self, id: &Id, error: &Reopening) {
-        let genesis = self.node.repairs().stored_genesis(id);
+        let genesis = self.stored_genesis(id);
         let (what, is_repairable) = (fault_of(error), is_repairable(error, genesis.as_ref()));
         let sentence = match error {
             Reopening::Store(StoreError::Damaged(fault)) => fault.to_string(),
             error => format!("page {id} is not served: {error}"),
         };
-        let name = self.name(id, genesis.as_ref());
+        let name = self.damaged_name(id, genesis.as_ref());
         let of = name.as_ref().map_or(String::new(), |name| format!("{name}, "));
         let notice = match error {
             Reopening::Store(StoreError::Damaged(_)) => {
@@ -140,19 +128,19 @@ impl DamagedPages<'_> {
         };
         let demonstration = genesis.is_some_and(|genesis| genesis.raw().demonstration);
         let damage = Damage { page: *id, name, demonstration, is_repairable, what, sentence };
-        self.keep(id, damage, notice);
+        self.store_damage(id, damage, notice);
     }
 
     /// Marks a stored page as too large. Its log stays as it is.
     pub(super) fn keep_too_large(&self, id: &Id, refusal: &TooLarge) {
-        let name = self.name(id, self.node.repairs().stored_genesis(id).as_ref());
+        let name = self.damaged_name(id, self.stored_genesis(id).as_ref());
         let title = name.as_ref().map_or_else(|| format!("page {}", id.short()), Name::to_string);
         let sentence = format!(
             "{title} is {TOO_LARGE}, and is not served\n{}. Its files are unchanged",
             refusal.advice()
         );
         let (what, notice) = (TOO_LARGE.to_owned(), sentence.clone());
-        self.keep(
+        self.store_damage(
             id,
             Damage { page: *id, name, demonstration: false, is_repairable: false, what, sentence },
             notice,
@@ -160,14 +148,14 @@ impl DamagedPages<'_> {
     }
 
     /// The stored pages that are too large for this machine, each with the message about it.
-    pub(crate) fn too_large(&self) -> BTreeMap<Id, String> {
+    pub(crate) fn too_large_pages(&self) -> BTreeMap<Id, String> {
         let too_large = self.damaged().into_iter().filter(|damage| damage.what == TOO_LARGE);
         too_large.map(|damage| (damage.page, damage.sentence)).collect()
     }
 
     /// The node's notices as problems. Each damaged page has a notice.
-    pub(crate) fn problems(&self) -> Vec<Problem> {
-        let state = self.node.state();
+    pub(crate) fn damage_problems(&self) -> Vec<Problem> {
+        let state = self.state();
         let problem = |notice: &NodeNotice| {
             let message = notice.text.clone();
             let damage = notice.page.and_then(|page| state.pages.get(&page)?.damage.as_ref());
@@ -184,33 +172,33 @@ impl DamagedPages<'_> {
         state.notices.iter().map(problem).collect()
     }
 
-    fn name(&self, id: &Id, genesis: Option<&Genesis>) -> Option<Name> {
+    fn damaged_name(&self, id: &Id, genesis: Option<&Genesis>) -> Option<Name> {
         genesis.map(|genesis| genesis.raw().name.clone()).or_else(|| self.trusted_as(id))
     }
 
-    fn keep(&self, id: &Id, damage: Damage, notice: String) {
+    fn store_damage(&self, id: &Id, damage: Damage, notice: String) {
         // A notice, not a log line: commands for other pages leave it out.
-        let mut state = self.node.state();
+        let mut state = self.state();
         state.notices.push(NodeNotice { page: Some(*id), text: notice });
         let page = state.of(id);
         page.damage = Some(damage);
         page.image = None;
         if state.is_shown {
-            let view = self.node.view.load().without_page(id).with_trouble(id, Trouble::Damaged);
-            self.node.view.store(Arc::new(view));
+            let view = self.view.load().without_page(id).with_trouble(id, Trouble::Damaged);
+            self.view.store(Arc::new(view));
         }
     }
 
     /// The name that this page is trusted for. Only a page bound to a name can be trusted for it.
     fn trusted_as(&self, id: &Id) -> Option<Name> {
-        let state = self.node.state();
+        let state = self.state();
         let mut trusted = state.anchors.iter().filter(|(_, page)| *page == id);
         trusted.next().map(|(name, _)| name.clone())
     }
 
     /// The name under which a held page links to this page. This reads every entry of every page.
     fn linked_as(&self, id: &Id) -> Option<Name> {
-        self.node.pages().iter().find_map(|above| {
+        self.pages().iter().find_map(|above| {
             let mut entries = above.page().entries();
             let link = entries.find(|it| it.sets.page_link().is_some_and(|link| link.page == *id));
             link?.owner.at(above.page().name()).ok()
@@ -219,12 +207,11 @@ impl DamagedPages<'_> {
 
     /// The pages that have to be fetched again because no state is left of their damaged logs.
     pub(crate) fn pages_to_refetch(&self) -> Vec<Lacking> {
-        let ids: Vec<Id> = self.node.state().pages.keys().copied().collect();
-        let lost =
-            ids.into_iter().filter(|id| self.has_salvage(id) && self.node.page(id).is_none());
+        let ids: Vec<Id> = self.state().pages.keys().copied().collect();
+        let lost = ids.into_iter().filter(|id| self.has_salvage(id) && self.page(id).is_none());
         let lacking = |page: Id| {
-            let genesis = self.node.repairs().stored_genesis(&page);
-            let name = self.name(&page, genesis.as_ref()).or_else(|| self.linked_as(&page));
+            let genesis = self.stored_genesis(&page);
+            let name = self.damaged_name(&page, genesis.as_ref()).or_else(|| self.linked_as(&page));
             Some(Lacking { page, name: name? })
         };
         lost.filter_map(lacking).collect()
@@ -232,7 +219,7 @@ impl DamagedPages<'_> {
 
     /// Whether the log of a page is damaged or being repaired, and has records that a repair needs.
     pub(super) fn has_salvage(&self, id: &Id) -> bool {
-        let state = self.node.state();
+        let state = self.state();
         let damage = state.pages.get(id).and_then(|page| page.damage.as_ref());
         state.is_in_repair(id) || damage.is_some_and(|damage| damage.is_repairable)
     }
@@ -243,12 +230,12 @@ impl DamagedPages<'_> {
     }
 
     /// The damaged pages, in the order of their ids.
-    pub(crate) fn damaged(&self) -> Vec<Damage> {
-        self.node.state().pages.values().filter_map(|page| page.damage.clone()).collect()
+    pub fn damaged(&self) -> Vec<Damage> {
+        self.state().pages.values().filter_map(|page| page.damage.clone()).collect()
     }
 
     /// The damaged page that a selector names; none if it fits several.
-    pub(crate) fn damaged_meant(&self, selector: &PageSelector) -> Option<Damage> {
+    pub fn damaged_meant(&self, selector: &PageSelector) -> Option<Damage> {
         let mut found = self.damaged();
         found.retain(|damage| damage.is_meant(selector));
         if found.len() == 1 { found.pop() } else { None }

@@ -30,39 +30,29 @@ pub(crate) struct DhtMemory {
 #[derive(Default)]
 pub(crate) struct Cached(Mutex<Option<DhtMemory>>);
 
-/// Reads and writes what a node remembers about the DHT.
-#[derive(Clone, Copy)]
-pub(crate) struct DhtFile<'a> {
-    node: &'a Node,
-    cached: &'a Cached,
-}
-
 impl Node {
-    pub(crate) fn dht_file(&self) -> DhtFile<'_> {
-        DhtFile { node: self, cached: &self.dht_memory }
-    }
-}
-
-impl DhtFile<'_> {
-    pub(crate) fn get(&self) -> DhtMemory {
-        let mut cached = lock(&self.cached.0);
-        cached.get_or_insert_with(|| self.read()).clone()
+    pub(crate) fn dht_memory(&self) -> DhtMemory {
+        let mut cached = lock(&self.dht_memory.0);
+        cached.get_or_insert_with(|| self.read_dht_memory()).clone()
     }
 
     /// Changes the memory, and writes it if it differs. After a failed write the change holds until the daemon stops.
-    pub(crate) fn update<T>(&self, change: impl FnOnce(&mut DhtMemory) -> T) -> Result<T, Failure> {
-        let mut cached = lock(&self.cached.0);
-        let memory = cached.get_or_insert_with(|| self.read());
+    pub(crate) fn update_dht_memory<T>(
+        &self,
+        change: impl FnOnce(&mut DhtMemory) -> T,
+    ) -> Result<T, Failure> {
+        let mut cached = lock(&self.dht_memory.0);
+        let memory = cached.get_or_insert_with(|| self.read_dht_memory());
         let before = memory.clone();
         let result = change(memory);
         if *memory != before {
-            self.node.store.save(files::DHT, memory.to_string().as_bytes()).map_err(sentence)?;
+            self.store.save(files::DHT, memory.to_string().as_bytes()).map_err(sentence)?;
         }
         Ok(result)
     }
 
-    fn read(&self) -> DhtMemory {
-        let bytes = self.node.store.load(files::DHT);
+    fn read_dht_memory(&self) -> DhtMemory {
+        let bytes = self.store.load(files::DHT);
         DhtMemory::parse(&String::from_utf8_lossy(&bytes))
     }
 }

@@ -3,7 +3,6 @@
 //! Such a bundle has no seal records, so it has none of the short forms that version 0.1 cannot read (S1).
 
 use super::{
-    install_snapshot::Snapshots,
     install_snapshot::founding_state,
     log::{
         append::PendingAppend,
@@ -18,6 +17,7 @@ use crate::{
         snapshot::{Snapshot, Trust, Window},
     },
     id::{Id, Kind},
+    node::Node,
     page::trie::Trie,
     store::Record,
 };
@@ -25,18 +25,18 @@ use crate::{
 /// The records of a bundle, made as they are taken.
 pub(crate) type Records = Box<dyn Iterator<Item = Record> + Send + Sync>;
 
-impl Snapshots<'_> {
+impl Node {
     /// The records of a bundle with the present state of a page that has a seal.
     ///
     /// # Errors
     /// [`Failure`] when the page was sealed or removed meanwhile.
-    pub(crate) fn export(&self, page: &Governance) -> Result<Records, Failure> {
-        let certificates = self.node.state().certificates(page);
-        Snapshots::records(page, certificates, self.window_of(page.page()))
+    pub(crate) fn export_snapshot(&self, page: &Governance) -> Result<Records, Failure> {
+        let certificates = self.state().certificates(page);
+        Node::snapshot_records(page, certificates, self.window_of(page.page()))
     }
 
     /// The records of a log that begins with a snapshot of this page.
-    pub(super) fn records(
+    pub(super) fn snapshot_records(
         page: &Governance,
         certificates: CertificateChain,
         window: Window,

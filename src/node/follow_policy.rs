@@ -13,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-use super::{Node, light::LightCopies, sentence};
+use super::{Node, sentence};
 use crate::{
     control::{
         report::Following,
@@ -130,12 +130,11 @@ pub fn follow(node: &Node, selector: &str, change: &WishChange) -> Result<Follow
     let wish = changed(before, change);
     if wish != before {
         node.wishes.set(&node.store, &id, wish)?;
-        node.retention().choice_changed(&id);
+        node.choice_changed(&id);
     }
     if let Some(yes) = change.announce {
-        let copies = LightCopies::of(node);
         // The DHT gets the announcement when the whole page has arrived.
-        if yes && copies.has(&id) && copies.choice(&id) != Some(false) {
+        if yes && node.has_light_copy(&id) && node.light_choice(&id) != Some(false) {
             return Err(Failure::refused(
                 "a light copy serves no peers, so it is never announced\nAdd --whole to fetch and announce the whole page",
             ));
@@ -145,14 +144,11 @@ pub fn follow(node: &Node, selector: &str, change: &WishChange) -> Result<Follow
                 "this is a demonstration page. Its keys are public, so it is never announced",
             ));
         }
-        node.announcements().announce(&id, yes)?;
+        node.announce(&id, yes)?;
         node.wishes.tell(&id, wish);
     }
     let name = name.map(|name| name.to_string());
-    Ok(Following {
-        announced: node.announcements().is_announced(&id),
-        ..following(name, &id, wish)
-    })
+    Ok(Following { announced: node.is_announced(&id), ..following(name, &id, wish) })
 }
 
 /// The page that `page follow` names, with its name if it is stored whole or as a light copy.
@@ -164,7 +160,7 @@ pub(crate) fn meant(node: &Node, selector: &str) -> Result<(Id, Option<Name>), F
         Ok(page) => return Ok((page.page().id(), Some(page.page().name().clone()))),
         Err(failure) => failure,
     };
-    match LightCopies::of(node).select(selector) {
+    match node.select_light_copy(selector) {
         Some(copy) => Ok((copy.id(), Some(copy.name))),
         None => Ok((Id::from_hex(selector).ok_or(failure)?, None)),
     }

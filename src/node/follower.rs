@@ -82,7 +82,7 @@ pub(crate) fn follow(node: &Node, gather: &dyn Fn() -> Evidence) -> Option<Durat
     let public = absences[0].settle(present.public, now);
     let lan = absences[1].settle(present.lan, now);
     let (mut troubles, mut timers) = (BTreeMap::new(), Vec::new());
-    let keys = node.name_keys().list();
+    let keys = node.name_keys();
     let mut is_idle = keys.is_ok() && !has_lost;
     for key in keys.unwrap_or_default() {
         for (name, scope) in key.followed() {
@@ -129,7 +129,7 @@ fn unknown_address(scope: Scope, readings: [Reading; 2]) -> Option<&'static str>
 }
 
 fn publish(node: &Node, key: &NameKey, name: &Name, readings: [Reading; 2]) -> Result<(), String> {
-    let page = node.name_keys().own_page(key)?;
+    let page = node.own_name_page(key)?;
     let owner = name.relative_to(key.name()).map_err(|refusal| refusal.to_string())?;
     let present = page.ratified(&owner).0;
     // An update may have made the name an alias. Added addresses would be skipped without an error.
@@ -140,7 +140,7 @@ fn publish(node: &Node, key: &NameKey, name: &Name, readings: [Reading; 2]) -> R
     if changes.is_empty() {
         return Ok(());
     }
-    node.updater().apply(&key.page(), changes).map_err(|refusal| refusal.to_string())?;
+    node.apply_updates(&key.page(), changes).map_err(|refusal| refusal.to_string())?;
     let addresses: Vec<IpAddr> = readings.into_iter().filter_map(Reading::known).collect();
     tracing::info!(%name, ?addresses, "a followed name has new addresses");
     Ok(())

@@ -41,7 +41,7 @@ pub fn keep_evidence(
     let page = state.of(id);
     page.forks = Some(forks);
     page.open_set = None;
-    node.fork_tracker().show_trouble(state, id);
+    node.show_trouble(state, id);
     node.tell_change(id);
     Ok(true)
 }
@@ -80,32 +80,20 @@ impl State {
     }
 }
 
-/// Reports forked pages, and applies the decisions of the operator (T4).
-#[derive(Clone, Copy)]
-pub(crate) struct ForkTracker<'a> {
-    pub(super) node: &'a Node,
-}
-
 impl Node {
-    pub(crate) fn fork_tracker(&self) -> ForkTracker<'_> {
-        ForkTracker { node: self }
-    }
-}
-
-impl ForkTracker<'_> {
     /// The lowest height with an undecided fork.
-    pub(crate) fn forked_at(&self, id: &Id) -> Option<u64> {
-        Some(self.node.state().forks_of(id).lowest()?.seal.height)
+    pub fn forked_at(&self, id: &Id) -> Option<u64> {
+        Some(self.state().forks_of(id).lowest()?.seal.height)
     }
 
     /// The message about a page, if it is forked.
-    pub(crate) fn forked_words(&self, id: &Id) -> Option<String> {
+    pub fn forked_words(&self, id: &Id) -> Option<String> {
         self.forked().into_iter().find(|(page, _)| page == id).map(|(_, words)| words)
     }
 
     /// The forked pages.
-    pub(crate) fn problems(&self) -> Vec<Problem> {
-        let state = self.node.state();
+    pub(crate) fn fork_problems(&self) -> Vec<Problem> {
+        let state = self.state();
         let problem = |(id, page): (&Id, &Governance)| {
             fork_problem(page.page().name(), *id, &state.forks_of(id))
         };
@@ -113,8 +101,8 @@ impl ForkTracker<'_> {
     }
 
     /// The messages about all forked pages.
-    pub(crate) fn forked(&self) -> Vec<(Id, String)> {
-        let state = self.node.state();
+    pub fn forked(&self) -> Vec<(Id, String)> {
+        let state = self.state();
         let words = |(id, page): (&Id, &Governance)| {
             Some((*id, fork_message(page.page().name(), id, &state.forks_of(id))?))
         };
@@ -122,8 +110,8 @@ impl ForkTracker<'_> {
     }
 
     /// The operator's decisions about a page, by height.
-    pub(crate) fn decisions(&self, id: &Id) -> Vec<Decision> {
-        self.node.state().forks_of(id).decisions().collect()
+    pub fn decisions(&self, id: &Id) -> Vec<Decision> {
+        self.state().forks_of(id).decisions().collect()
     }
 
     /// Serves a page as stale if it is forked or being repaired, so that resolvers cache it only
@@ -132,8 +120,8 @@ impl ForkTracker<'_> {
         let forked = state.forks_of(id).lowest().map(|lowest| Trouble::Forked(lowest.seal.height));
         let trouble = forked.or(state.is_in_repair(id).then_some(Trouble::Damaged));
         if let Some(trouble) = trouble.filter(|_| state.is_shown) {
-            let view = self.node.view.load().with_fresh(id, false).with_trouble(id, trouble);
-            self.node.view.store(Arc::new(view));
+            let view = self.view.load().with_fresh(id, false).with_trouble(id, trouble);
+            self.view.store(Arc::new(view));
         }
     }
 }

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use super::{Node, State, light::LightCopies};
+use super::{Node, State};
 use crate::{
     governance::{
         Governance,
@@ -16,27 +16,15 @@ use crate::{
     limits::FRESHNESS_LOOK_INTERVAL,
 };
 
-/// Signs and collects the attestations that show whether a page is up to date (T6).
-#[derive(Clone, Copy)]
-pub(crate) struct Freshness<'a> {
-    node: &'a Node,
-}
-
 impl Node {
-    pub(crate) fn freshness(&self) -> Freshness<'_> {
-        Freshness { node: self }
-    }
-}
-
-impl Freshness<'_> {
     /// The attestations of a page's hosts.
-    pub(crate) fn field(&self, page: &Id) -> Attestations {
-        self.node.state().attestations(page)
+    pub fn field(&self, page: &Id) -> Attestations {
+        self.state().attestations(page)
     }
 
     /// Support, strength and coherence of a page's newest seal, at this time.
-    pub(crate) fn picture(&self, page: &Governance) -> Picture {
-        self.field(&page.page().id()).picture(page, self.node.now())
+    pub fn picture(&self, page: &Governance) -> Picture {
+        self.field(&page.page().id()).picture(page, self.now())
     }
 
     /// Once a minute: attests what is due, drops expired attestations, and serves each page as
@@ -48,7 +36,7 @@ impl Freshness<'_> {
             return;
         }
         state.freshness_checked = now;
-        LightCopies::of(self.node).show_freshness(state, now);
+        self.show_light_freshness(state, now);
         for id in state.held().map(|(id, _)| *id).collect::<Vec<Id>>() {
             if state.of(&id).attestations.expire(now) {
                 self.attestations_changed(state, &id, now);
@@ -61,7 +49,7 @@ impl Freshness<'_> {
     pub(crate) fn keep_fresh(&self, state: &mut State, id: &Id, now: u64) {
         match self.attest(state, id, now, false) {
             true => self.attestations_changed(state, id, now),
-            false => self.refresh(state, id, now),
+            false => self.refresh_page(state, id, now),
         }
     }
 
@@ -76,7 +64,7 @@ impl Freshness<'_> {
     /// Forked pages (T4), pages that wait for the chosen seal, pages that are being repaired (T3),
     /// and demonstrations (P6) are not attested.
     fn attest(&self, state: &mut State, id: &Id, now: u64, is_signal: bool) -> bool {
-        let (Some(page), Some(node)) = (state.page(id), self.node.nameable_key()) else {
+        let (Some(page), Some(node)) = (state.page(id), self.nameable_key()) else {
             return false;
         };
         if page.page().is_demonstration()
@@ -95,7 +83,7 @@ impl Freshness<'_> {
         if !is_signal && !attestations.is_due(page, &node, now) {
             return false;
         }
-        let said = attestations.attest(page, &self.node.key, now);
+        let said = attestations.attest(page, &self.key, now);
         let taken = attestations.take(page, &said, now);
         if let Err(refusal) = &taken {
             tracing::debug!(page = %id, "not attested: {refusal}");
@@ -106,22 +94,22 @@ impl Freshness<'_> {
     /// Applies changed attestations: serves the page accordingly, and tells the listeners.
     fn attestations_changed(&self, state: &mut State, id: &Id, now: u64) {
         state.open_set_changed(id);
-        self.refresh(state, id, now);
-        self.node.tell_change(id);
+        self.refresh_page(state, id, now);
+        self.tell_change(id);
     }
 
     /// Serves a page as fresh or stale. A forked page is always stale, and so is one that waits for
     /// the chosen seal or is being repaired.
-    pub(crate) fn refresh(&self, state: &mut State, id: &Id, now: u64) {
+    pub(crate) fn refresh_page(&self, state: &mut State, id: &Id, now: u64) {
         let chosen_seal = state.page(id).and_then(|page| state.chosen_seal(page));
         let is_stale = state.is_forked(id) || chosen_seal.is_some() || state.is_in_repair(id);
-        let view = self.node.view.load();
+        let view = self.view.load();
         let (Some(held), Some(shown)) = (state.pages.get_mut(id), view.page(id)) else { return };
         let Some(page) = &held.governance else { return };
         let freshness = held.count.freshness(&held.attestations, page, now);
         let fresh = freshness.is_fresh() && !is_stale;
         if state.is_shown && shown.meta().fresh != fresh {
-            self.node.view.store(Arc::new(view.with_fresh(id, fresh)));
+            self.view.store(Arc::new(view.with_fresh(id, fresh)));
         }
     }
 }
@@ -134,10 +122,10 @@ impl State {
     }
 }
 
-impl Freshness<'_> {
+impl Node {
     /// The seal that a page waits for since the operator decided, in a few words.
-    pub(crate) fn awaited_words(&self, page: &Governance) -> Option<String> {
-        let awaited = self.node.state().chosen_seal(page)?;
+    pub fn awaited_words(&self, page: &Governance) -> Option<String> {
+        let awaited = self.state().chosen_seal(page)?;
         Some(format!("waits for the seal {} at height {}", awaited.seal.short(), awaited.height))
     }
 }
@@ -223,8 +211,7 @@ pub(crate) mod tests {
         host(&node, &page, &node.key());
         at(&node, &clock, BEGIN + 60);
         assert_eq!(node.page(&page).unwrap().page().height(), 1);
-        let said =
-            |node: &Node| node.freshness().field(&page).attestations().map(Attestation::time).max();
+        let said = |node: &Node| node.field(&page).attestations().map(Attestation::time).max();
         let before = said(&node);
         for hours in 1..50 {
             at(&node, &clock, BEGIN + 60 + hours * HOUR);
@@ -252,11 +239,7 @@ pub(crate) mod tests {
         assert!(is_fresh(&node, &page));
         at(&node, &clock, BEGIN + 24 * HOUR + 60);
         assert!(!is_fresh(&node, &page));
-        assert_eq!(
-            node.freshness().field(&page).attestations().count(),
-            0,
-            "what is over is let go of"
-        );
+        assert_eq!(node.field(&page).attestations().count(), 0, "what is over is let go of");
         let stranger =
             Attestation::sign(&SecretKey::from_seed(&[78; 32]), &page, &head, BEGIN + 24 * HOUR);
         assert!(matches!(admit(&stranger)[..], [Verdict::NotNow(_)]));

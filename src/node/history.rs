@@ -5,9 +5,7 @@ mod shorten;
 
 use std::{sync::Arc, time::Duration};
 
-use super::{
-    Node, State, follow_policy, retention::choice::Choice, sentence, stored_files::StoredFiles,
-};
+use super::{Node, State, follow_policy, retention::choice::Choice, sentence};
 use crate::{
     control::request::Failure,
     governance::snapshot::Window,
@@ -20,24 +18,18 @@ use crate::{
 /// How often a log's growth is checked while it waits to be shortened.
 const GROWTH_POLL: Duration = Duration::from_millis(100);
 
-/// Bounds the history of a node's pages.
-#[derive(Clone, Copy)]
-pub(crate) struct History<'a> {
-    node: &'a Node,
-}
-
-impl<'a> History<'a> {
-    pub(crate) fn of(node: &'a Node) -> History<'a> {
-        History { node }
-    }
-
+impl Node {
     /// Sets whether a page keeps its whole history, or returns to the default. Returns whether it does from here on.
     ///
     /// # Errors
     /// For an unknown page, at the limit of settings, or if the file cannot be written.
-    pub(crate) fn set(&self, selector: &str, is_whole: Option<bool>) -> Result<bool, Failure> {
-        let (id, _) = follow_policy::meant(self.node, selector)?;
-        let mut state = self.node.state();
+    pub(crate) fn set_history(
+        &self,
+        selector: &str,
+        is_whole: Option<bool>,
+    ) -> Result<bool, Failure> {
+        let (id, _) = follow_policy::meant(self, selector)?;
+        let mut state = self.state();
         let mut rows = state.history.is_whole.clone();
         rows.remove(&id);
         rows.extend(is_whole.map(|is_whole| (id, is_whole)));
@@ -51,35 +43,33 @@ impl<'a> History<'a> {
             format!("{page} {}\n", if *is_whole { "whole" } else { "recent" })
         };
         let text: String = rows.iter().map(line).collect();
-        self.node.store.save(files::HISTORY, text.as_bytes()).map_err(sentence)?;
+        self.store.save(files::HISTORY, text.as_bytes()).map_err(sentence)?;
         state.history.is_whole = rows;
         state.history.note_change(id);
         drop(state);
-        self.node.retention().choice_changed(&id);
-        Ok(self.keeps_whole(&id))
+        self.choice_changed(&id);
+        Ok(self.keeps_whole_history(&id))
     }
 
-    fn keeps_whole(&self, id: &Id) -> bool {
-        if !StoredFiles::of(self.node).are_choices_known() {
+    fn keeps_whole_history(&self, id: &Id) -> bool {
+        if !self.are_choices_known() {
             return true;
         }
-        let setting = self.node.state().history.is_whole.get(id).copied();
-        setting.unwrap_or_else(|| {
-            self.node.name_keys().get(id).is_none()
-                && self.node.retention().choice(id) == Choice::User
-        })
+        let setting = self.state().history.is_whole.get(id).copied();
+        setting
+            .unwrap_or_else(|| self.name_key(id).is_none() && self.page_choice(id) == Choice::User)
     }
 
     /// Starts a thread that shortens the logs that are due, unless it runs already.
-    pub(crate) fn shorten_due(node: &Arc<Node>) {
-        let due = History::of(node).take_due();
+    pub(crate) fn shorten_due_logs(node: &Arc<Node>) {
+        let due = node.take_due_histories();
         if due.is_empty() {
             return;
         }
         node.state().history.is_busy = true;
         let working = node.clone();
         let started = std::thread::Builder::new().name("history".to_owned()).spawn(move || {
-            History::of(&working).shorten_all(&due);
+            working.shorten_logs(&due);
             working.state().history.is_busy = false;
         });
         if started.is_err() {
@@ -88,27 +78,27 @@ impl<'a> History<'a> {
     }
 
     /// The changed pages whose logs have grown enough.
-    pub(crate) fn take_due(&self) -> Vec<Id> {
-        let mut state = self.node.state();
+    pub(crate) fn take_due_histories(&self) -> Vec<Id> {
+        let mut state = self.state();
         if state.history.is_busy || state.history.changed.is_empty() {
             return Vec::new();
         }
         let changed = std::mem::take(&mut state.history.changed);
         let mut due: Vec<Id> =
-            changed.into_iter().filter(|id| self.has_grown(&state, id)).collect();
+            changed.into_iter().filter(|id| self.log_has_grown(&state, id)).collect();
         drop(state);
-        due.retain(|id| !self.keeps_whole(id));
+        due.retain(|id| !self.keeps_whole_history(id));
         due
     }
 
-    fn has_grown(&self, state: &State, id: &Id) -> bool {
+    fn log_has_grown(&self, state: &State, id: &Id) -> bool {
         let (Some(held), Some(page), Some(bytes)) =
-            (state.pages.get(id), state.page(id), self.node.store.bytes(id))
+            (state.pages.get(id), state.page(id), self.store.bytes(id))
         else {
             return false;
         };
         // A page must not reach its size limit only because of history.
-        let growth_max = self.node.wishes.of(id).bytes_max.map_or(u64::MAX, |max| max / 4);
+        let growth_max = self.wishes.of(id).bytes_max.map_or(u64::MAX, |max| max / 4);
         let exceeds =
             |base: u64| bytes >= base + HISTORY_GROWTH_BYTES_MIN.max(base / 4).min(growth_max);
         // What a short log would have, since its size before a restart is not known.
@@ -122,9 +112,9 @@ impl<'a> History<'a> {
     }
 
     /// Cuts each log at its present seal, but only after connected peers have had time to fetch that seal.
-    fn shorten_all(&self, due: &[Id]) {
-        let cuts: Vec<_> = due.iter().filter_map(|id| self.cut(id)).collect();
-        let size = || -> u64 { due.iter().filter_map(|id| self.node.store.bytes(id)).sum() };
+    fn shorten_logs(&self, due: &[Id]) {
+        let cuts: Vec<_> = due.iter().filter_map(|id| self.history_cut(id)).collect();
+        let size = || -> u64 { due.iter().filter_map(|id| self.store.bytes(id)).sum() };
         let (before, mut waited) = (size(), Duration::ZERO);
         while !cuts.is_empty()
             && waited < HISTORY_CUT_DELAY
@@ -135,13 +125,13 @@ impl<'a> History<'a> {
         }
         for cut in cuts {
             let id = cut.id();
-            if self.keeps_whole(&id) {
+            if self.keeps_whole_history(&id) {
                 continue;
             }
-            if let Err(error) = self.shorten(cut) {
+            if let Err(error) = self.shorten_log(cut) {
                 tracing::info!(page = %id, "the page's log was not shortened this time: {error:#}");
-                let bytes = self.node.store.bytes(&id).unwrap_or_default();
-                self.node.state().update(&id, |held| held.shortened_bytes = bytes);
+                let bytes = self.store.bytes(&id).unwrap_or_default();
+                self.state().update(&id, |held| held.shortened_bytes = bytes);
             }
         }
     }

@@ -17,7 +17,6 @@ use super::{
         replay::{self, Cause, Check, Note, PageLog, Step},
         snapshot::SnapshotRecord,
     },
-    memory::Memory,
     sentence,
 };
 use crate::{
@@ -33,7 +32,6 @@ use crate::{
     },
     id::{Id, Kind},
     limits::SEAL_AHEAD,
-    node::late::LateOperations,
     page::{genesis::Genesis, name::Name},
     store::{Cursor, Record},
     time::date,
@@ -83,13 +81,13 @@ pub(crate) fn import_bundle(
     if node.page(&id).is_none() {
         let (statements, seals) = (page_log.said.len() - page_log.seals(), page_log.seals());
         let page = node.admit_page(page_log, progress)?;
-        node.repairs().note_compared(&id);
+        node.note_compared(&id);
         let bundle_height = page.page().height();
         return Ok(Imported { page, outcome: CarryOutcome::New, statements, seals, bundle_height });
     }
     let bundle = check(page_log, progress)?;
     let said = bundle.page_log.said.iter().map(|(_, bytes)| bytes.as_slice());
-    node.repairs().take_missing(&id, said.filter(|bytes| !is_covered(bytes)));
+    node.take_missing(&id, said.filter(|bytes| !is_covered(bytes)));
     let is_installed = install_snapshots(node, &id, &bundle)?;
     // Read before the lock, since a log may be long. The rest is read under the lock.
     let (mut held, mut end) = (HeldLog::default(), Cursor::START);
@@ -111,9 +109,9 @@ pub(crate) fn import_bundle(
     if outcome.0 == CarryOutcome::Nothing {
         check_same_history(&ours, &bundle)?;
     }
-    node.retention().note_imported(&mut state, &id)?;
+    node.note_imported(&mut state, &id)?;
     drop(state);
-    node.repairs().note_compared(&id);
+    node.note_compared(&id);
     let page = node.page(&id).unwrap_or(bundle.page.clone());
     let (outcome, statements, seals) = match (outcome, is_installed) {
         // Counts the seal of the snapshot too.
@@ -189,7 +187,7 @@ fn install_snapshots(node: &Node, id: &Id, bundle: &Bundle) -> Result<bool, Fail
         if to <= held || has_next {
             continue;
         }
-        let adopted = node.snapshots().adopt(snapshot);
+        let adopted = node.adopt(snapshot);
         adopted.map_err(|refusal| Failure::refused(format!("the page is refused: {refusal}")))?;
         is_installed = true;
     }
@@ -270,7 +268,7 @@ fn add_new(
     let operations = bundle.page_log.said.iter().filter(|(kind, _)| *kind == Kind::Operation);
     let operations = operations.map(|(_, bytes)| &bytes[..]);
     if pending.records.is_empty() {
-        LateOperations::of(node).take(state, &id, operations);
+        node.take_late(state, &id, operations);
         return Ok((CarryOutcome::Nothing, 0, 0));
     }
     if let Some(words) = fork_message(pending.page.page().name(), &id, &state.forks_of(&id)) {
@@ -280,7 +278,7 @@ fn add_new(
     let note = Note::new(node.now(), Cause::Carried);
     let records: Vec<Record> =
         [note.record()].into_iter().chain(pending.records.iter().cloned()).collect();
-    Memory::of(node, state).check_change(pending.page.page(), &records)?;
+    node.check_memory_for_change(state, pending.page.page(), &records)?;
     node.store.append(&id, &records).map_err(sentence)?;
     let held_page = state.of(&id);
     held_page.is_fetched = false;
@@ -288,10 +286,10 @@ fn add_new(
     match pending.newest {
         None => node.replace(state, pending.page, &pending.changed),
         Some(SealRecord { seal, certificate, .. }) => {
-            node.sealer().show_seal(state, pending.page, (&seal, &certificate), &pending.changed);
+            node.show_seal(state, pending.page, (&seal, &certificate), &pending.changed);
         }
     }
-    LateOperations::of(node).take(state, &id, operations);
+    node.take_late(state, &id, operations);
     Ok((CarryOutcome::Newer, statements, seals))
 }
 

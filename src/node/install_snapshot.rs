@@ -13,8 +13,7 @@ use super::{
         replay::{Cause, Note},
         snapshot,
     },
-    memory::{self, Memory},
-    sentence,
+    memory, sentence,
 };
 use crate::{
     control::request::Failure,
@@ -96,32 +95,20 @@ pub(crate) struct PartialState {
     pub unwritten: FetchedParts,
 }
 
-/// Downloads, installs and exports snapshots of pages.
-#[derive(Clone, Copy)]
-pub(crate) struct Snapshots<'a> {
-    pub(super) node: &'a Node,
-}
-
 impl Node {
-    pub(crate) fn snapshots(&self) -> Snapshots<'_> {
-        Snapshots { node: self }
-    }
-}
-
-impl Snapshots<'_> {
     /// Installs a snapshot, durably: of a new page, or of a held one that is behind. A snapshot
     /// without proofs founds a new page. On a held page, statements that are still open stay.
     ///
     /// # Errors
     /// [`AdoptRefusal`]; the page is unchanged then, and the fetched leaves are kept.
-    pub(crate) fn adopt(&self, snapshot: &Snapshot) -> Result<(), AdoptRefusal> {
+    pub fn adopt(&self, snapshot: &Snapshot) -> Result<(), AdoptRefusal> {
         let genesis = Genesis::decode(&snapshot.genesis).map_err(invalid_genesis)?;
         if genesis.raw().demonstration {
             return Err(AdoptRefusal::Demonstration);
         }
-        self.check_due(snapshot)?;
+        self.check_snapshot_due(snapshot)?;
         let id = genesis.id();
-        let own = self.node.page(&id);
+        let own = self.page(&id);
         if own.is_none() && snapshot.proofs.is_empty() {
             return self.adopt_founded(genesis, snapshot);
         }
@@ -165,9 +152,9 @@ impl Snapshots<'_> {
     }
 
     /// Refuses a seal that is not due yet (T7).
-    fn check_due(&self, snapshot: &Snapshot) -> Result<(), AdoptRefusal> {
+    fn check_snapshot_due(&self, snapshot: &Snapshot) -> Result<(), AdoptRefusal> {
         let seal = snapshot.proofs.last().map_or(0, |proof| proof.seal.time);
-        let clock = self.node.now();
+        let clock = self.now();
         match seal <= clock.saturating_add(SEAL_AHEAD.as_secs()) {
             true => Ok(()),
             false => Err(AdoptRefusal::Ahead { seal, clock }),
@@ -184,14 +171,14 @@ impl Snapshots<'_> {
         snapshot: &Snapshot,
     ) -> Result<Landing, AdoptRefusal> {
         let unwritten = {
-            let mut state = self.node.state();
+            let mut state = self.state();
             let kept = state.pages.get_mut(id).and_then(|page| page.download.as_mut());
             kept.map(|kept| take(&mut kept.unwritten))
         };
         if let Some(unwritten) = unwritten.filter(|unwritten| !unwritten.leaves.is_empty()) {
             self.write_fetched(id, unwritten).map_err(AdoptRefusal::Here)?;
         }
-        let kept = self.written(id).leaves;
+        let kept = self.written_parts(id).leaves;
         let (leaves, gone) = state_difference(before, &kept, &snapshot.state);
         self.stash(id, Some(&genesis.encode()), &leaves).map_err(AdoptRefusal::Here)?;
         let passage = snapshot.passage();
@@ -207,7 +194,7 @@ impl Snapshots<'_> {
         landing: &Landing,
     ) -> Result<(), AdoptRefusal> {
         let id = own.page().id();
-        let mut state = self.node.state();
+        let mut state = self.state();
         let (name, forks) = (own.page().name(), state.forks_of(&id));
         if let Some(words) = fork_message(name, &id, &forks) {
             return Err(AdoptRefusal::Forked(words));
@@ -226,11 +213,11 @@ impl Snapshots<'_> {
         self.snapshot_installed(&mut state, id, certificates, snapshot);
         match snapshot.proofs.last() {
             Some(ChainProof { seal, certificate, .. }) => {
-                self.node.sealer().show_seal(&mut state, next, (seal, certificate), &changed);
+                self.show_seal(&mut state, next, (seal, certificate), &changed);
                 // A snapshot may share no memory with the state before it.
                 state.of(&id).below = None;
             }
-            None => self.node.replace(&mut state, next, &changed),
+            None => self.replace(&mut state, next, &changed),
         }
         Ok(())
     }
@@ -245,7 +232,7 @@ impl Snapshots<'_> {
     ) -> Result<(), AdoptRefusal> {
         let id = page.page().id();
         {
-            let mut state = self.node.state();
+            let mut state = self.state();
             if state.page(&id).is_some() {
                 return Err(AdoptRefusal::Overtaken(id));
             }
@@ -257,7 +244,7 @@ impl Snapshots<'_> {
                 held.attestations.sealed(&page, seal, certificate);
             }
         }
-        self.node.show(page);
+        self.show(page);
         Ok(())
     }
 
@@ -268,11 +255,11 @@ impl Snapshots<'_> {
         page: &Governance,
         landing: &Landing,
     ) -> Result<(), AdoptRefusal> {
-        let note = Note::new(self.node.now(), Cause::Fetched);
+        let note = Note::new(self.now(), Cause::Fetched);
         let records = [note.record(), snapshot::landing_record(landing)];
-        let fits = Memory::of(self.node, state).check_change(page.page(), &records);
+        let fits = self.check_memory_for_change(state, page.page(), &records);
         fits.map_err(|refusal| AdoptRefusal::Here(refusal.into()))?;
-        self.node.store.append(&page.page().id(), &records).map_err(store_failure)
+        self.store.append(&page.page().id(), &records).map_err(store_failure)
     }
 
     fn snapshot_installed(
@@ -294,13 +281,13 @@ impl Snapshots<'_> {
     /// # Errors
     /// [`Failure`], when the genesis is missing or the disk fails. Some of the leaves may be kept
     /// then.
-    pub(crate) fn stash(
+    pub fn stash(
         &self,
         id: &Id,
         genesis: Option<&[u8]>,
         leaves: &[(Id, Vec<u8>)],
     ) -> Result<(), Failure> {
-        if !self.has_begun(id) {
+        if !self.has_begun_download(id) {
             let genesis = genesis.ok_or_else(|| {
                 Failure::not_found(format!(
                     "there is no page {id} here, and its genesis is missing"
@@ -310,29 +297,28 @@ impl Snapshots<'_> {
         }
         let more =
             || memory::for_leaves(leaves.len(), leaves.iter().map(|(_, value)| value.len()).sum());
-        Memory::of(self.node, &self.node.state()).check_part(id, more)?;
+        self.check_memory_for_part(&self.state(), id, more)?;
         let rows = leaves.iter().map(|(key, value)| (key, &value[..]));
         self.append_parts(id, snapshot::leaves_records(rows))?;
-        let mut state = self.node.state();
+        let mut state = self.state();
         let kept = state.of(id).download.get_or_insert_default();
         kept.leaves.add(&take(&mut kept.fetched));
         leaves.iter().for_each(|(key, value)| kept.leaves.insert(*key, value.as_slice()));
         Ok(())
     }
 
-    /// [`Snapshots::stash`] for parts whose leaves share their memory with the fetch. The last parts are written
+    /// [`Node::stash`] for parts whose leaves share their memory with the fetch. The last parts are written
     /// with the next parts, or when the snapshot is installed.
     ///
     /// # Errors
-    /// As for [`Snapshots::stash`].
-    pub(crate) fn stash_fetched(&self, id: &Id, fetched: FetchedParts) -> Result<(), Failure> {
-        if !self.has_begun(id) {
+    /// As for [`Node::stash`].
+    pub fn stash_fetched(&self, id: &Id, fetched: FetchedParts) -> Result<(), Failure> {
+        if !self.has_begun_download(id) {
             return self.stash(id, None, &[]);
         }
         let ready = {
-            let mut state = self.node.state();
-            Memory::of(self.node, &state)
-                .check_part(id, || memory::for_fetched(&fetched.leaves))?;
+            let mut state = self.state();
+            self.check_memory_for_part(&state, id, || memory::for_fetched(&fetched.leaves))?;
             let kept = state.of(id).download.get_or_insert_default();
             kept.unwritten.extend(fetched);
             let written = kept.leaves.bytes() + kept.fetched.bytes();
@@ -344,31 +330,30 @@ impl Snapshots<'_> {
 
     fn write_fetched(&self, id: &Id, ready: FetchedParts) -> Result<(), Failure> {
         self.append_parts(id, ready.encoded.into_iter().map(snapshot::part_record))?;
-        self.node.state().of(id).download.get_or_insert_default().fetched.extend(ready.leaves);
+        self.state().of(id).download.get_or_insert_default().fetched.extend(ready.leaves);
         Ok(())
     }
 
     /// Whether the page's log has a genesis.
-    fn has_begun(&self, id: &Id) -> bool {
-        self.node.state().download(id).is_some_and(|kept| kept.genesis.is_some())
-            || self.node.page(id).is_some()
+    fn has_begun_download(&self, id: &Id) -> bool {
+        self.state().download(id).is_some_and(|kept| kept.genesis.is_some())
+            || self.page(id).is_some()
     }
 
     /// Starts a log that has only a genesis. Its page is not served.
     fn begin_download(&self, id: &Id, genesis: &[u8]) -> Result<(), Failure> {
-        if let Some(refusal) = self.node.damaged_pages().too_large().remove(id) {
+        if let Some(refusal) = self.too_large_pages().remove(id) {
             return Err(Failure::refused(refusal));
         }
-        Memory::of(self.node, &self.node.state())
-            .check_part(id, || memory::for_genesis(genesis))?;
+        self.check_memory_for_part(&self.state(), id, || memory::for_genesis(genesis))?;
         if Genesis::decode(genesis).map(|genesis| genesis.id()).ok() != Some(*id) {
             return Err(Failure::refused(format!("that is not the genesis of the page {id}")));
         }
-        let note = Note::new(self.node.now(), Cause::Fetched);
+        let note = Note::new(self.now(), Cause::Fetched);
         let founding = [Record::unnamed(Kind::Genesis as u8, genesis.to_vec()), note.record()];
-        self.node.repairs().found_log(id, founding).map_err(sentence)?;
+        self.found_log(id, founding).map_err(sentence)?;
         let kept = PartialState { genesis: Some(genesis.to_vec()), ..PartialState::default() };
-        self.node.state().of(id).download = Some(kept);
+        self.state().of(id).download = Some(kept);
         Ok(())
     }
 
@@ -378,12 +363,12 @@ impl Snapshots<'_> {
         id: &Id,
         records: impl IntoIterator<Item = Record>,
     ) -> Result<(), Failure> {
-        let before = self.node.store.bytes(id);
+        let before = self.store.bytes(id);
         let appended = self.append_frames(id, records);
-        if appended.is_err() && self.node.store.bytes(id) != before {
+        if appended.is_err() && self.store.bytes(id) != before {
             // The leaves that were written become a part of the next snapshot, so memory needs them.
-            let log = self.node.loader().read_whole(id).map_err(Failure::refused)?;
-            let mut state = self.node.state();
+            let log = self.read_whole(id).map_err(Failure::refused)?;
+            let mut state = self.state();
             let kept = state.of(id).download.get_or_insert_default();
             (kept.leaves, kept.fetched) = (log.download.into_trie(), Fetched::default());
         }
@@ -400,25 +385,24 @@ impl Snapshots<'_> {
             bytes += record.bytes.len();
             part.push(record);
             if bytes >= STASH_FRAME_BYTES {
-                self.node.store.append(id, &take(&mut part)).map_err(sentence)?;
+                self.store.append(id, &take(&mut part)).map_err(sentence)?;
                 bytes = 0;
             }
         }
-        self.node.store.append(id, &part).map_err(sentence)
+        self.store.append(id, &part).map_err(sentence)
     }
 
     /// Drops the download of a page that is not held when the rest of it cannot be stored, so that
     /// held pages get the room. Returns the reason as a message.
     pub(crate) fn abandon_download(&self, id: Option<&Id>, failure: Failure) -> String {
-        let is_full = self.node.store.is_full();
-        let damaged = self.node.damaged_pages();
+        let is_full = self.store.is_full();
         let is_stored = |id: &Id| {
-            self.node.page(id).is_some()
-                || damaged.has_salvage(id)
-                || damaged.too_large().contains_key(id)
+            self.page(id).is_some()
+                || self.has_salvage(id)
+                || self.too_large_pages().contains_key(id)
         };
         if let Some(id) = id.filter(|id| !is_stored(id)) {
-            let mut state = self.node.state();
+            let mut state = self.state();
             state.update(id, |page| page.lacks_room = false);
             state.drop_download(id);
             // Kept only for trusted pages, which `djdns status` reports.
@@ -426,7 +410,7 @@ impl Snapshots<'_> {
                 state.of(id).lacks_room = true;
             }
             drop(state);
-            if let Err(error) = self.node.store.forget(id)
+            if let Err(error) = self.store.forget(id)
                 && !matches!(error, StoreError::NoSuchPage(_))
             {
                 let why = sentence(error);
@@ -437,7 +421,7 @@ impl Snapshots<'_> {
             true => {
                 format!(
                     "the disk is full: the page does not fit into {}",
-                    self.node.data_dir().display()
+                    self.data_dir().display()
                 )
             }
             false => failure.message,
@@ -446,48 +430,48 @@ impl Snapshots<'_> {
 
     /// Whether the disk was full when this trusted page was fetched last.
     pub(crate) fn is_out_of_space(&self, id: &Id) -> bool {
-        self.node.state().pages.get(id).is_some_and(|page| page.lacks_room)
+        self.state().pages.get(id).is_some_and(|page| page.lacks_room)
     }
 
     /// The fetched parts of a page's state, with which a restarted download goes on.
-    pub(crate) fn stashed(&self, id: &Id) -> Stashed {
-        let mut stashed = self.written(id);
-        let unwritten = self.node.state().download(id).map(|kept| kept.unwritten.leaves.clone());
+    pub fn stashed(&self, id: &Id) -> Stashed {
+        let mut stashed = self.written_parts(id);
+        let unwritten = self.state().download(id).map(|kept| kept.unwritten.leaves.clone());
         unwritten.iter().for_each(|unwritten| stashed.leaves.add(unwritten));
         stashed
     }
 
     /// The fetched parts that are in the page's log.
-    fn written(&self, id: &Id) -> Stashed {
+    fn written_parts(&self, id: &Id) -> Stashed {
         let kept =
             |kept: &PartialState| (kept.genesis.clone(), kept.leaves.clone(), kept.fetched.clone());
-        let kept = self.node.state().download(id).map(kept);
+        let kept = self.state().download(id).map(kept);
         let (genesis, mut leaves, fetched) = kept.unwrap_or_default();
         leaves.add(&fetched);
         Stashed { genesis, leaves }
     }
 
     /// The certificates that lead to a page's newest seal (T1).
-    pub(crate) fn ladder(&self, id: &Id) -> Option<CertificateChain> {
-        self.node.state().pages.get(id)?.certificates.clone()
+    pub fn ladder(&self, id: &Id) -> Option<CertificateChain> {
+        self.state().pages.get(id)?.certificates.clone()
     }
 
     /// The newest seals of a page, for a peer that installs a snapshot of it (N5). They come from
     /// the log, and from the snapshot that the log begins with.
-    pub(crate) fn window(&self, id: &Id) -> Option<Window> {
-        Some(self.window_of(self.node.page(id)?.page()))
+    pub fn window(&self, id: &Id) -> Option<Window> {
+        Some(self.window_of(self.page(id)?.page()))
     }
 
-    /// [`Snapshots::window`] at a seal that need not be the newest.
+    /// [`Node::window`] at a seal that need not be the newest.
     pub(super) fn window_of(&self, page: &Page) -> Window {
-        let earlier = self.node.state().pages.get(&page.id()).and_then(|held| held.window.clone());
+        let earlier = self.state().pages.get(&page.id()).and_then(|held| held.window.clone());
         let earlier = earlier.unwrap_or_default();
         let earlier_seals: HashMap<Id, &(Seal, Contents)> =
             earlier.seals.iter().map(|found| (found.0.id(), found)).collect();
         let orders = earlier.orders.iter().filter_map(|bytes| Statement::reopen(&bytes.0).ok());
         let earlier_orders: HashMap<Id, Statement> =
             orders.map(|order| (order.id(), order)).collect();
-        let found = |id: &Id| self.node.store.find(id).ok().flatten();
+        let found = |id: &Id| self.store.find(id).ok().flatten();
         let seal = |id: &Id| -> Option<(Seal, Contents)> {
             let stored = found(id).filter(|record| record.kind == Kind::Seal as u8);
             if let Some(record) = stored.and_then(|record| SealRecord::decode(&record.bytes).ok()) {

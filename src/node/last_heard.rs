@@ -10,46 +10,34 @@ use crate::{
     sync::last_heard::{LastHeard, Request, read_response},
 };
 
-/// Tracks when the other nodes of each page were last online.
-#[derive(Clone, Copy)]
-pub(crate) struct Activity<'a> {
-    pub(super) node: &'a Node,
-}
-
 impl Node {
-    pub(crate) fn activity(&self) -> Activity<'_> {
-        Activity { node: self }
-    }
-}
-
-impl Activity<'_> {
     /// When the nodes of a page were last online. None if the page is not here.
     pub(crate) fn last_heard(&self, id: &Id) -> Option<LastHeard> {
-        self.heard_of(&mut self.node.state(), id).cloned()
+        self.heard_of(&mut self.state(), id).cloned()
     }
 
     /// Whether this node has listened long enough, since it started or woke up, to call other nodes of a page lost.
     pub(crate) fn has_listened(&self, id: &Id) -> bool {
-        let (awake, now) = (self.node.clock().steady_for(), self.node.now());
-        let connected = self.node.state().pages.get(id).map(|held| held.peers.connected_for(now));
+        let (awake, now) = (self.clock_steady_for(), self.now());
+        let connected = self.state().pages.get(id).map(|held| held.peers.connected_for(now));
         awake >= HEARD_LISTENED_MIN
             || awake.min(connected.unwrap_or_default()) >= HEARD_CONNECTED_MIN
     }
 
     /// What to ask a peer that holds a page. None if all nodes of the page were heard of lately.
     pub(crate) fn heard_request(&self, id: &Id, peer: &PublicKey) -> Option<Request> {
-        let (page, own) = (self.node.page(id)?, self.node.key());
+        let (page, own) = (self.page(id)?, self.key());
         let nodes = page.speakers().map(|speaker| speaker.node);
         let nodes: Vec<PublicKey> = nodes.filter(|node| *node != own && node != peer).collect();
         if nodes.is_empty() {
             return None;
         }
-        self.heard_of(&mut self.node.state(), id)?.request(*id, &nodes, self.node.now())
+        self.heard_of(&mut self.state(), id)?.request(*id, &nodes, self.now())
     }
 
     /// Responds to the request of a peer. None if it is malformed.
     pub(crate) fn serve_heard(&self, request: &[u8]) -> Option<Vec<u8>> {
-        let (request, mut state) = (Request::decode(request)?, self.node.state());
+        let (request, mut state) = (Request::decode(request)?, self.state());
         let nothing = LastHeard::new(0);
         Some(self.heard_of(&mut state, &request.page).map_or(&nothing, |it| it).response(&request))
     }
@@ -57,7 +45,7 @@ impl Activity<'_> {
     /// Takes the response of a peer.
     pub(crate) fn take_heard(&self, id: &Id, response: &[u8]) {
         let attestations = read_response(response);
-        self.note_heard(&mut self.node.state(), id, &attestations);
+        self.note_heard(&mut self.state(), id, &attestations);
     }
 
     /// Keeps each of these attestations that is newer than the stored attestation of its node.
@@ -69,7 +57,7 @@ impl Activity<'_> {
         let Some(held) = state.pages.get_mut(id) else { return };
         let (Some(page), Some(heard)) = (&held.governance, &mut held.heard) else { return };
         for attestation in attestations {
-            held.is_heard_unsaved |= heard.take(page, attestation, self.node.now());
+            held.is_heard_unsaved |= heard.take(page, attestation, self.now());
         }
     }
 
@@ -78,9 +66,7 @@ impl Activity<'_> {
         for (id, held) in state.pages.iter_mut().filter(|(_, held)| held.is_heard_unsaved) {
             held.is_heard_unsaved = false;
             let content = held.heard.as_ref().map(LastHeard::encode);
-            if let Err(error) =
-                self.node.store.set_page_file(id, PageFile::Heard, content.as_deref())
-            {
+            if let Err(error) = self.store.set_page_file(id, PageFile::Heard, content.as_deref()) {
                 let why = sentence(error).message;
                 tracing::info!(page = %id, "the signed records of when the page's nodes \
                     were last online could not be stored: {why}");
@@ -92,11 +78,11 @@ impl Activity<'_> {
     fn heard_of<'s>(&self, state: &'s mut State, id: &Id) -> Option<&'s LastHeard> {
         let held = state.pages.get_mut(id).filter(|held| held.governance.is_some())?;
         if held.heard.is_none() {
-            let stored = self.node.store.page_file(id, PageFile::Heard);
+            let stored = self.store.page_file(id, PageFile::Heard);
             held.heard = stored.and_then(|stored| LastHeard::decode(&stored));
             // The time of the first use has to survive a restart.
             held.is_heard_unsaved = held.heard.is_none();
         }
-        Some(held.heard.get_or_insert_with(|| LastHeard::new(self.node.now())))
+        Some(held.heard.get_or_insert_with(|| LastHeard::new(self.now())))
     }
 }

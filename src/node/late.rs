@@ -13,19 +13,9 @@ use crate::{
     store::page_files::PageFile,
 };
 
-/// The late operations of a node's pages.
-#[derive(Clone, Copy)]
-pub(super) struct LateOperations<'a> {
-    node: &'a Node,
-}
-
-impl<'a> LateOperations<'a> {
-    pub(super) fn of(node: &'a Node) -> LateOperations<'a> {
-        LateOperations { node }
-    }
-
+impl Node {
     /// Ends the refused statements that are operations and can never count. Checks their signatures.
-    pub(super) fn take<'b>(
+    pub(super) fn take_late<'b>(
         &self,
         state: &mut State,
         id: &Id,
@@ -49,7 +39,7 @@ impl<'a> LateOperations<'a> {
             if !is_awaited && page.page().roster().power(&statement.author()).is_none() {
                 continue;
             }
-            let base_time = is_awaited.then(|| self.base_time(&page, &statement)).flatten();
+            let base_time = is_awaited.then(|| self.late_base_time(&page, &statement)).flatten();
             let mut next = page.clone();
             if let Some(owners) = next.end_late(&statement, base_time)
                 && Statement::admit(statement.bytes()).is_ok()
@@ -68,38 +58,38 @@ impl<'a> LateOperations<'a> {
         while bytes > LATE_OPERATIONS_BYTES_MAX {
             bytes -= late.pop_front().map_or(bytes, |oldest| oldest.bytes().len());
         }
-        self.save(id, late);
-        self.node.replace(state, page, &changed);
+        self.save_late(id, late);
+        self.replace(state, page, &changed);
     }
 
     /// Applies the stored operations to a page that was replayed from its log.
-    pub(super) fn restore(&self, state: &mut State, id: &Id) {
-        let Some(stored) = self.node.store.page_file(id, PageFile::Late) else { return };
+    pub(super) fn restore_late(&self, state: &mut State, id: &Id) {
+        let Some(stored) = self.store.page_file(id, PageFile::Late) else { return };
         let Some(mut page) = state.page(id).cloned() else { return };
         let rows: Vec<Rdata> = codec::reader::from_slice(&stored).unwrap_or_default();
         let mut late: VecDeque<Statement> =
             rows.iter().filter_map(|row| Statement::reopen(&row.0).ok()).collect();
         let mut changed = Vec::new();
         late.retain(|statement| {
-            let owners = page.end_late(statement, self.base_time(&page, statement));
+            let owners = page.end_late(statement, self.late_base_time(&page, statement));
             changed.extend(owners.iter().flatten().cloned());
             owners.is_some()
         });
         state.of(id).late = late;
-        self.node.replace(state, page, &changed);
+        self.replace(state, page, &changed);
     }
 
     /// Applies the operations to a replayed copy of a page, so that it can be compared with the served page.
-    pub(super) fn apply_to(&self, page: &mut Governance) {
-        let held = self.node.state().pages.get(&page.page().id()).map(|held| held.late.clone());
+    pub(super) fn apply_late(&self, page: &mut Governance) {
+        let held = self.state().pages.get(&page.page().id()).map(|held| held.late.clone());
         for statement in held.iter().flatten() {
-            page.end_late(statement, self.base_time(page, statement));
+            page.end_late(statement, self.late_base_time(page, statement));
         }
     }
 
     /// The parents that open operations wait for. A peer may know that they have ended.
     pub(super) fn missing_parents(&self, id: &Id) -> Vec<Id> {
-        let mut state = self.node.state();
+        let mut state = self.state();
         let Some(held) = state.pages.get(id) else { return Vec::new() };
         if let Some(missing) = &held.missing_parents {
             return missing.clone();
@@ -112,19 +102,19 @@ impl<'a> LateOperations<'a> {
     }
 
     /// The time of an operation's base, by the log.
-    fn base_time(&self, page: &Governance, statement: &Statement) -> Option<u64> {
+    fn late_base_time(&self, page: &Governance, statement: &Statement) -> Option<u64> {
         let (base, page) = (statement.as_operation()?.base, page.page());
         if base == page.id() {
             return Some(page.genesis().raw().created);
         }
-        Some(seal_of(&self.node.store.find_in(&page.id(), &base).ok()??)?.seal.time)
+        Some(seal_of(&self.store.find_in(&page.id(), &base).ok()??)?.seal.time)
     }
 
-    fn save(&self, id: &Id, late: &VecDeque<Statement>) {
+    fn save_late(&self, id: &Id, late: &VecDeque<Statement>) {
         let rows: Vec<Rdata> =
             late.iter().map(|statement| Rdata(statement.bytes().into())).collect();
         if let Err(error) =
-            self.node.store.set_page_file(id, PageFile::Late, Some(&codec::encode(&rows)))
+            self.store.set_page_file(id, PageFile::Late, Some(&codec::encode(&rows)))
         {
             // After a restart they are requested from peers.
             tracing::debug!(page = %id, "cannot save the proposals that arrived late: {}", sentence(error));

@@ -63,28 +63,18 @@ struct Saved {
     has_failed: bool,
 }
 
-/// The light copies of a node.
-#[derive(Clone, Copy)]
-pub(crate) struct LightCopies<'a> {
-    node: &'a Node,
-}
-
-impl<'a> LightCopies<'a> {
-    pub(crate) fn of(node: &'a Node) -> LightCopies<'a> {
-        LightCopies { node }
-    }
-
+impl Node {
     /// Reads the choices and the copies at the start, and deletes the files that belong to no copy.
-    pub(super) fn load(&self) {
-        let store = &self.node.store;
+    pub(super) fn load_light_copies(&self) {
+        let store = &self.store;
         let choices = state::read_choices(&store.load(files::COPIES));
         if choices.is_none()
             && let Err(error) = store.give_up_file(files::COPIES)
         {
-            self.node.notice(format!("the file `copies` is damaged: {}", sentence(error)));
+            self.notice(format!("the file `copies` is damaged: {}", sentence(error)));
         }
         let mut strays: BTreeSet<String> = store.light_files().into_iter().collect();
-        let (mut saved, mut copies) = (lock(&self.node.light.saved), BTreeMap::new());
+        let (mut saved, mut copies) = (lock(&self.light.saved), BTreeMap::new());
         for id in strays.iter().filter_map(|name| Id::from_hex(name)).collect::<Vec<Id>>() {
             let read = |prefix| store.light_file(&bucket_file(&id, prefix));
             let copy = store.light_file(&id.to_string());
@@ -101,7 +91,7 @@ impl<'a> LightCopies<'a> {
         let keys = keys.as_chunks().0.iter().filter_map(|key| PublicKey::admit(RawKey(*key)).ok());
         // On a read-only disk the files stay, and do no harm.
         let _ = store.remove_light_files(&strays.into_iter().collect::<Vec<_>>());
-        let light = &mut self.node.state().light;
+        let light = &mut self.state().light;
         (light.copies, light.choices) = (copies, choices.unwrap_or_default());
         light.own_keys = keys.collect();
     }
@@ -113,8 +103,8 @@ impl<'a> LightCopies<'a> {
     pub(crate) fn add_own_keys(&self, keys: &[RawKey]) -> Result<(), Failure> {
         let keys = keys.iter().take(LIGHT_OWN_KEYS_MAX);
         let keys: Vec<PublicKey> = keys.filter_map(|key| PublicKey::admit(*key).ok()).collect();
-        let _saved = lock(&self.node.light.saved);
-        let mut state = self.node.state();
+        let _saved = lock(&self.light.saved);
+        let mut state = self.state();
         if keys.iter().all(|key| state.light.own_keys.contains(key)) {
             return Ok(());
         }
@@ -123,27 +113,27 @@ impl<'a> LightCopies<'a> {
         own.extend(keys);
         own.drain(..own.len().saturating_sub(LIGHT_OWN_KEYS_MAX));
         let bytes: Vec<u8> = own.iter().flat_map(|key| *key.as_bytes()).collect();
-        state.light.copies.keys().for_each(|id| self.node.tell_change(id));
+        state.light.copies.keys().for_each(|id| self.tell_change(id));
         drop(state);
-        self.node.store.set_light_file(OWN_KEYS, &bytes).map_err(sentence)
+        self.store.set_light_file(OWN_KEYS, &bytes).map_err(sentence)
     }
 
-    pub(crate) fn get(&self, id: &Id) -> Option<LightCopy> {
-        self.node.state().light.copies.get(id).cloned()
+    pub(crate) fn light_copy(&self, id: &Id) -> Option<LightCopy> {
+        self.state().light.copies.get(id).cloned()
     }
 
-    pub(crate) fn has(&self, id: &Id) -> bool {
-        self.node.state().light.copies.contains_key(id)
+    pub(crate) fn has_light_copy(&self, id: &Id) -> bool {
+        self.state().light.copies.contains_key(id)
     }
 
     /// All copies, in the order of their ids.
-    pub(crate) fn all(&self) -> Vec<LightCopy> {
-        self.node.state().light.copies.values().cloned().collect()
+    pub(crate) fn light_copies(&self) -> Vec<LightCopy> {
+        self.state().light.copies.values().cloned().collect()
     }
 
     /// The copy with this name, or whose id starts with these digits. Of several copies it is the linked copy.
-    pub(crate) fn select(&self, selector: &str) -> Option<LightCopy> {
-        let (state, name) = (self.node.state(), Name::parse(selector).ok());
+    pub(crate) fn select_light_copy(&self, selector: &str) -> Option<LightCopy> {
+        let (state, name) = (self.state(), Name::parse(selector).ok());
         let meant = state.light.copies.values().filter(|copy| {
             Some(&copy.name) == name.as_ref()
                 || is_prefix(&selector.to_owned()) && copy.id().has_hex_prefix(selector)
@@ -152,36 +142,35 @@ impl<'a> LightCopies<'a> {
     }
 
     /// Whether the copy's name resolves to it (T2).
-    pub(crate) fn is_linked(&self, copy: &LightCopy) -> bool {
-        is_linked(&self.node.state(), copy)
+    pub(crate) fn is_linked_by_light_copy(&self, copy: &LightCopy) -> bool {
+        is_linked(&self.state(), copy)
     }
 
-    pub(crate) fn is_forbidden(&self) -> bool {
-        self.node.state().light.is_forbidden
+    pub(crate) fn forbids_light_copies(&self) -> bool {
+        self.state().light.is_forbidden
     }
 
     /// Applies the setting `light-copies`. Forbidding them deletes them. Returns whether the setting has changed.
-    pub(crate) fn allow(&self, is_allowed: bool) -> bool {
-        let was_forbidden =
-            std::mem::replace(&mut self.node.state().light.is_forbidden, !is_allowed);
-        for copy in self.all().iter().filter(|_| !is_allowed) {
+    pub(crate) fn allow_light_copies(&self, is_allowed: bool) -> bool {
+        let was_forbidden = std::mem::replace(&mut self.state().light.is_forbidden, !is_allowed);
+        for copy in self.light_copies().iter().filter(|_| !is_allowed) {
             tracing::info!(page = %copy.name, "removed a light copy: the configuration forbids it");
-            self.remove(&copy.id());
+            self.remove_light_copy(&copy.id());
         }
         was_forbidden == is_allowed
     }
 
     /// What the user chose for a page. True: a light copy.
-    pub(crate) fn choice(&self, id: &Id) -> Option<bool> {
-        self.node.state().light.choices.get(id).copied()
+    pub(crate) fn light_choice(&self, id: &Id) -> Option<bool> {
+        self.state().light.choices.get(id).copied()
     }
 
     /// Stores the user's choice for a page, or removes it.
     ///
     /// # Errors
     /// [`Failure`], with nothing changed.
-    pub(crate) fn choose(&self, id: &Id, is_light: Option<bool>) -> Result<(), Failure> {
-        let light = &mut self.node.state().light;
+    pub(crate) fn choose_light(&self, id: &Id, is_light: Option<bool>) -> Result<(), Failure> {
+        let light = &mut self.state().light;
         if light.choices.get(id).copied() == is_light {
             return Ok(());
         }
@@ -194,7 +183,7 @@ impl<'a> LightCopies<'a> {
                  Delete a page first with `djdns page forget`"
             )));
         }
-        self.node.store.save(files::COPIES, &state::write_choices(&choices)).map_err(sentence)?;
+        self.store.save(files::COPIES, &state::write_choices(&choices)).map_err(sentence)?;
         light.choices = choices;
         Ok(())
     }
@@ -203,10 +192,10 @@ impl<'a> LightCopies<'a> {
     ///
     /// # Errors
     /// [`Failure`]. The page then stays whole.
-    pub(crate) fn shrink(&self, whole: &Governance) -> Result<(), Failure> {
-        let (page, now) = (whole.page(), self.node.now());
-        let proofs = self.node.state().certificates(whole).above(0);
-        let salt = u64::from_be_bytes(self.node.nonce());
+    pub(crate) fn shrink_to_light_copy(&self, whole: &Governance) -> Result<(), Failure> {
+        let (page, now) = (whole.page(), self.now());
+        let proofs = self.state().certificates(whole).above(0);
+        let salt = u64::from_be_bytes(self.nonce());
         let copy = LightCopy::new(page.genesis(), &proofs, salt, now).ok();
         let Some(mut copy) = copy.filter(|copy| copy.seal.newest.id == page.seal()) else {
             return Err(Failure::refused(format!(
@@ -217,14 +206,14 @@ impl<'a> LightCopies<'a> {
         };
         let names = page.state().len() as u64;
         copy.sampled = Some(names);
-        for owner in needed_owners(&self.node.state(), &copy.name) {
+        for owner in needed_owners(&self.state(), &copy.name) {
             let prefix = Prefix::among(&entry_key(&owner), names);
             Arc::make_mut(&mut copy.buckets).copy(prefix, page.state(), now);
         }
-        let before = self.choice(&page.id());
-        self.choose(&page.id(), Some(true))?;
-        if let Err(error) = self.node.retention().remove_page(&page.id()) {
-            self.choose(&page.id(), before)?;
+        let before = self.light_choice(&page.id());
+        self.choose_light(&page.id(), Some(true))?;
+        if let Err(error) = self.remove_page(&page.id()) {
+            self.choose_light(&page.id(), before)?;
             return Err(sentence(error));
         }
         self.add_light_copy(copy);
@@ -233,38 +222,38 @@ impl<'a> LightCopies<'a> {
 
     /// Deletes the light copy of a page that has arrived whole. The page then stays whole.
     pub(super) fn replace_by_whole(&self, id: &Id) {
-        if self.choice(id) == Some(true)
-            && let Err(failure) = self.choose(id, None)
+        if self.light_choice(id) == Some(true)
+            && let Err(failure) = self.choose_light(id, None)
         {
             tracing::warn!(page = %id.short(), "the choice of a light copy stays: {failure}");
         }
-        self.remove(id);
+        self.remove_light_copy(id);
     }
 
     /// Deletes a copy from memory and disk. Returns whether there was one.
-    pub(crate) fn remove(&self, id: &Id) -> bool {
-        let mut state = self.node.state();
+    pub(crate) fn remove_light_copy(&self, id: &Id) -> bool {
+        let mut state = self.state();
         let Some(copy) = state.light.copies.remove(id) else { return false };
-        if state.is_shown && self.node.view.load().page(id).is_some_and(PageView::is_light) {
-            self.node.view.store(Arc::new(self.node.view.load().without_page(id)));
+        if state.is_shown && self.view.load().page(id).is_some_and(PageView::is_light) {
+            self.view.store(Arc::new(self.view.load().without_page(id)));
         } else if state.is_shown && copy.forked.is_some() {
             // The whole page has arrived, and finds the fork by itself.
-            self.node.view.store(Arc::new(self.node.view.load().without_trouble(id)));
-            self.node.fork_tracker().show_trouble(&state, id);
+            self.view.store(Arc::new(self.view.load().without_trouble(id)));
+            self.show_trouble(&state, id);
         }
-        self.node.tell_change(id);
+        self.tell_change(id);
         drop(state);
-        self.node.light.changed.notify_waiters();
-        self.save(id);
+        self.light.changed.notify_waiters();
+        self.save_light_copy(id);
         true
     }
 
     /// Deletes an unfinished download of the whole page.
     pub(crate) fn drop_download(&self, id: &Id) {
-        let mut state = self.node.state();
+        let mut state = self.state();
         if !has_whole(&state, id)
             && state.drop_download(id).is_some()
-            && let Err(error) = self.node.store.forget(id)
+            && let Err(error) = self.store.forget(id)
         {
             let why = sentence(error);
             tracing::warn!(page = %id, "an unfinished download could not be removed: {why}");
@@ -273,22 +262,22 @@ impl<'a> LightCopies<'a> {
 
     /// The beacons of the link to a light copy, and of the whole page that has this link (D6).
     pub(crate) fn beacons_towards(&self, name: &Name, id: &Id) -> Vec<Beacon> {
-        let state = self.node.state();
+        let state = self.state();
         let above = name.parent().and_then(|above| pages_towards(&state, &above).pop());
         let Some(above) = above else { return Vec::new() };
         let whole = state.page(&above).cloned();
         let link = link_in(&state, &above, name).filter(|link| link.page == *id);
         drop(state);
-        let verified = &mut self.node.verified();
+        let verified = &mut self.verified();
         let mut beacons = link.map_or_else(Vec::new, |link| beacons_of_link(&link, verified));
         beacons.extend(whole.iter().flat_map(|whole| beacons_of(whole, verified)));
         beacons
     }
 
     /// Serves and stores a copy. Removes the least recently used buckets of all copies beyond the limits.
-    fn put(&self, mut copy: LightCopy, is_new: bool) -> bool {
-        let (id, now) = (copy.id(), self.node.now());
-        let mut state = self.node.state();
+    fn put_light_copy(&self, mut copy: LightCopy, is_new: bool) -> bool {
+        let (id, now) = (copy.id(), self.now());
+        let mut state = self.state();
         let is_wanted = match is_new {
             true => !state.light.is_forbidden && !has_whole(&state, &id),
             false => state.light.copies.contains_key(&id),
@@ -303,36 +292,36 @@ impl<'a> LightCopies<'a> {
             copy.buckets.use_key(&participant_key(key));
         }
         Arc::make_mut(&mut copy.buckets).date_uses(now);
-        self.show(&mut state, copy, now);
+        self.show_light_copy(&mut state, copy, now);
         let mut changed = BTreeSet::from([id]);
         while let Some((mut copy, prefix)) = surplus(&state.light.copies) {
             Arc::make_mut(&mut copy.buckets).remove(prefix);
             changed.insert(copy.id());
-            self.show(&mut state, copy, now);
+            self.show_light_copy(&mut state, copy, now);
         }
         if is_new {
-            self.node.tell_change(&id);
+            self.tell_change(&id);
         }
         drop(state);
-        self.node.light.changed.notify_waiters();
-        changed.iter().for_each(|id| self.save(id));
+        self.light.changed.notify_waiters();
+        changed.iter().for_each(|id| self.save_light_copy(id));
         true
     }
 
-    fn show(&self, state: &mut State, copy: LightCopy, now: u64) {
+    fn show_light_copy(&self, state: &mut State, copy: LightCopy, now: u64) {
         if state.is_shown {
-            let view = self.node.view.load();
+            let view = self.view.load();
             let before = state.light.copies.get(&copy.id()).filter(|_| view.is_light(&copy.id()));
-            self.node.view.store(Arc::new(with_copy(&view, before, &copy, now)));
+            self.view.store(Arc::new(with_copy(&view, before, &copy, now)));
         }
         state.light.copies.insert(copy.id(), copy);
     }
 
     /// Makes the files of a copy match its state in memory.
-    fn save(&self, id: &Id) {
-        let mut all = lock(&self.node.light.saved);
-        let (copy, saved) = (self.get(id), all.entry(*id).or_default());
-        let written = self.write(id, copy.as_ref(), saved);
+    fn save_light_copy(&self, id: &Id) {
+        let mut all = lock(&self.light.saved);
+        let (copy, saved) = (self.light_copy(id), all.entry(*id).or_default());
+        let written = self.write_light_copy(id, copy.as_ref(), saved);
         let had_failed = std::mem::replace(&mut saved.has_failed, written.is_err());
         if let Err(error) = written
             && !had_failed
@@ -345,13 +334,13 @@ impl<'a> LightCopies<'a> {
         }
     }
 
-    fn write(
+    fn write_light_copy(
         &self,
         id: &Id,
         copy: Option<&LightCopy>,
         saved: &mut Saved,
     ) -> Result<(), StoreError> {
-        let store = &self.node.store;
+        let store = &self.store;
         let buckets = copy.map(digests).unwrap_or_default();
         let gone = saved.buckets.keys().filter(|prefix| !buckets.contains_key(prefix));
         let gone = gone.map(|prefix| bucket_file(id, *prefix));
@@ -377,18 +366,18 @@ impl<'a> LightCopies<'a> {
     }
 
     /// Marks the answers of each copy as fresh or stale (T6).
-    pub(super) fn show_freshness(&self, state: &State, now: u64) {
+    pub(super) fn show_light_freshness(&self, state: &State, now: u64) {
         for (id, copy) in state.light.copies.iter().filter(|_| state.is_shown) {
-            let (view, fresh) = (self.node.view.load(), copy.staleness(now).is_none());
+            let (view, fresh) = (self.view.load(), copy.staleness(now).is_none());
             if view.page(id).is_some_and(|page| page.is_light() && page.meta().fresh != fresh) {
-                self.node.view.store(Arc::new(view.with_fresh(id, fresh)));
+                self.view.store(Arc::new(view.with_fresh(id, fresh)));
             }
         }
     }
 
     fn add_light_copy(&self, copy: LightCopy) -> bool {
         self.drop_download(&copy.id());
-        self.put(copy, true)
+        self.put_light_copy(copy, true)
     }
 }
 
@@ -398,7 +387,7 @@ impl LightStore for Node {
     }
 
     fn light_copy(&self, page: &Id) -> Option<LightCopy> {
-        LightCopies::of(self).get(page)
+        self.light_copy(page)
     }
 
     fn copy_policy(&self, page: &Id) -> CopyPolicy {
@@ -412,15 +401,15 @@ impl LightStore for Node {
     }
 
     fn add_light_copy(&self, copy: LightCopy) -> bool {
-        LightCopies::of(self).add_light_copy(copy)
+        self.add_light_copy(copy)
     }
 
     fn replace_light_copy(&self, copy: LightCopy) {
-        LightCopies::of(self).put(copy, false);
+        self.put_light_copy(copy, false);
     }
 
     fn show_light_freshness(&self) {
-        LightCopies::of(self).show_freshness(&self.state(), self.now());
+        self.show_light_freshness(&self.state(), self.now());
     }
 }
 

@@ -5,11 +5,11 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use super::last_heard::Activity;
 use crate::{
     governance::{Governance, attestations::Attestations, height::OpenHeight},
     key::{PublicKey, RawKey},
     limits::ATTESTATION_RENEWED_AFTER,
+    node::Node,
     page::Head,
 };
 
@@ -53,13 +53,13 @@ impl Liveness {
     }
 }
 
-impl Activity<'_> {
+impl Node {
     /// What the nodes of a page have signed lately.
     pub(crate) fn liveness(&self, page: &Governance) -> Liveness {
-        let now = self.node.now();
+        let now = self.now();
         let earlier = now.saturating_sub(SEAL_OVERDUE_AFTER.as_secs());
         let was_due = page.check_ready(earlier).is_ok();
-        let state = self.node.state();
+        let state = self.state();
         let held = state.pages.get(&page.page().id());
         let overdue = held.filter(|held| was_due && held.changed_at <= earlier);
         let voters = overdue.map(|held| {
@@ -92,12 +92,12 @@ mod tests {
         // The presence waits for a seal, which only the other node can make.
         host(&node, &id, &other.public());
         let page = node.page(&id).unwrap();
-        assert!(!node.activity().liveness(&page).keeps_up(&other.public()));
+        assert!(!node.liveness(&page).keeps_up(&other.public()));
         let said = Attestation::sign(&other, &id, &page.page().head(), BEGIN);
         node.admit(&id, &node.key(), vec![said.bytes().into()]);
-        assert!(node.activity().liveness(&page).keeps_up(&other.public()));
+        assert!(node.liveness(&page).keeps_up(&other.public()));
         at(&node, &clock, BEGIN + 600);
-        let later = node.activity().liveness(&page);
+        let later = node.liveness(&page);
         assert!(!later.keeps_up(&other.public()));
         assert_eq!(later.last_signed(&other.public()), Some(BEGIN));
         // Where nothing waits, the attestation counts until its renewal is late.

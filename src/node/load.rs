@@ -15,7 +15,6 @@ use bytes::Bytes;
 
 use super::{
     Node, NodeNotice, Progress,
-    open::Loader,
     publish::{built, shows},
 };
 use crate::{
@@ -92,7 +91,7 @@ impl Node {
     pub fn finish_loading(&self, progress: Progress) {
         let pages = self.loading.unread().clone();
         for page in &pages {
-            self.loader().load_remaining(page, progress);
+            self.load_remaining(page, progress);
             self.loading.end(page);
         }
     }
@@ -101,7 +100,7 @@ impl Node {
     pub fn keep_images(&self) {
         for page in self.pages() {
             let id = page.page().id();
-            match self.loader().keep_image(&id) {
+            match self.keep_image(&id) {
                 Ok(()) | Err(StoreError::NoSuchPage(_)) => {}
                 Err(error) => {
                     let error = anyhow::Error::from(error);
@@ -111,30 +110,28 @@ impl Node {
             }
         }
     }
-}
 
-impl Loader<'_> {
     fn load_remaining(&self, page: &Id, progress: Progress) {
-        let before = self.node.notices().len();
-        let checked = self.node.store.check(page, &mut |at| {
+        let before = self.notices().len();
+        let checked = self.store.check(page, &mut |at| {
             progress("checking logs", at.done_bytes, at.total_bytes);
         });
         match checked {
             Ok(notices) => {
-                self.node.state().notices.extend(notices.iter().map(NodeNotice::from));
+                self.state().notices.extend(notices.iter().map(NodeNotice::from));
                 self.load_page(page, progress);
             }
             Err(error) => self.load_damaged(page, &error.into(), progress),
         }
-        let notices = self.node.notices();
+        let notices = self.notices();
         notices.iter().skip(before).for_each(|notice| tracing::warn!("{notice}"));
     }
 
     /// The view of a page that replaces the shown one; none if the page's image shows the same.
     pub(crate) fn new_view(&self, page: &Governance) -> Option<PageView> {
         let id = page.page().id();
-        let view = self.node.view.load();
-        let image = view.page(&id).filter(|_| self.node.loading.has(&id));
+        let view = self.view.load();
+        let image = view.page(&id).filter(|_| self.loading.has(&id));
         match image.is_some_and(|image| shows(image, page)) {
             true => None,
             false => Some(built(page)),
@@ -144,18 +141,18 @@ impl Loader<'_> {
     fn keep_image(&self, id: &Id) -> Result<(), StoreError> {
         let (view, mark, fresh) = {
             // The view, and the mark of the log that it follows from.
-            let state = self.node.state();
+            let state = self.state();
             let Some(page) = state.page(id).filter(|_| state.is_shown) else { return Ok(()) };
             // Whether the page is fresh without any attestation (T6).
-            let fresh = Attestations::default().picture(page, self.node.now()).is_fresh();
-            (self.node.view.load_full(), self.node.store.mark(id)?, fresh)
+            let fresh = Attestations::default().picture(page, self.now()).is_fresh();
+            (self.view.load_full(), self.store.mark(id)?, fresh)
         };
         // A forked page gets no image, since it is answered as stale.
         let large = view.page(id).filter(|page| page.names() >= IMAGE_NAMES_MIN);
         let image = large.filter(|_| view.trouble(id).is_none()).and_then(|page| page.image(fresh));
         match image {
-            Some(image) => self.node.store.set_image(id, &mark, image.parts()),
-            None if self.node.store.image_mark(id).is_some() => self.node.store.remove_image(id),
+            Some(image) => self.store.set_image(id, &mark, image.parts()),
+            None if self.store.image_mark(id).is_some() => self.store.remove_image(id),
             None => Ok(()),
         }
     }

@@ -174,60 +174,64 @@ impl From<TooLarge> for Failure {
     }
 }
 
-/// Checks the pages of a node against its memory limit.
-#[derive(Clone, Copy)]
-pub(crate) struct Memory<'a> {
-    node: &'a Node,
-    state: &'a State,
-}
-
-impl<'a> Memory<'a> {
-    pub(crate) fn of(node: &'a Node, state: &'a State) -> Memory<'a> {
-        Memory { node, state }
-    }
-
+impl Node {
     /// The budget of a page, or of a new page. None without a limit.
-    pub(super) fn budget(self, id: Option<&Id>) -> Option<Budget> {
-        let max = self.node.memory_max?;
-        let other_pages = self.state.pages.iter().filter(|(other, _)| Some(*other) != id);
-        let taken = other_pages.map(|(id, page)| self.needed(id, page)).sum();
-        Some(Budget { max, taken, is_chosen: id.is_none_or(|id| self.is_chosen(id)) })
+    pub(super) fn memory_budget(&self, state: &State, id: Option<&Id>) -> Option<Budget> {
+        let max = self.memory_max?;
+        let other_pages = state.pages.iter().filter(|(other, _)| Some(*other) != id);
+        let taken = other_pages.map(|(id, page)| self.memory_needed(id, page)).sum();
+        Some(Budget { max, taken, is_chosen: id.is_none_or(|id| self.is_chosen_in(state, id)) })
     }
 
-    fn is_chosen(self, id: &Id) -> bool {
-        self.node.retention().choice_in(self.state, id).is_chosen()
+    fn is_chosen_in(&self, state: &State, id: &Id) -> bool {
+        self.page_choice_in(state, id).is_chosen()
     }
 
     /// The memory of a page as it is. A page that is not loaded needs none.
-    fn needed(self, id: &Id, page: &PageState) -> u64 {
+    fn memory_needed(&self, id: &Id, page: &PageState) -> u64 {
         let held = page.governance.as_ref().map(|held| for_page(held.page()));
         let parts = [held, page.download.as_ref().map(for_partial)];
-        parts.into_iter().flatten().reduce(|a, b| a + b).map_or(0, |sum| sum + self.for_stored(id))
+        parts
+            .into_iter()
+            .flatten()
+            .reduce(|a, b| a + b)
+            .map_or(0, |sum| sum + self.memory_for_log(id))
     }
 
-    fn for_stored(self, id: &Id) -> u64 {
-        for_log(self.node.store.bytes(id).unwrap_or(0))
+    fn memory_for_log(&self, id: &Id) -> u64 {
+        for_log(self.store.bytes(id).unwrap_or(0))
     }
 
     /// Checks a page as it will be when these records are appended to its log.
-    pub(super) fn check_change(self, page: &Page, records: &[Record]) -> Result<(), TooLarge> {
+    pub(super) fn check_memory_for_change(
+        &self,
+        state: &State,
+        page: &Page,
+        records: &[Record],
+    ) -> Result<(), TooLarge> {
         let id = page.id();
-        let Some(budget) = self.budget(Some(&id)) else { return Ok(()) };
+        let Some(budget) = self.memory_budget(state, Some(&id)) else { return Ok(()) };
         let appended: usize = records.iter().map(|record| record.bytes.len()).sum();
-        budget.check(for_page(page) + self.for_stored(&id) + for_log(appended as u64))
+        budget.check(for_page(page) + self.memory_for_log(&id) + for_log(appended as u64))
     }
 
     /// Checks a page whose download gets a part that needs `more` bytes.
-    pub(super) fn check_part(self, id: &Id, more: impl FnOnce() -> u64) -> Result<(), TooLarge> {
-        let Some(budget) = self.budget(Some(id)) else { return Ok(()) };
-        budget.check(self.state.pages.get(id).map_or(0, |page| self.needed(id, page)) + more())
+    pub(super) fn check_memory_for_part(
+        &self,
+        state: &State,
+        id: &Id,
+        more: impl FnOnce() -> u64,
+    ) -> Result<(), TooLarge> {
+        let Some(budget) = self.memory_budget(state, Some(id)) else { return Ok(()) };
+        budget.check(state.pages.get(id).map_or(0, |page| self.memory_needed(id, page)) + more())
     }
 
     /// The chosen pages that will soon take no more changes.
-    pub(crate) fn problems(self) -> Vec<Problem> {
-        let Some(all) = self.budget(None) else { return Vec::new() };
+    pub(crate) fn memory_problems(&self, state: &State) -> Vec<Problem> {
+        let Some(all) = self.memory_budget(state, None) else { return Vec::new() };
         let warning = |(id, page): (&Id, &PageState)| {
-            let (name, needed) = (page.governance.as_ref()?.page().name(), self.needed(id, page));
+            let (name, needed) =
+                (page.governance.as_ref()?.page().name(), self.memory_needed(id, page));
             let budget = Budget { taken: all.taken.saturating_sub(needed), ..all };
             let refusal = budget.check(needed + needed / PAGES_MEMORY_WARNING_PARTS).err()?;
             Some(Problem::new(ProblemKind::PageAlmostTooLarge {
@@ -237,13 +241,18 @@ impl<'a> Memory<'a> {
                 others_are_large: budget.others_are_large(),
             }))
         };
-        self.state.pages.iter().filter(|(id, _)| self.is_chosen(id)).filter_map(warning).collect()
+        state
+            .pages
+            .iter()
+            .filter(|(id, _)| self.is_chosen_in(state, id))
+            .filter_map(warning)
+            .collect()
     }
 }
 
 /// Checks a page that is founded or imported, before it is replayed.
 pub(super) fn check_new(node: &Node, page_log: &PageLog) -> Result<(), TooLarge> {
-    let budget = Memory::of(node, &node.state()).budget(None);
+    let budget = node.memory_budget(&node.state(), None);
     budget.map_or(Ok(()), |budget| budget.check(for_page_log(page_log)))
 }
 

@@ -95,83 +95,74 @@ type Keys = BTreeMap<Id, Arc<NameKey>>;
 pub(super) struct Cached {
     /// `None` before the file is read. Lock nothing else of the node while this is locked.
     keys: Mutex<Option<Keys>>,
-    /// See [`NameKeys::claiming`].
+    /// See [`Node::name_key_claiming`].
     claiming: Mutex<()>,
 }
 
-/// Creates, stores and finds the name keys of a node.
-#[derive(Clone, Copy)]
-pub(crate) struct NameKeys<'a> {
-    node: &'a Node,
-}
-
 impl Node {
-    pub(crate) fn name_keys(&self) -> NameKeys<'_> {
-        NameKeys { node: self }
-    }
-}
-
-impl<'a> NameKeys<'a> {
-    /// The name key of a page. `None` also if the file cannot be read, which [`NameKeys::list`] reports.
-    pub(crate) fn get(&self, page: &Id) -> Option<Arc<NameKey>> {
-        self.with_keys(|keys| Ok(keys.get(page).cloned())).ok()?
+    /// The name key of a page. `None` also if the file cannot be read, which [`Node::name_keys`] reports.
+    pub(crate) fn name_key(&self, page: &Id) -> Option<Arc<NameKey>> {
+        self.with_name_keys(|keys| Ok(keys.get(page).cloned())).ok()?
     }
 
     /// All name keys, in the order of their page ids.
     ///
     /// # Errors
     /// If the file is damaged or cannot be read.
-    pub(crate) fn list(&self) -> Result<Vec<Arc<NameKey>>, Failure> {
-        self.with_keys(|keys| Ok(keys.values().cloned().collect()))
+    pub(crate) fn name_keys(&self) -> Result<Vec<Arc<NameKey>>, Failure> {
+        self.with_name_keys(|keys| Ok(keys.values().cloned().collect()))
     }
 
     /// The key of the deepest page at or above a name, whether the page is linked or not.
     ///
     /// # Errors
     /// If the file is damaged or cannot be read.
-    pub(crate) fn covering(&self, name: &Name) -> Result<Option<Arc<NameKey>>, Failure> {
-        let above = self.list()?.into_iter().filter(|key| name.is_at_or_below(&key.name));
+    pub(crate) fn name_key_covering(&self, name: &Name) -> Result<Option<Arc<NameKey>>, Failure> {
+        let above = self.name_keys()?.into_iter().filter(|key| name.is_at_or_below(&key.name));
         Ok(above.max_by_key(|key| key.name.wire().len()))
     }
 
     /// A lock for the steps of a claim or a release, so that no name gets two keys. Take it before any other lock.
-    pub(crate) fn claiming(&self) -> MutexGuard<'a, ()> {
-        lock(&self.node.name_keys.claiming)
+    pub(crate) fn name_key_claiming(&self) -> MutexGuard<'_, ()> {
+        lock(&self.name_keys.claiming)
     }
 
     /// Founds a page whose only participant is a new name key. `apex` are the first records at the page's own name.
     ///
     /// # Errors
     /// [`Failure`], and neither the page nor the key is stored.
-    pub(crate) fn found(&self, name: &Name, apex: RecordSets) -> Result<Arc<NameKey>, Failure> {
-        let node = self.node;
-        if self.list()?.len() >= NAME_KEYS_MAX {
+    pub(crate) fn found_name_page(
+        &self,
+        name: &Name,
+        apex: RecordSets,
+    ) -> Result<Arc<NameKey>, Failure> {
+        if self.name_keys()?.len() >= NAME_KEYS_MAX {
             return Err(Failure::refused(format!(
                 "this machine has claimed {NAME_KEYS_MAX} names, which is the limit\n\
                  Use names below a claimed name, or free a place with `djdns name release`"
             )));
         }
-        let secret = SecretKey::from_seed(&Zeroizing::new(node.random()));
+        let secret = SecretKey::from_seed(&Zeroizing::new(self.random()));
         let parameters = Parameters {
             seal_interval: NAME_SEAL_INTERVAL_SECONDS,
             soft_ttl_max: FOLLOW_TTL_SECONDS,
             open_operations_max: OPEN_OPERATIONS_MAX,
             ..Parameters::default()
         };
-        let (roster, salt) = (roster_rows([(secret.public(), 1)]), Id::from_bytes(node.random()));
-        let genesis = RawGenesis::new(name.clone(), roster, parameters, node.now(), salt);
+        let (roster, salt) = (roster_rows([(secret.public(), 1)]), Id::from_bytes(self.random()));
+        let genesis = RawGenesis::new(name.clone(), roster, parameters, self.now(), salt);
         let mut log = PageLog::default();
         log.raw.genesis = Genesis::admit(genesis).map_err(Failure::refused)?.encode();
         log.raw.entries.extend((!apex.is_empty()).then(|| Entry::initial(Owner::apex(), apex)));
-        let page = node.found_page(log, &mut |_, _, _| {})?.page().id();
+        let page = self.found_page(log, &mut |_, _, _| {})?.page().id();
         let key = Arc::new(NameKey { page, name: name.clone(), secret, followed: BTreeMap::new() });
-        let stored = self.change(&|keys| {
+        let stored = self.change_name_keys(&|keys| {
             keys.insert(page, key.clone());
             Ok(())
         });
         if stored.is_err() {
             // Without its key the page could never change.
-            let _ = node.retention().remove_page(&page);
+            let _ = self.remove_page(&page);
         }
         stored.map(|()| key)
     }
@@ -180,9 +171,9 @@ impl<'a> NameKeys<'a> {
     ///
     /// # Errors
     /// If the page is missing, or this node has no usable key.
-    pub(crate) fn host(&self, key: &NameKey) -> Result<(), Failure> {
-        let (page, author) = (self.page_of(key).map_err(Failure::refused)?, key.public());
-        let own = self.node.nameable_key().ok_or_else(|| {
+    pub(crate) fn host_name_page(&self, key: &NameKey) -> Result<(), Failure> {
+        let (page, author) = (self.page_of_name_key(key).map_err(Failure::refused)?, key.public());
+        let own = self.nameable_key().ok_or_else(|| {
             Failure::refused("this node has no usable key, so it cannot seal. See `djdns status`")
         })?;
         let named = named_node(&page, key);
@@ -192,24 +183,24 @@ impl<'a> NameKeys<'a> {
         let presence = Presence {
             node: vec![own.raw()],
             beacons: named.map(|_| OLD_NODE_LOST.to_owned()).into_iter().collect(),
-            ..Presence::new(author.raw(), page.next_presence(&author).max(self.node.milliseconds()))
+            ..Presence::new(author.raw(), page.next_presence(&author).max(self.milliseconds()))
         };
-        self.node.submit(&[key.sign(Body::Presence(presence)).map_err(Failure::refused)?])?;
+        self.submit(&[key.sign(Body::Presence(presence)).map_err(Failure::refused)?])?;
         // The user says that the name goes on from here (S5).
-        let page = self.page_of(key).map_err(Failure::refused)?;
-        super::behind::Behind::of(self.node).confirm(&page).map(drop)
+        let page = self.page_of_name_key(key).map_err(Failure::refused)?;
+        self.confirm_not_behind(&page).map(drop)
     }
 
     /// The page of a key, if this node seals it. After a restore, two machines may have the key.
     ///
     /// # Errors
     /// Why this machine must not change the page, and what to do.
-    pub(crate) fn own_page(&self, key: &NameKey) -> Result<Governance, String> {
-        let page = self.page_of(key)?;
-        if named_node(&page, key) == Some(self.node.key()) {
+    pub(crate) fn own_name_page(&self, key: &NameKey) -> Result<Governance, String> {
+        let page = self.page_of_name_key(key)?;
+        if named_node(&page, key) == Some(self.key()) {
             return Ok(page);
         }
-        let is_whole = self.node.anchors().get(&key.name) == Some(&key.page);
+        let is_whole = self.anchors().get(&key.name) == Some(&key.page);
         Err(format!(
             "this machine has the key of {0}, but another node seals its page\n\
              First let djdns connect to a peer of the page, if there is one: it may have later changes\n\
@@ -219,8 +210,8 @@ impl<'a> NameKeys<'a> {
         ))
     }
 
-    fn page_of(&self, key: &NameKey) -> Result<Governance, String> {
-        self.node.page(&key.page).ok_or_else(|| {
+    fn page_of_name_key(&self, key: &NameKey) -> Result<Governance, String> {
+        self.page(&key.page).ok_or_else(|| {
             format!(
                 "the page of the claimed name {0} is missing or damaged\n\
                  Fetch it with `djdns page join {0} {1}`, or give it up with `djdns name release {0}`",
@@ -234,13 +225,13 @@ impl<'a> NameKeys<'a> {
     ///
     /// # Errors
     /// If the page has [`FOLLOWED_NAMES_MAX`] followed names, or the disk fails.
-    pub(crate) fn follow(
+    pub(crate) fn follow_name(
         &self,
         page: &Id,
         name: &Name,
         scope: Option<Scope>,
     ) -> Result<(), Failure> {
-        self.change(&|keys| {
+        self.change_name_keys(&|keys| {
             let key = keys.get_mut(page).map(Arc::make_mut);
             let key = key.ok_or_else(|| Failure::not_found(format!("{name} was released")))?;
             match scope {
@@ -262,16 +253,19 @@ impl<'a> NameKeys<'a> {
     ///
     /// # Errors
     /// If the disk fails.
-    pub(crate) fn remove(&self, page: &Id) -> Result<(), Failure> {
-        self.change(&|keys| {
+    pub(crate) fn remove_name_key(&self, page: &Id) -> Result<(), Failure> {
+        self.change_name_keys(&|keys| {
             keys.remove(page);
             Ok(())
         })
     }
 
     /// Changes a copy of the keys, stores it, and only then uses it.
-    fn change(&self, edit: &dyn Fn(&mut Keys) -> Result<(), Failure>) -> Result<(), Failure> {
-        self.with_keys(|keys| {
+    fn change_name_keys(
+        &self,
+        edit: &dyn Fn(&mut Keys) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        self.with_name_keys(|keys| {
             let mut changed = keys.clone();
             edit(&mut changed)?;
             let row = |key: &Arc<NameKey>| Row {
@@ -284,31 +278,31 @@ impl<'a> NameKeys<'a> {
             };
             let rows: Vec<Row> = changed.values().map(row).collect();
             let bytes = Zeroizing::new(codec::encode(&rows));
-            self.node.store.save(files::NAME_KEYS, &bytes).map_err(sentence)?;
+            self.store.save(files::NAME_KEYS, &bytes).map_err(sentence)?;
             *keys = changed;
             Ok(())
         })
     }
 
-    fn with_keys<T>(
+    fn with_name_keys<T>(
         &self,
         call: impl FnOnce(&mut Keys) -> Result<T, Failure>,
     ) -> Result<T, Failure> {
-        let mut cached = lock(&self.node.name_keys.keys);
+        let mut cached = lock(&self.name_keys.keys);
         match &mut *cached {
             Some(keys) => call(keys),
-            empty => call(empty.insert(self.read()?)),
+            empty => call(empty.insert(self.read_name_keys()?)),
         }
     }
 
-    fn read(&self) -> Result<Keys, Failure> {
+    fn read_name_keys(&self) -> Result<Keys, Failure> {
         let damaged = || {
             Failure::refused(
                 "the file `name-keys` is damaged, so this machine cannot change its claimed names\n\
                  Take the file from a backup that was made with `--keys`. Or remove it, and claim the names again",
             )
         };
-        let bytes = self.node.store.load_secret(files::NAME_KEYS).map_err(Failure::refused)?;
+        let bytes = self.store.load_secret(files::NAME_KEYS).map_err(Failure::refused)?;
         if bytes.is_empty() {
             return Ok(Keys::new());
         }

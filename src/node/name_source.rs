@@ -16,24 +16,12 @@ use crate::{
     },
 };
 
-/// Finds the anchor or link that gives a name its page, and the successor of a renewed page.
-#[derive(Clone, Copy)]
-pub(crate) struct NameSources<'a> {
-    pub(super) node: &'a Node,
-}
-
 impl Node {
-    pub(crate) fn name_sources(&self) -> NameSources<'_> {
-        NameSources { node: self }
-    }
-}
-
-impl NameSources<'_> {
     /// The page that a name comes from, and how. The page may be missing or damaged.
     ///
     /// `None` if no anchor is above the name, or the responsible page has nothing at or below it.
     pub(crate) fn name_source(&self, name: &Name) -> Option<(Id, NameSource)> {
-        let (page, source) = responsible_page(&self.node.state(), name)?;
+        let (page, source) = responsible_page(&self.state(), name)?;
         (source != NameSource::Records || self.has_records(&page, name)).then_some((page, source))
     }
 
@@ -45,7 +33,7 @@ impl NameSources<'_> {
 
     /// Whether a new anchor for `name` would hide nothing but demonstration pages.
     pub(crate) fn hides_only_demonstration(&self, current: &Id, name: &Name) -> bool {
-        let state = self.node.state();
+        let state = self.state();
         let whole = state.held().map(|(_, page)| page.page());
         let real = whole.filter(|page| !page.is_demonstration());
         let light = state.light.copies.iter().map(|(id, copy)| (*id, &copy.name));
@@ -62,7 +50,7 @@ impl NameSources<'_> {
 
     /// Whether a page has records at or below a name, or covers it by a wildcard, delegation or DNAME.
     fn has_records(&self, page: &Id, name: &Name) -> bool {
-        let view = self.node.view().load_full();
+        let view = self.view().load_full();
         let Some(page) = view.page(page) else { return false };
         let Ok(owner) = name.relative_to(&page.meta().name) else { return false };
         // A name with records below it exists, too.

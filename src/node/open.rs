@@ -10,7 +10,7 @@ use super::{
         repair::Repair,
         replay::{self, Origin, PageLog, Reopened, WholeRefusal},
     },
-    memory::{self, Budget, Memory, TooLarge},
+    memory::{self, Budget, TooLarge},
     repair::gaps::GapFinder,
 };
 use crate::{
@@ -69,24 +69,12 @@ impl Defects {
     }
 }
 
-/// Reads pages from their logs and images.
-#[derive(Clone, Copy)]
-pub(crate) struct Loader<'a> {
-    pub(super) node: &'a Node,
-}
-
 impl Node {
-    pub(crate) fn loader(&self) -> Loader<'_> {
-        Loader { node: self }
-    }
-}
-
-impl Loader<'_> {
     /// Whether the directory is new, or its first start was interrupted: it has only demonstration
     /// pages, and no anchor, since that is written last.
     pub(crate) fn holds_nothing_of_its_own(&self) -> Result<bool, StoreError> {
-        let stored = self.node.store.pages()?.len();
-        let pages = self.node.pages();
+        let stored = self.store.pages()?.len();
+        let pages = self.pages();
         let is_demonstration = |page: &Governance| page.page().is_demonstration();
         Ok(stored == pages.len() && pages.iter().all(is_demonstration))
     }
@@ -100,23 +88,23 @@ impl Loader<'_> {
                 page_log.take(kind, bytes.to_vec())?;
             }
             let genesis = Genesis::decode(&page_log.raw.genesis)?;
-            if self.node.page(&genesis.id()).is_none() {
-                self.node.admit_demonstration(page_log, &mut |_, _, _| {})?;
+            if self.page(&genesis.id()).is_none() {
+                self.admit_demonstration(page_log, &mut |_, _, _| {})?;
             }
             if genesis.raw().name.is_root() {
-                self.node.join(&Name::root(), &genesis.id())?;
+                self.join(&Name::root(), &genesis.id())?;
             }
         }
         Ok(())
     }
 
     /// Reads and shows every page, except those whose logs are read later.
-    pub(crate) fn load(&self, progress: Progress) -> anyhow::Result<()> {
-        let mut ids = self.node.store.pages()?;
-        ids.retain(|id| !self.node.loading.has(id));
-        if self.node.memory_max.is_some() {
+    pub(crate) fn load_pages(&self, progress: Progress) -> anyhow::Result<()> {
+        let mut ids = self.store.pages()?;
+        ids.retain(|id| !self.loading.has(id));
+        if self.memory_max.is_some() {
             // If not all pages fit, the largest are left out.
-            ids.sort_by_cached_key(|id| self.node.store.bytes(id));
+            ids.sort_by_cached_key(|id| self.store.bytes(id));
         }
         for (n, id) in ids.iter().enumerate() {
             progress("loading pages", n as u64, ids.len() as u64);
@@ -134,67 +122,66 @@ impl Loader<'_> {
 
     /// Shows what is whole of a damaged page, or else marks the page as damaged.
     pub(super) fn load_damaged(&self, id: &Id, error: &Reopening, progress: Progress) {
-        if !self.node.repairs().begin(id, error) {
-            self.node.damaged_pages().keep_damage(id, error);
+        if !self.begin_repair(id, error) {
+            self.keep_damage(id, error);
         } else if let Err(error) = self.load_sound(id, progress) {
-            self.node.damaged_pages().keep_damage(id, &error);
+            self.keep_damage(id, &error);
         }
     }
 
     fn load_sound(&self, id: &Id, progress: Progress) -> Result<(), Reopening> {
-        let budget = Memory::of(self.node, &self.node.state()).budget(Some(id));
-        let (found, defects) = self.reopen(id, budget, false, progress)?;
+        let budget = self.memory_budget(&self.state(), Some(id));
+        let (found, defects) = self.reopen_page(id, budget, false, progress)?;
         if !matches!(found, LogContents::TooLarge(_)) {
-            let mut state = self.node.state();
+            let mut state = self.state();
             let page = state.of(id);
             (page.repair, page.gaps) = (defects.repair, defects.gaps.into_gaps());
         }
         match found {
             LogContents::Page { forks, reopened, partial, attestations, origin } => {
-                let mut state = self.node.state();
+                let mut state = self.state();
                 let page = state.of(id);
                 page.forks = (*forks != Forks::default()).then_some(forks);
                 page.attestations = attestations;
                 page.download = partial;
                 page.is_fetched = origin.is_fetched();
-                page.is_used =
-                    page.is_fetched && (origin.is_used || self.node.retention().has_petitioned(id));
+                page.is_used = page.is_fetched && (origin.is_used || self.has_petitioned(id));
                 drop(state);
                 self.show_reopened(*reopened);
-                self.node.fork_tracker().show_trouble(&self.node.state(), id);
-                self.node.gap_filler().fill_gaps_from_log(id);
+                self.show_trouble(&self.state(), id);
+                self.fill_gaps_from_log(id);
             }
-            LogContents::Download(partial) => self.node.state().of(id).download = Some(partial),
+            LogContents::Download(partial) => self.state().of(id).download = Some(partial),
             LogContents::TooLarge(refusal) => {
-                self.node.damaged_pages().keep_too_large(id, &refusal);
+                self.keep_too_large(id, &refusal);
                 return Ok(());
             }
         }
-        self.node.repairs().resume(id);
+        self.resume_repairs(id);
         Ok(())
     }
 
     /// Replays a log, from its checkpoint if there is a usable one, and writes a new checkpoint if that is due.
-    fn reopen(
+    fn reopen_page(
         &self,
         id: &Id,
         budget: Option<Budget>,
         is_renewal: bool,
         progress: Progress,
     ) -> Result<(LogContents, Defects), Reopening> {
-        let store = &self.node.store;
+        let store = &self.store;
         let free = budget.map_or(u64::MAX, Budget::free);
         let free = free.checked_sub(memory::for_log(store.bytes(id).unwrap_or(0)));
         // The file is in memory beside the page that it is read into or made from.
         let bytes_max = CHECKPOINT_BYTES_MAX.min(free.unwrap_or(0) / 4);
         let mut resume = || {
-            let (mut free, read) = (free?, lock(&self.node.checkpoints).remove(id));
+            let (mut free, read) = (free?, lock(&self.checkpoints).remove(id));
             let after = read.or_else(|| {
                 let (mark, bytes) = store.checkpoint(id, bytes_max)?;
                 free -= bytes.len() as u64;
                 Some((mark, Checkpoint::decode(&bytes, &mut free)?))
             })?;
-            let found = self.replay(id, Some(after), budget, free, bytes_max, progress);
+            let found = self.replay_log(id, Some(after), budget, free, bytes_max, progress);
             found.ok().filter(|(found, defects)| {
                 matches!(found, LogContents::Page { .. }) && defects.is_empty()
             })
@@ -208,11 +195,11 @@ impl Loader<'_> {
         }
         // It is ignored at each start if it cannot be removed.
         let _ = store.remove_checkpoint(id);
-        self.replay(id, None, budget, free.unwrap_or(0), bytes_max, progress)
+        self.replay_log(id, None, budget, free.unwrap_or(0), bytes_max, progress)
     }
 
     /// Replays the records after a checkpoint, or all. Their states may take `free` bytes of the budget.
-    fn replay(
+    fn replay_log(
         &self,
         id: &Id,
         after: Option<(Mark, Checkpoint)>,
@@ -237,7 +224,7 @@ impl Loader<'_> {
                 (Some(at), Some(checkpoint.replayed), checkpoint.last_seal);
         }
         let (mut needed, mut fault) = (0, None);
-        let end = self.node.store.read_after(id, mark.as_ref(), &mut |record| {
+        let end = self.store.read_after(id, mark.as_ref(), &mut |record| {
             if budget.is_some() && needed <= free {
                 needed += memory::for_record(&record);
             }
@@ -279,7 +266,7 @@ impl Loader<'_> {
         let (count, origin) = (page_log.said.len(), page_log.origin.clone());
         drop(page_log);
         let checkpoint = Checkpoint { replayed, origin, forks: fork_records, last_seal };
-        if is_settled && checkpoint.is_due(count) && !self.node.store.is_read_only() {
+        if is_settled && checkpoint.is_due(count) && !self.store.is_read_only() {
             self.write_checkpoint(id, &end, &checkpoint, bytes_max);
         }
         let Checkpoint { replayed, origin, last_seal, .. } = checkpoint;
@@ -295,7 +282,7 @@ impl Loader<'_> {
         let Some(content) = checkpoint.encode(memory, bytes_max) else {
             return tracing::debug!(page = %id, "the page is not suited for a checkpoint");
         };
-        if let Err(error) = self.node.store.set_checkpoint(id, end, &content) {
+        if let Err(error) = self.store.set_checkpoint(id, end, &content) {
             let error = anyhow::Error::from(error);
             tracing::info!(page = %id, "the page's checkpoint could not be written, so the next start takes longer: {error:#}");
         }
@@ -303,8 +290,8 @@ impl Loader<'_> {
 
     /// The bytes of the log of each page that is held.
     pub(crate) fn log_sizes(&self) -> BTreeMap<Id, u64> {
-        let ids: Vec<Id> = self.node.state().held().map(|(id, _)| *id).collect();
-        ids.into_iter().filter_map(|id| Some((id, self.node.store.bytes(&id)?))).collect()
+        let ids: Vec<Id> = self.state().held().map(|(id, _)| *id).collect();
+        ids.into_iter().filter_map(|id| Some((id, self.store.bytes(&id)?))).collect()
     }
 
     /// Renews the checkpoints of the logs that have grown enough since they had these sizes, and notes their new sizes. The
@@ -317,12 +304,12 @@ impl Loader<'_> {
                 *size = before;
                 continue;
             }
-            let state = self.node.state();
+            let state = self.state();
             let leaves = state.page(id).map(|page| page.page().state().len());
-            let budget = Memory::of(self.node, &state).budget(None);
+            let budget = self.memory_budget(&state, None);
             drop(state);
             if leaves.is_some_and(|leaves| leaves <= CHECKPOINT_RENEWED_LEAVES_MAX)
-                && let Err(error) = self.reopen(id, budget, true, &mut |_, _, _| {})
+                && let Err(error) = self.reopen_page(id, budget, true, &mut |_, _, _| {})
             {
                 // The log may have been replaced or removed meanwhile.
                 tracing::debug!(page = %id, "the page's checkpoint was not renewed: {error}");
@@ -334,19 +321,19 @@ impl Loader<'_> {
     pub(crate) fn show_reopened(&self, reopened: Reopened) {
         let Reopened { page, ladder, window } = reopened;
         let id = page.page().id();
-        let mut state = self.node.state();
+        let mut state = self.state();
         let held = state.of(&id);
         held.certificates = Some(ladder);
         held.window = window.map(Arc::new);
         drop(state);
-        self.node.show(page);
+        self.show(page);
     }
 
     /// Everything in a page's log.
     ///
     /// # Errors
     /// [`Reopening`] when the log cannot be read, or has an invalid record.
-    pub(crate) fn read_whole(&self, id: &Id) -> Result<PageLog, Reopening> {
+    pub fn read_whole(&self, id: &Id) -> Result<PageLog, Reopening> {
         Ok(self.read_from(id, Cursor::START)?.0)
     }
 
@@ -354,9 +341,9 @@ impl Loader<'_> {
     ///
     /// # Errors
     /// [`Reopening`] when the log cannot be read, or has an invalid record.
-    pub(crate) fn read_from(&self, id: &Id, from: Cursor) -> Result<(PageLog, Cursor), Reopening> {
+    pub fn read_from(&self, id: &Id, from: Cursor) -> Result<(PageLog, Cursor), Reopening> {
         let (mut page_log, mut fault) = (PageLog::default(), None);
-        let end = self.node.store.read(id, from, &mut |record| {
+        let end = self.store.read(id, from, &mut |record| {
             if let Err(found) = page_log.take(record.kind, record.bytes) {
                 fault.get_or_insert(found);
             }
@@ -368,13 +355,13 @@ impl Loader<'_> {
     /// admitted in between.
     ///
     /// # Errors
-    /// As [`Loader::read_from`]; `None` when the page was removed.
-    pub(crate) fn read_rest(
+    /// As [`Node::read_from`]; `None` when the page was removed.
+    pub fn read_rest(
         &self,
         id: &Id,
         from: Cursor,
     ) -> Result<Option<(PageLog, Governance)>, Reopening> {
-        let state = self.node.state();
+        let state = self.state();
         let Some(page) = state.page(id).cloned() else { return Ok(None) };
         Ok(Some((self.read_from(id, from)?.0, page)))
     }

@@ -15,75 +15,63 @@ use crate::{
     },
 };
 
-/// Applies the settings that decide which names the DNS view answers.
-#[derive(Clone, Copy)]
-pub(crate) struct Publisher<'a> {
-    node: &'a Node,
-}
-
 impl Node {
-    pub(crate) fn publisher(&self) -> Publisher<'_> {
-        Publisher { node: self }
-    }
-}
-
-impl Publisher<'_> {
     /// Applies the configuration to the view: the top-level domains that the root page may
     /// override, and the special names that forwarding rules take over.
-    pub(crate) fn serve_by(&self, config: &Config) {
+    pub fn serve_by(&self, config: &Config) {
         let allowed = || config.allow_tld.iter().map(|allowed| allowed.0.clone());
         let ruled = || config.rules.keys().map(|suffix| suffix.0.clone());
         // The lock keeps other changes of the view out.
-        let _alone = self.node.state();
-        self.node.view.rcu(|view| view.allowing(allowed()).with_special(Special::except(ruled())));
+        let _alone = self.state();
+        self.view.rcu(|view| view.allowing(allowed()).with_special(Special::except(ruled())));
     }
 
     /// Sets the zones about which the resolver of this network is asked.
     pub(crate) fn set_network_zones(&self, zones: &[Name]) {
         let zones: Arc<[Name]> = zones.into();
-        let _alone = self.node.state();
-        self.node.view.rcu(|view| view.with_network_zones(zones.clone()));
+        let _alone = self.state();
+        self.view.rcu(|view| view.with_network_zones(zones.clone()));
     }
 
     /// Sets the gateway's address, and the labels whose web names get it (W5).
     pub(crate) fn set_gateway(&self, address: std::net::IpAddr, labels: &[Name]) {
-        let _alone = self.node.state();
-        self.node.view.rcu(|view| view.with_gateway(address, labels));
+        let _alone = self.state();
+        self.view.rcu(|view| view.with_gateway(address, labels));
     }
 
     /// Sets the names that this machine gives itself, in the configuration and the hosts file.
     pub(crate) fn set_own_names(&self, own_names: Overrides) {
         let own_names = Arc::new(own_names);
-        let _alone = self.node.state();
-        self.node.view.rcu(|view| view.with_own_names(own_names.clone()));
+        let _alone = self.state();
+        self.view.rcu(|view| view.with_own_names(own_names.clone()));
     }
 
-    /// Holds back names outside the pages until the next [`Publisher::set_own_names`].
+    /// Holds back names outside the pages until the next [`Node::set_own_names`].
     pub(crate) fn await_hosts_file(&self) {
-        let _alone = self.node.state();
-        self.node.view.rcu(|view| view.awaiting_hosts());
+        let _alone = self.state();
+        self.view.rcu(|view| view.awaiting_hosts());
     }
 
     /// Names of the configuration and the hosts file that a page has too, so that they are not used.
     pub(crate) fn own_names_in_pages(&self) -> Vec<Name> {
-        lookup::own_names_in_pages(&self.node.view.load())
+        lookup::own_names_in_pages(&self.view.load())
     }
 
     /// Whether a page answers a domain itself, so that a forwarding rule for it is not used.
     pub(crate) fn is_answered_by_page(&self, domain: &Name) -> bool {
-        lookup::is_answered_by_page(&self.node.view.load(), domain)
+        lookup::is_answered_by_page(&self.view.load(), domain)
     }
 
     /// The linked pages that are not served under their names, because the public DNS has the same top-level domain.
-    pub(crate) fn problems(&self) -> Vec<Problem> {
-        let settings = View::clone(&self.node.view.load());
-        let anchors = self.node.anchors();
+    pub(crate) fn view_problems(&self) -> Vec<Problem> {
+        let settings = View::clone(&self.view.load());
+        let anchors = self.anchors();
         let view =
             anchors.iter().fold(settings, |view, (name, page)| view.with_anchor(name, *page));
-        let pages = self.node.pages();
+        let pages = self.pages();
         let top =
             pages.iter().map(Governance::page).filter(|page| page.name().labels().count() == 1);
-        let hidden = top.filter(|page| view.collides(page.name()) && self.node.is_linked(page));
+        let hidden = top.filter(|page| view.collides(page.name()) && self.is_linked(page));
         hidden.map(|page| hidden_page(page.name().clone(), page.id())).collect()
     }
 }

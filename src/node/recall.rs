@@ -120,52 +120,40 @@ fn is_copy(path: &Path) -> bool {
     changed > file_system::modified_at(&file).saturating_add(WRITE_SECONDS_MAX)
 }
 
-/// Keeps a restored node from voting until it knows what it signed before.
-#[derive(Clone, Copy)]
-pub(crate) struct VoteRecall<'a> {
-    node: &'a Node,
-}
-
 impl Node {
-    pub(crate) fn vote_recall(&self) -> VoteRecall<'_> {
-        VoteRecall { node: self }
-    }
-}
-
-impl VoteRecall<'_> {
     /// Finds out whether the data directory was restored or copied since it was last open, and returns that.
     pub(super) fn open_recall(&self) -> Result<bool, StoreError> {
         // A disk in memory has no such times.
-        let on_host = |path: &Path| self.node.env.disk.on_host(path);
-        let key_file = on_host(&self.node.data_dir.join(key::FILE));
+        let on_host = |path: &Path| self.env.disk.on_host(path);
+        let key_file = on_host(&self.data_dir.join(key::FILE));
         let changed = key_file.and_then(|path| file_system::changed_at(&path).ok());
         let stamp = changed.map(|(seconds, nanoseconds)| (seconds as u64, nanoseconds as u64));
-        let store = &self.node.store;
+        let store = &self.store;
         let stored = match store.is_lost(files::RECALL) {
             // No stamp matches this.
             true => Some(vec![0]),
             false => store.has_file(files::RECALL).then(|| store.load(files::RECALL)),
         };
-        let (pages, now) = (store.pages()?, self.node.now());
+        let (pages, now) = (store.pages()?, self.now());
         let is_copied = stored.as_deref().is_some_and(|stored| {
             decode(stored).is_none_or(|(known, _)| known != stamp.unwrap_or_default())
         });
         let mut recall =
             Recall::at_start(stored.as_deref(), stamp.unwrap_or_default(), &pages, now);
         for page in &pages {
-            let journal = on_host(&self.node.store.open_height_path(page, &self.node.key().raw()));
+            let journal = on_host(&self.store.open_height_path(page, &self.key().raw()));
             if journal.is_some_and(|path| is_copy(&path)) {
                 recall.note_copied(*page, now);
             }
         }
         if stamp.is_some() && stored != Some(recall.encode()) {
-            recall.save(&self.node.store);
+            recall.save(&self.store);
         }
         // Every start does this, so it need not be saved.
-        if on_host(&self.node.data_dir).is_some() {
+        if on_host(&self.data_dir).is_some() {
             recall.note_undetectable_copy(Platform::CURRENT, &pages, now);
         }
-        self.node.state().recall = recall;
+        self.state().recall = recall;
         Ok(is_copied)
     }
 
@@ -178,7 +166,7 @@ impl VoteRecall<'_> {
         }
         let recall = &mut state.recall;
         let Some(doubt) = recall.pages.get_mut(&id) else { return open.note_waited() };
-        let uptime = Duration::from_millis(self.node.ticks().saturating_sub(self.node.opened_at));
+        let uptime = Duration::from_millis(self.ticks().saturating_sub(self.opened_at));
         if doubt.is_over(&head) || doubt.trusts_one_peer(uptime) {
             open.note_waited();
         }
@@ -191,19 +179,19 @@ impl VoteRecall<'_> {
             return;
         }
         // The votes that these peers showed have to survive a restart with their names.
-        if self.node.store.note_open_height(&id, &self.node.key().raw(), &open.journal()).is_err() {
+        if self.store.note_open_height(&id, &self.key().raw(), &open.journal()).is_err() {
             return;
         }
         (doubt.height, doubt.answered) = (head.height + 1, answered);
         if open.may_vote() {
             recall.pages.remove(&id);
         }
-        recall.save(&self.node.store);
+        recall.save(&self.store);
     }
 
     /// Whether this node has a seat on a page, and waits for peers before it votes.
     pub(crate) fn is_recalling(&self, id: &Id) -> bool {
-        let state = self.node.state();
+        let state = self.state();
         let page = state.pages.get(id).filter(|page| !page.has_recalled);
         page.and_then(|page| page.height.as_ref()).is_some_and(|height| !height.may_vote())
     }

@@ -11,13 +11,11 @@ use super::{
     forks::keep_evidence,
     import::not_due,
     install_snapshot::AdoptRefusal,
-    light::LightCopies,
     log::{
         append::PendingAppend,
         replay::{self, Check, Note, Step, WholeRefusal},
         verify_parallel::{Admitted, admit_all_listed, admit_each},
     },
-    memory::Memory,
     petitions::inbox,
     sentence,
     verify::check_forks,
@@ -37,7 +35,6 @@ use crate::{
     },
     id::{Id, Kind},
     key::PublicKey,
-    node::{behind::Behind, late::LateOperations},
     page::{genesis::Genesis, trie::Trie},
     store::Record,
     sync::{
@@ -46,17 +43,18 @@ use crate::{
     },
 };
 
+/// Where a method calls its own name, it calls the inherent method of [`Node`].
 impl Replica for Node {
     fn me(&self) -> PublicKey {
         self.key()
     }
 
     fn is_chosen(&self, page: &Id) -> bool {
-        self.retention().choice(page).is_chosen()
+        self.page_choice(page).is_chosen()
     }
 
     fn note_peer_time(&self, time: u64) {
-        self.clock().seal_clock().note_peer_time(time);
+        self.seal_clock().note_peer_time(time);
     }
 
     fn pages(&self) -> Vec<Id> {
@@ -70,14 +68,13 @@ impl Replica for Node {
         let governance = synced(&state, page)?.clone();
         let forks = state.forks_of(page);
         let certificates = state.certificates(&governance);
-        let open = self.intake().open_set(&mut state, &governance);
+        let open = self.open_set(&mut state, &governance);
         Some(LocalPage { open, governance, ladder: certificates, forks })
     }
 
     fn beacons(&self, page: &Id) -> Vec<Beacon> {
-        let copies = LightCopies::of(self);
-        if let Some(copy) = copies.get(page) {
-            return copies.beacons_towards(&copy.name, page);
+        if let Some(copy) = self.light_copy(page) {
+            return self.beacons_towards(&copy.name, page);
         }
         let page = synced(&self.state(), page).cloned();
         page.map_or_else(Vec::new, |page| beacons_of(&page, &mut self.verified()))
@@ -111,7 +108,7 @@ impl Replica for Node {
 
     fn window(&self, page: &Id) -> Option<Window> {
         synced(&self.state(), page)?;
-        self.snapshots().window(page)
+        self.window(page)
     }
 
     /// N6 refuses here: statements of pages that are not followed, and of keys that take no part.
@@ -119,45 +116,45 @@ impl Replica for Node {
         let Some(present) = self.page(page).filter(|page| !page.page().is_demonstration()) else {
             return vec![not_held(page); statements.len()];
         };
-        let repaired = self.repairs().take_missing(page, statements.iter().map(Vec::as_slice));
-        let read = self.intake().read_statements(&present, &statements);
+        let repaired = self.take_missing(page, statements.iter().map(Vec::as_slice));
+        let read = self.read_statements(&present, &statements);
         let mut state = self.state();
         let now = self.now();
-        let verdicts = self.intake().take_statements(&mut state, page, from, read, now);
+        let verdicts = self.take_statements(&mut state, page, from, read, now);
         let both = repaired.into_iter().zip(verdicts);
         let verdicts: Vec<Verdict> = both.map(|(first, then)| first.unwrap_or(then)).collect();
         let refused = statements.iter().zip(&verdicts);
         let refused = refused.filter(|(_, verdict)| matches!(verdict, Verdict::NotNow(_)));
-        LateOperations::of(self).take(&mut state, page, refused.map(|(bytes, _)| &bytes[..]));
+        self.take_late(&mut state, page, refused.map(|(bytes, _)| &bytes[..]));
         tracing::debug!(page = %page.short(), %from, ?verdicts, "statements of a peer");
-        self.sealer().seal_in(&mut state, page, now);
+        self.seal_in(&mut state, page, now);
         verdicts
     }
 
     fn follow(&self, page: &Id, from: &PublicKey, seals: Vec<Sealed>) -> Result<usize, Refused> {
         let mut taken = 0;
         for sealed in &seals {
-            match self.intake().apply_seal(page, from, sealed) {
+            match self.apply_seal(page, from, sealed) {
                 Ok(()) => taken += 1,
                 Err(refused) if taken == 0 => return Err(refused),
                 Err(_) => break,
             }
         }
-        self.repairs().continue_repair(page);
-        self.sealer().seal_in(&mut self.state(), page, self.now());
+        self.continue_repair(page);
+        self.seal_in(&mut self.state(), page, self.now());
         Ok(taken)
     }
 
     fn adopt(&self, snapshot: Snapshot) -> Result<(), Refused> {
         let page = Genesis::decode(&snapshot.genesis).map(|genesis| genesis.id()).ok();
-        self.snapshots().adopt(&snapshot).map_err(|refusal| match refusal {
+        self.adopt(&snapshot).map_err(|refusal| match refusal {
             _ if refusal.is_fault() => Refused::Fault(refusal.to_string()),
             AdoptRefusal::Here(failure) => {
-                Refused::Here(self.snapshots().abandon_download(page.as_ref(), failure))
+                Refused::Here(self.abandon_download(page.as_ref(), failure))
             }
             _ => Refused::NotNow(refusal.to_string()),
         })?;
-        page.iter().for_each(|page| self.repairs().continue_repair(page));
+        page.iter().for_each(|page| self.continue_repair(page));
         Ok(())
     }
 
@@ -167,21 +164,21 @@ impl Replica for Node {
         genesis: Option<&[u8]>,
         leaves: &[(Id, Vec<u8>)],
     ) -> Result<(), String> {
-        let stashed = self.snapshots().stash(page, genesis, leaves);
-        stashed.map_err(|failure| self.snapshots().abandon_download(Some(page), failure))
+        let stashed = self.stash(page, genesis, leaves);
+        stashed.map_err(|failure| self.abandon_download(Some(page), failure))
     }
 
     fn stash_fetched(&self, page: &Id, fetched: FetchedParts) -> Result<(), String> {
-        let stashed = self.snapshots().stash_fetched(page, fetched);
-        stashed.map_err(|failure| self.snapshots().abandon_download(Some(page), failure))
+        let stashed = self.stash_fetched(page, fetched);
+        stashed.map_err(|failure| self.abandon_download(Some(page), failure))
     }
 
     fn stashed(&self, page: &Id) -> Stashed {
-        self.snapshots().stashed(page)
+        self.stashed(page)
     }
 
     fn forks(&self, page: &Id, _from: &PublicKey, evidence: Vec<SealRecord>) -> Vec<Verdict> {
-        evidence.iter().map(|record| self.intake().take_evidence(page, record)).collect()
+        evidence.iter().map(|record| self.take_evidence(page, record)).collect()
     }
 
     fn petition(&self, from: SocketAddr, bytes: &[u8]) -> PetitionAnswer {
@@ -193,23 +190,23 @@ impl Replica for Node {
     }
 
     fn run_rounds(&self, page: &Id) -> Option<OpenRounds> {
-        self.consensus().run_rounds(page)
+        self.run_rounds(page)
     }
 
     fn note_page_peers(&self, page: &Id, peers: &[PublicKey]) {
-        self.consensus().note_page_peers(page, peers);
+        self.note_page_peers(page, peers);
     }
 
     fn round_news(&self, page: &Id, peer: &PublicKey) -> News {
-        self.consensus().round_news(page, peer)
+        self.round_news(page, peer)
     }
 
     fn round_request(&self, page: &Id, peer: &PublicKey) -> Option<RoundMessages> {
-        self.consensus().round_request(page, peer)
+        self.round_request(page, peer)
     }
 
     fn rounds_untold(&self, page: &Id, peer: &PublicKey) {
-        self.consensus().rounds_untold(page, peer);
+        self.unsent_round_news(page, peer);
     }
 
     fn take_round_messages(
@@ -219,16 +216,15 @@ impl Replica for Node {
         messages: &RoundMessages,
         is_answer: bool,
     ) -> Result<Option<RoundMessages>, String> {
-        self.consensus().take_round_messages(page, peer, messages, is_answer)
+        self.take_round_messages(page, peer, messages, is_answer)
     }
 
     fn round_lacking(&self, page: &Id) -> Vec<Id> {
-        self.consensus().round_lacking(page)
+        self.round_lacking(page)
     }
 
     fn missing_statements(&self, page: &Id) -> Vec<Id> {
-        [self.repairs().missing_statements(page), LateOperations::of(self).missing_parents(page)]
-            .concat()
+        [self.missing_for_repair(page), self.missing_parents(page)].concat()
     }
 
     fn disk_bytes(&self, page: &Id) -> u64 {
@@ -236,15 +232,15 @@ impl Replica for Node {
     }
 
     fn note_in_step(&self, page: &Id) {
-        self.repairs().note_compared(page);
+        self.note_compared(page);
     }
 
     fn note_peers_in_step(&self, page: &Id, peers: &mut dyn Iterator<Item = &PublicKey>) {
-        Behind::of(self).note_in_step(page, peers);
+        self.note_peer_in_step(page, peers);
     }
 
     fn note_fetched_by(&self, page: &Id, peer: &PublicKey) {
-        Behind::of(self).note_newcomer(page, peer);
+        self.note_newcomer(page, peer);
     }
 }
 
@@ -268,19 +264,7 @@ enum Item {
     Not(Verdict),
 }
 
-/// Checks and stores the statements, seals and fork evidence that peers send.
-#[derive(Clone, Copy)]
-pub(crate) struct Intake<'a> {
-    node: &'a Node,
-}
-
 impl Node {
-    pub(crate) fn intake(&self) -> Intake<'_> {
-        Intake { node: self }
-    }
-}
-
-impl Intake<'_> {
     /// The ids of everything open on a page (N3), computed once for each of its versions.
     fn open_set(&self, state: &mut State, page: &Governance) -> Arc<Trie> {
         let id = page.page().id();
@@ -295,8 +279,7 @@ impl Intake<'_> {
         let is_forked = !heights.is_empty();
         let remembered = is_forked.then(|| page.known_seals()).into_iter().flatten();
         let held = remembered.filter(|head| heights.contains(&head.height));
-        let is_shown =
-            |seal: &Id| self.node.store.find_in(&id, seal).is_ok_and(|found| found.is_some());
+        let is_shown = |seal: &Id| self.store.find_in(&id, seal).is_ok_and(|found| found.is_some());
         let held = held.map(|head| head.seal).filter(is_shown);
         let open = Arc::new(ids_of(page, &attestations, &forks, held));
         state.of(&id).open_set = Some(open.clone());
@@ -310,8 +293,7 @@ impl Intake<'_> {
         let is_wanted = |read: &Item| matches!(read, Item::Statement(_));
         let places: Vec<usize> = (0..all.len()).filter(|n| is_wanted(&read[*n])).collect();
         let bytes: Vec<&[u8]> = places.iter().map(|n| all[*n].as_slice()).collect();
-        let admitted: Vec<Admitted> =
-            admit_each(&self.node.known_keys(), &bytes, |each| each.collect());
+        let admitted: Vec<Admitted> = admit_each(&self.known_keys(), &bytes, |each| each.collect());
         for (n, admitted) in places.into_iter().zip(admitted) {
             read[n] = match admitted {
                 Ok(statement) => Item::Statement(statement),
@@ -382,14 +364,14 @@ impl Intake<'_> {
             };
             return verdicts.into_iter().map(lost).collect();
         }
-        self.node.learn_keys(&authors);
-        self.node.activity().note_heard(state, id, &attested);
+        self.learn_keys(&authors);
+        self.note_heard(state, id, &attested);
         let has_records = !pending.records.is_empty();
         let PendingAppend { page, changed, .. } = pending;
         match verdicts.contains(&Verdict::New) {
             true if has_records => {
                 state.of(id).attestations = attestations;
-                self.node.replace(state, page, &changed);
+                self.replace(state, page, &changed);
             }
             true => self.apply_attestations(state, page, attestations),
             // The page keeps refused statements that may become evidence with one of a later answer
@@ -409,9 +391,9 @@ impl Intake<'_> {
         }
         held.attestations = attestations;
         held.governance = Some(page);
-        self.node.freshness().keep_fresh(state, &id, self.node.now());
-        self.node.sites().page_changed(id);
-        self.node.tell_change(&id);
+        self.keep_fresh(state, &id, self.now());
+        self.note_site_change(id);
+        self.tell_change(&id);
     }
 
     /// Appends statements of a peer to the log, durably.
@@ -429,43 +411,40 @@ impl Intake<'_> {
         let note = synced_note(from, now);
         let records: Vec<Record> =
             [note.record()].into_iter().chain(pending.records.iter().cloned()).collect();
-        let fits = Memory::of(self.node, state).check_change(pending.page.page(), &records);
+        let fits = self.check_memory_for_change(state, pending.page.page(), &records);
         fits.map_err(|refusal| refusal.to_string())?;
-        self.node.store.append(page, &records).map_err(|error| sentence(error).message)
+        self.store.append(page, &records).map_err(|error| sentence(error).message)
     }
 
     /// Applies the next seal, with the statements that it lists.
     fn apply_seal(&self, id: &Id, from: &PublicKey, sealed: &Sealed) -> Result<(), Refused> {
-        let now = self.node.now();
+        let now = self.now();
         let record = SealRecord::decode(&sealed.record)
             .map_err(|refusal| Refused::Fault(format!("the seal: {refusal}")))?;
         if let Some(why) = not_due(&record.seal, now) {
             return Err(Refused::NotNow(why));
         }
         let received = self.admit_listed(id, &sealed.statements)?;
-        let mut state = self.node.state();
+        let mut state = self.state();
         if synced(&state, id).is_none() {
             return Err(Refused::NotNow(AppendError::NoPage(*id).to_string()));
         }
         let (origin, note) = (SealOrigin::Received(received), synced_note(from, now));
-        self.node.sealer().append_seal(&mut state, id, &record, origin, &note).map_err(|error| {
-            match error {
-                AppendError::Refused(refusal) => seal_refusal(&refusal),
-                AppendError::Disk(why) => Refused::Here(why),
-                error => Refused::NotNow(error.to_string()),
-            }
+        self.append_seal(&mut state, id, &record, origin, &note).map_err(|error| match error {
+            AppendError::Refused(refusal) => seal_refusal(&refusal),
+            AppendError::Disk(why) => Refused::Here(why),
+            error => Refused::NotNow(error.to_string()),
         })
     }
 
     /// Admits the statements that came with a seal.
     fn admit_listed(&self, page: &Id, statements: &[Vec<u8>]) -> Result<Vec<Statement>, Refused> {
         let bytes: Vec<&[u8]> = statements.iter().map(Vec::as_slice).collect();
-        let admitted =
-            admit_all_listed(&self.node.known_keys(), &bytes).map_err(|(_, refusal)| {
-                Refused::Fault(format!(
-                    "a proposal or vote that came with a seal is invalid: {refusal}"
-                ))
-            })?;
+        let admitted = admit_all_listed(&self.known_keys(), &bytes).map_err(|(_, refusal)| {
+            Refused::Fault(format!(
+                "a proposal or vote that came with a seal is invalid: {refusal}"
+            ))
+        })?;
         match admitted.iter().find(|statement| statement.page() != *page) {
             Some(other) => Err(Refused::Fault(format!(
                 "a proposal or vote that came with a seal belongs to another page, {}",
@@ -477,7 +456,7 @@ impl Intake<'_> {
 
     /// Checks a seal of another history against the held one, and keeps it as evidence (T4).
     pub(super) fn take_evidence(&self, id: &Id, record: &SealRecord) -> Verdict {
-        let Some(page) = self.node.page(id).filter(|page| !page.page().is_demonstration()) else {
+        let Some(page) = self.page(id).filter(|page| !page.page().is_demonstration()) else {
             return not_held(id);
         };
         let (height, seal) = (record.seal.height, record.seal.id());
@@ -496,7 +475,7 @@ impl Intake<'_> {
             ));
         }
         match self.contradicts(id, record) {
-            Ok(record) => match keep_evidence(self.node, &mut self.node.state(), id, &record) {
+            Ok(record) => match keep_evidence(self, &mut self.state(), id, &record) {
                 Ok(true) => Verdict::New,
                 Ok(false) => Verdict::Known,
                 Err(failure) => Verdict::NotNow(failure.message),
@@ -507,13 +486,13 @@ impl Intake<'_> {
 
     /// Whether a seal is in the log, in the evidence, or in the snapshot that the log begins with.
     pub(super) fn knows_seal(&self, id: &Id, seal: &Id) -> bool {
-        let state = self.node.state();
+        let state = self.state();
         let is_kept = state.forks_of(id).record(seal).is_some();
         let window = state.pages.get(id).and_then(|page| page.window.as_deref());
         let mut shown = window.into_iter().flat_map(|window| &window.seals);
         is_kept
             || shown.any(|(shown, _)| shown.id() == *seal)
-            || self.node.store.find_in(id, seal).is_ok_and(|found| found.is_some())
+            || self.store.find_in(id, seal).is_ok_and(|found| found.is_some())
     }
 
     /// Checks that a seal is validly signed and follows the same seal as the held one of its
@@ -521,8 +500,7 @@ impl Intake<'_> {
     /// is not served again. Heights that were jumped over cannot be judged, nor can a seal that
     /// follows another history. Returns it with all seats in its certificate.
     fn contradicts(&self, id: &Id, record: &SealRecord) -> Result<SealRecord, Verdict> {
-        let page_log =
-            self.node.loader().read_whole(id).map_err(|why| Verdict::NotNow(why.to_string()))?;
+        let page_log = self.read_whole(id).map_err(|why| Verdict::NotNow(why.to_string()))?;
         let fork = std::slice::from_ref(record);
         let height = record.seal.height;
         let mut found = Err(Verdict::NotNow(format!(

@@ -6,8 +6,6 @@ use super::{
     State,
     alarm::StateGuard,
     damage::{self, Damage},
-    light::LightCopies,
-    retention::Retention,
 };
 use crate::{
     control::{
@@ -15,65 +13,66 @@ use crate::{
         shell_word::typed,
     },
     id::Id,
+    node::Node,
     page::name::Name,
     store::StoreError,
 };
 
-impl Retention<'_> {
+impl Node {
     /// Removes a page from disk and memory, and returns its damage if it was damaged.
     ///
     /// # Errors
     /// [`StoreError`], with nothing removed; [`StoreError::NoSuchPage`] if the disk holds nothing of it.
     pub(crate) fn remove_page(&self, id: &Id) -> Result<Option<Damage>, StoreError> {
-        self.remove_page_locked(self.node.state(), id)
+        self.remove_page_locked(self.state(), id)
     }
 
-    /// [`Retention::remove_page`] for a caller that holds the state.
+    /// [`Node::remove_page`] for a caller that holds the state.
     pub(crate) fn remove_page_locked(
         &self,
         mut state: StateGuard<'_>,
         id: &Id,
     ) -> Result<Option<Damage>, StoreError> {
-        let gone = self.node.store.forget(id);
+        let gone = self.store.forget(id);
         if !matches!(gone, Ok(()) | Err(StoreError::NoSuchPage(_))) {
             return gone.map(|()| None);
         }
         let damage = state.remove(id).and_then(|page| page.damage);
-        self.hide(&state, id);
-        self.node.tell_secondaries(id);
+        self.hide_page(&state, id);
+        self.tell_secondaries(id);
         // A thread that holds one of the locks below may wait for the state.
         drop(state);
-        self.node.tell_change(id);
-        self.node.sites().page_changed(*id);
-        self.node.inboxes.forget(id);
-        self.node.outboxes.forget(id);
+        self.tell_change(id);
+        self.note_site_change(*id);
+        self.inboxes.forget(id);
+        self.outboxes.forget(id);
         self.last_queried().forget(id);
-        let was_light = LightCopies::of(self.node).remove(id);
+        let was_light = self.remove_light_copy(id);
         if was_light { Ok(None) } else { gone.map(|()| damage) }
     }
 
     /// Takes a page out of the view, and ends the admission of its participants to services.
-    pub(crate) fn hide(&self, state: &State, id: &Id) {
-        self.node.services.note_page(id, None);
+    pub(crate) fn hide_page(&self, state: &State, id: &Id) {
+        self.services.note_page(id, None);
         if state.is_shown {
-            self.node.view.store(Arc::new(self.node.view.load().without_page(id)));
+            self.view.store(Arc::new(self.view.load().without_page(id)));
         }
     }
 
     /// The page that a selector names: sound, damaged, or still being fetched.
     pub(crate) fn select_stored(&self, selector: &PageSelector) -> Result<Id, Failure> {
-        let failure = match self.node.select(selector) {
+        let failure = match self.select(selector) {
             Ok(page) => return Ok(page.page().id()),
             Err(failure) => failure,
         };
-        if let Some(damage) = self.node.damaged_pages().damaged_meant(selector) {
+        if let Some(damage) = self.damaged_meant(selector) {
             return Ok(damage.page);
         }
-        if let Some(copy) = LightCopies::of(self.node).select(selector) {
+        if let Some(copy) = self.select_light_copy(selector) {
             return Ok(copy.id());
         }
         // A page that is still being fetched is named by the name that it is trusted for, if any.
-        let state = self.node.state();
+        let state = self.state();
         let trusted = Name::parse(selector).ok().and_then(|name| state.anchors.get(&name));
         let is_meant = |id: &&Id| {
             trusted == Some(*id) || damage::is_prefix(selector) && id.has_hex_prefix(selector)

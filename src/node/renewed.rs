@@ -1,25 +1,25 @@
 //! Finds pages that their participants founded again, as `djdns page renew` does (G12).
 
-use super::{name_source::NameSources, pages_towards};
-use crate::{id::Id, page::Page};
+use super::pages_towards;
+use crate::{id::Id, node::Node, page::Page};
 
-impl NameSources<'_> {
+impl Node {
     /// The page that participants of an old page founded in its place.
     ///
     /// The old page can no longer change its participants, so nothing on it needs an answer. A page of other people that
     /// only has the same name replaces nothing.
-    pub(crate) fn successor(&self, old: &Page) -> Option<Id> {
-        let state = self.node.state();
+    pub(crate) fn successor_page(&self, old: &Page) -> Option<Id> {
+        let state = self.state();
         let next = state.page(pages_towards(&state, old.name()).last()?)?.page();
         let is_other = next.id() != old.id() && next.name() == old.name();
-        is_other.then(|| is_renewed(old, next, self.node.now()).then(|| next.id())).flatten()
+        is_other.then(|| is_renewed(old, next, self.now()).then(|| next.id())).flatten()
     }
 
     /// The name of a page for commands.
     ///
     /// Where that name leads to another page, it is the first digits of the page's id.
-    pub(crate) fn selector(&self, page: &Page) -> String {
-        let state = self.node.state();
+    pub(crate) fn name_selector(&self, page: &Page) -> String {
+        let state = self.state();
         let is_only = state.named(page.name()).all(|held| held.page().id() == page.id());
         match is_only || pages_towards(&state, page.name()).last() == Some(&page.id()) {
             true => page.name().to_string(),

@@ -37,31 +37,19 @@ use split::{SplitLog, split};
 /// Open statements that are stored again as one change (choice: 16 MiB at most, if all are operations).
 const READMITTED_AT_ONCE: usize = 256;
 
-/// Tracks damaged pages, and repairs them with data from peers and bundles.
-#[derive(Clone, Copy)]
-pub(crate) struct Repairs<'a> {
-    node: &'a Node,
-}
-
 impl Node {
-    pub(crate) fn repairs(&self) -> Repairs<'_> {
-        Repairs { node: self }
-    }
-}
-
-impl Repairs<'_> {
     /// Replaces a damaged log by its whole part. Returns whether it did.
-    pub(super) fn begin(&self, id: &Id, error: &Reopening) -> bool {
+    pub(super) fn begin_repair(&self, id: &Id, error: &Reopening) -> bool {
         if !is_repairable(error, self.stored_genesis(id).as_ref()) {
             return false;
         }
-        let begun = self.node.store.salvage(id).and_then(|salvaged| {
+        let begun = self.store.salvage(id).and_then(|salvaged| {
             let SplitLog { whole, local, repair } = split(id, salvaged, &fault_of(error));
             if whole.is_empty() {
                 return Ok(false);
             }
             let records = whole.into_iter().chain(local).chain(repair.records());
-            self.node.store.replace_damaged(id, self.node.nonce(), records).map(|()| true)
+            self.store.replace_damaged(id, self.nonce(), records).map(|()| true)
         });
         begun.unwrap_or_else(|error| {
             let error = anyhow::Error::from(error);
@@ -81,7 +69,7 @@ impl Repairs<'_> {
         records: impl IntoIterator<Item = Record>,
     ) -> Result<(), StoreError> {
         let (fault, begun) = {
-            let state = self.node.state();
+            let state = self.state();
             let page = state.pages.get(id);
             let fault = page.and_then(|page| page.damage.as_ref()?.repairable_fault());
             (fault, page.and_then(|page| page.repair.clone()))
@@ -89,20 +77,19 @@ impl Repairs<'_> {
         let records = records.into_iter();
         match (fault, begun) {
             (Some(fault), _) => {
-                let SplitLog { local, repair, .. } =
-                    split(id, self.node.store.salvage(id)?, &fault);
+                let SplitLog { local, repair, .. } = split(id, self.store.salvage(id)?, &fault);
                 let records = records.chain(local).chain(repair.records());
-                self.node.store.replace_damaged(id, self.node.nonce(), records)?;
-                let mut state = self.node.state();
+                self.store.replace_damaged(id, self.nonce(), records)?;
+                let mut state = self.state();
                 state.notices.retain(|notice| notice.page != Some(*id));
                 let page = state.of(id);
                 (page.damage, page.repair) = (None, Some(repair));
                 Ok(())
             }
             (None, Some(repair)) => {
-                self.node.store.replace(id, self.node.nonce(), records.chain(repair.records()))
+                self.store.replace(id, self.nonce(), records.chain(repair.records()))
             }
-            (None, None) => self.node.store.found(id, self.node.nonce(), records),
+            (None, None) => self.store.found(id, self.nonce(), records),
         }
     }
 
@@ -110,30 +97,25 @@ impl Repairs<'_> {
     /// if the page has regained its height. Does nothing for other pages.
     pub(crate) fn continue_repair(&self, id: &Id) {
         while self.apply_salvaged_seal(id) {}
-        let passed = self.node.state().take_passed_seals(id, &self.node.key());
+        let passed = self.state().take_passed_seals(id, &self.key());
         let Some((contradicting, is_complete)) = passed else { return };
         // The lowest seal that differs is the evidence (T4).
-        let unknown = contradicting
-            .iter()
-            .find(|record| !self.node.intake().knows_seal(id, &record.seal.id()));
-        unknown.into_iter().for_each(|record| drop(self.node.intake().take_evidence(id, record)));
+        let unknown = contradicting.iter().find(|record| !self.knows_seal(id, &record.seal.id()));
+        unknown.into_iter().for_each(|record| drop(self.take_evidence(id, record)));
         if !is_complete {
             return;
         }
-        let evidence = self.node.state().repair_mut(id).map(|repair| take(&mut repair.evidence));
-        evidence
-            .iter()
-            .flatten()
-            .for_each(|record| drop(self.node.intake().take_evidence(id, record)));
-        if let Err(error) = self.end(&mut self.node.state(), id) {
+        let evidence = self.state().repair_mut(id).map(|repair| take(&mut repair.evidence));
+        evidence.iter().flatten().for_each(|record| drop(self.take_evidence(id, record)));
+        if let Err(error) = self.end_repair(&mut self.state(), id) {
             let error = anyhow::Error::from(error);
             tracing::warn!(page = %id, "the repair cannot be completed: {error:#}");
         }
     }
 
-    /// [`Repairs::continue_repair`] once a peer or a bundle has nothing more for the page.
+    /// [`Node::continue_repair`] once a peer or a bundle has nothing more for the page.
     pub(crate) fn note_compared(&self, id: &Id) {
-        if let Some(repair) = self.node.state().repair_mut(id) {
+        if let Some(repair) = self.state().repair_mut(id) {
             repair.is_incomplete = false;
         }
         self.continue_repair(id);
@@ -142,14 +124,14 @@ impl Repairs<'_> {
     /// Applies the next seal of the damaged log, or drops it if it is invalid. Returns whether it
     /// did either.
     fn apply_salvaged_seal(&self, id: &Id) -> bool {
-        let mut state = self.node.state();
+        let mut state = self.state();
         let Some(held) = state.pages.get(id) else { return false };
         let (Some(page), Some(repair)) = (&held.governance, &held.repair) else { return false };
         let height = page.page().height() + 1;
         let next = repair.seals.range((height, Id::ZERO)..).next();
         let next = next.filter(|((found, _), _)| *found == height);
         let next = next.map(|(key, record)| (*key, record.clone()));
-        let logged = self.node.sealer().logged_statements(page);
+        let logged = self.logged_statements(page);
         let listed = next.iter().flat_map(|(_, record)| record.contents.ids());
         let missing = listed.filter(|id| repair.statement(id).is_none() && logged(id).is_none());
         let missing: Vec<Id> = missing.take(DUE_PER_PEER_MAX).copied().collect();
@@ -157,14 +139,8 @@ impl Repairs<'_> {
         let Some(repair) = state.repair_mut(id) else { return false };
         repair.missing = missing;
         let Some((key, record)) = next else { return false };
-        let note = Note::new(self.node.now(), Cause::Repaired);
-        match self.node.sealer().append_seal(
-            &mut state,
-            id,
-            &record,
-            SealOrigin::Received(Vec::new()),
-            &note,
-        ) {
+        let note = Note::new(self.now(), Cause::Repaired);
+        match self.append_seal(&mut state, id, &record, SealOrigin::Received(Vec::new()), &note) {
             Ok(()) => {}
             Err(error @ (AppendError::Refused(_) | AppendError::DecidedAgainst(_))) => {
                 tracing::info!(page = %id, height, "a seal of the damaged log is dropped: {error}");
@@ -178,16 +154,16 @@ impl Repairs<'_> {
     }
 
     /// Admits the open statements of the damaged log, and removes the repair from the new log.
-    fn end(&self, state: &mut State, id: &Id) -> Result<(), StoreError> {
+    fn end_repair(&self, state: &mut State, id: &Id) -> Result<(), StoreError> {
         let Some(repair) = state.repair_mut(id) else { return Ok(()) };
         let is_new = |statement: &&Statement| {
-            self.node.store.find_in(id, &statement.id()).is_ok_and(|found| found.is_none())
+            self.store.find_in(id, &statement.id()).is_ok_and(|found| found.is_none())
         };
         let mut statements: Vec<Statement> =
             repair.statements().iter().filter(is_new).cloned().collect();
         // Whether a ballot is of any use shows only after all operations.
         statements.sort_by_key(|statement| statement.kind() == Kind::Ballot);
-        let note = Note::new(self.node.now(), Cause::Repaired).record();
+        let note = Note::new(self.now(), Cause::Repaired).record();
         for part in statements.chunks(READMITTED_AT_ONCE) {
             let Some(page) = state.page(id) else { return Ok(()) };
             let mut pending = PendingAppend::new(page.clone(), state.certificates(page));
@@ -199,34 +175,34 @@ impl Repairs<'_> {
             }
             if !pending.records.is_empty() {
                 pending.records.insert(0, note.clone());
-                self.node.store.append(id, &pending.records)?;
-                self.node.replace(state, pending.page, &pending.changed);
+                self.store.append(id, &pending.records)?;
+                self.replace(state, pending.page, &pending.changed);
             }
         }
         let mut records = Vec::new();
-        self.node.store.read(id, Cursor::START, &mut |record| records.push(record))?;
+        self.store.read(id, Cursor::START, &mut |record| records.push(record))?;
         records.retain(|record| record.kind != REPAIR);
-        self.node.store.replace(id, self.node.nonce(), records)?;
+        self.store.replace(id, self.nonce(), records)?;
         state.of(id).repair = None;
         let Some(page) = state.page(id).cloned() else { return Ok(()) };
         tracing::info!(page = %id, "{} is repaired", page.page().name());
         if state.is_shown {
-            self.node.view.store(Arc::new(self.node.view.load().without_trouble(id)));
+            self.view.store(Arc::new(self.view.load().without_trouble(id)));
         }
-        self.node.replace(state, page, &[]);
-        self.node.fork_tracker().show_trouble(state, id);
+        self.replace(state, page, &[]);
+        self.show_trouble(state, id);
         Ok(())
     }
 
     /// The statements that stored seals of a page list and that are not here.
-    pub(crate) fn missing_statements(&self, id: &Id) -> Vec<Id> {
-        let state = self.node.state();
+    pub(crate) fn missing_for_repair(&self, id: &Id) -> Vec<Id> {
+        let state = self.state();
         let Some(page) = state.pages.get(id) else { return Vec::new() };
         let for_repair = page.repair.iter().flat_map(|repair| &repair.missing);
         for_repair.chain(&page.gaps).copied().collect()
     }
 
-    /// Takes the [missing statements](Repairs::missing_statements) that a peer or a bundle has. Returns a
+    /// Takes the [missing statements](Node::missing_for_repair) that a peer or a bundle has. Returns a
     /// verdict for each missing statement, and none for the other statements.
     ///
     /// A seal vouches for them, so their authors need not take part any longer.
@@ -235,7 +211,7 @@ impl Repairs<'_> {
         id: &Id,
         statements: impl Iterator<Item = &'b [u8]>,
     ) -> Vec<Option<Verdict>> {
-        let missing: HashSet<Id> = self.missing_statements(id).into_iter().collect();
+        let missing: HashSet<Id> = self.missing_for_repair(id).into_iter().collect();
         if missing.is_empty() {
             return vec![None; statements.count()];
         }
@@ -252,10 +228,10 @@ impl Repairs<'_> {
             })
         };
         let verdicts = statements.map(take).collect();
-        let mut state = self.node.state();
+        let mut state = self.state();
         let is_gap = |it: &mut Statement| state.pages.get(id).is_some_and(|p| p.has_gap(it));
         let for_gaps = found.extract_if(.., is_gap).collect();
-        self.node.gap_filler().fill_gaps(&mut state, id, for_gaps);
+        self.fill_gaps(&mut state, id, for_gaps);
         if let Some(repair) = state.repair_mut(id) {
             found.into_iter().for_each(|statement| repair.keep_statement(statement));
         }
@@ -265,35 +241,34 @@ impl Repairs<'_> {
     }
 
     /// The message about a page that is being repaired.
-    pub(crate) fn message(&self, id: &Id) -> Option<String> {
-        self.node.state().repair_message(id)
+    pub(crate) fn repair_message(&self, id: &Id) -> Option<String> {
+        self.state().repair_message(id)
     }
 
     /// The pages that are being repaired.
-    pub(crate) fn problems(&self) -> Vec<Problem> {
-        let state = self.node.state();
+    pub(crate) fn repair_problems(&self) -> Vec<Problem> {
+        let state = self.state();
         state.pages.keys().filter_map(|id| state.repair_problem(id)).collect()
     }
 
     /// The fault of a page that is being repaired, in a few words.
-    pub(crate) fn summary(&self, id: &Id) -> Option<String> {
-        let state = self.node.state();
+    pub(crate) fn repair_summary(&self, id: &Id) -> Option<String> {
+        let state = self.state();
         let Repair { height, fault, .. } = state.pages.get(id)?.repair.as_ref()?;
         Some(format!("{fault}; being repaired up to height {height}"))
     }
 
     /// Continues the repair of a page that was just read, and tells the operator about it.
-    pub(super) fn resume(&self, id: &Id) {
-        let Some(fault) = self.node.state().repair_mut(id).map(|repair| repair.fault.clone())
-        else {
+    pub(super) fn resume_repairs(&self, id: &Id) {
+        let Some(fault) = self.state().repair_mut(id).map(|repair| repair.fault.clone()) else {
             return;
         };
         self.continue_repair(id);
-        if let Some(message) = self.message(id) {
+        if let Some(message) = self.repair_message(id) {
             return tracing::warn!("{message}");
         }
-        let Some(page) = self.node.page(id) else { return };
-        self.node.notice(format!(
+        let Some(page) = self.page(id) else { return };
+        self.notice(format!(
             "{} was repaired. Its log was damaged {fault}\n\
              A proposal or vote in the damaged part is recovered only if a peer has it\n\
              The damaged log is kept in pages/{id}",
@@ -303,7 +278,7 @@ impl Repairs<'_> {
 
     /// The genesis at the start of a page's log, if it is readable. Its hash proves it (P6).
     pub(super) fn stored_genesis(&self, id: &Id) -> Option<Genesis> {
-        let genesis = Genesis::decode(&self.node.store.first_unchecked(id)?.bytes).ok()?;
+        let genesis = Genesis::decode(&self.store.first_unchecked(id)?.bytes).ok()?;
         (genesis.id() == *id).then_some(genesis)
     }
 }
@@ -332,7 +307,7 @@ impl State {
         Some((passed.into_values().collect(), is_complete))
     }
 
-    /// See [`Repairs::message`].
+    /// See [`Node::repair_message`].
     pub(super) fn repair_message(&self, id: &Id) -> Option<String> {
         self.repair_problem(id).map(|problem| problem.to_string())
     }

@@ -12,7 +12,6 @@ use std::{
 
 use super::{
     Node, State,
-    forks::ForkTracker,
     log::{
         append::PendingAppend,
         replay::{self, Cause, Note, Reopened, WholeRefusal},
@@ -79,10 +78,10 @@ pub(crate) fn resolve_fork(
     } else {
         let rewritten = RewrittenLog::of(&log, &forks, note, decision)
             .map_err(|refusal| cannot_put_back(&governance, decision.height, &refusal))?;
-        node.fork_tracker().put_back(&mut state, &id, rewritten)?;
+        node.put_back_fork(&mut state, &id, rewritten)?;
     }
     drop(state);
-    node.repairs().continue_repair(&id);
+    node.continue_repair(&id);
     let page = node
         .page(&id)
         .ok_or_else(|| Failure::not_found(format!("the page {id} was forgotten meanwhile")))?;
@@ -190,7 +189,7 @@ fn decide(
     node.store.append(&id, &[note.record(), replay::decision(&decision)]).map_err(sentence)?;
     Arc::make_mut(&mut forks).decide(decision);
     state.of(&id).forks = Some(forks);
-    node.fork_tracker().show_decided(state, page);
+    node.show_fork_decision(state, page);
     Ok(())
 }
 
@@ -318,11 +317,16 @@ fn replay_since(
     Some(records)
 }
 
-impl ForkTracker<'_> {
+impl Node {
     /// Puts a page back to below the rejected seal, on disk and in memory.
-    fn put_back(&self, state: &mut State, id: &Id, rewritten: RewrittenLog) -> Result<(), Failure> {
+    fn put_back_fork(
+        &self,
+        state: &mut State,
+        id: &Id,
+        rewritten: RewrittenLog,
+    ) -> Result<(), Failure> {
         let RewrittenLog { records, forks, reopened, attestations } = rewritten;
-        self.node.store.replace(id, self.node.nonce(), records).map_err(sentence)?;
+        self.store.replace(id, self.nonce(), records).map_err(sentence)?;
         let before = state.pages.remove(id).unwrap_or_default();
         let Reopened { page, ladder, window } = reopened;
         *state.of(id) = PageState {
@@ -336,20 +340,20 @@ impl ForkTracker<'_> {
             ..PageState::default()
         };
         if state.is_shown {
-            self.node.view.store(Arc::new(with_page(&self.node.view.load(), built(&page), &page)));
+            self.view.store(Arc::new(with_page(&self.view.load(), built(&page), &page)));
         }
-        self.show_decided(state, &page);
+        self.show_fork_decision(state, &page);
         Ok(())
     }
 
     /// Serves, seals and follows a page again, unless another fork stops it.
-    fn show_decided(&self, state: &mut State, page: &Governance) {
+    fn show_fork_decision(&self, state: &mut State, page: &Governance) {
         let id = page.page().id();
         if state.is_shown {
-            self.node.view.store(Arc::new(self.node.view.load().without_trouble(&id)));
+            self.view.store(Arc::new(self.view.load().without_trouble(&id)));
         }
-        self.node.replace(state, page.clone(), &[]);
+        self.replace(state, page.clone(), &[]);
         self.show_trouble(state, &id);
-        self.node.freshness().keep_fresh(state, &id, self.node.now());
+        self.keep_fresh(state, &id, self.now());
     }
 }

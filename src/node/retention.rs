@@ -22,7 +22,6 @@ use crate::{
     id::Id,
     limits::*,
     mutex::lock,
-    node::stored_files::StoredFiles,
     page::{genesis::Genesis, name::Name},
     store::{PetitionBox, StoreError},
 };
@@ -43,34 +42,22 @@ pub const USUAL_BOUNDS: Bounds = Bounds { pages: ASKED_PAGES_MAX, bytes: ASKED_B
 /// the space stays free for queries).
 const SEALED_BOUNDS: Bounds = Bounds { pages: 64, bytes: ASKED_BYTES_MAX / 4 };
 
-/// Decides which pages a node keeps, and removes pages.
-#[derive(Clone, Copy)]
-pub(crate) struct Retention<'a> {
-    pub(super) node: &'a Node,
-}
-
 impl Node {
-    pub(crate) fn retention(&self) -> Retention<'_> {
-        Retention { node: self }
-    }
-}
-
-impl<'a> Retention<'a> {
     /// Why a page is kept.
-    pub(crate) fn kept(&self, id: &Id) -> Option<Kept> {
-        let state = self.node.state();
+    pub fn kept(&self, id: &Id) -> Option<Kept> {
+        let state = self.state();
         let own = match state.page(id) {
             Some(page) => self.reported_reason(&state, page),
             None => state.light.copies.get(id).map(|_| self.light_reason(&state, id))?,
         };
-        let is_needed = || self.is_kept_subpage(id) || self.parents(&state).contains(id);
+        let is_needed = || self.is_kept_subpage(id) || self.parent_pages(&state).contains(id);
         Some(own.unwrap_or_else(|| if is_needed() { Kept::Way } else { Kept::Asked }))
     }
 
     /// Why each page is kept.
-    pub(crate) fn all_kept(&self) -> BTreeMap<Id, Kept> {
-        let state = self.node.state();
-        let parents = self.parents(&state);
+    pub fn all_kept(&self) -> BTreeMap<Id, Kept> {
+        let state = self.state();
+        let parents = self.parent_pages(&state);
         let reason = |(id, page): (&Id, &Governance)| {
             let is_needed = parents.contains(id) || self.is_kept_subpage(id);
             let other = if is_needed { Kept::Way } else { Kept::Asked };
@@ -85,14 +72,14 @@ impl<'a> Retention<'a> {
 
     /// Why a light copy or an unfinished download is kept, apart from the pages below it.
     fn light_reason(&self, state: &State, id: &Id) -> Option<Kept> {
-        let is_wished = self.node.wishes.of(id) != USUAL || state.light.choices.contains_key(id);
+        let is_wished = self.wishes.of(id) != USUAL || state.light.choices.contains_key(id);
         let is_trusted = state.anchors.values().any(|anchor| anchor == id);
         is_trusted.then_some(Kept::Trusted).or(is_wished.then_some(Kept::Wished))
     }
 
     /// Parents of the pages that the user chose.
-    fn parents(&self, state: &State) -> BTreeSet<Id> {
-        let rows = self.rows(state, &BTreeSet::new());
+    fn parent_pages(&self, state: &State) -> BTreeSet<Id> {
+        let rows = self.retention_rows(state, &BTreeSet::new());
         policy::parents_of(&rows, |row| row.stays || self.is_kept_subpage(&row.page))
     }
 
@@ -110,29 +97,29 @@ impl<'a> Retention<'a> {
             (Kept::Used, held.is_some_and(|held| held.is_used)),
             (
                 Kept::Wished,
-                self.node.wishes.of(&id) != USUAL
+                self.wishes.of(&id) != USUAL
                     || state.light.choices.contains_key(&id)
                     || state.history.has(&id)
-                    || self.node.announcements().setting(&id) == Some(true),
+                    || self.announce_setting(&id) == Some(true),
             ),
         ];
         let first = reasons.into_iter().find(|(_, holds)| *holds).map(|(kept, _)| kept);
-        first.or_else(|| page.is_named(&self.node.key()).then_some(Kept::Hosted))
+        first.or_else(|| page.is_named(&self.key()).then_some(Kept::Hosted))
     }
 
-    /// [`Retention::own_reason`] as it is reported. [`Kept::Hosted`] is left for the pages that the user did not choose.
+    /// [`Node::own_reason`] as it is reported. [`Kept::Hosted`] is left for the pages that the user did not choose.
     fn reported_reason(&self, state: &State, page: &Governance) -> Option<Kept> {
-        let is_subpage = || self.choice_in(state, &page.page().id()) == Choice::Subpage;
+        let is_subpage = || self.page_choice_in(state, &page.page().id()) == Choice::Subpage;
         let reason = self.own_reason(state, page)?;
         Some(if reason == Kept::Hosted && is_subpage() { Kept::Way } else { reason })
     }
 
     /// All pages, also unfinished ones, as [`policy`] needs them. Those in `sought` are being
     /// fetched.
-    fn rows(&self, state: &State, sought: &BTreeSet<Id>) -> Vec<Row> {
+    fn retention_rows(&self, state: &State, sought: &BTreeSet<Id>) -> Vec<Row> {
         let row = |id: &Id, name: &Name, own: Option<Kept>| Row {
             page: *id,
-            bytes: self.node.store.bytes(id).unwrap_or_default(),
+            bytes: self.store.bytes(id).unwrap_or_default(),
             stays: own.is_some_and(|kept| kept != Kept::Hosted),
             is_hosted: own == Some(Kept::Hosted) || self.is_kept_subpage(id),
             is_fetched: sought.contains(id),
@@ -157,7 +144,7 @@ impl<'a> Retention<'a> {
 
     /// Notes that a participant of this machine uses a page.
     pub(crate) fn note_used(&self, id: &Id) {
-        self.node.state().update(id, |page| page.is_used = true);
+        self.state().update(id, |page| page.is_used = true);
         self.choice_changed(id);
     }
 
@@ -168,8 +155,8 @@ impl<'a> Retention<'a> {
     /// [`Failure`], and the page is kept as before.
     pub(crate) fn note_imported(&self, state: &mut State, id: &Id) -> Result<(), Failure> {
         if state.pages.get(id).is_some_and(|page| page.is_fetched) {
-            let note = Note::new(self.node.now(), Cause::Carried);
-            self.node.store.append(id, &[note.record()]).map_err(sentence)?;
+            let note = Note::new(self.now(), Cause::Carried);
+            self.store.append(id, &[note.record()]).map_err(sentence)?;
             state.of(id).is_fetched = false;
             self.choice_changed(id);
         }
@@ -179,19 +166,19 @@ impl<'a> Retention<'a> {
     /// Whether this machine sent a petition to a page. Petitions of other machines are no reason to
     /// keep a page.
     pub(crate) fn has_petitioned(&self, id: &Id) -> bool {
-        self.node.store.letters(PetitionBox::Outbox, id).is_ok_and(|found| !found.sound.is_empty())
+        self.store.letters(PetitionBox::Outbox, id).is_ok_and(|found| !found.sound.is_empty())
     }
 
     /// Notes which pages were queried, and removes those kept only for queries that exceed `bounds`
     /// or were not queried for long. Pages in `sought` are being fetched, and stay. Returns the
     /// removed ones.
-    pub(crate) fn evict(&self, bounds: Bounds, sought: &BTreeSet<Id>) -> Vec<Id> {
-        if !StoredFiles::of(self.node).are_choices_known() {
+    pub fn evict(&self, bounds: Bounds, sought: &BTreeSet<Id>) -> Vec<Id> {
+        if !self.are_choices_known() {
             return Vec::new();
         }
-        let queried = self.node.view.load().take_asked();
-        let now = self.node.milliseconds();
-        let mut rows = self.rows(&self.node.state(), sought);
+        let queried = self.view.load().take_asked();
+        let now = self.milliseconds();
+        let mut rows = self.retention_rows(&self.state(), sought);
         let here = rows.iter().filter(|row| !row.stays).map(|row| row.page).collect();
         {
             let mut known = self.last_queried();
@@ -216,7 +203,7 @@ impl<'a> Retention<'a> {
 
     /// Writes the times of the last queries, if that is due or `at_once`.
     pub(crate) fn save_query_times(&self, at_once: bool) {
-        if let Err(error) = self.last_queried().save(&self.node.store, self.node.ticks(), at_once) {
+        if let Err(error) = self.last_queried().save(&self.store, self.ticks(), at_once) {
             let why = sentence(error).message;
             tracing::warn!("the times of the last queries could not be written: {why}");
         }
@@ -225,15 +212,15 @@ impl<'a> Retention<'a> {
     /// Whether pages may be removed for their age: the node has run long enough to be queried, and
     /// its clock is not ahead.
     fn is_idle_time_known(&self) -> bool {
-        let runs = self.node.ticks().saturating_sub(self.node.opened_at);
+        let runs = self.ticks().saturating_sub(self.opened_at);
         runs >= ASKED_IDLE_REST.as_millis() as u64
-            && !self.node.clock().is_ahead()
-            && !self.node.clock().seal_clock().is_unconfirmed()
+            && !self.is_clock_ahead()
+            && !self.seal_clock().is_unconfirmed()
     }
 
     /// Whether no anchor or link leads to a page, and no user of this machine has used it. The page may be missing.
     pub(crate) fn is_unused(&self, id: &Id) -> bool {
-        self.is_unused_in(&self.node.state(), id)
+        self.is_unused_in(&self.state(), id)
     }
 
     fn is_unused_in(&self, state: &State, id: &Id) -> bool {
@@ -250,7 +237,7 @@ impl<'a> Retention<'a> {
 
     /// Removes a page, or its unfinished download, that was fetched for a comparison and is still unused (T2).
     pub(crate) fn remove_candidate(&self, id: &Id) {
-        let state = self.node.state();
+        let state = self.state();
         if !self.is_unused_in(&state, id) {
             return;
         }
@@ -264,7 +251,7 @@ impl<'a> Retention<'a> {
     }
 
     fn remove_unless_used(&self, id: &Id, why: Reason) -> bool {
-        let state = self.node.state();
+        let state = self.state();
         let page = state.page(id);
         let name = page.map(|page| page.page().name().to_string());
         // A participant may have begun to use it meanwhile.
@@ -290,8 +277,8 @@ impl<'a> Retention<'a> {
         }
     }
 
-    pub(super) fn last_queried(&self) -> MutexGuard<'a, LastQueried> {
-        lock(&self.node.last_queried)
+    pub(super) fn last_queried(&self) -> MutexGuard<'_, LastQueried> {
+        lock(&self.last_queried)
     }
 }
 

@@ -15,37 +15,25 @@ use crate::{
     page::name::Owner,
 };
 
-/// Decides when a node seals a page, and stores and publishes new seals.
-#[derive(Clone, Copy)]
-pub(crate) struct Sealer<'a> {
-    pub(super) node: &'a Node,
-}
-
 impl Node {
-    pub(crate) fn sealer(&self) -> Sealer<'_> {
-        Sealer { node: self }
-    }
-
     /// Seals every page that is due, and attests the newest seals (T6).
     pub fn seal_due(&self) {
-        self.sealer().run_due();
+        self.run_due_seals();
     }
-}
 
-impl Sealer<'_> {
     /// [`Node::seal_due`]. Returns when it has to run again, in seconds since 1970 (UTC), unless the node's alarm is raised
     /// before.
-    pub(crate) fn run_due(&self) -> u64 {
-        let (node, now) = (self.node, self.node.now());
+    pub(crate) fn run_due_seals(&self) -> u64 {
+        let (node, now) = (self, self.now());
         // A jump of the clock counts from when it is noticed.
-        node.clock().steady_for();
+        node.clock_steady_for();
         let mut state = node.state();
         let (ticks, checked) = (node.ticks(), state.freshness_checked);
         let has_paused = state.pages.values().any(|page| page.carried_pause > ticks);
-        node.carried_votes().store_all_carried(&mut state, ticks);
-        node.activity().store_all_heard(&mut state);
+        node.store_all_carried(&mut state, ticks);
+        node.store_all_heard(&mut state);
         // Seals were scheduled by the clock as it was before.
-        if node.clock().seal_clock().take_moved() {
+        if node.seal_clock().take_moved() {
             let scheduled = state.pages.values_mut().filter_map(|page| page.next_seal.as_mut());
             scheduled.for_each(|at| *at = 0);
         }
@@ -54,13 +42,13 @@ impl Sealer<'_> {
         for page in &due {
             self.seal_in(&mut state, page, now);
         }
-        node.freshness().keep_all_fresh(&mut state, now);
-        node.clock().save(&state);
+        node.keep_all_fresh(&mut state, now);
+        node.save_clock(&state);
         // The state is locked, so only this call has changed it since it was read.
         node.alarm.clear();
         // The next call stores what this call has changed.
         let has_worked = !due.is_empty() || state.freshness_checked != checked;
-        if has_worked || has_paused || node.clock().has_news() {
+        if has_worked || has_paused || node.clock_has_news() {
             return now.saturating_add(1);
         }
         let freshness = checked.saturating_add(FRESHNESS_LOOK_INTERVAL.as_secs());
@@ -82,11 +70,11 @@ impl Sealer<'_> {
             return false;
         }
         // A node that no seat names learns of seals from others.
-        if !page.is_named(&self.node.key()) {
+        if !page.is_named(&self.key()) {
             state.of(id).seal_at(None);
             return false;
         }
-        let time = self.node.clock().seal_time(page, now);
+        let time = self.seal_time(page, now);
         let ready = page.check_ready(time);
         let again = now.saturating_add(SEAL_LOOK_INTERVAL.as_secs());
         state.of(id).next_seal = Some(match &ready {
@@ -101,7 +89,7 @@ impl Sealer<'_> {
                 return false;
             }
         }
-        self.node.consensus().step_height(state, id, ready.is_ok(), now)
+        self.step_height(state, id, ready.is_ok(), now)
     }
 
     /// Refuses a proposal of this node if its clock may be wrong, or if it signed another seal at
@@ -115,13 +103,12 @@ impl Sealer<'_> {
         now: u64,
     ) -> Result<(), String> {
         let name = page.page().name();
-        let time =
-            self.node.clock().seal_clock().confirmed_time().unwrap_or(now).max(proposal.seal.time);
+        let time = self.seal_clock().confirmed_time().unwrap_or(now).max(proposal.seal.time);
         let leap = time.saturating_sub(page.page().head().time);
         // Other nodes check the date by their own clocks (S4).
         if is_alone
             && leap >= SEAL_LEAP.as_secs()
-            && self.node.clock().steady_for() < SEAL_LEAP_WAIT
+            && self.clock_steady_for() < SEAL_LEAP_WAIT
             && page.would_end(proposal, time)
         {
             return Err(format!(
@@ -131,8 +118,8 @@ impl Sealer<'_> {
                 leap / (24 * 3600)
             ));
         }
-        let since = self.node.clock().ahead_since();
-        let is_by_own_clock = self.node.clock().lag(page) == 0;
+        let since = self.clock_ahead_since();
+        let is_by_own_clock = self.clock_lag(page) == 0;
         if is_by_own_clock && since > 0 && now.saturating_sub(since) < SEAL_CLOCK_WAIT.as_secs() {
             return Err(format!(
                 "{name} is not sealed: this machine's clock is ahead of most peers' clocks\n\
@@ -140,7 +127,7 @@ impl Sealer<'_> {
             ));
         }
         let height = proposal.seal.height;
-        match self.node.store.vote(&page.page().id(), &self.node.key().raw()) {
+        match self.store.vote(&page.page().id(), &self.key().raw()) {
             Ok(Some(vote)) if vote.height >= height && vote.seal != proposal.seal.id() => {
                 Err(format!(
                     "this node has signed a seal of {name} at height {} already, but the page is at height {} \
@@ -157,15 +144,15 @@ impl Sealer<'_> {
     }
 
     /// Why pages that this node could seal are not sealed.
-    pub(crate) fn all_held_back(&self) -> Vec<(Id, String)> {
-        let state = self.node.state();
+    pub fn held(&self) -> Vec<(Id, String)> {
+        let state = self.state();
         let why = |(id, page): (&Id, &PageState)| Some((*id, page.held_back.clone()?));
         state.pages.iter().filter_map(why).collect()
     }
 
     /// Why a page that this node could seal is not sealed.
-    pub(crate) fn held_back(&self, id: &Id) -> Option<String> {
-        self.node.state().pages.get(id)?.held_back.clone()
+    pub fn held_back(&self, id: &Id) -> Option<String> {
+        self.state().pages.get(id)?.held_back.clone()
     }
 
     /// Shows a page under a new seal.
@@ -187,13 +174,9 @@ impl Sealer<'_> {
         if state.is_shown {
             let (serial, absence_ttl) =
                 (page.page().height() as u32, page.page().parameters().soft_ttl_max);
-            self.node.view.store(Arc::new(self.node.view.load().with_seal(
-                &id,
-                serial,
-                absence_ttl,
-            )));
+            self.view.store(Arc::new(self.view.load().with_seal(&id, serial, absence_ttl)));
         }
-        self.node.replace(state, page, owners);
+        self.replace(state, page, owners);
     }
 }
 
@@ -218,7 +201,7 @@ mod tests {
         let is_raised = || node.alarm.is_raised();
         let run = |time| {
             clock.store(time, Ordering::Relaxed);
-            let next = node.sealer().run_due();
+            let next = node.run_due_seals();
             assert!(next > time && !is_raised());
             next
         };
@@ -230,7 +213,7 @@ mod tests {
         assert_eq!(node.page(&page).unwrap().page().height(), 1);
         drop((node.pages(), node.anchors(), node.view()));
         assert!(!is_raised(), "reading changes nothing");
-        node.clock().confirm().unwrap();
+        node.confirm_clock().unwrap();
         assert!(is_raised());
     }
 
@@ -247,12 +230,7 @@ mod tests {
             let said = Statement::sign(&page, Body::Presence(presence), &person()).unwrap();
             node.submit(&[said]).unwrap();
             at(&node, &clock, BEGIN + 120 * n);
-            assert_eq!(
-                node.sealer().all_held_back().len(),
-                expect,
-                "{n}: {:?}",
-                node.sealer().all_held_back()
-            );
+            assert_eq!(node.held().len(), expect, "{n}: {:?}", node.held());
         }
     }
 }

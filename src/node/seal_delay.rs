@@ -35,23 +35,10 @@ impl StartupDelay {
     }
 }
 
-/// Delays the seals of a node after its start.
-#[derive(Clone, Copy)]
-pub(crate) struct SealDelay<'a> {
-    node: &'a Node,
-}
-
 impl Node {
-    pub(crate) fn seal_delay(&self) -> SealDelay<'_> {
-        SealDelay { node: self }
-    }
-}
-
-impl<'a> SealDelay<'a> {
     /// Delays seals from here on, for [`SEAL_HEARING`] at most. For a node that knows peers.
-    pub(crate) fn start(&self) {
-        self.startup_delay().until =
-            self.node.ticks().saturating_add(SEAL_HEARING.as_millis() as u64);
+    pub(crate) fn start_seal_delay(&self) {
+        self.startup_delay().until = self.ticks().saturating_add(SEAL_HEARING.as_millis() as u64);
     }
 
     /// Notes that a peer is in sync on this page, which ends its delay.
@@ -63,7 +50,7 @@ impl<'a> SealDelay<'a> {
 
     /// Whether to delay the seal of a page that is due.
     pub(crate) fn must_wait_to_seal(&self, page: &Id) -> bool {
-        self.startup_delay().delays(page, self.node.ticks())
+        self.startup_delay().delays(page, self.ticks())
     }
 
     /// Pages whose seals are delayed until a peer is in sync.
@@ -71,8 +58,8 @@ impl<'a> SealDelay<'a> {
         self.startup_delay().waiting.iter().copied().collect()
     }
 
-    fn startup_delay(&self) -> MutexGuard<'a, StartupDelay> {
-        lock(&self.node.startup_delay)
+    fn startup_delay(&self) -> MutexGuard<'_, StartupDelay> {
+        lock(&self.startup_delay)
     }
 }
 
@@ -94,7 +81,7 @@ mod tests {
             let (node, page, clock) = home();
             at(&node, &clock, BEGIN + 60);
             if knows {
-                node.seal_delay().start();
+                node.start_seal_delay();
             }
             host(&node, &page, &node.key());
             let mut heights = Vec::new();
@@ -102,7 +89,7 @@ mod tests {
                 at(&node, &clock, BEGIN + 60 + seconds);
                 heights.push(height(&node, &page));
                 if in_sync {
-                    node.seal_delay().note_in_sync(&page);
+                    node.note_in_sync(&page);
                 }
             }
             assert_eq!(heights, expect, "{knows} {in_sync}");

@@ -82,43 +82,30 @@ pub(super) fn open(store: &Store, env: &Environment) -> (SealClock, Option<Strin
     }
 }
 
-/// Judges whether the wall clock can be trusted, and gives the time for seals (S6).
-#[derive(Clone, Copy)]
-pub(crate) struct NodeClock<'a> {
-    node: &'a Node,
-    state: &'a ClockState,
-}
-
 impl Node {
-    pub(crate) fn clock(&self) -> NodeClock<'_> {
-        NodeClock { node: self, state: &self.clock }
-    }
-}
-
-impl<'a> NodeClock<'a> {
     /// The seal clock, advanced to the present.
-    pub(super) fn seal_clock(&self) -> MutexGuard<'a, SealClock> {
-        let mut clock = lock(&self.state.seal_clock);
-        self.node.alarm.raise();
-        clock.advance(self.node.now(), self.node.ticks() / 1000);
+    pub(super) fn seal_clock(&self) -> MutexGuard<'_, SealClock> {
+        let mut clock = lock(&self.clock.seal_clock);
+        self.alarm.raise();
+        clock.advance(self.now(), self.ticks() / 1000);
         clock
     }
 
     /// The time by which data expires. It ignores a leap of the machine's clock that nothing has confirmed.
     pub(crate) fn expiry_time(&self) -> u64 {
-        let mut clock = lock(&self.state.seal_clock);
-        let now = self.node.now();
-        clock.advance(now, self.node.ticks() / 1000);
+        let mut clock = lock(&self.clock.seal_clock);
+        let now = self.now();
+        clock.advance(now, self.ticks() / 1000);
         clock.confirmed_time().map_or(now, |confirmed| confirmed.min(now))
     }
 
     /// Whether the seal clock has a change that is not stored, or that seals are not scheduled by.
-    pub(super) fn has_news(&self) -> bool {
-        lock(&self.state.seal_clock).has_news()
+    pub(super) fn clock_has_news(&self) -> bool {
+        lock(&self.clock.seal_clock).has_news()
     }
 
     /// The seconds by which a page's seal clock is behind the machine's clock.
-    pub(crate) fn lag(&self, page: &Governance) -> u64 {
+    pub(crate) fn clock_lag(&self, page: &Governance) -> u64 {
         lag(&mut self.seal_clock(), page)
     }
 
@@ -134,17 +121,17 @@ impl<'a> NodeClock<'a> {
     ///
     /// # Errors
     /// The confirmation cannot be stored. It then holds until this process ends.
-    pub(crate) fn confirm(&self) -> Result<(), Failure> {
+    pub(crate) fn confirm_clock(&self) -> Result<(), Failure> {
         let mut clock = self.seal_clock();
         clock.confirm();
-        self.node.store.save(files::CLOCK, &clock.encode()).map_err(sentence)
+        self.store.save(files::CLOCK, &clock.encode()).map_err(sentence)
     }
 
     /// Stores the seal clock if that is due. After a failure the next start sees a longer gap, which is safe.
-    pub(super) fn save(&self, state: &State) {
+    pub(super) fn save_clock(&self, state: &State) {
         let mut clock = self.seal_clock();
         let Some(bytes) = clock.take_unsaved(|page| state.pages.contains_key(page)) else { return };
-        if let Err(error) = self.node.store.save(files::CLOCK, &bytes) {
+        if let Err(error) = self.store.save(files::CLOCK, &bytes) {
             tracing::warn!(
                 "the clock readings used to date seals could not be saved: {}",
                 sentence(error).message
@@ -156,28 +143,28 @@ impl<'a> NodeClock<'a> {
     /// starts when this clock is first found ahead, so that peers cannot extend it by changing what
     /// they report.
     pub(crate) fn note_peer_offset(&self, others: i64) {
-        let since = match self.state.ahead_since.load(Ordering::Relaxed) {
+        let since = match self.clock.ahead_since.load(Ordering::Relaxed) {
             _ if others >= 0 => 0,
-            0 => self.node.now().max(1),
+            0 => self.now().max(1),
             since => since,
         };
-        self.state.ahead_since.store(since, Ordering::Relaxed);
+        self.clock.ahead_since.store(since, Ordering::Relaxed);
     }
 
     /// Whether this clock is ahead of most peers' clocks.
-    pub(crate) fn is_ahead(&self) -> bool {
-        self.ahead_since() > 0
+    pub(crate) fn is_clock_ahead(&self) -> bool {
+        self.clock_ahead_since() > 0
     }
 
     /// How long the wall clock has run without a jump since the node started.
-    pub(super) fn steady_for(&self) -> Duration {
-        let mut run = lock(&self.state.run);
-        run.measure(self.node.milliseconds(), self.node.ticks())
+    pub(super) fn clock_steady_for(&self) -> Duration {
+        let mut run = lock(&self.clock.run);
+        run.measure(self.milliseconds(), self.ticks())
     }
 
     /// When this clock was first found ahead of most peers' clocks; 0 if it is not ahead.
-    pub(super) fn ahead_since(&self) -> u64 {
-        self.state.ahead_since.load(Ordering::Relaxed)
+    pub(super) fn clock_ahead_since(&self) -> u64 {
+        self.clock.ahead_since.load(Ordering::Relaxed)
     }
 }
 

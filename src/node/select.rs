@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Node, State, damage::is_prefix, light::LightCopies, name_source::responsible_page};
+use super::{Node, State, damage::is_prefix, name_source::responsible_page};
 use crate::{
     control::{
         replacement::NameSource,
@@ -41,9 +41,9 @@ impl Node {
             found = vec![found.swap_remove(linked)];
         }
         match found.as_slice() {
-            [] => Err(match self.damaged_pages().damaged_meant(selector) {
+            [] => Err(match self.damaged_meant(selector) {
                 Some(damage) => Failure::refused(damage.sentence),
-                None if let Some(copy) = LightCopies::of(self).select(selector) => {
+                None if let Some(copy) = self.select_light_copy(selector) => {
                     Failure::refused(format!(
                         "{} is a light copy here, and this command needs the whole page\n\
                          To fetch the whole page: `djdns page follow {} --whole`",

@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, sync::Mutex};
 
 use tokio::sync::watch;
 
-use super::{Node, sentence, stored_files::StoredFiles};
+use super::{Node, sentence};
 use crate::{
     control::{request::Failure, services::Share},
     governance::Governance,
@@ -132,7 +132,7 @@ impl SharedServices {
         };
         let mut stored = Ok(());
         if closes {
-            stored = StoredFiles::of(node).save_closing(files::SERVICES, &write(&shares));
+            stored = node.save_closing(files::SERVICES, &write(&shares));
         } else if previous != share {
             node.store.save(files::SERVICES, &write(&shares)).map_err(sentence)?;
         }

@@ -8,7 +8,7 @@ use std::{
 
 use tokio::sync::Notify;
 
-use super::{Node, content::Listing, sentence, stored_files::StoredFiles};
+use super::{Node, content::Listing, sentence};
 use crate::{
     config::sites::SiteSettings,
     control::request::Failure,
@@ -52,7 +52,7 @@ struct Kept {
     priorities: Option<Vec<(SiteRecord, Priority)>>,
 }
 
-/// The result of [`SiteLibrary::tidy`].
+/// The result of [`Node::tidy_sites`].
 pub(crate) struct SitePlan {
     /// The versions to fetch in advance.
     pub hosted: Vec<SiteRecord>,
@@ -62,79 +62,66 @@ pub(crate) struct SitePlan {
     pub next_expiry: Option<u64>,
 }
 
-/// The sites of a node.
-#[derive(Clone, Copy)]
-pub(crate) struct SiteLibrary<'a> {
-    node: &'a Node,
-    state: &'a SiteState,
-}
-
-impl Node {
-    pub(crate) fn sites(&self) -> SiteLibrary<'_> {
-        SiteLibrary { node: self, state: &self.sites }
-    }
-}
-
 /// The site that a name's records lead to.
 pub(crate) fn site_of(sets: &RecordSets) -> Option<SiteRecord> {
     sets.get(RecordType::SITE)?.rdata.iter().find_map(|data| SiteRecord::read(&data.0))
 }
 
-impl<'a> SiteLibrary<'a> {
+impl Node {
     /// The stored parts.
-    pub(crate) fn store(&self) -> &'a PartStore {
-        self.state.store.get_or_init(|| PartStore::open(&self.node.data_dir))
+    pub(crate) fn site_store(&self) -> &PartStore {
+        self.sites.store.get_or_init(|| PartStore::open(&self.data_dir))
     }
 
-    pub(crate) fn settings(&self) -> SiteSettings {
-        *lock(&self.state.settings)
+    pub(crate) fn site_settings(&self) -> SiteSettings {
+        *lock(&self.sites.settings)
     }
 
     /// Applies the settings. Returns whether they have changed.
-    pub(crate) fn set_settings(&self, settings: SiteSettings) -> bool {
-        let before = mem::replace(&mut *lock(&self.state.settings), settings);
-        self.state.wake.notify_one();
+    pub(crate) fn set_site_settings(&self, settings: SiteSettings) -> bool {
+        let before = mem::replace(&mut *lock(&self.sites.settings), settings);
+        self.sites.wake.notify_one();
         before != settings
     }
 
     /// Notes that a page was added, changed or removed. The node may be locked.
-    pub(super) fn page_changed(&self, page: Id) {
-        lock(&self.state.changed).insert(page);
-        self.state.wake.notify_one();
+    pub(super) fn note_site_change(&self, page: Id) {
+        lock(&self.sites.changed).insert(page);
+        self.sites.wake.notify_one();
     }
 
-    /// Waits until [`SiteLibrary::tidy`] may have work.
-    pub(crate) async fn next_change(self) {
-        self.state.wake.notified().await;
+    /// Waits until [`Node::tidy_sites`] may have work.
+    pub(crate) async fn next_site_change(&self) {
+        self.sites.wake.notified().await;
     }
 
     /// Waits until a stored part turns out to be damaged.
-    pub(crate) async fn next_damage(self) {
-        self.state.damage.notified().await;
+    pub(crate) async fn next_site_damage(&self) {
+        self.sites.damage.notified().await;
     }
 
     /// Reads and verifies a stored part.
-    pub(crate) fn read(&self, part: &Part) -> Option<Vec<u8>> {
-        let was_stored = self.store().has(part);
-        let bytes = self.store().read(part);
-        if was_stored && !self.store().has(part) {
+    pub(crate) fn read_site_part(&self, part: &Part) -> Option<Vec<u8>> {
+        let was_stored = self.site_store().has(part);
+        let bytes = self.site_store().read(part);
+        if was_stored && !self.site_store().has(part) {
             tracing::warn!(part = %part.root.short(), "a damaged part of a site was removed");
-            self.state.damage.notify_one();
+            self.sites.damage.notify_one();
         }
         bytes
     }
 
     /// Stores the verified bytes of a part.
-    pub(crate) fn write(&self, part: Part, bytes: &[u8]) -> Result<(), SiteStoreError> {
-        self.store().write(part, bytes, self.settings().bytes_max())
+    pub(crate) fn write_site_part(&self, part: Part, bytes: &[u8]) -> Result<(), SiteStoreError> {
+        self.site_store().write(part, bytes, self.site_settings().bytes_max())
     }
 
     /// The served and the proposed versions of all pages.
-    pub(crate) fn listed(&self) -> Vec<Listed> {
-        let mut pages = lock(&self.state.pages);
-        let changed = mem::take(&mut *lock(&self.state.changed));
+    pub(crate) fn listed_sites(&self) -> Vec<Listed> {
+        let mut pages = lock(&self.sites.pages);
+        let changed = mem::take(&mut *lock(&self.sites.changed));
         for id in changed {
-            let Some(page) = self.node.page(&id) else {
+            let Some(page) = self.page(&id) else {
                 pages.remove(&id);
                 continue;
             };
@@ -145,43 +132,41 @@ impl<'a> SiteLibrary<'a> {
             sites.listing.update(&page);
             sites.listed = list(&page, &sites.listing);
         }
-        let listing = self.node.retention().listing_pages(|page| {
+        let listing = self.listing_pages(|page| {
             pages.get(&page.page().id()).is_some_and(|sites| !sites.listed.is_empty())
         });
         let mut all = Vec::new();
         for page in &listing {
             // The user's choice can change while the page stays the same.
-            let is_hosted = self.node.retention().is_hosted(page);
+            let is_hosted = self.is_hosted(page);
             let listed = pages.get(&page.page().id()).into_iter().flat_map(|sites| &sites.listed);
             all.extend(listed.map(|one| Listed { is_hosted, ..one.clone() }));
         }
         all
     }
 
-    fn kept(&self) -> MutexGuard<'a, Option<Kept>> {
-        let mut kept = lock(&self.state.kept);
-        let versions = || decode_versions(&self.node.store.load(files::SITE_VERSIONS));
+    fn kept_sites(&self) -> MutexGuard<'_, Option<Kept>> {
+        let mut kept = lock(&self.sites.kept);
+        let versions = || decode_versions(&self.store.load(files::SITE_VERSIONS));
         kept.get_or_insert_with(|| Kept { versions: versions(), priorities: None });
         kept
     }
 
-    fn save_versions(&self, versions: &[Version]) -> Result<(), Failure> {
-        self.node.store.save(files::SITE_VERSIONS, &codec::encode(&versions)).map_err(sentence)
+    fn save_site_versions(&self, versions: &[Version]) -> Result<(), Failure> {
+        self.store.save(files::SITE_VERSIONS, &codec::encode(&versions)).map_err(sentence)
     }
 
     /// Follows the pages: updates the list of kept versions, and removes the parts of all other versions.
-    pub(crate) fn tidy(&self) -> SitePlan {
+    pub(crate) fn tidy_sites(&self) -> SitePlan {
         // A page that is still loading would look as if it had no sites.
-        self.node.wait_until_loaded();
-        let too_large = self.node.damaged_pages().too_large();
-        let is_unloaded =
-            |page| too_large.contains_key(&page) || self.node.damaged_pages().is_damaged(&page);
+        self.wait_until_loaded();
+        let too_large = self.too_large_pages();
+        let is_unloaded = |page| too_large.contains_key(&page) || self.is_damaged(&page);
         // Without these files it is unknown which sites the user wants.
-        let keeps_all = self.node.store.is_lost(files::SITE_VERSIONS)
-            || !StoredFiles::of(self.node).are_choices_known();
-        let mut kept = self.kept();
-        let (listed, now) = (self.listed(), self.node.clock().expiry_time());
-        let hosted = retention::to_fetch(&listed, self.settings().host_bytes_max());
+        let keeps_all = self.store.is_lost(files::SITE_VERSIONS) || !self.are_choices_known();
+        let mut kept = self.kept_sites();
+        let (listed, now) = (self.listed_sites(), self.expiry_time());
+        let hosted = retention::to_fetch(&listed, self.site_settings().host_bytes_max());
         let mut next_expiry = None;
         if let Some(kept) = &mut *kept {
             // It is unknown which sites a page lists that is not loaded, so its versions stay.
@@ -190,17 +175,17 @@ impl<'a> SiteLibrary<'a> {
             let mut versions = retention::update(&loaded, &listed, now);
             versions.extend(unloaded.into_iter().filter(|one| one.unused_since == 0));
             if versions != kept.versions
-                && let Err(error) = self.save_versions(&versions)
+                && let Err(error) = self.save_site_versions(&versions)
             {
                 tracing::warn!("{error}");
             }
             let priorities: Vec<_> =
                 versions.iter().map(|one| (one.record, one.priority(&hosted, now))).collect();
             if kept.priorities.as_ref() != Some(&priorities) {
-                self.store().keep(&priorities, keeps_all);
+                self.site_store().keep(&priorities, keeps_all);
             }
             let expiries = versions.iter().filter_map(Version::expires).filter(|at| *at > now);
-            next_expiry = expiries.min().map(|at| at + self.node.now().saturating_sub(now));
+            next_expiry = expiries.min().map(|at| at + self.now().saturating_sub(now));
             *kept = Kept { versions, priorities: Some(priorities) };
         }
         let proposed = listed.iter().filter(|one| one.proposal.is_some()).map(|one| one.record);
@@ -208,7 +193,7 @@ impl<'a> SiteLibrary<'a> {
     }
 
     /// Begins to store a version that is published here. Returns the roots of the parts that are missing or damaged.
-    pub(crate) fn begin_version(
+    pub(crate) fn begin_site_version(
         &self,
         page: Id,
         owner: Owner,
@@ -222,34 +207,34 @@ impl<'a> SiteLibrary<'a> {
         }
         let manifest = Manifest::admit(&record, manifest_bytes).map_err(invalid)?;
         // Without a daemon, nothing else frees the space of old versions.
-        self.tidy();
-        self.store()
-            .check_space(&manifest, self.settings().bytes_max())
+        self.tidy_sites();
+        self.site_store()
+            .check_space(&manifest, self.site_settings().bytes_max())
             .map_err(Failure::refused)?;
-        if let Some(Kept { versions, priorities }) = &mut *self.kept() {
+        if let Some(Kept { versions, priorities }) = &mut *self.kept_sites() {
             let is_same =
                 |one: &Version| (one.page, &one.owner, one.record) == (page, &owner, record);
             let old = versions.iter().position(is_same).map(|at| versions.remove(at));
             let (was_served, unused_since) =
-                (old.is_some_and(|old| old.was_served), self.node.clock().expiry_time());
+                (old.is_some_and(|old| old.was_served), self.expiry_time());
             let is_own = true;
             versions.insert(0, Version { page, owner, record, is_own, was_served, unused_since });
             *priorities = None;
-            self.save_versions(versions)?;
-            self.store().need(&record, &manifest);
-            self.store().read(&part);
-            self.write(part, manifest_bytes).map_err(Failure::refused)?;
+            self.save_site_versions(versions)?;
+            self.site_store().need(&record, &manifest);
+            self.site_store().read(&part);
+            self.write_site_part(part, manifest_bytes).map_err(Failure::refused)?;
         }
-        self.state.wake.notify_one();
-        let missing = manifest.parts().filter(|part| self.store().read(part).is_none());
+        self.sites.wake.notify_one();
+        let missing = manifest.parts().filter(|part| self.site_store().read(part).is_none());
         Ok(missing.map(|part| part.root).collect())
     }
 
-    /// Stores a part of a version that [`SiteLibrary::begin_version`] has announced.
-    pub(crate) fn add_part(&self, bytes: &[u8]) -> Result<(), Failure> {
-        let part = Part::of(bytes).filter(|part| self.store().is_kept(&part.root));
+    /// Stores a part of a version that [`Node::begin_site_version`] has announced.
+    pub(crate) fn add_site_part(&self, bytes: &[u8]) -> Result<(), Failure> {
+        let part = Part::of(bytes).filter(|part| self.site_store().is_kept(&part.root));
         let part = part.ok_or_else(|| Failure::refused("the data is no part of a known site"))?;
-        self.write(part, bytes).map_err(Failure::refused)
+        self.write_site_part(part, bytes).map_err(Failure::refused)
     }
 }
 

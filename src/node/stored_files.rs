@@ -8,23 +8,13 @@ use crate::{
     store::files::{self, Declared},
 };
 
-/// The small files of a node.
-#[derive(Clone, Copy)]
-pub(crate) struct StoredFiles<'a> {
-    node: &'a Node,
-}
-
-impl<'a> StoredFiles<'a> {
-    pub(crate) fn of(node: &'a Node) -> StoredFiles<'a> {
-        StoredFiles { node }
-    }
-
+impl Node {
     /// Checks every file, and mends damage from memory.
-    pub(crate) fn check(&self) {
-        for message in self.node.store.check_files() {
+    pub(crate) fn check_files(&self) {
+        for message in self.store.check_files() {
             tracing::warn!("{message}");
-            if !self.node.notices().contains(&message) {
-                self.node.notice(message);
+            if !self.notices().contains(&message) {
+                self.notice(message);
             }
         }
     }
@@ -33,12 +23,12 @@ impl<'a> StoredFiles<'a> {
     pub(crate) fn are_choices_known(&self) -> bool {
         let choices =
             [files::ANCHORS, files::WISHES, files::COPIES, files::ANNOUNCED, files::HISTORY];
-        !choices.iter().any(|file| self.node.store.is_lost(file))
+        !choices.iter().any(|file| self.store.is_lost(file))
     }
 
     /// What the machine of a restored backup had, until all of it works here or the user dismisses it.
     pub(crate) fn old_machine(&self) -> Option<OldMachine> {
-        serde_json::from_slice(&self.node.store.load(files::OLD_MACHINE)).ok()
+        serde_json::from_slice(&self.store.load(files::OLD_MACHINE)).ok()
     }
 
     /// Stores a change that closes access. The caller applies the change even if this fails.
@@ -50,8 +40,8 @@ impl<'a> StoredFiles<'a> {
         file: &'static Declared,
         content: &[u8],
     ) -> Result<(), Failure> {
-        self.node.store.save(file, content).map_err(|error| {
-            self.node.store.save_later(file, content);
+        self.store.save(file, content).map_err(|error| {
+            self.store.save_later(file, content);
             Failure::refused(format!(
                 "the change is in effect while djdns runs, but it is not stored yet: {}\n\
                  A running daemon stores it as soon as it can. A restart before that undoes the change",
@@ -64,24 +54,24 @@ impl<'a> StoredFiles<'a> {
     ///
     /// # Errors
     /// If no such file is lost, or the disk fails.
-    pub(crate) fn reset(&self, name: &str) -> Result<(), Failure> {
-        let lost = self.node.store.lost_files().into_iter().find(|lost| lost.file.name == name);
+    pub(crate) fn reset_file(&self, name: &str) -> Result<(), Failure> {
+        let lost = self.store.lost_files().into_iter().find(|lost| lost.file.name == name);
         let lost = lost.ok_or_else(|| {
             Failure::not_found(format!(
                 "no file named `{name}` is lost\n`djdns repair` lists the lost files"
             ))
         })?;
-        self.node.store.reset_file(lost.file).map_err(sentence)?;
+        self.store.reset_file(lost.file).map_err(sentence)?;
         if lost.file == files::ANCHORS {
-            let _state = self.node.state();
-            self.node.view.store(self.node.view.load().with_lost_anchors(false).into());
+            let _state = self.state();
+            self.view.store(self.view.load().with_lost_anchors(false).into());
         }
         Ok(())
     }
 
     /// The files that are lost, and the changes that are not stored yet.
-    pub(crate) fn problems(&self) -> Vec<Problem> {
-        let store = &self.node.store;
+    pub(crate) fn file_problems(&self) -> Vec<Problem> {
+        let store = &self.store;
         let lost = store.lost_files().into_iter().map(|lost| {
             let (message, remedy) = if store.is_repair_waiting(lost.file) {
                 (format!("{}\nRestart djdns to use the file from the backup", lost.title()), None)

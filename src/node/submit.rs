@@ -2,13 +2,11 @@
 
 use super::{
     Node, State,
-    behind::Behind,
     forks::fork_message,
     log::{
         append::PendingAppend,
         replay::{Cause, Note},
     },
-    memory::Memory,
     sentence,
 };
 use crate::{
@@ -38,7 +36,7 @@ impl Node {
         if let Some(message) = state.repair_message(&first.page()) {
             return Err(Failure::refused(message));
         }
-        if self.sealer().seal_in(&mut state, &first.page(), self.now()) {
+        if self.seal_in(&mut state, &first.page(), self.now()) {
             return Err(overtaken("a new seal arrived meanwhile: try again"));
         }
         let Some(present) = state.page(&first.page()) else {
@@ -46,7 +44,7 @@ impl Node {
         };
         // A presence names the node that takes over, and its sequence is the time.
         if statements.iter().any(|statement| statement.as_presence().is_none())
-            && let Some(message) = Behind::of(self).message(&state, present)
+            && let Some(message) = self.behind_message(&state, present)
         {
             return Err(Failure::refused(message));
         }
@@ -59,12 +57,12 @@ impl Node {
         statements.iter().try_for_each(|statement| check_can_count(&page, statement))?;
         let note = Note::new(self.now(), Cause::Submitted);
         let records: Vec<Record> = std::iter::once(note.record()).chain(records).collect();
-        Memory::of(self, &state).check_change(page.page(), &records)?;
+        self.check_memory_for_change(&state, page.page(), &records)?;
         self.store.append(&first.page(), &records).map_err(sentence)?;
         state.of(&first.page()).is_used = true;
         self.replace(&mut state, page, &changed);
-        self.sealer().seal_in(&mut state, &first.page(), self.now());
-        self.clock().save(&state);
+        self.seal_in(&mut state, &first.page(), self.now());
+        self.save_clock(&state);
         drop(state);
         self.learn_keys(statements);
         Ok(())

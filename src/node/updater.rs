@@ -7,12 +7,10 @@ use std::{sync::Arc, time::Duration};
 
 use super::{
     Node, State,
-    behind::Behind,
     log::{
         append::PendingAppend,
         replay::{Cause, Note},
     },
-    memory::Memory,
     name_keys::{NameKey, named_node},
     pages_towards, sentence,
     submit::check_not_forked,
@@ -65,32 +63,24 @@ impl From<String> for WriteError {
     }
 }
 
-/// Changes the pages whose only participant is a name key of this node.
-#[derive(Clone, Copy)]
-pub(crate) struct Updater<'a> {
-    node: &'a Node,
-}
-
 impl Node {
-    pub(crate) fn updater(&self) -> Updater<'_> {
-        Updater { node: self }
-    }
-}
-
-impl Updater<'_> {
     /// Applies changes of the daemon itself, also before the page is linked. Waits for the disk.
     ///
     /// # Errors
     /// [`UpdateRefusal`], with nothing changed.
-    pub(crate) fn apply(&self, page: &Id, changes: Vec<Change>) -> Applied {
-        let key = self.node.name_keys().get(page).ok_or(UpdateRefusal::Revoked)?;
+    pub(crate) fn apply_updates(&self, page: &Id, changes: Vec<Change>) -> Applied {
+        let key = self.name_key(page).ok_or(UpdateRefusal::Revoked)?;
         let update = Update { zone: key.name().clone(), prerequisites: Vec::new(), changes };
-        self.commit(page, &[Job { update, credential: None }]).remove(0)
+        self.commit_update(page, &[Job { update, credential: None }]).remove(0)
     }
 
     /// The page with its unsealed changes, for the holder of a credential for all of it.
-    fn current(&self, credential: &Credential, zone: &Name) -> Result<Page, UpdateRefusal> {
-        let state = self.node.state();
+    fn current_update_page(
+        &self,
+        credential: &Credential,
+        zone: &Name,
+    ) -> Result<Page, UpdateRefusal> {
+        let state = self.state();
         self.check_credential(&state, credential, zone)?;
         if credential.name != *zone {
             let (name, granted) = (zone.clone(), credential.name.clone());
@@ -108,10 +98,10 @@ impl Updater<'_> {
     }
 
     /// Applies as many of the first jobs as one write takes, and returns their results: at least one.
-    fn commit(&self, page: &Id, jobs: &[Job]) -> Vec<Applied> {
+    fn commit_update(&self, page: &Id, jobs: &[Job]) -> Vec<Applied> {
         let mut waits = 0;
         let refusal = loop {
-            match self.try_commit(page, jobs) {
+            match self.try_commit_update(page, jobs) {
                 Ok(results) => return results,
                 Err(WriteError::Refused(refusal)) => break refusal,
                 Err(WriteError::TooEarly) if waits == UPDATE_WAITS_MAX => {
@@ -119,18 +109,18 @@ impl Updater<'_> {
                 }
                 Err(WriteError::TooEarly) => {
                     waits += 1;
-                    system::pause(Duration::from_millis(1000 - self.node.milliseconds() % 1000));
+                    system::pause(Duration::from_millis(1000 - self.milliseconds() % 1000));
                 }
             }
         };
         vec![Err(refusal); jobs.len()]
     }
 
-    fn try_commit(&self, id: &Id, jobs: &[Job]) -> Result<Vec<Applied>, WriteError> {
-        let key = self.node.name_keys().get(id);
+    fn try_commit_update(&self, id: &Id, jobs: &[Job]) -> Result<Vec<Applied>, WriteError> {
+        let key = self.name_key(id);
         let key = key.ok_or(WriteError::Refused(UpdateRefusal::Revoked))?;
-        let mut state = self.node.state();
-        let page = self.changeable(&state, &key)?;
+        let mut state = self.state();
+        let page = self.updatable_page(&state, &key)?;
         let slots = page.page().parameters().open_operations_max as usize;
         let max = slots.min(BATCH_ROWS_MAX);
         let mut edits = Edits::new(page);
@@ -158,11 +148,10 @@ impl Updater<'_> {
         }
         let entries = edits.finish();
         if results.iter().any(Result::is_ok)
-            && let Some(message) = Behind::of(self.node).message(&state, page)
+            && let Some(message) = self.behind_message(&state, page)
         {
             // A peer that is on is in step within moments of the start.
-            let uptime =
-                Duration::from_millis(self.node.ticks().saturating_sub(self.node.opened_at));
+            let uptime = Duration::from_millis(self.ticks().saturating_sub(self.opened_at));
             return Err(if uptime < UPDATE_PEER_WAIT {
                 WriteError::TooEarly
             } else {
@@ -171,13 +160,13 @@ impl Updater<'_> {
         }
         if !entries.is_empty() {
             self.seal_if_needed(&mut state, &key, &entries)?;
-            self.write(&mut state, &key, entries)?;
+            self.write_update(&mut state, &key, entries)?;
         }
         Ok(results)
     }
 
     /// The page of a name key, if the key can change it now and alone.
-    fn changeable<'s>(
+    fn updatable_page<'s>(
         &self,
         state: &'s State,
         key: &NameKey,
@@ -198,7 +187,7 @@ impl Updater<'_> {
             return Err(WriteError::Refused(UpdateRefusal::ChangesByVote(name.clone())));
         }
         // After a restore two machines may have the key, and would sign conflicting statements (G11).
-        match named_node(page, key) == Some(self.node.key()) {
+        match named_node(page, key) == Some(self.key()) {
             true => Ok(page),
             false => Err(format!("another node seals {name}: see `djdns name list`").into()),
         }
@@ -211,7 +200,7 @@ impl Updater<'_> {
         credential: &Credential,
         zone: &Name,
     ) -> Result<(), UpdateRefusal> {
-        if self.credentials().get(&credential.id).is_none() {
+        if self.credential(&credential.id).is_none() {
             return Err(UpdateRefusal::Revoked);
         }
         let served = pages_towards(state, zone).pop();
@@ -220,7 +209,7 @@ impl Updater<'_> {
             Some(id) if id == credential.page => Ok(()),
             _ if *zone == credential.zone => Err(UpdateRefusal::NotServed(zone.clone())),
             None => Err(UpdateRefusal::NoSuchZone(zone.clone())),
-            Some(id) if self.node.name_keys().get(&id).is_none() => {
+            Some(id) if self.name_key(&id).is_none() => {
                 Err(UpdateRefusal::ChangesByVote(zone.clone()))
             }
             Some(_) => {
@@ -240,8 +229,8 @@ impl Updater<'_> {
         key: &NameKey,
         entries: &Entries,
     ) -> Result<(), WriteError> {
-        let (id, now) = (key.page(), self.node.now());
-        let page = self.changeable(state, key)?;
+        let (id, now) = (key.page(), self.now());
+        let page = self.updatable_page(state, key)?;
         let chains = entries.keys().map(|owner| page.chain(&Register::Entry(owner.clone())).len());
         let chain = chains.max().unwrap_or_default();
         let slots = page.page().parameters().open_operations_max as usize;
@@ -255,12 +244,10 @@ impl Updater<'_> {
         if !is_full && (!is_filling || sealed_at >= now) {
             return Ok(());
         }
-        if sealed_at >= now + UPDATE_SEAL_LEAD.as_secs()
-            || self.node.seal_delay().must_wait_to_seal(&id)
-        {
+        if sealed_at >= now + UPDATE_SEAL_LEAD.as_secs() || self.must_wait_to_seal(&id) {
             return if is_full { Err(WriteError::TooEarly) } else { Ok(()) };
         }
-        match self.node.consensus().seal_early(state, &id, now) {
+        match self.seal_early(state, &id, now) {
             Err(why) if is_full => {
                 Err(format!("{} takes no more changes until it is sealed: {why}", key.name())
                     .into())
@@ -270,11 +257,16 @@ impl Updater<'_> {
     }
 
     /// Signs the entries, appends them to the log as one change, and serves them.
-    fn write(&self, state: &mut State, key: &NameKey, entries: Entries) -> Result<(), WriteError> {
+    fn write_update(
+        &self,
+        state: &mut State,
+        key: &NameKey,
+        entries: Entries,
+    ) -> Result<(), WriteError> {
         let (id, count) = (key.page(), entries.len());
-        let page = self.changeable(state, key)?;
+        let page = self.updatable_page(state, key)?;
         let mut pending = PendingAppend::new(page.clone(), state.certificates(page));
-        for statement in self.sign(page, key, entries)? {
+        for statement in self.sign_update(page, key, entries)? {
             pending.statement(&statement, false).map_err(|refusal| refusal.to_string())?;
         }
         let PendingAppend { page, changed, records, .. } = pending;
@@ -283,27 +275,27 @@ impl Updater<'_> {
                 format!("the name key's vote does not ratify changes of {}", key.name()).into()
             );
         }
-        let note = Note::new(self.node.now(), Cause::Submitted);
+        let note = Note::new(self.now(), Cause::Submitted);
         let records: Vec<Record> = std::iter::once(note.record()).chain(records).collect();
-        let fits = Memory::of(self.node, state).check_change(page.page(), &records);
+        let fits = self.check_memory_for_change(state, page.page(), &records);
         fits.map_err(|refusal| refusal.to_string())?;
-        self.node.store.append(&id, &records).map_err(|error| sentence(error).message)?;
+        self.store.append(&id, &records).map_err(|error| sentence(error).message)?;
         state.of(&id).is_used = true;
-        self.node.replace(state, page, &changed);
+        self.replace(state, page, &changed);
         Ok(())
     }
 
     /// An operation for each entry, a batch if there are several, and the ballot that ratifies all of them.
-    fn sign(
+    fn sign_update(
         &self,
         page: &Governance,
         key: &NameKey,
         entries: Entries,
     ) -> Result<Vec<Statement>, String> {
         let sign = |body: Body| key.sign(body).map_err(|refusal| refusal.to_string());
-        let (author, base) = (key.public(), page.base(&key.public(), self.node.now()));
+        let (author, base) = (key.public(), page.base(&key.public(), self.now()));
         // From a random slot on, the search seldom passes a taken one.
-        let [a, b, c, d, ..] = self.node.random();
+        let [a, b, c, d, ..] = self.random();
         let free = |kind| page.free_from(&author, kind, &base, u32::from_le_bytes([a, b, c, d]));
         let mut slots = free(Kind::Operation);
         let mut statements = Vec::with_capacity(entries.len() + 2);
@@ -332,7 +324,7 @@ impl Updater<'_> {
         }
         statements.push(sign(Body::Ballot(Ballot {
             voter: author.raw(),
-            sequence: page.next_sequence(&author).max(self.node.milliseconds()),
+            sequence: page.next_sequence(&author).max(self.milliseconds()),
             rows: targets.into_iter().map(|id| (id, Choice::Approve)).collect(),
             reason: String::new(),
         }))?);

@@ -41,7 +41,7 @@ pub fn verify(
     progress: Progress,
 ) -> Result<Verified, Failure> {
     let id = page.page().id();
-    if let Some(message) = node.repairs().message(&id) {
+    if let Some(message) = node.repair_message(&id) {
         return Err(Failure::refused(message));
     }
     let log_bytes = || node.store.verify(&id).map(|log| log.bytes).map_err(sentence);
@@ -77,7 +77,7 @@ fn verify_once(
 ) -> Result<Verified, Failure> {
     let id = page.page().id();
     let (mut page_log, end) =
-        node.loader().read_from(&id, Cursor::START).map_err(|error| unsound(page, &error))?;
+        node.read_from(&id, Cursor::START).map_err(|error| unsound(page, &error))?;
     let entries = page_log.raw.entries.len();
     let check = if full { Check::Full } else { Check::Chained };
     let fault = |refusal: &dyn std::fmt::Display| {
@@ -89,7 +89,7 @@ fn verify_once(
         return Err(fault(&format!("its log holds another page: {}", founded.id())));
     }
     // Statements admitted meanwhile, with the state that they led to.
-    let rest = node.loader().read_rest(&id, end).map_err(|error| unsound(page, &error))?;
+    let rest = node.read_rest(&id, end).map_err(|error| unsound(page, &error))?;
     let (rest, served) = rest.ok_or_else(|| fault(&"the page was removed meanwhile"))?;
     let rest_said = rest.said.len();
     page_log.said.extend(rest.said);
@@ -116,7 +116,7 @@ fn verify_once(
         Ok(())
     });
     let mut replayed = replayed.map_err(|refusal| fault(&refusal))?;
-    super::late::LateOperations::of(node).apply_to(&mut replayed);
+    node.apply_late(&mut replayed);
     let certificates = certificates.end().map_err(|refusal| fault(&refusal))?;
     let height = replayed.page().height();
     let mut forks = evidence.iter().map(|fork| fork.seal.height);
@@ -144,7 +144,7 @@ fn verify_once(
         height,
         state_root: replayed.page().state_root().to_string(),
         log_bytes,
-        forked: node.fork_tracker().forked_words(&id),
+        forked: node.forked_words(&id),
     })
 }
 

@@ -49,7 +49,7 @@ impl Shared {
             tokio::time::sleep(MAIL_LOOKED_LEAST).await;
             let node = self.node.clone();
             // The agents stay locked while their changes are written.
-            let pause = spawn_blocking(move || node.agent_host().mail_pause(checked)).await;
+            let pause = spawn_blocking(move || node.mail_pause(checked)).await;
             let Ok(pause) = pause else { return };
             let woken = timeout(pause, self.node.agents.mail.notified());
             tokio::select! {
@@ -62,11 +62,11 @@ impl Shared {
     /// The requests that are due.
     fn mail_due(&self, busy: &[PublicKey]) -> Vec<Errand> {
         let node = &self.node;
-        if !node.agent_host().has_agents() {
+        if !node.has_agents() {
             return Vec::new();
         }
-        node.agent_host().set_home(self.own_beacon());
-        node.agent_host().mail_due(busy).unwrap_or_else(|failure| {
+        node.set_home(self.own_beacon());
+        node.mail_due(busy).unwrap_or_else(|failure| {
             let failure = failure.to_string();
             if let Some(count) = self.log_limiter.count(&failure) {
                 tracing::warn!(count, "agents' messages cannot be sent for now: {failure}");
@@ -110,8 +110,7 @@ impl Shared {
     /// Passes an answer on. Returns whether the node deserves further requests.
     fn take_mail_answer(&self, errand: &Errand, answer: &[u8]) -> bool {
         let now = self.node.now();
-        let taken =
-            self.node.agent_host().with_agents(|agents| agents.answered(errand, Some(answer), now));
+        let taken = self.node.with_agents(|agents| agents.answered(errand, Some(answer), now));
         match taken {
             Ok(Ok(())) => true,
             Ok(Err(what)) => {
@@ -127,8 +126,8 @@ impl Shared {
 
     /// Sends waiting messages at once, because their node has connected.
     pub(super) fn met_for_agents(&self, peer: &PublicKey) {
-        if self.node.agent_host().has_agents()
-            && self.node.agent_host().with_agents(|agents| agents.met(peer)).unwrap_or(false)
+        if self.node.has_agents()
+            && self.node.with_agents(|agents| agents.met(peer)).unwrap_or(false)
         {
             self.node.agents.mail.notify_one();
         }

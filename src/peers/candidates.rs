@@ -52,13 +52,13 @@ impl Shared {
     /// Stops fetching expired candidates, and removes them unless they are used by now.
     pub(super) fn expire_candidates(&self) {
         let expired = lock(&self.candidates).take_expired(system::ticks());
-        for page in expired.into_iter().filter(|page| self.node.retention().is_unused(page)) {
+        for page in expired.into_iter().filter(|page| self.node.is_unused(page)) {
             self.queue.push(Input::Unwant { page });
             self.update_facts(|facts| {
                 facts.given_up.remove(&page);
                 facts.stuck.remove(&page);
             });
-            self.node.retention().remove_candidate(&page);
+            self.node.remove_candidate(&page);
         }
     }
 }

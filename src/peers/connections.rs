@@ -92,10 +92,10 @@ impl ConnectionHandler for PeerConnections {
             return self.0.serve_membership(&peer.key, &request);
         }
         if last_heard::Request::is_one(&request) {
-            return self.0.node.activity().serve_heard(&request);
+            return self.0.node.serve_heard(&request);
         }
         if exchange::Request::is_one(&request) {
-            return self.0.node.agent_host().serve_agents(peer.key, peer.address.ip(), &request);
+            return self.0.node.serve_agents(peer.key, peer.address.ip(), &request);
         }
         let handed = self.0.handed.load();
         sync::answer(&peer.key, peer.address, &request, &*self.0.node, &handed)

@@ -250,7 +250,7 @@ impl Shared {
         let tree = self.find_tree(transfer).await?;
         let (shared, fetching) = (self.clone(), transfer.clone());
         let opened = spawn_blocking(move || {
-            let store = shared.node.library().store().map_err(|failure| failure.message)?;
+            let store = shared.node.content().map_err(|failure| failure.message)?;
             store.fetch(&fetching.track.content, tree).map_err(|error| error.to_string())
         });
         let partial = opened.await.map_err(|error| error.to_string())??;
@@ -287,7 +287,7 @@ impl Shared {
         tasks.shutdown().await;
         let (shared, fetching) = (self.clone(), transfer.clone());
         let finished = spawn_blocking(move || {
-            let store = shared.node.library().store().map_err(|failure| failure.message)?;
+            let store = shared.node.content().map_err(|failure| failure.message)?;
             let partial = fetching
                 .partial
                 .get()
@@ -300,7 +300,7 @@ impl Shared {
                 let (shared, content) = (self.clone(), transfer.track.content);
                 // A slow disk delays neither the player nor the command.
                 self.runtime.spawn_blocking(move || {
-                    let synced = shared.node.library().store().map(|store| store.sync(&content));
+                    let synced = shared.node.content().map(|store| store.sync(&content));
                     if let Ok(Err(error)) = synced {
                         tracing::warn!(%error, "fetched content could not be flushed to disk");
                     }
@@ -318,7 +318,7 @@ impl Shared {
     /// The tree of a content: from an interrupted fetch, or else from a peer.
     async fn find_tree(self: &Arc<Self>, transfer: &Transfer) -> Result<Tree, String> {
         let Track { root, size, content, .. } = &transfer.track;
-        let known = self.node.library().store().ok().and_then(|store| store.unfinished(content));
+        let known = self.node.content().ok().and_then(|store| store.unfinished(content));
         if let Some(tree) = known.filter(|tree| tree.root() == *root && tree.size() == *size) {
             return Ok(tree);
         }
@@ -460,11 +460,10 @@ impl Shared {
             }
             Request::Piece(wanted) => self.pieces(peer, wanted).encode(),
             Request::Inventory(InventoryOf { page, roots }) => {
-                let keeps =
-                    self.node.library().keeps().is_ok_and(|keeps| keeps.contains_key(&page));
+                let keeps = self.node.keeps().is_ok_and(|keeps| keeps.contains_key(&page));
                 let (roots, _) = roots.0.as_chunks::<8>();
                 let mut held = Pieces::none(roots.len() as u32);
-                if let Ok(store) = self.node.library().store() {
+                if let Ok(store) = self.node.content() {
                     let have = store.heads();
                     let here = roots.iter().enumerate().filter(|(_, root)| have.contains(*root));
                     here.for_each(|(n, _)| held.insert(n as u32));
@@ -475,10 +474,10 @@ impl Shared {
     }
 
     fn holding(&self, root: &Id, hashes: bool) -> Option<Holding> {
-        if let Some((_, held)) = self.node.library().store().ok()?.by_root(root) {
+        if let Some((_, held)) = self.node.content().ok()?.by_root(root) {
             return Some(Holding::of(&held.tree, &Pieces::all(count(held.tree.size())), hashes));
         }
-        if let Some(part) = self.node.sites().store().find(root) {
+        if let Some(part) = self.node.site_store().find(root) {
             let tree = Tree::new(part.size.into(), vec![part.root])?;
             return Some(Holding::of(&tree, &Pieces::all(1), hashes));
         }
@@ -489,14 +488,13 @@ impl Shared {
 
     fn pieces(&self, peer: &PublicKey, wanted: PieceOf) -> PieceAnswer {
         let PieceOf { root, piece, count } = wanted;
-        let part = self.node.sites().store().find(&root).filter(|_| piece == 0);
+        let part = self.node.site_store().find(&root).filter(|_| piece == 0);
         let bytes = part.map_or(CONTENT_PIECE_BYTES * count as usize, |part| part.size as usize);
         if let Err(wait) = lock(&self.transfers.uploads).take(peer, bytes, system::ticks()) {
             return PieceAnswer::Later(wait);
         }
-        let whole =
-            self.node.library().store().ok().and_then(|store| store.pieces(&root, piece, count));
-        let bytes = whole.or_else(|| self.node.sites().read(&part?)).or_else(|| {
+        let whole = self.node.content().ok().and_then(|store| store.pieces(&root, piece, count));
+        let bytes = whole.or_else(|| self.node.read_site_part(&part?)).or_else(|| {
             let arriving = self.arriving(&root)?;
             let partial = arriving.partial.get()?;
             let parts = (piece..piece + count).map_while(|piece| partial.piece(piece));

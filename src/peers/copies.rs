@@ -72,7 +72,7 @@ impl Shared {
     pub(super) async fn keep_copies(self: Arc<Self>) {
         let mut known: BTreeMap<Id, Known> = BTreeMap::new();
         loop {
-            let keeps = self.node.library().keeps();
+            let keeps = self.node.keeps();
             let is_idle = keeps.as_ref().is_ok_and(BTreeMap::is_empty);
             let keeps = keeps.unwrap_or_default();
             known.retain(|page, _| keeps.contains_key(page));
@@ -91,8 +91,8 @@ impl Shared {
         let listed = spawn_blocking(move || {
             let name = shared.node.page(&page)?.page().name().clone();
             // The first call reads the folder of the store.
-            let _ = shared.node.library().store();
-            let shelf = shared.node.library().shelf();
+            let _ = shared.node.content();
+            let shelf = shared.node.shelf();
             let of_page = shelf.all().iter().filter(|listed| listed.page == name);
             Some(of_page.map(|listed| listed.track.clone()).collect::<Vec<Track>>())
         });
@@ -106,7 +106,7 @@ impl Shared {
         known.peers.retain(|_, had| now < had.at + CONTENT_GONE.as_millis() as u64);
         let keepers =
             known.peers.iter().filter(|(_, had)| had.keeps).map(|(key, _)| *key).collect();
-        let Ok(store) = self.node.library().store() else { return };
+        let Ok(store) = self.node.content() else { return };
         let items = tracks.iter().map(|track| Item {
             root: track.root,
             size: track.size,

@@ -369,11 +369,11 @@ impl Shared {
     /// Remembers nodes of the DHT. While it seems to be a private DHT, looks for the way into the public DHT.
     async fn maintain_dht_nodes(&self, settings: &DhtSettings, dht: &Dht) {
         let (mut saves_at, mut searches_at) = (0, 0);
-        let mut permission = self.node.dht_file().get().permission;
+        let mut permission = self.node.dht_memory().permission;
         loop {
             let (now, nodes) = (system::ticks(), dht.nodes().await);
             let (count, is_small) = (nodes.len(), is_private(&nodes));
-            let before = std::mem::replace(&mut permission, self.node.dht_file().get().permission);
+            let before = std::mem::replace(&mut permission, self.node.dht_memory().permission);
             if is_small && (now >= searches_at || before != permission) {
                 searches_at = now + DHT_REJOIN_EVERY.as_millis() as u64;
                 self.join_by_known_nodes(settings, dht).await;
@@ -406,7 +406,7 @@ impl Shared {
     }
 
     pub(super) fn remember_dht(&self, change: impl FnOnce(&mut DhtMemory)) {
-        if let Err(error) = self.node.dht_file().update(change) {
+        if let Err(error) = self.node.update_dht_memory(change) {
             tracing::warn!("cannot save the state of the DHT: {error}");
         }
     }

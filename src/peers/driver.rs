@@ -17,7 +17,6 @@ use crate::{
     id::Id,
     limits::{BOOK_SAVED_EVERY, IDLE_LOOK_INTERVAL, INTRODUCTIONS_KEPT, MACHINE_REST},
     network::AskError,
-    node::light::LightCopies,
     sync::{AskFailed, Book, Input, Output, SyncEngine, Want},
     system,
 };
@@ -120,8 +119,8 @@ impl Driver {
         for page in overdue {
             let node = &self.shared.node;
             let is_anchor = node.anchors().values().any(|anchor| *anchor == page);
-            let is_chosen = LightCopies::of(node).choice(&page) == Some(false);
-            if !is_anchor && !is_chosen && !node.retention().is_kept_subpage(&page) {
+            let is_chosen = node.light_choice(&page) == Some(false);
+            if !is_anchor && !is_chosen && !node.is_kept_subpage(&page) {
                 self.handle(Input::Unwant { page });
             }
         }
@@ -145,11 +144,8 @@ impl Driver {
             let progress = self.engine.progress(page);
             progress.is_some_and(|progress| !progress.peers.is_empty() && progress.is_in_step)
         };
-        let delayed = node.seal_delay().delayed_seals();
-        delayed
-            .iter()
-            .filter(|page| is_synced(page))
-            .for_each(|page| node.seal_delay().note_in_sync(page));
+        let delayed = node.delayed_seals();
+        delayed.iter().filter(|page| is_synced(page)).for_each(|page| node.note_in_sync(page));
     }
 
     fn want(&mut self, lacking: Lacking, why: Want) {
@@ -157,7 +153,7 @@ impl Driver {
             page_beacons::beacons_towards(&self.shared.node, &lacking.name, &lacking.page);
         let Lacking { page, name } = lacking;
         // The user's choice of the whole page lifts the size limit of pages for queries.
-        let is_chosen = LightCopies::of(&self.shared.node).choice(&page) == Some(false);
+        let is_chosen = self.shared.node.light_choice(&page) == Some(false);
         let why = if is_chosen && why == Want::Resolve { Want::Anchor } else { why };
         if why != Want::Resolve {
             self.shared.dht.hurry(page);

@@ -8,7 +8,7 @@ use crate::{
     dns::{Fetch, Lacking, fetch::Waiting},
     id::Id,
     limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE, MISS_PATIENCE, PEERS_LOOK_PATIENCE},
-    node::{Progress, light::LightCopies},
+    node::Progress,
     sync::{self, Input, Want},
     system,
 };
@@ -78,8 +78,9 @@ impl Peers {
             if shared.node.page(&lacking.page).is_some() {
                 return Ok(self.finish_join(lacking, begun));
             }
-            let copies = LightCopies::of(&shared.node);
-            if copies.has(&lacking.page) && copies.choice(&lacking.page) == Some(true) {
+            if shared.node.has_light_copy(&lacking.page)
+                && shared.node.light_choice(&lacking.page) == Some(true)
+            {
                 let words = "a light copy is here. Peers send its names when queries need them";
                 return Ok(joining("fetched", words.to_owned()));
             }

@@ -80,12 +80,12 @@ impl Shared {
 
     /// The hosts of the pages that list a content or the manifest of a site, and some peers that follow each of these pages.
     fn hosts_of(&self, content: &Id) -> (Holders, Vec<(PublicKey, Id)>) {
-        let shelf = self.node.library().shelf();
+        let shelf = self.node.shelf();
         let listed = shelf.all().iter().filter(|listed| listed.track.content == *content);
-        let proposed = self.node.library().proposed(content);
+        let proposed = self.node.proposed_music(content);
         let names: BTreeSet<_> = listed.chain(&proposed).map(|listed| &listed.page).collect();
         let mut pages = self.node.pages();
-        let mut sites = self.node.sites().listed();
+        let mut sites = self.node.listed_sites();
         sites.retain(|site| site.record.root == *content);
         pages.retain(|held| {
             names.contains(held.page().name())

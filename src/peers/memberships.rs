@@ -38,8 +38,7 @@ impl Peers {
     /// most. Must not be called on a thread of a runtime.
     pub fn offered_pages(&self, keys: &[PublicKey]) -> Vec<OfferedPage> {
         let found = self.shared.runtime.block_on(self.shared.ask_for_memberships(keys));
-        let (anchors, damaged) =
-            (self.shared.node.anchors(), self.shared.node.damaged_pages().damaged());
+        let (anchors, damaged) = (self.shared.node.anchors(), self.shared.node.damaged());
         let is_here = |page: &Id| {
             self.shared.node.page(page).is_some()
                 || damaged.iter().any(|damage| damage.page == *page)
@@ -52,12 +51,7 @@ impl Peers {
             page_id: page.to_string(),
             key: key.to_string(),
             peers,
-            replaces: self
-                .shared
-                .node
-                .name_sources()
-                .replaced_by(&name, &page)
-                .map(|id| id.to_string()),
+            replaces: self.shared.node.replaced_by(&name, &page).map(|id| id.to_string()),
         };
         offered.map(report).take(MEMBERSHIPS_OFFERED_MAX).collect()
     }

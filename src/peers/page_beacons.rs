@@ -6,7 +6,7 @@ use crate::{
     beacon::{Beacon, beacons_at, beacons_of, beacons_of_link},
     dns::{Answer, answer::Part, query_name::QueryName},
     id::Id,
-    node::{Node, light::LightCopies, select::locate},
+    node::{Node, select::locate},
     page::{
         name::{Name, Owner},
         record::RecordType,
@@ -18,7 +18,7 @@ use crate::{
 pub(super) fn beacons_towards(node: &Node, name: &Name, page: &Id) -> Vec<Beacon> {
     let view = node.view().load_full();
     let above = view.walk(name).last().and_then(|above| node.page(&above.meta().id));
-    let Some(above) = above else { return LightCopies::of(node).beacons_towards(name, page) };
+    let Some(above) = above else { return node.beacons_towards(name, page) };
     let owner = name.relative_to(above.page().name()).ok();
     let labels = std::iter::successors(owner, Owner::parent);
     let links = labels.filter_map(|owner| above.ratified(&owner).0.page_link());

@@ -196,7 +196,7 @@ impl Shared {
 
     /// Takes the public address of the last run, which DHT nodes confirm or correct soon.
     pub(super) fn recall_address(&self) {
-        let memory = self.node.dht_file().get();
+        let memory = self.node.dht_memory();
         let Some(address) = memory.address else { return };
         let mut state = lock(&self.outside.state);
         state.seen = Some(Seen { ip: *address.ip(), port: Some(address.port()) });

@@ -99,11 +99,11 @@ impl Shared {
 
     /// Own nodes are the nodes that host a page which this node trusts or hosts. Any client can make a node fetch other pages.
     fn refresh_own_nodes(&self) {
-        let (retention, mut pages) = (self.node.retention(), self.node.pages());
+        let mut pages = self.node.pages();
         let trusted: BTreeSet<Id> = self.node.anchors().into_values().collect();
         pages.retain(|held| {
             let page = held.page();
-            !page.is_demonstration() && (trusted.contains(&page.id()) || retention.is_hosted(held))
+            !page.is_demonstration() && (trusted.contains(&page.id()) || self.node.is_hosted(held))
         });
         // A node without peers keeps this for minutes, which must not keep a removed page in memory.
         let seatings: Vec<_> = pages.iter().map(|page| page.seating().clone()).collect();

@@ -105,7 +105,7 @@ impl Peers {
         remarks.extend(shared.unreached());
         remarks.extend(self.ipv4_advice().map(str::to_owned));
         remarks.extend(clock_problem(&facts).map(|problem| problem.to_string()));
-        remarks.extend(shared.node.consensus().problems().iter().map(ToString::to_string));
+        remarks.extend(shared.node.voting_problems().iter().map(ToString::to_string));
         remarks.extend(facts.remarks);
         remarks.extend(shared.public_address_failure());
         let beacon = shared.own_beacon();
@@ -160,9 +160,8 @@ impl Peers {
         let beside = self.alongside();
         let postponed = beside.iter().filter_map(|(page, one)| Some((page, one.postponed?)));
         let node = &self.shared.node;
-        let is_renewed = |id: &Id| {
-            node.page(id).and_then(|old| node.name_sources().successor(old.page())).is_some()
-        };
+        let is_renewed =
+            |id: &Id| node.page(id).and_then(|old| node.successor_page(old.page())).is_some();
         let postponed = postponed.filter(|(page, _)| !is_renewed(page));
         let now = node.now();
         problems.extend(

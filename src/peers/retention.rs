@@ -25,7 +25,7 @@ impl Shared {
         self.expire_candidates();
         let mut searching = self.missing().searching();
         searching.extend(lock(&self.candidates).pages());
-        for page in self.node.retention().evict(bounds, &searching) {
+        for page in self.node.evict(bounds, &searching) {
             self.update_facts(|facts| {
                 facts.stuck.remove(&page);
             });

@@ -53,7 +53,7 @@ impl Peers {
             if page.page().is_demonstration() || !nodes.iter().any(|node| page.is_named(node)) {
                 continue;
             }
-            if self.shared.node.retention().is_only_subpage(&page) {
+            if self.shared.node.is_only_subpage(&page) {
                 continue;
             }
             for (participant, node) in page.seats() {

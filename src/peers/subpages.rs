@@ -45,7 +45,7 @@ impl Shared {
 
     /// Notes that the search for a page has failed.
     pub(super) fn subpage_failed(&self, page: Id) {
-        if !self.node.retention().is_kept_subpage(&page) {
+        if !self.node.is_kept_subpage(&page) {
             return;
         }
         let mut refused = lock(&self.subpages.refused);
@@ -62,7 +62,7 @@ impl Shared {
             refused.retain(|_, retry_at| *retry_at > system::ticks());
             refused.keys().copied().collect()
         };
-        let missing = self.node.retention().choose_subpages(&refused);
+        let missing = self.node.choose_subpages(&refused);
         let Some(sources) = self.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.sources())
         else {
             return self.subpages.due.notify_one();

@@ -188,13 +188,13 @@ pub fn invariant_a_restart_changes_nothing(member: &Member) -> Result<(), String
 /// # Errors
 /// The damage that a node found at its start.
 pub fn invariant_logs_are_whole(name: &str, node: &Node) -> Result<(), String> {
-    let damaged = node.damaged_pages().damaged().into_iter().map(|damage| damage.sentence);
-    let has_gaps = |id: &Id| !node.repairs().missing_statements(id).is_empty();
+    let damaged = node.damaged().into_iter().map(|damage| damage.sentence);
+    let has_gaps = |id: &Id| !node.missing_for_repair(id).is_empty();
     let gaps = Replica::pages(node).into_iter().filter(has_gaps);
     let gaps =
         gaps.map(|id| format!("the log of page {id} is missing statements that its seals list"));
     let repaired = node.notices().into_iter().filter(|notice| notice.contains("damaged"));
-    let repairs = node.repairs().problems().into_iter().map(|problem| problem.to_string());
+    let repairs = node.repair_problems().into_iter().map(|problem| problem.to_string());
     let mut faults = damaged.chain(repairs).chain(repaired).chain(gaps);
     faults.next().map_or(Ok(()), |fault| Err(format!("{name} starts with damage: {fault}")))
 }
@@ -226,7 +226,7 @@ pub fn invariant_answer_was_signed(
 /// Replays the log of a page with every signature checked.
 fn replayed(member: &Member, node: &Node, id: &Id) -> Result<Governance, String> {
     let told = |why: String| format!("{}: {why}", member.name);
-    let whole = node.loader().read_whole(id).map_err(|error| told(error.to_string()))?;
+    let whole = node.read_whole(id).map_err(|error| told(error.to_string()))?;
     let start = whole.start(Check::Full, &mut |_, _, _| {});
     let start = start.map_err(|error| told(error.to_string()))?;
     let replayed = whole.replay(start.page, Check::Full, &mut |_, _, _| {});
@@ -275,7 +275,7 @@ pub fn invariant_honest_nodes_converge(members: &[&Member]) -> Result<(), String
 
 /// Number of changes in the seals of a node's log.
 pub fn sealed(node: &Node, id: &Id) -> u64 {
-    let whole = node.loader().read_whole(id).unwrap_or_default();
+    let whole = node.read_whole(id).unwrap_or_default();
     let seals = whole.said.iter().filter(|(kind, _)| *kind == Kind::Seal);
     let seals = seals.filter_map(|(_, bytes)| SealRecord::decode(bytes).ok());
     seals.map(|record| record.contents.operations.len() as u64).sum()
@@ -283,7 +283,6 @@ pub fn sealed(node: &Node, id: &Id) -> u64 {
 
 /// How often a node fetched a page by state transfer, according to its logs.
 pub fn taken_over(node: &Node) -> u64 {
-    let wholes =
-        Replica::pages(node).into_iter().filter_map(|id| node.loader().read_whole(&id).ok());
+    let wholes = Replica::pages(node).into_iter().filter_map(|id| node.read_whole(&id).ok());
     wholes.map(|whole| whole.jumps.len() as u64).sum()
 }

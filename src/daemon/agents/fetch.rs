@@ -39,7 +39,7 @@ pub(super) fn fetch(
     deadline: u64,
     is_wanted: &dyn Fn() -> bool,
 ) -> Result<(), FetchError> {
-    let store = node.library().store().map_err(|failure| FetchError::Now(failure.message))?;
+    let store = node.content().map_err(|failure| FetchError::Now(failure.message))?;
     if store.get(&content.content).is_some() {
         return Ok(());
     }

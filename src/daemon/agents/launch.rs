@@ -64,7 +64,6 @@ impl Launcher {
         let Assignment { job, program, .. } = assignment;
         let agent = PublicKey::admitted_before(job.agent);
         let (policy, key_dirs) = node
-            .agent_host()
             .with_agents(|agents| match agents.own_agent(&agent) {
                 Some(_) => (agents.policy(&agent).cloned(), agents.key_dirs()),
                 None => (Some(Policy::default()), agents.key_dirs()),

@@ -9,14 +9,13 @@ use crate::{
     daemon::handle::DaemonHandle,
     governance::{Governance, presence::Presence, statement::Statement},
     key::PublicKey,
-    node::stored_files::StoredFiles,
     store::files::{Declared, OLD_MACHINE},
 };
 
 /// The steps that are left. The old machine is forgotten when none is left.
 pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     let api = survey.api;
-    let Some(old) = StoredFiles::of(api.node).old_machine() else { return Vec::new() };
+    let Some(old) = api.node.old_machine() else { return Vec::new() };
     let hosting = survey.pages.iter().filter_map(|page| hosting(api, &old, page));
     let mut problems: Vec<Problem> = hosting.chain(steps(api, &old)).collect();
     match problems.last_mut().map(|last| &mut last.kind) {
@@ -73,7 +72,7 @@ fn hosting(api: Api<'_>, old: &OldMachine, page: &Governance) -> Option<Problem>
     let own = api.node.key();
     let old = PublicKey::parse(old.node.as_deref()?).ok().filter(|old| *old != own)?;
     // A claimed name has a notice of its own.
-    if page.page().is_demonstration() || api.node.name_keys().get(&page.page().id()).is_some() {
+    if page.page().is_demonstration() || api.node.name_key(&page.page().id()).is_some() {
         return None;
     }
     let named = |key| page.presence(key).and_then(Statement::as_presence).and_then(Presence::node);

@@ -83,9 +83,8 @@ pub(super) fn problems(node: &Node) -> Vec<Problem> {
 
 /// What this machine cannot confine, if it has an agent with a program.
 pub(super) fn warnings(node: &Node) -> Vec<String> {
-    let host = node.agent_host();
-    let has_program = || host.with_agents(|agents| agents.own().any(|own| own.program.is_some()));
-    match host.has_agents() && has_program().unwrap_or(false) {
+    let has_program = || node.with_agents(|agents| agents.own().any(|own| own.program.is_some()));
+    match node.has_agents() && has_program().unwrap_or(false) {
         true => Support::get().warnings(),
         false => Vec::new(),
     }
@@ -94,7 +93,7 @@ pub(super) fn warnings(node: &Node) -> Vec<String> {
 /// What is known about the senders of messages and tasks.
 pub(super) fn senders(node: &Node, senders: &[RawKey]) -> Result<Vec<SenderReport>, Failure> {
     let pages = node.pages();
-    node.agent_host().with_agents(|agents| {
+    node.with_agents(|agents| {
         let report = |sender: &RawKey| {
             let key = PublicKey::admitted_before(*sender);
             let people = agents.home_of(&key).map(|home| people_of(&home, &pages));

@@ -100,7 +100,7 @@ pub fn handle(node: &Node, user: u32, request: AgentRequest) -> Result<AgentAnsw
             let own = chosen(node, user, agent.as_deref())?;
             let clear =
                 |agents: &mut Agents| own.iter().map(|agent| agents.clear_read(agent)).sum();
-            AgentAnswer::Cleared(node.agent_host().with_agents(clear)?)
+            AgentAnswer::Cleared(node.with_agents(clear)?)
         }
         AgentRequest::Ask(task) => AgentAnswer::Task(Box::new(ask(node, user, task)?)),
         AgentRequest::Tasks => AgentAnswer::Tasks(tasks(node, user)?),
@@ -122,7 +122,7 @@ fn change<T>(
     node: &Node,
     call: impl FnOnce(&mut Agents) -> Result<T, Failure>,
 ) -> Result<T, Failure> {
-    node.agent_host().with_agents(call)?
+    node.with_agents(call)?
 }
 
 /// An agent of this user.
@@ -159,7 +159,7 @@ fn create(node: &Node, user: User, new: NewAgent, policy: Policy) -> Result<Agen
         }
         Ok(())
     })?;
-    node.agent_host().refresh_agents()?;
+    node.refresh_agents()?;
     let all = list(node, user)?;
     all.into_iter()
         .find(|agent| agent.name == name)
@@ -188,9 +188,9 @@ fn policy(
             ));
         }
         agent_policy::check(node, &new, agent.page.is_some())?;
-        node.agent_host().with_agents(|agents| agents.set_policy(&agent.public(), new))?;
+        node.with_agents(|agents| agents.set_policy(&agent.public(), new))?;
     }
-    let policy = node.agent_host().with_agents(|agents| agents.policy(&agent.public()).cloned())?;
+    let policy = node.with_agents(|agents| agents.policy(&agent.public()).cloned())?;
     let policy = policy.unwrap_or_else(Policy::of_older_agent);
     Ok(PolicyReport { policy, warnings: agent_policy::warnings(node) })
 }
@@ -207,9 +207,9 @@ fn check_name_is_free(
     let whole =
         whole.ok_or_else(|| Failure::refused(format!("`{name}` is not a name in {page}")))?;
     let whole = whole.to_string().trim_end_matches('.').to_owned();
-    let listed = node.agent_host().agents_in_pages().into_iter().find(|agent| agent.name == whole);
+    let listed = node.agents_in_pages().into_iter().find(|agent| agent.name == whole);
     let Some(listed) = listed else { return Ok(()) };
-    let is_same = node.agent_host().with_agents(|agents| {
+    let is_same = node.with_agents(|agents| {
         agents.named(&name).is_ok_and(|own| user.owns(own) && own.public() == listed.entry.agent)
     })?;
     match is_same {
@@ -268,7 +268,7 @@ fn names(listed: &[ListedAgent]) -> BTreeMap<RawKey, Vec<String>> {
 }
 
 fn list(node: &Node, user: User) -> Result<Vec<AgentReport>, Failure> {
-    let names = names(&node.agent_host().agents_in_pages());
+    let names = names(&node.agents_in_pages());
     let report = |agents: &Agents, agent: &OwnAgent| AgentReport {
         name: agent.name.clone(),
         agent: agent.public().to_string(),
@@ -280,7 +280,7 @@ fn list(node: &Node, user: User) -> Result<Vec<AgentReport>, Failure> {
 
         nodes: agents.kept_at(&agent.public()).iter().map(ToString::to_string).collect(),
     };
-    node.agent_host().with_agents(|agents| {
+    node.with_agents(|agents| {
         let own = agents.own().filter(|agent| user.owns(agent));
         let mut all: Vec<AgentReport> = own.map(|agent| report(agents, agent)).collect();
         all.sort_by(|one, other| one.name.cmp(&other.name));
@@ -289,11 +289,11 @@ fn list(node: &Node, user: User) -> Result<Vec<AgentReport>, Failure> {
 }
 
 fn find(node: &Node, capability: Option<&str>) -> Result<Vec<Offer>, Failure> {
-    let listed = node.agent_host().agents_in_pages();
+    let listed = node.agents_in_pages();
     let is_meant = |agent: &&ListedAgent| {
         capability.is_none_or(|wanted| agent.entry.capabilities.iter().any(|name| name == wanted))
     };
-    node.agent_host().with_agents(|agents| {
+    node.with_agents(|agents| {
         let offer = |agent: &ListedAgent| {
             let key = agent.entry.agent;
             let card = agents.card_of(&key);
@@ -316,8 +316,8 @@ fn find(node: &Node, capability: Option<&str>) -> Result<Vec<Offer>, Failure> {
 
 /// The name on this node of an agent that a page lists as `name`.
 fn local_name(node: &Node, name: &str) -> Result<String, Failure> {
-    let listed = node.agent_host().agents_in_pages().into_iter().find(|agent| agent.name == name);
-    let own = node.agent_host().with_agents(|agents| {
+    let listed = node.agents_in_pages().into_iter().find(|agent| agent.name == name);
+    let own = node.with_agents(|agents| {
         listed.and_then(|listed| Some(agents.own_agent(&listed.entry.agent)?.name.clone()))
     })?;
     Ok(own.unwrap_or_else(|| name.to_owned()))
@@ -344,7 +344,7 @@ fn sender(node: &Node, user: User, name: Option<&str>) -> Result<PublicKey, Fail
         Ok((key, agents.card_of(&key).is_some()))
     })?;
     if !has_card {
-        node.agent_host().refresh_agents()?;
+        node.refresh_agents()?;
     }
     Ok(key)
 }
@@ -383,14 +383,13 @@ fn choose_sender(
 
 /// The agent with this key, with this name in a page, or with this name on this node.
 fn recipient(node: &Node, to: &str) -> Result<Recipient, Failure> {
-    let listed = node.agent_host().agents_in_pages();
+    let listed = node.agents_in_pages();
     if let Ok(key) = PublicKey::parse(to) {
         if let Some(agent) = listed.iter().find(|agent| agent.entry.agent == key) {
-            return Ok(node.agent_host().recipient(agent));
+            return Ok(node.recipient(agent));
         }
-        let hints = node
-            .agent_host()
-            .with_agents(|agents| agents.card_of(&key).map(|card| card.body().nodes.clone()))?;
+        let hints =
+            node.with_agents(|agents| agents.card_of(&key).map(|card| card.body().nodes.clone()))?;
         let hints = hints.ok_or_else(|| {
             Failure::not_found(format!(
                 "the location of {} is unknown\n\
@@ -404,9 +403,9 @@ fn recipient(node: &Node, to: &str) -> Result<Recipient, Failure> {
     let name =
         name.map_err(|error| Failure::refused(format!("`{to}` is not a valid name: {error}")))?;
     if let Some(agent) = listed.iter().find(|agent| agent.name == name.trim_end_matches('.')) {
-        return Ok(node.agent_host().recipient(agent));
+        return Ok(node.recipient(agent));
     }
-    let own = node.agent_host().with_agents(|agents| agents.named(to).map(OwnAgent::public))?;
+    let own = node.with_agents(|agents| agents.named(to).map(OwnAgent::public))?;
     match own {
         Ok(key) => Ok(Recipient { agent: key.raw(), name: to.to_owned(), hints: Vec::new() }),
         Err(_) => Err(Failure::not_found(format!(
@@ -434,16 +433,15 @@ fn report_delivery(node: &Node, row: &Outgoing) -> Delivery {
 }
 
 fn delivery(node: &Node, id: &Id) -> Result<Delivery, Failure> {
-    let row = node
-        .agent_host()
-        .with_agents(|agents| agents.outgoing(id).map(|row| report_delivery(node, row)))?;
+    let row =
+        node.with_agents(|agents| agents.outgoing(id).map(|row| report_delivery(node, row)))?;
     let (id, to, words) = (id.to_string(), String::new(), String::new());
     Ok(row.unwrap_or(Delivery { id, to, state: "delivered".to_owned(), kept_by: 0, words }))
 }
 
 fn inbox(node: &Node, user: User, agent: Option<&str>, all: bool) -> Result<AgentInbox, Failure> {
     let own = chosen(node, user, agent)?;
-    let names = names(&node.agent_host().agents_in_pages());
+    let names = names(&node.agents_in_pages());
     let letter = |agents: &Agents, row: &Received| Letter {
         id: row.id.to_string(),
         agent: own_name(agents, &row.to),
@@ -455,7 +453,7 @@ fn inbox(node: &Node, user: User, agent: Option<&str>, all: bool) -> Result<Agen
         is_read: row.is_read,
         is_returned: row.is_returned,
     };
-    node.agent_host().with_agents(|agents| {
+    node.with_agents(|agents| {
         agents.hurry();
         // The task that fetches messages waits for this lock, and so sees the new times.
         node.agents.mail.notify_one();
@@ -498,13 +496,13 @@ fn ask(node: &Node, user: User, new: NewTask) -> Result<TaskReport, Failure> {
     let from = sender(node, user, from.as_deref())?;
     if let Some(content) = input.content() {
         // Until now it counts as added by a person.
-        let pinned = node.library().store()?.pin(&content.content, Pin::Task);
+        let pinned = node.content()?.pin(&content.content, Pin::Task);
         pinned.map_err(Failure::refused)?;
     }
     let (id, now) = (Id::hash(&[&node.random()]), node.now());
     let task = Task { capability, input, deadline: now.saturating_add(within), only };
     change(node, |agents| agents.ask(&from, task, id, now).map_err(Failure::refused))?;
-    node.agent_host().advance_tasks()?;
+    node.advance_tasks()?;
     Ok(task_of(node, user, &id.to_string())?.1)
 }
 
@@ -520,13 +518,13 @@ fn input_limit(node: &Node, to: Option<&str>, capability: &str) -> Result<u64, F
     let candidates: Vec<PublicKey> = match to {
         Some(to) => vec![PublicKey::admitted_before(recipient(node, to)?.agent)],
         None => {
-            let listed = node.agent_host().agents_in_pages().into_iter().map(|agent| agent.entry);
+            let listed = node.agents_in_pages().into_iter().map(|agent| agent.entry);
             let offering =
                 listed.filter(|it| it.capabilities.iter().any(|name| name == capability));
             offering.map(|entry| entry.agent).collect()
         }
     };
-    let longest = node.agent_host().with_agents(|agents| {
+    let longest = node.with_agents(|agents| {
         let limit = |key| match agents.own_agent(key) {
             Some(own) => own.program.as_ref().map_or(JOB_OUTPUT, |program| program.output),
             None => PLAIN_BYTES_MAX,
@@ -580,8 +578,8 @@ fn received(agents: &Agents, job: &Job, names: &BTreeMap<RawKey, Vec<String>>) -
 }
 
 fn tasks(node: &Node, user: User) -> Result<Vec<TaskReport>, Failure> {
-    let names = names(&node.agent_host().agents_in_pages());
-    node.agent_host().with_agents(|agents| {
+    let names = names(&node.agents_in_pages());
+    node.with_agents(|agents| {
         let is_owned = |agent: &RawKey| {
             agents.own_agent(&PublicKey::admitted_before(*agent)).is_some_and(|own| user.owns(own))
         };
@@ -597,7 +595,7 @@ fn tasks(node: &Node, user: User) -> Result<Vec<TaskReport>, Failure> {
 
 /// The task that this user assigned to an agent and whose id begins with these digits.
 fn task_of(node: &Node, user: User, prefix: &str) -> Result<(Id, TaskReport), Failure> {
-    node.agent_host().with_agents(|agents| {
+    node.with_agents(|agents| {
         let is_meant = |asked: &Arc<Asked>| {
             let own = agents.own_agent(&PublicKey::admitted_before(asked.from));
             asked.id.has_hex_prefix(prefix) && own.is_some_and(|own| user.owns(own))
@@ -624,8 +622,8 @@ fn cancel(node: &Node, user: User, prefix: &str) -> Result<TaskReport, Failure> 
         change(node, |agents| agents.cancel_asked(id, now).map_err(Failure::refused))?;
         return Ok(task_of(node, user, prefix)?.1);
     }
-    let names = names(&node.agent_host().agents_in_pages());
-    let ended = node.agent_host().with_agents(|agents| {
+    let names = names(&node.agents_in_pages());
+    let ended = node.with_agents(|agents| {
         let is_meant = |(id, job): &(Id, Arc<Job>)| {
             let own = agents.own_agent(&PublicKey::admitted_before(job.agent));
             let is_its = job.order.id.has_hex_prefix(prefix) && agents.is_wanted(id);
@@ -645,7 +643,7 @@ fn cancel(node: &Node, user: User, prefix: &str) -> Result<TaskReport, Failure> 
 
 /// Removes the tasks of this user that have ended, with their files.
 fn clear_tasks(node: &Node, user: User) -> Result<usize, Failure> {
-    node.agent_host().with_agents(|agents| {
+    node.with_agents(|agents| {
         let is_owned = |agent: &RawKey| {
             agents.own_agent(&PublicKey::admitted_before(*agent)).is_some_and(|own| user.owns(own))
         };

@@ -21,7 +21,7 @@ use crate::{
 /// The answer to `djdns attestations`.
 pub fn report(api: Api<'_>, governance: &Governance) -> FieldReport {
     let page = governance.page();
-    let field = api.node.freshness().field(&page.id());
+    let field = api.node.field(&page.id());
     let picture = field.picture(governance, api.node.now());
     let seats = seats_of(governance);
     let candidates = picture.candidates.iter().take(FIELD_ROWS_MAX);
@@ -44,11 +44,11 @@ pub fn report(api: Api<'_>, governance: &Governance) -> FieldReport {
 /// Why the page is served as stale, or `None` if it is not.
 pub fn stale(api: Api<'_>, page: &Governance, picture: &Picture) -> Option<String> {
     let node = api.node;
-    let forked = node.fork_tracker().forked_at(&page.page().id());
+    let forked = node.forked_at(&page.page().id());
     let forked = forked.map(|height| format!("two seals of height {height} contradict each other"));
-    let awaited = || Some(format!("it {}, which you chose", node.freshness().awaited_words(page)?));
+    let awaited = || Some(format!("it {}, which you chose", node.awaited_words(page)?));
     let damaged =
-        || Some(format!("its log was damaged {}", node.repairs().summary(&page.page().id())?));
+        || Some(format!("its log was damaged {}", node.repair_summary(&page.page().id())?));
     forked.or_else(damaged).or_else(awaited).or_else(|| match picture.freshness {
         Freshness::Stale(_) if is_ahead(node, page) => Some(ahead_words(page)),
         Freshness::Stale(why @ Stale::Behind(_)) => {
@@ -64,10 +64,10 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     let node = survey.node;
     let problem = |page: &Governance| {
         let (id, name) = (page.page().id(), page.page().name());
-        if node.fork_tracker().forked_at(&id).is_some() || node.repairs().summary(&id).is_some() {
+        if node.forked_at(&id).is_some() || node.repair_summary(&id).is_some() {
             return None;
         }
-        let reason = stale(survey.api, page, &node.freshness().picture(page))?;
+        let reason = stale(survey.api, page, &node.picture(page))?;
         let kind =
             ProblemKind::PageStale { page: name.clone(), is_ahead: is_ahead(node, page), reason };
         Some(Problem::new(kind).with(Remedy::ShowAttestations { page: name.clone() }))

@@ -123,7 +123,7 @@ pub fn before(
         return before(node, page, end, u64::MAX);
     }
     for (id, what) in missing {
-        let statement = node.history().stored_statement(page, id);
+        let statement = node.stored_statement(page, id);
         *what = statement.and_then(|statement| summary(&statement)).unwrap_or_default();
     }
     // One note dates all records of an import, which fill many frames.

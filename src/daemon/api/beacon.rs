@@ -61,7 +61,7 @@ pub(crate) fn problems(node: &Node) -> Vec<Problem> {
     let (Some(key), now) = (node.nameable_key(), node.now()) else { return Vec::new() };
     let mut problems = Vec::new();
     // Any page can copy a beacon.
-    let is_chosen = |page: &Governance| node.retention().choice(&page.page().id()).is_chosen();
+    let is_chosen = |page: &Governance| node.page_choice(&page.page().id()).is_chosen();
     for page in node.pages().into_iter().filter(is_chosen) {
         let beacons = beacons_of_node(&page, &key, &mut node.verified());
         for (owner, beacon) in beacons {

@@ -18,7 +18,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
 fn unconfirmed(survey: &Survey<'_>) -> Option<Problem> {
     let node = survey.node;
     let hosted = survey.own.iter().filter(|page| page.is_named(&node.key()));
-    let lag = hosted.map(|page| node.clock().lag(page)).max().filter(|lag| *lag > 0)?;
+    let lag = hosted.map(|page| node.clock_lag(page)).max().filter(|lag| *lag > 0)?;
     let kind = ProblemKind::ClockUnconfirmed { now: node.now(), jump: Duration::from_secs(lag) };
     Some(Problem::new(kind).with(Remedy::ConfirmClock))
 }
@@ -44,8 +44,7 @@ fn far_ahead(survey: &Survey<'_>, page: &Governance) -> Option<Problem> {
     let held_back = survey.api.peers().and_then(|peers| peers.postponed(&page.id()));
     let (time, now) = (held_back.map_or(page.head().time, |seal| seal.time), node.now());
     is_far_ahead(time, now).then(|| {
-        let (selector, ahead) =
-            (node.name_sources().selector(page), Duration::from_secs(time - now));
+        let (selector, ahead) = (node.name_selector(page), Duration::from_secs(time - now));
         Problem::new(ProblemKind::SealFarAhead { page: page.name().clone(), ahead })
             .with(Remedy::RenewPage { selector, without: Vec::new() })
     })

@@ -39,7 +39,7 @@ pub fn handle(
     progress: Progress,
 ) -> Result<ContentAnswer, Failure> {
     let node = api.node;
-    let store = node.library().store()?;
+    let store = node.content()?;
     let now = node.now();
     Ok(match request {
         ContentRequest::Albums { page } => ContentAnswer::Albums(list(api, page)?.0),
@@ -113,7 +113,7 @@ pub fn handle(
         }
         ContentRequest::Keep { page, copies, bytes_max } => {
             let page = node.select(&page)?.page().id();
-            node.library().set_keep(&page, (copies > 0).then_some(Keep { copies, bytes_max }))?;
+            node.set_keep(&page, (copies > 0).then_some(Keep { copies, bytes_max }))?;
             let peers = api.peers();
             peers.inspect(|peers| peers.transfers().copies.notify_one());
             ContentAnswer::Done
@@ -121,16 +121,16 @@ pub fn handle(
         ContentRequest::Player => ContentAnswer::Player(Player {
             address: api.daemon.and_then(DaemonHandle::content).map(|at| at.to_string()),
             user: USER.to_owned(),
-            password: node.library().player_password()?,
+            password: node.player_password()?,
         }),
     })
 }
 
 /// The albums of a page, or of all pages.
 fn list(api: Api<'_>, page: Option<String>) -> Result<(Albums, Vec<AlbumDetails>), Failure> {
-    let (node, store) = (api.node, api.node.library().store()?);
+    let (node, store) = (api.node, api.node.content()?);
     let name = page.map(|page| node.select(&page)).transpose()?;
-    let shelf = node.library().shelf();
+    let shelf = node.shelf();
     let is_meant =
         |album: &&Release| name.as_ref().is_none_or(|of| album.page == *of.page().name());
     let albums = shelf.releases().iter().filter(is_meant);
@@ -163,7 +163,7 @@ fn peers(api: Api<'_>) -> Result<&Peers, Failure> {
 
 /// The record of a content, from any page.
 fn listed(node: &Node, content: &Id) -> Result<Listed, Failure> {
-    node.library().shelf().track(content).cloned().ok_or_else(|| {
+    node.shelf().track(content).cloned().ok_or_else(|| {
         Failure::not_found(format!(
             "no page here lists the content {content}. See `djdns track list`"
         ))
@@ -227,7 +227,7 @@ fn row(api: Api<'_>, album: &Release) -> AlbumRow {
 }
 
 fn track_row(api: Api<'_>, track: &Track) -> TrackRow {
-    let held = api.node.library().store().ok().and_then(|store| store.get(&track.content));
+    let held = api.node.content().ok().and_then(|store| store.get(&track.content));
     let is_coming = || {
         let peers = api.peers();
         peers.is_some_and(|peers| peers.transfer(&track.content).is_some())

@@ -83,8 +83,7 @@ pub fn of(
         });
         let Some(changed) = changed else {
             let before = sealed_at(id).and_then(|height| height.checked_sub(1));
-            let before =
-                before.and_then(|height| node.history().page_at(page, height, progress).ok());
+            let before = before.and_then(|height| node.page_at(page, height, progress).ok());
             let before = before.as_ref().map(Governance::page);
             let entry = versions.changed(id).and_then(|changed| changed.before);
             let command = undo::command(&typed(page.page().name()), change, before, entry.as_ref());
@@ -121,7 +120,7 @@ pub fn of(
 ///
 /// Reads the whole log for a large batch, and for an operation whose outcome is no longer in memory.
 fn versions(node: &Node, page: &Governance, prefix: &str) -> Result<Versions, Failure> {
-    let stored = |id: &Id| node.history().stored_statement(&page.page().id(), id);
+    let stored = |id: &Id| node.stored_statement(&page.page().id(), id);
     let mut ids = node.store.ids_with_prefix(prefix).map_err(sentence)?;
     ids.truncate(LOOKED_UP_MAX + 1);
     let found: Vec<Statement> = ids.iter().filter_map(stored).collect();

@@ -90,7 +90,7 @@ pub fn explain(api: Api<'_>, name: &Name) -> Explanation {
     if is_waiting {
         why.extend(operations::unsealed(node, &governance));
     }
-    let forked = node.fork_tracker().forked();
+    let forked = node.forked();
     let is_on_way = |id: &Id| view.walk(name).iter().any(|page| page.meta().id == *id);
     why.extend(forked.into_iter().filter(|(id, _)| is_on_way(id)).map(|(_, words)| words));
     let steps = way.iter().chain(&page).filter(|step| step.forked.is_none());

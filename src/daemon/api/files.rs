@@ -6,16 +6,16 @@ use crate::{
         files::{FilesReport, FilesRequest},
         request::Failure,
     },
-    node::{behind::Behind, sentence, stored_files::StoredFiles},
+    node::sentence,
     store::files::OLD_MACHINE,
 };
 
 pub(super) fn handle(api: Api<'_>, request: FilesRequest) -> Result<FilesReport, Failure> {
-    let (node, files) = (api.node, StoredFiles::of(api.node));
-    files.check();
+    let node = api.node;
+    node.check_files();
     match request {
         FilesRequest::Check => {}
-        FilesRequest::Reset { name } => files.reset(&name)?,
+        FilesRequest::Reset { name } => node.reset_file(&name)?,
         FilesRequest::Restored { machine } => {
             node.store.save(OLD_MACHINE, machine.as_bytes()).map_err(sentence)?;
         }
@@ -24,16 +24,16 @@ pub(super) fn handle(api: Api<'_>, request: FilesRequest) -> Result<FilesReport,
     let mut steps = Vec::new();
     let lost = node.store.lost_files().into_iter().map(|lost| (lost.file, lost.fingerprint));
     let mut wanted: Vec<_> = lost.collect();
-    if let Some(old) = files.old_machine() {
+    if let Some(old) = node.old_machine() {
         wanted.extend(after_restore::missing_secrets(api, &old).map(|file| (file, None)));
         steps = after_restore::steps(api, &old);
         steps.extend(super::names::problems(node));
         let pages = node.pages();
         let pages = pages.iter().filter(|page| super::survey::concerns_user(node, page));
-        steps.extend(pages.filter_map(|page| Behind::of(node).problem(&node.state(), page)));
+        steps.extend(pages.filter_map(|page| node.behind_problem(&node.state(), page)));
     }
     let wanted = wanted.into_iter().map(|(file, hash)| (file.name.to_owned(), hash)).collect();
     let [troubles, steps] =
-        [files.problems(), steps].map(|list| list.iter().map(ToString::to_string).collect());
+        [node.file_problems(), steps].map(|list| list.iter().map(ToString::to_string).collect());
     Ok(FilesReport { troubles, wanted, steps })
 }

@@ -7,7 +7,7 @@ use crate::{
         request::{Failure, PageSelector},
     },
     id::Id,
-    node::{light::LightCopies, sentence},
+    node::sentence,
     page::name::Name,
     store::StoreError,
 };
@@ -19,17 +19,15 @@ use crate::{
 /// [`Failure`] when there is no such page, or the disk fails.
 pub fn forget(api: Api<'_>, selector: &PageSelector, untrust: bool) -> Result<Forgotten, Failure> {
     let node = api.node;
-    let stored = node.retention().select_stored(selector);
+    let stored = node.select_stored(selector);
     let is_sound = |id: &&Id| node.page(id).is_some();
-    if let Some(key) = stored.as_ref().ok().filter(is_sound).and_then(|id| node.name_keys().get(id))
-    {
+    if let Some(key) = stored.as_ref().ok().filter(is_sound).and_then(|id| node.name_key(id)) {
         return Err(Failure::refused(format!(
             "this machine has claimed {0}\nRun `djdns name release {0}` first",
             crate::control::shell_word::typed_page(key.name())
         )));
     }
     let mut anchors = node.anchors().into_iter();
-    let copies = LightCopies::of(node);
     let known_as = anchors.find(|(_, page)| stored.as_ref().is_ok_and(|id| id == page));
     if untrust && let Some(forgotten) = remove_anchors(api, selector, stored.as_ref().ok())? {
         return Ok(forgotten);
@@ -37,14 +35,14 @@ pub fn forget(api: Api<'_>, selector: &PageSelector, untrust: bool) -> Result<Fo
     let id = stored?;
     let page = node.page(&id);
     let peers = api.peers();
-    let light = copies.get(&id);
-    let unfinished = page.is_none() && light.is_none() && !node.damaged_pages().is_damaged(&id);
+    let light = node.light_copy(&id);
+    let unfinished = page.is_none() && light.is_none() && !node.is_damaged(&id);
     if let Some(peers) = peers.filter(|_| page.is_none()) {
         peers.cancel_fetch(&id);
     }
     let linked = page.as_ref().is_some_and(|page| node.is_linked(page.page()))
-        || light.as_ref().is_some_and(|copy| copies.is_linked(copy));
-    let damaged = match node.retention().remove_page(&id) {
+        || light.as_ref().is_some_and(|copy| node.is_linked_by_light_copy(copy));
+    let damaged = match node.remove_page(&id) {
         // The download was given up in the meantime.
         Err(StoreError::NoSuchPage(_)) if unfinished => None,
         Err(StoreError::NoSuchPage(_)) => {
@@ -56,7 +54,7 @@ pub fn forget(api: Api<'_>, selector: &PageSelector, untrust: bool) -> Result<Fo
     let trusted = trusted.map(|(name, _)| name);
     // A page that stays trusted is fetched again as the user chose.
     if trusted.is_none() {
-        copies.choose(&id, None)?;
+        node.choose_light(&id, None)?;
     }
     if let Some(peers) = peers.filter(|_| unfinished || trusted.is_some()) {
         peers.fetch_anchors();
@@ -91,9 +89,9 @@ fn remove_anchors(
     let mut taken_back = None;
     for (name, page) in meant {
         node.set_anchor(&name, None)?;
-        node.announcements().stop_announcing(&page)?;
+        node.stop_announcing(&page)?;
         if stored.is_none() {
-            LightCopies::of(node).choose(&page, None)?;
+            node.choose_light(&page, None)?;
         }
         if let Some(peers) = api.peers() {
             peers.cancel_fetch(&page);

@@ -25,7 +25,7 @@ use crate::{
 pub fn of(node: &Node, page: &Governance) -> Result<Vec<Event>, Failure> {
     let id = page.page().id();
     let rows = audit_log::of(node, &id)?;
-    let contradicting = node.consensus().contradicting_at(&id);
+    let contradicting = node.contradicting_at(&id);
     Ok(rows.into_iter().rev().map(|row| event(row, &contradicting)).collect())
 }
 
@@ -36,7 +36,7 @@ pub fn of(node: &Node, page: &Governance) -> Result<Vec<Event>, Failure> {
 pub fn with_diff(node: &Node, page: &Governance, after: usize) -> Result<Answer, Failure> {
     let id = page.page().id();
     let versions = Versions::read(node, page.page())?;
-    let contradicting = node.consensus().contradicting_at(&id);
+    let contradicting = node.contradicting_at(&id);
     let mut rows = audit_log::of(node, &id)?.into_iter().skip(after).peekable();
     let (mut events, mut bytes) = (Vec::new(), 0);
     while bytes < CONTROL_PART_BYTES
@@ -70,7 +70,7 @@ pub fn part(node: &Node, page: &Governance, of: &HistoryOf) -> Result<HistoryPar
         Versions::of(node, page.page(), &Vec::from_iter(ids))
     });
     let versions = versions.transpose()?;
-    let contradicting = node.consensus().contradicting_at(&id);
+    let contradicting = node.contradicting_at(&id);
     let (mut part, mut bytes) = (HistoryPart { events: Vec::new(), next: None }, 0);
     for (row, next) in rows {
         let event = match &versions {
@@ -170,8 +170,7 @@ pub fn with_replaced(
         Some((id, (change, diff)))
     });
     let (ids, places): (Vec<Id>, Vec<_>) = ended.unzip();
-    for (changed, (change, lines)) in
-        node.history().changes(page.page(), &ids)?.into_iter().zip(places)
+    for (changed, (change, lines)) in node.page_changes(page.page(), &ids)?.into_iter().zip(places)
     {
         if let Some(changed) = changed {
             (*change, *lines) =

@@ -33,7 +33,7 @@ impl Importing {
     }
 
     fn advance(&mut self, node: &Node, request: ImportRequest) -> Result<ContentAnswer, Failure> {
-        let store = node.library().store()?;
+        let store = node.content()?;
         match request {
             ImportRequest::Part { file, is_first, is_last, bytes } => {
                 if is_first && file == 0 {

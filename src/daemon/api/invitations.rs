@@ -6,7 +6,7 @@ use crate::{
     control::request::{Answer, Failure, PageSelector},
     id::Id,
     limits::{PEERS_PORT, PRESENCE_BEACON_BYTES_MAX},
-    node::{dht_memory::Permission, light::LightCopies},
+    node::dht_memory::Permission,
     peers::Peers,
 };
 
@@ -20,10 +20,10 @@ pub fn enter_dht(api: Api<'_>, page: Option<Id>, is_shared: bool) -> Result<Answ
         return Ok(Answer::EnteredDht { notice: None, is_joined: false });
     }
     if let Some(page) = page.filter(|_| is_shared) {
-        node.announcements().announce_by_default(&page)?;
+        node.announce_by_default(&page)?;
     }
     let Some(peers) = api.peers() else {
-        node.dht_file().update(|own| own.permission = own.permission.max(Permission::Given))?;
+        node.update_dht_memory(|own| own.permission = own.permission.max(Permission::Given))?;
         return Ok(Answer::EnteredDht { notice: None, is_joined: false });
     };
     let notice = peers.permit_dht()?.map(str::to_owned);
@@ -54,9 +54,8 @@ pub fn invite(api: Api<'_>, page: &PageSelector) -> Result<Answer, Failure> {
 pub fn accept(api: Api<'_>, line: &str) -> Result<Answer, Failure> {
     let invitation: Invitation = line.parse().map_err(Failure::refused)?;
     // Participants need the whole page.
-    let copies = LightCopies::of(api.node);
-    if copies.choice(&invitation.page) == Some(true) {
-        copies.choose(&invitation.page, None)?;
+    if api.node.light_choice(&invitation.page) == Some(true) {
+        api.node.choose_light(&invitation.page, None)?;
     }
     let accept = |peers: &Peers| peers.accept_invitation(&invitation, Hints::find(line));
     Ok(Answer::Accepted { is_searching: api.peers().is_some_and(accept) })

@@ -13,7 +13,7 @@ use crate::{
     governance::Governance,
     id::Id,
     limits::BASIS_POINTS,
-    node::{Progress, follow_policy, light::LightCopies},
+    node::{Progress, follow_policy},
     page::{Page, entry::Entry, name::Name},
     sync::light_copy::LightCopy,
 };
@@ -23,16 +23,17 @@ pub(super) fn handle(
     request: LightRequest,
     progress: Progress,
 ) -> Result<LightAnswer, Failure> {
-    let copies = LightCopies::of(api.node);
     let (id, words) = match request {
         LightRequest::Report { page } => {
-            let all =
-                page.map_or_else(|| copies.all(), |page| Vec::from_iter(copies.select(&page)));
+            let all = page.map_or_else(
+                || api.node.light_copies(),
+                |page| Vec::from_iter(api.node.select_light_copy(&page)),
+            );
             return Ok(LightAnswer::Copies(all.iter().map(|copy| report(api, copy)).collect()));
         }
         LightRequest::BeforeJoin { name, page } => {
             check_allowed(api, Some(&name))?;
-            let before = copies.choice(&page);
+            let before = api.node.light_choice(&page);
             if api.node.page(&page).is_some() {
                 let words = format!(
                     "{name} is here already, and stays whole\nTo shrink it: `djdns page follow {} --light`",
@@ -44,10 +45,10 @@ pub(super) fn handle(
             return Ok(LightAnswer::Chosen { before, words: String::new() });
         }
         LightRequest::OwnKeys { keys } => {
-            return copies.add_own_keys(&keys).map(|()| LightAnswer::KeysStored);
+            return api.node.add_own_keys(&keys).map(|()| LightAnswer::KeysStored);
         }
         LightRequest::Restore { page, is_light } => {
-            copies.choose(&page, is_light)?;
+            api.node.choose_light(&page, is_light)?;
             (page, String::new())
         }
         LightRequest::Follow { page, is_light } => {
@@ -59,12 +60,12 @@ pub(super) fn handle(
             (id, words)
         }
     };
-    api.node.retention().choice_changed(&id);
-    Ok(LightAnswer::Chosen { before: copies.choice(&id), words })
+    api.node.choice_changed(&id);
+    Ok(LightAnswer::Chosen { before: api.node.light_choice(&id), words })
 }
 
 fn check_allowed(api: Api<'_>, name: Option<&Name>) -> Result<(), Failure> {
-    if LightCopies::of(api.node).is_forbidden() {
+    if api.node.forbids_light_copies() {
         return Err(Failure::refused(
             "the configuration forbids light copies\nRemove `light-copies = false` from [peers], or leave out --light",
         ));
@@ -79,28 +80,29 @@ fn check_allowed(api: Api<'_>, name: Option<&Name>) -> Result<(), Failure> {
 
 /// Stores the choice, and ends a download of the whole page that would replace a light copy.
 fn choose_light(api: Api<'_>, id: &Id) -> Result<(), Failure> {
-    let copies = LightCopies::of(api.node);
-    copies.choose(id, Some(true))?;
-    if copies.has(id) {
+    api.node.choose_light(id, Some(true))?;
+    if api.node.has_light_copy(id) {
         api.peers().into_iter().for_each(|peers| peers.cancel_fetch(id));
-        copies.drop_download(id);
+        api.node.drop_download(id);
     }
     Ok(())
 }
 
 fn make_light(api: Api<'_>, id: &Id, name: Option<&Name>) -> Result<String, Failure> {
     check_allowed(api, name)?;
-    let copies = LightCopies::of(api.node);
     let Some(whole) = api.node.page(id) else {
         choose_light(api, id)?;
-        let words =
-            if copies.has(id) { "a light copy" } else { "a light copy, once it is fetched" };
+        let words = if api.node.has_light_copy(id) {
+            "a light copy"
+        } else {
+            "a light copy, once it is fetched"
+        };
         return Ok(words.to_owned());
     };
     if let Some(why) = reason_to_stay_whole(api, &whole) {
         return Err(Failure::refused(format!("{} stays whole: {why}", whole.page().name())));
     }
-    copies.shrink(&whole)?;
+    api.node.shrink_to_light_copy(&whole)?;
     Ok("a light copy. The whole page is deleted here".to_owned())
 }
 
@@ -117,9 +119,9 @@ fn reason_to_stay_whole(api: Api<'_>, whole: &Governance) -> Option<&'static str
     };
     Some(if whole.page().is_demonstration() {
         "it is a demonstration page, which peers do not serve"
-    } else if node.retention().is_hosted(whole) {
+    } else if node.is_hosted(whole) {
         "participants chose this node to seal it"
-    } else if is_used || node.name_keys().get(&id).is_some() {
+    } else if is_used || node.name_key(&id).is_some() {
         "a user of this machine has signed changes or requests for it"
     } else if !is_fetched {
         "it was created or imported here\n\
@@ -140,13 +142,12 @@ fn make_whole(
     name: Option<Name>,
     progress: Progress,
 ) -> Result<String, Failure> {
-    let copies = LightCopies::of(api.node);
-    let before = copies.choice(id);
-    copies.choose(id, Some(false))?;
+    let before = api.node.light_choice(id);
+    api.node.choose_light(id, Some(false))?;
     if api.node.page(id).is_some() {
         return Ok("the whole page".to_owned());
     }
-    let Some((name, peers)) = name.filter(|_| copies.has(id)).zip(api.peers()) else {
+    let Some((name, peers)) = name.filter(|_| api.node.has_light_copy(id)).zip(api.peers()) else {
         return Ok("the whole page, once it is fetched".to_owned());
     };
     match peers.join(&Lacking { page: *id, name }, progress) {
@@ -156,7 +157,7 @@ fn make_whole(
             joining.words
         )),
         Err(why) => {
-            copies.choose(id, before)?;
+            api.node.choose_light(id, before)?;
             Err(Failure::refused(format!("the page stays a light copy: {why}")))
         }
     }
@@ -164,7 +165,6 @@ fn make_whole(
 
 fn report(api: Api<'_>, copy: &LightCopy) -> LightReport {
     let (node, id) = (api.node, copy.id());
-    let copies = LightCopies::of(node);
     let (newest, stale) = (copy.seal.newest, copy.staleness(node.now()));
     let progress = api.peers().and_then(|peers| peers.progress(&id));
     let entries = copy.buckets.leaves().iter().filter_map(|(_, it)| Page::entry_of(it));
@@ -176,14 +176,14 @@ fn report(api: Api<'_>, copy: &LightCopy) -> LightReport {
         participants: 0,
         open_operations: 0,
         soft_entries: 0,
-        linked: copies.is_linked(copy),
+        linked: node.is_linked_by_light_copy(copy),
         forked: copy.forked,
         damaged: None,
         demonstration: false,
         stale: stale.is_some(),
         awaited: None,
         alongside: None,
-        kept: node.retention().kept(&id),
+        kept: node.kept(&id),
     };
     let light = LightFacts {
         seal: newest.id.to_string(),
@@ -192,7 +192,7 @@ fn report(api: Api<'_>, copy: &LightCopy) -> LightReport {
         buckets: copy.buckets.iter().len(),
         bytes: copy.buckets.bytes() as u64,
         page_entries: copy.names(),
-        chosen: copies.choice(&id) == Some(true),
+        chosen: node.light_choice(&id) == Some(true),
         stale: stale.map(|why| why.to_string()),
         peers: progress.as_ref().map_or(0, |progress| progress.peers.len()),
         whole_thousandths: progress.filter(|it| it.is_snapshot).map(|it| it.fetched_thousandths),
@@ -204,7 +204,7 @@ fn report(api: Api<'_>, copy: &LightCopy) -> LightReport {
 /// The light copies whose answers may be out of date, or that cannot fetch the names that they lack.
 pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     let (api, mut problems) = (survey.api, Vec::new());
-    for copy in LightCopies::of(api.node).all() {
+    for copy in api.node.light_copies() {
         let page = || copy.name.clone();
         if let Some(reason) = copy.staleness(api.node.now()) {
             let kind = ProblemKind::LightCopyStale { page: page(), reason: reason.to_string() };

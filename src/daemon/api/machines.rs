@@ -34,11 +34,11 @@ pub(super) fn report(api: Api<'_>, of: &MachinesOf) -> Result<Machines, Failure>
             let is_own = |page: &Governance| {
                 let takes_part = keys.iter().any(|key| page.page().roster().power(key).is_some());
                 // The page of a claimed name has a key of this node as its only participant.
-                let is_claimed = node.name_keys().get(&page.page().id()).is_some();
-                (takes_part || node.retention().is_hosted(page))
+                let is_claimed = node.name_key(&page.page().id()).is_some();
+                (takes_part || node.is_hosted(page))
                     && !is_claimed
                     && !page.page().is_demonstration()
-                    && node.name_sources().successor(page.page()).is_none()
+                    && node.successor_page(page.page()).is_none()
             };
             let pages = status::in_order(node).into_iter().filter(is_own);
             (pages.take(PAGES_MAX).collect(), PARTICIPANTS_MAX)
@@ -57,7 +57,7 @@ pub(super) fn report(api: Api<'_>, of: &MachinesOf) -> Result<Machines, Failure>
 fn next_seal(api: Api<'_>, page: &Governance, seats: &Seats<'_>) -> NextSeal {
     let accepted = page.proposals().map(|proposal| page.state(proposal));
     let waiting = accepted.filter(|state| matches!(state, State::Ratified | State::Passed)).count();
-    let progress = api.node.consensus().seal_progress(&page.page().id());
+    let progress = api.node.seal_progress(&page.page().id());
     let (sealed, is_possible) = (page.page().head().time, seats.are_enough());
     let mut nodes: BTreeSet<RawKey> = match progress.as_ref().map(|progress| &progress.awaited) {
         Some(Awaited::Votes(nodes)) => nodes.iter().copied().collect(),

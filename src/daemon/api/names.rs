@@ -38,8 +38,7 @@ pub(super) fn handle(api: Api<'_>, request: NameRequest) -> Result<Answer, Failu
         NameRequest::Release { name } => vec![release(node, &name)?],
         NameRequest::Follow { name, scope } => vec![follow(api, &name, scope)?],
         NameRequest::List => {
-            let mut all: Vec<_> =
-                node.name_keys().list()?.iter().map(|key| report(node, key)).collect();
+            let mut all: Vec<_> = node.name_keys()?.iter().map(|key| report(node, key)).collect();
             all.sort_by_cached_key(|claim| claim.name.to_string());
             all
         }
@@ -47,8 +46,7 @@ pub(super) fn handle(api: Api<'_>, request: NameRequest) -> Result<Answer, Failu
 }
 
 fn claim(node: &Node, name: &Name, parent: Option<&PageSelector>) -> Result<ClaimReport, Failure> {
-    let keys = node.name_keys();
-    let _one_at_a_time = keys.claiming();
+    let _one_at_a_time = node.name_key_claiming();
     if name.is_root() || name.labels().any(|label| label == b"*") {
         return Err(Failure::refused(format!(
             "{name} cannot be claimed: a page needs a name without `*`, such as `home.ourclub`"
@@ -59,7 +57,7 @@ fn claim(node: &Node, name: &Name, parent: Option<&PageSelector>) -> Result<Clai
             "{name} cannot be claimed: every machine answers it itself (RFC 6761)"
         )));
     }
-    let earlier = keys.covering(name)?;
+    let earlier = node.name_key_covering(name)?;
     if let Some(above) = earlier.as_ref().filter(|key| key.name() != name && parent.is_some()) {
         return Err(Failure::refused(format!(
             "{name} needs no claim: it is below {}, which this machine has claimed",
@@ -70,7 +68,7 @@ fn claim(node: &Node, name: &Name, parent: Option<&PageSelector>) -> Result<Clai
     let own = earlier.as_ref().map_or(Id::ZERO, |key| key.page());
     let records = match parent {
         Some(parent) => records_to_move(node, &node.select(parent)?, name, &own)?,
-        None if node.name_sources().replaced_by(name, &own).is_some() => {
+        None if node.replaced_by(name, &own).is_some() => {
             return Err(Failure::refused(format!(
                 "{name} comes from another page, which a new page would hide on this machine\n\
                  `djdns explain {0}` shows that page. Claim the name by a vote, without `--page`\n\
@@ -82,9 +80,9 @@ fn claim(node: &Node, name: &Name, parent: Option<&PageSelector>) -> Result<Clai
     };
     let key = match earlier {
         Some(key) => key,
-        None => keys.found(name, records)?,
+        None => node.found_name_page(name, records)?,
     };
-    keys.host(&key)?;
+    node.host_name_page(&key)?;
     node.follower.due.notify_one();
     if parent.is_none() {
         node.join(name, &key.page())?;
@@ -135,20 +133,21 @@ fn records_to_move(
 
 /// Deletes a name key. A subpage is emptied first, because its link stays until the participants remove it.
 fn release(node: &Node, name: &Name) -> Result<ClaimReport, Failure> {
-    let keys = node.name_keys();
-    let _one_at_a_time = keys.claiming();
-    let key =
-        keys.covering(name)?.filter(|key| key.name() == name).ok_or_else(|| unclaimed(name))?;
+    let _one_at_a_time = node.name_key_claiming();
+    let key = node
+        .name_key_covering(name)?
+        .filter(|key| key.name() == name)
+        .ok_or_else(|| unclaimed(name))?;
     let before = report(node, &key);
-    if before.state != ClaimState::Trusted && keys.own_page(&key).is_ok() {
-        key.followed().keys().try_for_each(|name| keys.follow(&key.page(), name, None))?;
+    if before.state != ClaimState::Trusted && node.own_name_page(&key).is_ok() {
+        key.followed().keys().try_for_each(|name| node.follow_name(&key.page(), name, None))?;
         // Waits for a pass that has read the followed names already.
         follower::wait_for_pass(node);
         empty(node, &key)?;
     }
-    keys.remove(&key.page())?;
+    node.remove_name_key(&key.page())?;
     if before.state == ClaimState::NotGranted && node.store.has(&key.page()) {
-        node.retention().remove_page(&key.page()).map_err(sentence)?;
+        node.remove_page(&key.page()).map_err(sentence)?;
     }
     Ok(before)
 }
@@ -160,7 +159,7 @@ fn empty(node: &Node, key: &NameKey) -> Result<(), Failure> {
     let names: Vec<Name> = owners.filter_map(|(owner, _)| owner.at(key.name()).ok()).collect();
     for part in names.chunks(OPEN_OPERATIONS_DEFAULT as usize) {
         let changes = part.iter().cloned().map(Change::DeleteName).collect();
-        node.updater().apply(&key.page(), changes).map_err(|refusal| {
+        node.apply_updates(&key.page(), changes).map_err(|refusal| {
             Failure::refused(format!(
                 "{} is not released, because its records cannot be deleted\n{refusal}",
                 key.name()
@@ -171,10 +170,10 @@ fn empty(node: &Node, key: &NameKey) -> Result<(), Failure> {
 }
 
 fn follow(api: Api<'_>, name: &Name, scope: Option<Scope>) -> Result<ClaimReport, Failure> {
-    let (node, keys) = (api.node, api.node.name_keys());
-    let key = keys.covering(name)?.ok_or_else(|| unclaimed(name))?;
+    let node = api.node;
+    let key = node.name_key_covering(name)?.ok_or_else(|| unclaimed(name))?;
     match scope {
-        Some(_) => check_can_follow(&keys.own_page(&key).map_err(Failure::refused)?, name)?,
+        Some(_) => check_can_follow(&node.own_name_page(&key).map_err(Failure::refused)?, name)?,
         None if key.followed().contains_key(name) => {}
         None => {
             return Err(Failure::not_found(format!(
@@ -182,13 +181,13 @@ fn follow(api: Api<'_>, name: &Name, scope: Option<Scope>) -> Result<ClaimReport
             )));
         }
     }
-    keys.follow(&key.page(), name, scope)?;
+    node.follow_name(&key.page(), name, scope)?;
     if api.daemon.is_some() {
         follower::follow(node, &|| evidence(api.peers()));
         // The daemon's task sets the timers.
         node.follower.due.notify_one();
     }
-    Ok(report(node, &keys.get(&key.page()).unwrap_or(key)))
+    Ok(report(node, &node.name_key(&key.page()).unwrap_or(key)))
 }
 
 /// Refuses a name whose address records would be invalid or never served.
@@ -256,7 +255,7 @@ fn report(node: &Node, key: &NameKey) -> ClaimReport {
         parent: parent.as_ref().map(|parent| parent.page().id()),
         proposal,
         followed: followed.collect(),
-        trouble: node.name_keys().own_page(key).err(),
+        trouble: node.own_name_page(key).err(),
     }
 }
 
@@ -271,13 +270,13 @@ fn is_petitioned(node: &Node, page: &Id) -> bool {
 /// The claimed names that cannot be kept current, and the names that have a lost address.
 pub(super) fn problems(node: &Node) -> Vec<Problem> {
     let mut problems = Vec::new();
-    match node.name_keys().list() {
+    match node.name_keys() {
         // The list of lost files has this problem.
         Err(_) if node.store.is_lost(files::NAME_KEYS) => {}
         Err(failure) => problems.push(Problem::other(ProblemArea::General, failure.message)),
         Ok(keys) => {
             for key in keys.iter().filter(|key| !node.loading.has(&key.page())) {
-                if let Err(why) = node.name_keys().own_page(key) {
+                if let Err(why) = node.own_name_page(key) {
                     problems.push(Problem::other(ProblemArea::General, why));
                     continue;
                 }

@@ -195,7 +195,7 @@ pub(super) fn add_seal_delay(
         .filter(|operation| is_waiting(operation) && operation.unsealed.is_none())
         .peekable();
     let Some(first) = waiting.peek() else { return };
-    let lag = node.clock().lag(page);
+    let lag = node.clock_lag(page);
     let now = node.now().saturating_sub(lag);
     let is_due = first.seal_due.is_some_and(|due| due <= now);
     let why = match seats.are_enough() {
@@ -205,7 +205,7 @@ pub(super) fn add_seal_delay(
             if let Some(due) = first.seal_due.filter(|_| lag > 0 && !is_due) {
                 return api.daemon.map(|_| format!("final in {}", lasted(due - now)));
             }
-            let why = match seats.own > 0 && node.vote_recall().is_recalling(&page.page().id()) {
+            let why = match seats.own > 0 && node.is_recalling(&page.page().id()) {
                 true => {
                     "this node has just started, and is recovering its earlier votes from peers before it signs"
                 }
@@ -227,8 +227,8 @@ pub fn is_waiting(report: &OperationReport) -> bool {
 /// Why this node does not seal a page although it could.
 pub fn unsealed(node: &Node, page: &Governance) -> Option<String> {
     let id = page.page().id();
-    let awaited = forks::missing_seal(page, &node.fork_tracker().decisions(&id));
-    awaited.map(|problem| problem.to_string()).or_else(|| node.sealer().held_back(&id))
+    let awaited = forks::missing_seal(page, &node.decisions(&id));
+    awaited.map(|problem| problem.to_string()).or_else(|| node.held_back(&id))
 }
 
 /// The report about an open operation.

@@ -53,7 +53,7 @@ use crate::{
 /// [`Failure`]. Nothing is stored then.
 pub fn ask(node: &Node, petition: &Rdata, now: u64) -> Result<Answer, Failure> {
     let (page, petition) = inbox::judged(node, &petition.0)?;
-    node.retention().note_used(&petition.page());
+    node.note_used(&petition.page());
     if is_elsewhere(node, &page) {
         return keep(node, &page, &petition, now);
     }
@@ -199,7 +199,7 @@ impl Api<'_> {
             <(Vec<_>, Vec<_>, Vec<_>, Vec<_>)>::default();
         let attendance = Attendance::of(self);
         for page in survey::in_order(node) {
-            if node.name_sources().successor(page.page()).is_some() {
+            if node.successor_page(page.page()).is_some() {
                 continue;
             }
             if page.page().roster().power(&key).is_none() {
@@ -217,11 +217,11 @@ impl Api<'_> {
             let is_sealed = missing.is_none() && page.seating().power() > 0;
             unsealed.extend(missing.filter(|_| page.speaker(&key).is_none()));
             let waits_for_host = is_sealed && page.presence(&key).is_none();
-            unhosted.extend(waits_for_host.then(|| node.name_sources().selector(page.page())));
+            unhosted.extend(waits_for_host.then(|| node.name_selector(page.page())));
             let awaiting = InboxPage {
                 page: page.page().name().to_string(),
                 page_id: page.page().id().to_string(),
-                selector: Some(node.name_sources().selector(page.page())),
+                selector: Some(node.name_selector(page.page())),
                 batches,
                 operations: listed
                     .map(|proposal| operations::operation(&page, &seats, proposal))

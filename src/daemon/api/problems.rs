@@ -12,7 +12,7 @@ use crate::{
     daemon::{handle::DaemonHandle, sites::hosting},
     governance::{Governance, Proposal, State},
     id::Id,
-    node::{behind::Behind, forks, memory::Memory, petitions::inbox, stored_files::StoredFiles},
+    node::{forks, petitions::inbox},
     page::name::Name,
     peers::{Peers, fetched_words},
 };
@@ -23,11 +23,11 @@ const SOURCES: &[fn(&Survey<'_>) -> Vec<Problem>] = &[
     sealing,
     attestations::problems,
     light::problems,
-    |survey| survey.node.repairs().problems(),
+    |survey| survey.node.repair_problems(),
     behind,
     after_restore::problems,
-    |survey| survey.node.publisher().problems(),
-    |survey| Memory::of(survey.node, &survey.node.state()).problems(),
+    |survey| survey.node.view_problems(),
+    |survey| survey.node.memory_problems(&survey.node.state()),
     |survey| beacon::problems(survey.node),
     |survey| names::problems(survey.node),
     |survey| agent_policy::problems(survey.node),
@@ -36,8 +36,8 @@ const SOURCES: &[fn(&Survey<'_>) -> Vec<Problem>] = &[
     anchors,
     clock::problems,
     lost_nodes::problems,
-    |survey| survey.node.consensus().problems(),
-    |survey| survey.node.fork_tracker().problems(),
+    |survey| survey.node.voting_problems(),
+    |survey| survey.node.fork_problems(),
     unchosen::only_sealed,
     |survey| {
         survey
@@ -73,15 +73,15 @@ fn storage(survey: &Survey<'_>) -> Vec<Problem> {
     } else if node.store.is_full() || node.store.has_no_free_space() {
         problems.push(Problem::new(ProblemKind::DiskFull));
     }
-    problems.extend(node.damaged_pages().problems());
-    problems.extend(StoredFiles::of(node).problems());
+    problems.extend(node.damage_problems());
+    problems.extend(node.file_problems());
     problems
 }
 
 /// Settings that have no effect.
 fn settings(survey: &Survey<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
-    let mut names = survey.node.publisher().own_names_in_pages();
+    let mut names = survey.node.own_names_in_pages();
     names.sort();
     if !names.is_empty() {
         problems.push(Problem::new(ProblemKind::AddressesOverridden { names }));
@@ -99,9 +99,9 @@ fn anchors(survey: &Survey<'_>) -> Vec<Problem> {
         problems.push(Problem::new(ProblemKind::NoRoot).with(remedy));
     }
     for (name, page) in survey.missing_anchors() {
-        if !node.damaged_pages().is_damaged(&page) {
+        if !node.is_damaged(&page) {
             let is_out_of_space = peers.is_some_and(|peers| peers.fetch_delay(&page).is_some())
-                && node.snapshots().is_out_of_space(&page);
+                && node.is_out_of_space(&page);
             let reason = peers.map(|peers| fetch_state(peers, &page));
             problems.push(Problem::new(ProblemKind::PageMissing {
                 page,
@@ -128,22 +128,21 @@ fn fetch_state(peers: &Peers, id: &Id) -> String {
 fn behind(survey: &Survey<'_>) -> Vec<Problem> {
     let node = survey.node;
     let pages = survey.pages.iter().filter(|page| concerns_user(node, page));
-    pages.filter_map(|page| Behind::of(node).problem(&node.state(), page)).collect()
+    pages.filter_map(|page| node.behind_problem(&node.state(), page)).collect()
 }
 
 /// Why changes do not become final, and the seals that are not expected within seconds (S8).
 fn sealing(survey: &Survey<'_>) -> Vec<Problem> {
     let Survey { node, own, attendance, .. } = survey;
-    let held_back = node.sealer().all_held_back().into_iter().filter_map(|(id, message)| {
+    let held_back = node.held().into_iter().filter_map(|(id, message)| {
         let page = own.iter().find(|page| page.page().id() == id)?;
         // `behind` reports that problem.
-        let behind = Behind::of(node).message(&node.state(), page);
+        let behind = node.behind_message(&node.state(), page);
         Some(message).filter(|message| Some(message) != behind.as_ref())
     });
     let blocked = own.iter().filter_map(|page| unsealed_page(page, attendance)).chain(held_back);
-    let chosen = own.iter().filter_map(|page| {
-        forks::missing_seal(page, &node.fork_tracker().decisions(&page.page().id()))
-    });
+    let chosen =
+        own.iter().filter_map(|page| forks::missing_seal(page, &node.decisions(&page.page().id())));
     let pending = own.iter().filter(|page| waits_for_a_seal(page)).filter_map(|page| {
         let message =
             Some(Seats::of(page, attendance)).filter(Seats::are_enough)?.progress(page)?;
@@ -162,7 +161,7 @@ pub(super) fn awaiting_votes(page: &Governance) -> impl Iterator<Item = &Proposa
 fn waiting(survey: &Survey<'_>) -> Vec<Problem> {
     let (node, mut problems) = (survey.node, Vec::new());
     for page in survey.voting() {
-        let selector = || node.name_sources().selector(page.page());
+        let selector = || node.name_selector(page.page());
         if let count @ 1.. = awaiting_votes(page).count() {
             let kind = ProblemKind::VotesAwaited { selector: selector(), count };
             problems.push(Problem::new(kind).with(Remedy::ShowProposals { selector: selector() }));

@@ -96,7 +96,7 @@ impl Attendance<'_> {
     ) -> Option<T> {
         let node = self.connected?;
         let mut pages = self.liveness.borrow_mut();
-        read(pages.entry(page.page().id()).or_insert_with(|| node.activity().liveness(page)))
+        read(pages.entry(page.page().id()).or_insert_with(|| node.liveness(page)))
     }
 
     /// Whether this is the local node.
@@ -117,9 +117,7 @@ impl Attendance<'_> {
         read: impl FnOnce(&LastHeard) -> Option<T>,
     ) -> Option<T> {
         let (id, mut pages) = (page.page().id(), self.heard.borrow_mut());
-        let listened = || {
-            self.node.filter(|node| node.activity().has_listened(&id))?.activity().last_heard(&id)
-        };
+        let listened = || self.node.filter(|node| node.has_listened(&id))?.last_heard(&id);
         read(pages.entry(id).or_insert_with(listened).as_ref()?)
     }
 
@@ -242,7 +240,7 @@ impl Seats<'_> {
         let roster = page.page().roster();
         let total = roster.total();
         let quorum = quorum(page.page().parameters().track2_bp, total);
-        let online = attendance.node.and_then(|node| node.consensus().online(&page.page().id()));
+        let online = attendance.node.and_then(|node| node.online_sealers(&page.page().id()));
         let is_online = |node: &PublicKey| {
             attendance.is_own(node)
                 || attendance.met.is_none()
@@ -274,10 +272,10 @@ impl Seats<'_> {
     /// The progress of the next seal. None if it is expected within seconds, or nothing is known of other nodes.
     pub fn progress(&self, page: &Governance) -> Option<String> {
         let node = self.attendance.node.filter(|_| self.own < self.quorum)?;
-        if self.has_quorum_online && !node.activity().liveness(page).is_overdue() {
+        if self.has_quorum_online && !node.liveness(page).is_overdue() {
             return None;
         }
-        let progress = node.consensus().seal_progress(&page.page().id())?;
+        let progress = node.seal_progress(&page.page().id())?;
         let (own, online) = (self.attendance.own.raw(), self.online.as_ref());
         Some(
             SealStatus { progress, own, online, has_quorum_online: self.has_quorum_online }

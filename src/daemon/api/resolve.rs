@@ -12,7 +12,7 @@ use crate::{
     },
     governance::{Governance, operation::Register},
     limits::{MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE},
-    node::{light::LightCopies, select::locate},
+    node::select::locate,
     page::{
         entry_key,
         name::{Name, Owner},
@@ -181,7 +181,7 @@ pub fn steps(api: Api<'_>, view: &View, name: &Name) -> Vec<PageStep> {
         let next = walked.get(n + 1).map_or(name, |below| &below.meta().name);
         match node.page(&meta.id) {
             Some(page) => Some(page_step(api, view, &page, proof, next)),
-            None => Some(light::step(api, &LightCopies::of(node).get(&meta.id)?, &proof)),
+            None => Some(light::step(api, &node.light_copy(&meta.id)?, &proof)),
         }
     };
     walked.iter().enumerate().filter_map(step).collect()
@@ -199,7 +199,7 @@ fn page_step(
     let operation = owner.ok().and_then(|owner| {
         governance.chain(&Register::Entry(owner)).last().map(ToString::to_string)
     });
-    let picture = api.node.freshness().picture(governance);
+    let picture = api.node.picture(governance);
     PageStep {
         name: page.name().to_string(),
         page_id: page.id().to_string(),

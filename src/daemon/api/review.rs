@@ -106,7 +106,7 @@ fn pages_of(node: &Node, viewers: &[PublicKey]) -> Vec<(Governance, Vec<PublicKe
     let with_keys = |page: Governance| {
         let takes_part = |key: &&PublicKey| page.page().roster().power(key).is_some();
         let keys: Vec<PublicKey> = viewers.iter().filter(takes_part).copied().collect();
-        let is_meant = !keys.is_empty() && node.name_sources().successor(page.page()).is_none();
+        let is_meant = !keys.is_empty() && node.successor_page(page.page()).is_none();
         is_meant.then_some((page, keys))
     };
     node.pages().into_iter().filter_map(with_keys).collect()
@@ -230,7 +230,7 @@ impl<'a> Reviewer<'a> {
 
     fn statement(&self, id: &Id) -> Option<Statement> {
         let open = self.page.proposal(id).map(Proposal::statement).or_else(|| self.page.batch(id));
-        let stored = || self.api.node.history().stored_statement(&self.page.page().id(), id);
+        let stored = || self.api.node.stored_statement(&self.page.page().id(), id);
         open.cloned().or_else(stored)
     }
 

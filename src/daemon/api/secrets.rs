@@ -15,29 +15,28 @@ use crate::{
 };
 
 pub(crate) fn handle(api: Api<'_>, request: SecretRequest) -> Result<SecretAnswer, Failure> {
-    let credentials = api.node.updater().credentials();
     Ok(match request {
         SecretRequest::Create { name, types } => {
             SecretAnswer::Created(Box::new(create(api, name, types)?))
         }
         SecretRequest::List => {
-            SecretAnswer::Secrets(credentials.list()?.iter().map(grant).collect())
+            SecretAnswer::Secrets(api.node.credentials()?.iter().map(grant).collect())
         }
         SecretRequest::Revoke { id } => {
-            SecretAnswer::Secrets(vec![grant(&credentials.revoke(&id)?)])
+            SecretAnswer::Secrets(vec![grant(&api.node.revoke_credential(&id)?)])
         }
     })
 }
 
 fn create(api: Api<'_>, name: Name, types: Vec<RecordType>) -> Result<NewSecret, Failure> {
-    let Some(key) = api.node.name_keys().covering(&name)? else {
+    let Some(key) = api.node.name_key_covering(&name)? else {
         return Err(Failure::refused(format!(
             "this machine has not claimed {name}\n\
              Other names change only by vote. Claim the name first: `djdns name claim {}`",
             typed(&name)
         )));
     };
-    let credential = api.node.updater().credentials().create(&key, name, types)?;
+    let credential = api.node.create_credential(&key, name, types)?;
     let page = api.node.page(&key.page());
     Ok(NewSecret {
         grant: grant(&credential),

@@ -28,10 +28,8 @@ use crate::{
     },
     node::{
         Node, Progress,
-        behind::Behind,
         export_snapshot::Records,
         follow_policy,
-        history::History,
         import::{self, Imported},
         log::{
             replay::{self, PageLog},
@@ -41,9 +39,7 @@ use crate::{
         memory,
         petitions::inbox,
         resolve_fork::{self, Resolved},
-        sentence,
-        stored_files::StoredFiles,
-        verify,
+        sentence, verify,
     },
     os::{control_socket, platform::Platform, users},
     page::{entry::Rdata, name::Owner},
@@ -85,22 +81,22 @@ impl Session for NodeSession {
         node.wait_until_loaded();
         Ok(match request {
             Request::Status => {
-                StoredFiles::of(&node).check();
+                node.check_files();
                 Answer::Status(api.status())
             }
             Request::Problems => {
-                StoredFiles::of(&node).check();
+                node.check_files();
                 Answer::Problems(Box::new(api.status_with_problems()))
             }
             Request::Files(request) => Answer::Files(super::files::handle(api, request)?),
             Request::KeepHistory { page, is_whole } => {
-                Answer::KeepsHistory(History::of(&node).set(&page, is_whole)?)
+                Answer::KeepsHistory(node.set_history(&page, is_whole)?)
             }
             Request::Confirm { page } => {
-                Answer::Confirmed(Behind::of(&node).confirm(&node.select(&page)?)?)
+                Answer::Confirmed(node.confirm_not_behind(&node.select(&page)?)?)
             }
             Request::ConfirmClock => {
-                node.clock().confirm()?;
+                node.confirm_clock()?;
                 Answer::Status(api.status())
             }
             Request::Stats => Answer::Stats(Box::new(stats::stats(&node, running(api)?))),
@@ -354,7 +350,7 @@ impl NodeSession {
             Some(rest) if from > 0 => rest,
             // A page without a seal has no history to leave out.
             _ if page.page().height() == 0 => return bundle(&self.node, &page, from),
-            _ if from == 0 => self.node.snapshots().export(&page)?,
+            _ if from == 0 => self.node.export_snapshot(&page)?,
             _ => return Err(Failure::refused("the page changed during its export: try again")),
         };
         let (mut records, mut bytes) = (Vec::new(), 0);
@@ -384,7 +380,7 @@ impl NodeSession {
             None => {
                 let mut page = self.node.select(selector)?;
                 if let Some(height) = height {
-                    page = self.node.history().page_at(&page, height, progress)?;
+                    page = self.node.page_at(&page, height, progress)?;
                 }
                 Reading::new(selector.clone(), height, &page, after.as_ref())
             }
@@ -474,7 +470,7 @@ fn draft(
     let [free, batch_slots] = page.free_slots_at(&node.key(), &author, &base, wanted);
     // Sequences are times, so that the later statement counts if one key is used on two machines
     // (G5, G6). A time far ahead would beat all later statements from the other machine (S6).
-    let time = node.milliseconds().saturating_sub(node.clock().lag(page).saturating_mul(1000));
+    let time = node.milliseconds().saturating_sub(node.clock_lag(page).saturating_mul(1000));
     let sealed_node = page.sealed_presence(&author).and_then(Statement::as_presence);
     Ok(Draft {
         page: page.page().id(),

@@ -44,16 +44,15 @@ use crate::{
 
 /// Responds to a request.
 pub(crate) fn handle(api: Api<'_>, request: SiteRequest) -> Result<SiteAnswer, Failure> {
-    let sites = api.node.sites();
     Ok(match request {
         SiteRequest::Locate(name) => SiteAnswer::Located(place(api.node, &name)?),
         SiteRequest::Begin { page, owner, record, manifest } => {
             let record = SiteRecord::read(&record.0)
                 .ok_or_else(|| Failure::refused("the SITE record is malformed"))?;
-            SiteAnswer::Missing(sites.begin_version(page, owner, record, &manifest.0)?)
+            SiteAnswer::Missing(api.node.begin_site_version(page, owner, record, &manifest.0)?)
         }
         SiteRequest::Part(bytes) => {
-            sites.add_part(&bytes.0)?;
+            api.node.add_site_part(&bytes.0)?;
             SiteAnswer::Stored
         }
         SiteRequest::Set { name, record } => {
@@ -65,7 +64,7 @@ pub(crate) fn handle(api: Api<'_>, request: SiteRequest) -> Result<SiteAnswer, F
                 ttl: TTL_DEFAULT,
                 rdata: record.0.into(),
             }));
-            api.node.updater().apply(&page, changes).map_err(Failure::refused)?;
+            api.node.apply_updates(&page, changes).map_err(Failure::refused)?;
             SiteAnswer::Stored
         }
         SiteRequest::List => SiteAnswer::List(report(api)),
@@ -97,17 +96,16 @@ fn place(node: &Node, name: &Name) -> Result<SitePlace, Failure> {
     }
     Ok(SitePlace {
         page: page.page().id(),
-        selector: node.name_sources().selector(page.page()),
+        selector: node.name_selector(page.page()),
         sets: page.ratified(&owner).0.into_vec(),
         owner,
-        is_claimed: node.name_keys().get(&page.page().id()).is_some(),
-        host_bytes_max: node.sites().settings().host_bytes_max(),
+        is_claimed: node.name_key(&page.page().id()).is_some(),
+        host_bytes_max: node.site_settings().host_bytes_max(),
     })
 }
 
 fn report(api: Api<'_>) -> SitesReport {
-    let library = api.node.sites();
-    let (listed, settings) = (library.listed(), library.settings());
+    let (listed, settings) = (api.node.listed_sites(), api.node.site_settings());
     let hosted = retention::to_fetch(&listed, settings.host_bytes_max());
     let rows = listed.iter().take(SITE_VERSIONS_MAX).filter_map(|one| row(api, one, &hosted));
     let mut sites: Vec<SiteRow> = rows.collect();
@@ -115,7 +113,7 @@ fn report(api: Api<'_>) -> SitesReport {
     SitesReport {
         sites,
         more: listed.len().saturating_sub(SITE_VERSIONS_MAX),
-        stored_bytes: library.store().bytes(),
+        stored_bytes: api.node.site_store().bytes(),
         max_bytes: Some(settings.bytes_max()).filter(|max| *max < u64::MAX),
     }
 }
@@ -124,7 +122,7 @@ fn row(api: Api<'_>, listed: &Listed, hosted: &[SiteRecord]) -> Option<SiteRow> 
     let Listed { page, owner, record, proposal, is_hosted } = listed;
     let page = api.node.page(page)?.page().name().clone();
     let name = owner.at(&page).ok()?;
-    let store = api.node.sites().store();
+    let store = api.node.site_store();
     let manifest = store.manifest(record);
     let stored = manifest.iter().flat_map(|one| &one.data).filter(|part| store.has(part));
     let sites = api.daemon.and_then(DaemonHandle::sites);

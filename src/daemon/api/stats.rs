@@ -45,7 +45,7 @@ pub fn stats(node: &Node, running: &DaemonHandle) -> Stats {
 }
 
 fn content(node: &Node, peers: Option<&Peers>) -> ContentStats {
-    let shelf = node.library().shelf();
+    let shelf = node.shelf();
     let counts = peers.map(|peers| &peers.transfers().counts);
     let count = |of: fn(&Counts) -> &AtomicU64| {
         counts.map_or(0, |counts| of(counts).load(Ordering::Relaxed))
@@ -53,7 +53,7 @@ fn content(node: &Node, peers: Option<&Peers>) -> ContentStats {
     ContentStats {
         tracks: shelf.all().iter().filter(|listed| is_audio(&listed.track.media_type)).count()
             as u64,
-        held_bytes: node.library().store().map_or(0, |store| store.room().0),
+        held_bytes: node.content().map_or(0, |store| store.room().0),
         downloaded_bytes: count(|counts| &counts.downloaded),
         uploaded_bytes: count(|counts| &counts.uploaded),
         retrieval_seconds: count(|counts| &counts.retrieval) as f64 / 1000.0,

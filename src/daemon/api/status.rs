@@ -88,13 +88,13 @@ impl Api<'_> {
         let sound = in_order(node);
         let alongside = self.peers().map(Peers::alongside);
         let mut alongside = alongside.unwrap_or_default();
-        let kept = node.retention().all_kept();
+        let kept = node.all_kept();
         let sound = sound.iter().map(|page| {
             let id = page.page().id();
             let (alongside, kept) = (alongside.remove(&id), kept.get(&id).copied());
             (page.page().name().clone(), PageSummary { alongside, ..outline(self, page, kept) })
         });
-        let damaged = node.damaged_pages().damaged();
+        let damaged = node.damaged();
         // A page whose name cannot be read is sorted like the root.
         let name = |damage: &Damage| damage.name.clone().unwrap_or(Name::root());
         let damaged = damaged.iter().map(|damage| (name(damage), damage.summary()));
@@ -105,7 +105,7 @@ impl Api<'_> {
 
     /// The row of a page in a list.
     pub(crate) fn page_summary(self, governance: &Governance) -> PageSummary {
-        outline(self, governance, self.node.retention().kept(&governance.page().id()))
+        outline(self, governance, self.node.kept(&governance.page().id()))
     }
 
     /// The details of a page.
@@ -122,7 +122,7 @@ impl Api<'_> {
         let node = self.node;
         let page = governance.page();
         let total = page.roster().total();
-        let picture = node.freshness().picture(governance);
+        let picture = node.picture(governance);
         let attendance = Attendance::of(self);
         let seats = Seats::of(governance, &attendance);
         let participant = |(key, power): (&PublicKey, u32)| {
@@ -155,7 +155,7 @@ impl Api<'_> {
             seal: page.seal().to_string(),
             sealed: page.head().time,
             following: Following {
-                announced: node.announcements().is_announced(&page.id()),
+                announced: node.is_announced(&page.id()),
                 ..follow_policy::following(
                     Some(page.name().to_string()),
                     &page.id(),
@@ -173,12 +173,7 @@ impl Api<'_> {
             created: page.genesis().raw().created,
             total_power: total,
             parameters: page.parameters().rows().map(|(name, n)| (name.to_owned(), n)).to_vec(),
-            decided: node
-                .fork_tracker()
-                .decisions(&page.id())
-                .iter()
-                .map(history::decided)
-                .collect(),
+            decided: node.decisions(&page.id()).iter().map(history::decided).collect(),
             roster: most_powerful(page.roster(), participants)
                 .into_iter()
                 .map(participant)
@@ -213,12 +208,11 @@ fn outline(api: Api<'_>, governance: &Governance, kept: Option<Kept>) -> PageSum
         open_operations: open_operations(governance),
         soft_entries: governance.soft_owners().count(),
         linked: node.is_linked(page),
-        forked: node.fork_tracker().forked_at(&page.id()),
-        damaged: node.repairs().summary(&page.id()),
+        forked: node.forked_at(&page.id()),
+        damaged: node.repair_summary(&page.id()),
         demonstration: page.is_demonstration(),
-        stale: attestations::stale(api, governance, &node.freshness().picture(governance))
-            .is_some(),
-        awaited: node.freshness().awaited_words(governance),
+        stale: attestations::stale(api, governance, &node.picture(governance)).is_some(),
+        awaited: node.awaited_words(governance),
         alongside: None,
         kept,
     }
@@ -244,7 +238,7 @@ fn waiting(survey: &Survey<'_>, page: &Governance) -> Vec<Waiting> {
     let row = |proposal: &Proposal| {
         let report = operations::operation(page, &seats, proposal);
         Waiting {
-            page: survey.node.name_sources().selector(page.page()),
+            page: survey.node.name_selector(page.page()),
             id: report.id,
             change: report.change,
             reason: report.reason,

@@ -9,7 +9,7 @@ use crate::{
     control::peers::Neighbourhood,
     governance::{Governance, State},
     id::Id,
-    node::{Node, light::LightCopies, retention::choice::Choice},
+    node::{Node, retention::choice::Choice},
     page::name::Name,
     peers::Peers,
 };
@@ -33,8 +33,7 @@ impl<'a> Survey<'a> {
         let (node, pages) = (api.node, api.node.pages());
         let mut served = pages.clone();
         served.retain(|page| {
-            node.name_sources().successor(page.page()).is_none()
-                && !node.retention().is_only_subpage(page)
+            node.successor_page(page.page()).is_none() && !node.is_only_subpage(page)
         });
         let own = served.iter().filter(|page| concerns_user(node, page)).cloned().collect();
         let (peers, peer_problems) = api.peers().map(Peers::summary).unzip();
@@ -47,7 +46,7 @@ impl<'a> Survey<'a> {
         self.node.anchors().into_iter().filter(|(_, id)| {
             self.pages.iter().all(|page| page.page().id() != *id)
                 && !self.node.loading.has(id)
-                && !LightCopies::of(self.node).has(id)
+                && !self.node.has_light_copy(id)
         })
     }
 
@@ -59,7 +58,7 @@ impl<'a> Survey<'a> {
 
 /// Whether the votes, petitions and seals of a page concern this machine's user.
 pub(super) fn concerns_user(node: &Node, page: &Governance) -> bool {
-    node.retention().choice(&page.page().id()) == Choice::User || node.retention().is_hosted(page)
+    node.page_choice(&page.page().id()) == Choice::User || node.is_hosted(page)
 }
 
 /// Why changes of a page do not become final: too few nodes of its participants can sign (S8). Only

@@ -19,7 +19,7 @@ use crate::{
     },
     id::{Id, Kind},
     key::PublicKey,
-    node::{Node, Progress, light::LightCopies, log::replay, sentence},
+    node::{Node, Progress, log::replay, sentence},
     page::{Page, name::Name, record::RecordType},
     peers::Peers,
     store::Cursor,
@@ -56,9 +56,8 @@ pub fn compare(
 ) -> Result<Option<Comparison>, Failure> {
     let node = api.node;
     let peers = peers_to_fetch_from(api, name, &page)?;
-    let other_source =
-        || node.name_sources().name_source(name).filter(|(current, _)| *current != page);
-    let needs_consent = |current: &Id| !node.name_sources().hides_only_demonstration(current, name);
+    let other_source = || node.name_source(name).filter(|(current, _)| *current != page);
+    let needs_consent = |current: &Id| !node.hides_only_demonstration(current, name);
     if other_source().is_some_and(|(id, _)| node.page(&id).is_none() && needs_consent(&id)) {
         resolve::fetch(api, &QueryName::from(name), RecordType::SOA);
     }
@@ -78,16 +77,14 @@ pub fn compare(
         _ => None,
     };
     let peers = api.peers();
-    let is_temporary =
-        peers.is_some_and(|all| all.is_candidate(&page)) && node.retention().is_unused(&page);
+    let is_temporary = peers.is_some_and(|all| all.is_candidate(&page)) && node.is_unused(&page);
     Ok(Some(Comparison { current, source, needs_consent, fetch, is_temporary, rosters }))
 }
 
 /// Trusts a page in place of `current`, to which the user has agreed. A missing page is fetched later.
 pub fn replace(api: Api<'_>, name: &Name, page: Id, current: Id) -> Result<(), Failure> {
     let node = api.node;
-    if let Some((other, _)) =
-        node.name_sources().name_source(name).filter(|(id, _)| ![current, page].contains(id))
+    if let Some((other, _)) = node.name_source(name).filter(|(id, _)| ![current, page].contains(id))
     {
         return Err(Failure::refused(format!(
             "the page in use has changed since the comparison, so nothing was replaced\n\
@@ -109,11 +106,9 @@ fn peers_to_fetch_from<'n>(
     page: &Id,
 ) -> Result<Option<&'n Peers>, Failure> {
     let node = api.node;
-    let copies = LightCopies::of(node);
     // Joining replaces a light copy by the whole page, unless the user chose the light copy.
-    let is_light = copies.has(page) && copies.choice(page) == Some(true);
-    let is_absent =
-        node.page(page).is_none() && !node.damaged_pages().is_damaged(page) && !is_light;
+    let is_light = node.has_light_copy(page) && node.light_choice(page) == Some(true);
+    let is_absent = node.page(page).is_none() && !node.is_damaged(page) && !is_light;
     match api.daemon.filter(|_| is_absent).map(DaemonHandle::peers) {
         Some(Some(peers)) => Ok(Some(peers)),
         Some(None) => Err(Failure::not_found(format!(

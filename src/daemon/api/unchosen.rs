@@ -11,15 +11,15 @@ use crate::{
 /// One problem for all pages that name this node, and that the user did not choose.
 pub(super) fn only_sealed(survey: &Survey<'_>) -> Vec<Problem> {
     let node = survey.node;
-    let mut pages = node.retention().only_sealed();
-    pages.retain(|page| node.name_sources().successor(page.page()).is_none());
+    let mut pages = node.only_sealed();
+    pages.retain(|page| node.successor_page(page.page()).is_none());
     let first = pages.iter().map(Governance::page).min_by_key(|page| page.name().to_string());
     Vec::from_iter(first.map(|first| {
         Problem::new(ProblemKind::PagesOnlySealed {
             page: first.name().clone(),
             more: pages.len() - 1,
         })
-        .with(Remedy::AnnouncePage { selector: node.name_sources().selector(first) })
+        .with(Remedy::AnnouncePage { selector: node.name_selector(first) })
     }))
 }
 
@@ -30,7 +30,7 @@ pub(super) fn special_names(survey: &Survey<'_>) -> Vec<Problem> {
         return Vec::new();
     }
     let is_from_root = |name: &Name| {
-        let source = survey.node.name_sources().name_source(name);
+        let source = survey.node.name_source(name);
         matches!(source, Some((_, NameSource::Link | NameSource::Records)))
     };
     let labels = RESERVED.iter().filter(|label| **label != "localhost");

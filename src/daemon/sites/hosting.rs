@@ -40,7 +40,7 @@ pub(in crate::daemon) fn problems(sites: &Sites) -> Vec<Problem> {
     if failures.is_empty() {
         return Vec::new();
     }
-    let store = node.sites().store();
+    let store = node.site_store();
     let is_complete = |record: &SiteRecord| {
         store.manifest(record).is_some_and(|manifest| manifest.parts().all(|part| store.has(part)))
     };
@@ -58,7 +58,7 @@ pub(in crate::daemon) fn problems(sites: &Sites) -> Vec<Problem> {
             }
         })
     };
-    let listed = node.sites().listed();
+    let listed = node.listed_sites();
     listed
         .iter()
         .filter(|one| one.is_hosted && one.proposal.is_none())
@@ -72,7 +72,7 @@ async fn follow_pages(sites: Arc<Sites>, hosted: watch::Sender<Vec<SiteRecord>>)
         let earlier: Vec<String> = lock(&sites.proposed).keys().cloned().collect();
         let (tidying, begun) = (node.clone(), system::ticks());
         let planned = spawn_blocking(move || {
-            let plan = tidying.sites().tidy();
+            let plan = tidying.tidy_sites();
             let proposed = plan.proposed.iter().take(SITE_VERSIONS_MAX);
             let proposed: HashMap<_, _> = proposed.map(|one| (one.label(), *one)).collect();
             (plan, proposed)
@@ -95,7 +95,7 @@ async fn follow_pages(sites: Arc<Sites>, hosted: watch::Sender<Vec<SiteRecord>>)
         let rest = (Duration::from_millis(system::ticks() - begun) * 4)
             .clamp(SITE_KEEPING_REST, CONTENT_COPIES_REST);
         let rested = sleep(rest);
-        let changed = node.sites().next_change();
+        let changed = node.next_site_change();
         match plan.next_expiry.map(|at| Duration::from_secs(at.saturating_sub(node.now()))) {
             Some(left) => _ = timeout(left, changed).await,
             None => changed.await,
@@ -122,7 +122,7 @@ async fn fetch_hosted(sites: Arc<Sites>, mut hosted: watch::Receiver<Vec<SiteRec
                 Ok(()) => pause = Duration::ZERO,
                 Err(_) => return,
             },
-            () = sites.parts.node.sites().next_damage() => done.clear(),
+            () = sites.parts.node.next_site_damage() => done.clear(),
         }
     }
 }
@@ -170,7 +170,7 @@ async fn fetch_version(sites: &Sites, record: SiteRecord) -> Result<(), SiteErro
     let manifest = sites.manifest(&record).await?;
     let (node, first) = (sites.parts.node.clone(), Part::manifest(&record)?);
     let missing = spawn_blocking(move || {
-        let store = node.sites().store();
+        let store = node.site_store();
         store.need(&record, &manifest);
         let all = [&first].into_iter().chain(manifest.parts());
         all.filter(|part| !store.has(part)).copied().collect::<Vec<Part>>()
@@ -182,7 +182,7 @@ async fn fetch_version(sites: &Sites, record: SiteRecord) -> Result<(), SiteErro
     sites.open(&record).await?;
     let fetch = |part: Part| async move {
         sites.parts.clone().fetch(record.root, part).await?;
-        match sites.parts.node.sites().store().has(&part) {
+        match sites.parts.node.site_store().has(&part) {
             true => Ok(()),
             false => Err(SiteError::Unavailable(
                 "there is no disk space for it: see `sites-max-size` in [content]".to_owned(),

@@ -6,13 +6,11 @@ use std::{collections::HashSet, sync::Arc};
 
 use anyhow::{Context, ensure};
 
-use super::History;
 use crate::{
     governance::{Governance, chain::certificate_chain::CertificateChain, statement::Statement},
     id::{Id, Kind},
     node::{
-        State,
-        install_snapshot::Snapshots,
+        Node, State,
         log::{
             replay::{self, Cause, NOTE, Note},
             rewrite::{reopened, seal_of},
@@ -34,48 +32,44 @@ impl Cut {
     }
 }
 
-impl History<'_> {
+impl Node {
     /// Notes where a log can be cut now.
-    pub(crate) fn cut(&self, id: &Id) -> Option<Cut> {
-        let state = self.node.state();
+    pub(crate) fn history_cut(&self, id: &Id) -> Option<Cut> {
+        let state = self.state();
         let page = settled(&state, id).filter(|page| page.page().height() > 0)?.clone();
-        Some(Cut {
-            certificates: state.certificates(&page),
-            page,
-            mark: self.node.store.mark(id).ok()?,
-        })
+        Some(Cut { certificates: state.certificates(&page), page, mark: self.store.mark(id).ok()? })
     }
 
     /// Drops the history before a cut. The node is locked only while the last records are read and the new log is written.
     ///
     /// # Errors
     /// The log is unchanged then.
-    pub(crate) fn shorten(&self, cut: Cut) -> anyhow::Result<()> {
-        let (id, store) = (cut.id(), &self.node.store);
-        let window = self.node.snapshots().window_of(cut.page.page());
-        let snapshot = Snapshots::records(&cut.page, cut.certificates, window.clone());
+    pub(crate) fn shorten_log(&self, cut: Cut) -> anyhow::Result<()> {
+        let (id, store) = (cut.id(), &self.store);
+        let window = self.window_of(cut.page.page());
+        let snapshot = Node::snapshot_records(&cut.page, cut.certificates, window.clone());
         let mut records: Vec<Record> =
             snapshot.map_err(|failure| anyhow::anyhow!(failure.message))?.collect();
         let snapshot_bytes: usize = records.iter().map(|record| record.bytes.len()).sum();
-        let is_claimed = self.node.name_keys().get(&id).is_some();
+        let is_claimed = self.name_key(&id).is_some();
         let (served, mark) = {
-            let state = self.node.state();
+            let state = self.state();
             let served = settled(&state, &id).context("the page is busy")?.clone();
             (served, self.append_since(&id, &cut.mark, &mut records)?)
         };
         let (mut replayed, ..) = reopened(&records)?;
-        super::super::late::LateOperations::of(self.node).apply_to(&mut replayed.page);
+        self.apply_late(&mut replayed.page);
         ensure!(is_same(&replayed.page, &served), "the short log would lead to another state");
-        let mut state = self.node.state();
+        let mut state = self.state();
         settled(&state, &id).context("the page is busy")?;
         self.append_since(&id, &mark, &mut records)?;
         records.splice(1..1, self.local_records(&state, &id, is_claimed));
-        store.shorten(&id, self.node.nonce(), records)?;
+        store.shorten(&id, self.nonce(), records)?;
         let held = state.of(&id);
         held.window = Some(Arc::new(window));
         held.shortened_bytes = snapshot_bytes as u64;
         // The page may be below its size limit again.
-        self.node.tell_change(&id);
+        self.tell_change(&id);
         Ok(())
     }
 
@@ -87,7 +81,7 @@ impl History<'_> {
         records: &mut Vec<Record>,
     ) -> anyhow::Result<Mark> {
         let mut later = Vec::new();
-        let end = self.node.store.read_after(id, Some(mark), &mut |record| later.push(record))?;
+        let end = self.store.read_after(id, Some(mark), &mut |record| later.push(record))?;
         let mut present: HashSet<Id> = records.iter().map(|record| record.id).collect();
         for record in later {
             let is_plain =
@@ -95,7 +89,7 @@ impl History<'_> {
             ensure!(is_plain, "a snapshot or a fork has arrived meanwhile");
             let listed = seal_of(&record).map(|seal| seal.contents).unwrap_or_default();
             for missing in listed.ids().filter(|listed| present.insert(**listed)) {
-                records.push(self.node.store.find_in(id, missing)?.context("the log has a gap")?);
+                records.push(self.store.find_in(id, missing)?.context("the log has a gap")?);
             }
             present.insert(record.id);
             records.push(record);
@@ -113,7 +107,7 @@ impl History<'_> {
             (false, false) => Cause::Imported,
         };
         let causes = [origin].into_iter().chain(is_used.then_some(Cause::Submitted));
-        let notes = causes.map(|cause| Note::new(self.node.now(), cause).record());
+        let notes = causes.map(|cause| Note::new(self.now(), cause).record());
         notes
             .chain(state.forks_of(id).decisions().map(|decision| replay::decision(&decision)))
             .collect()

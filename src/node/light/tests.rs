@@ -21,7 +21,7 @@ mod lab;
 
 /// A name of `hosts` whose bucket the node does not have.
 fn unfetched(lab: &Lab) -> (String, String) {
-    let copy = lab.copies().get(&lab.page).unwrap();
+    let copy = lab.node.light_copy(&lab.page).unwrap();
     let is_missing =
         |n: &u8| copy.sets(&Owner::parse(&format!("n{n}"), &copy.name).unwrap()).is_none();
     let n = (0..255).find(is_missing).unwrap();
@@ -58,7 +58,7 @@ fn a_name_takes_at_most_four_round_trips() {
     let rounds: BTreeSet<usize> = lab.exchanges.iter().map(|it| it.round).collect();
     let bytes: usize = lab.exchanges.iter().map(|it| it.bytes).sum();
     assert!(rounds.len() <= 4 && bytes < 30_000, "{rounds:?}, {bytes}");
-    let copy = lab.copies().get(&lab.page).unwrap();
+    let copy = lab.node.light_copy(&lab.page).unwrap();
     assert!((2400..3750).contains(&copy.names().unwrap()) && copy.seal.newest.height == 2);
     assert!(lab.node.page(&lab.page).is_none() && !lab.node.store.has(&lab.page));
     lab.exchanges.clear();
@@ -106,12 +106,12 @@ fn attestations_keep_a_quiet_page_fresh() {
 #[test]
 fn a_page_that_was_never_sealed_is_sampled() {
     let mut lab = Lab::new(1, hosts(2000));
-    lab.copies().choose(&lab.page, Some(true)).unwrap();
+    lab.node.choose_light(&lab.page, Some(true)).unwrap();
     lab.connect(0);
     lab.want(Want::Anchor);
     lab.wait(1);
     assert_eq!((lab.ask("n7.ct").as_str(), lab.height()), ("NOERROR 7", 0));
-    assert!(lab.copies().get(&lab.page).unwrap().buckets.leaves().len() < 1500);
+    assert!(lab.node.light_copy(&lab.page).unwrap().buckets.leaves().len() < 1500);
     lab.host(0, 1);
     lab.change(0, "n7", Some(70));
     lab.wait(1);
@@ -159,7 +159,7 @@ fn a_replaced_node_cannot_lead_a_light_copy() {
     let mut lab = Lab::new(2, hosts(5));
     lab.host(0, 2);
     lab.change(0, "n1", Some(101));
-    lab.copies().choose(&lab.page, Some(true)).unwrap();
+    lab.node.choose_light(&lab.page, Some(true)).unwrap();
     lab.connect(0);
     lab.want(Want::Anchor);
     // The second peer seals a different history from the genesis, with an earlier presence.
@@ -171,10 +171,10 @@ fn a_replaced_node_cannot_lead_a_light_copy() {
     lab.wait(200);
     assert!(is_stuck(&lab, "too few known signers") && lab.liars().is_empty());
     assert_eq!((lab.ask("n1.ct").as_str(), lab.height()), ("NOERROR 101", 2));
-    assert_eq!(lab.copies().get(&lab.page).unwrap().forked, None);
+    assert_eq!(lab.node.light_copy(&lab.page).unwrap().forked, None);
     // Nor does its whole page replace the light copy.
     lab.run(Input::Left { peer: lab.peers[0].key() });
-    lab.copies().choose(&lab.page, Some(false)).unwrap();
+    lab.node.choose_light(&lab.page, Some(false)).unwrap();
     lab.want(Want::Anchor);
     lab.wait(700);
     assert!(lab.node.page(&lab.page).is_none());
@@ -186,7 +186,7 @@ fn seats_are_known_as_of_the_held_seal() {
     let mut lab = Lab::with_light_copy(2, hosts(2000));
     lab.host(0, 2);
     lab.wait(300);
-    let seal = lab.copies().get(&lab.page).unwrap().seal;
+    let seal = lab.node.light_copy(&lab.page).unwrap().seal;
     assert!(seal.newest.height == 2 && seal.missing_seats().is_empty());
     lab.restart();
     lab.host(1, 1);
@@ -227,7 +227,7 @@ fn a_light_copy_stops_at_a_fork() {
         assert_eq!((trouble(&lab), lab.height()), (Some(Trouble::Forked(1)), height));
         assert_eq!(lab.ask("n1.ct"), "NOERROR 1 stale");
         // The whole page replaces the light copy, and has seen only one history so far.
-        lab.copies().choose(&lab.page, Some(false)).unwrap();
+        lab.node.choose_light(&lab.page, Some(false)).unwrap();
         lab.want(Want::Anchor);
         lab.wait(5);
         assert_eq!((trouble(&lab), lab.ask("n1.ct").as_str()), (None, "NOERROR 101"));
@@ -242,14 +242,14 @@ fn a_page_of_a_local_participant_becomes_whole() {
             lab.host(0, 1);
         }
         let is_whole_with = |lab: &mut Lab, choice, key: &SecretKey| {
-            lab.copies().add_own_keys(&[key.public().raw()]).unwrap();
-            lab.copies().choose(&lab.page, choice).unwrap();
+            lab.node.add_own_keys(&[key.public().raw()]).unwrap();
+            lab.node.choose_light(&lab.page, choice).unwrap();
             lab.restart();
             lab.connect(0);
             lab.want(Want::Resolve);
             lab.wait(5);
             assert_eq!(lab.ask("n7.ct"), "NOERROR 7");
-            assert_ne!(lab.copies().has(&lab.page), lab.node.page(&lab.page).is_some());
+            assert_ne!(lab.node.has_light_copy(&lab.page), lab.node.page(&lab.page).is_some());
             lab.node.page(&lab.page).is_some()
         };
         let stranger = SecretKey::from_seed(&[2; 32]);
@@ -278,7 +278,7 @@ fn withheld_changes_make_answers_stale() {
 #[test]
 fn each_peer_sees_its_own_share_of_the_buckets() {
     let mut lab = Lab::new(3, hosts(6000));
-    lab.copies().choose(&lab.page, Some(true)).unwrap();
+    lab.node.choose_light(&lab.page, Some(true)).unwrap();
     (0..3).for_each(|peer| lab.connect(peer));
     lab.want(Want::Anchor);
     lab.wait(1);
@@ -297,7 +297,7 @@ fn each_peer_sees_its_own_share_of_the_buckets() {
 #[test]
 fn a_silent_peer_is_passed_over() {
     let mut lab = Lab::new(2, hosts(3000));
-    lab.copies().choose(&lab.page, Some(true)).unwrap();
+    lab.node.choose_light(&lab.page, Some(true)).unwrap();
     (0..2).for_each(|peer| lab.connect(peer));
     lab.want(Want::Anchor);
     lab.wait(1);
@@ -329,15 +329,15 @@ fn only_large_pages_for_queries_become_light() {
         lab.want(why);
         lab.wait(1);
         assert_eq!(lab.ask("n3.ct"), "NOERROR 3");
-        (lab.copies().has(&lab.page), lab.node.page(&lab.page).is_some())
+        (lab.node.has_light_copy(&lab.page), lab.node.page(&lab.page).is_some())
     };
     assert_eq!(fetched(&mut Lab::new(1, hosts(900)), Want::Resolve), (false, true));
     let mut lab = Lab::new(1, large(LIGHT_ABOVE_BYTES));
     assert_eq!(fetched(&mut lab, Want::Resolve), (true, false));
-    let buckets = lab.copies().get(&lab.page).unwrap().buckets;
+    let buckets = lab.node.light_copy(&lab.page).unwrap().buckets;
     assert!(buckets.iter().all(|(_, bucket)| bucket.bytes <= BUCKET_BYTES_MAX));
     assert!(!lab.node.store.has(&lab.page));
-    assert!(lab.copies().allow(false) && lab.node.store.light_files().is_empty());
+    assert!(lab.node.allow_light_copies(false) && lab.node.store.light_files().is_empty());
     lab.run(Input::Left { peer: lab.peers[0].key() });
     assert_eq!(fetched(&mut lab, Want::Resolve), (false, true));
 }
@@ -348,15 +348,15 @@ fn a_page_changes_between_light_and_whole() {
     let refusal = lab.node.select(&"ct".to_owned()).err().unwrap().message;
     assert!(refusal.contains("light copy") && refusal.contains("page follow ct --whole"));
     lab.change(0, "n1", Some(101));
-    lab.copies().choose(&lab.page, Some(false)).unwrap();
+    lab.node.choose_light(&lab.page, Some(false)).unwrap();
     lab.want(Want::Anchor);
     lab.wait(5);
     let whole = lab.node.page(&lab.page).unwrap();
-    assert!(!lab.copies().has(&lab.page) && lab.node.store.light_files().is_empty());
+    assert!(!lab.node.has_light_copy(&lab.page) && lab.node.store.light_files().is_empty());
     assert_eq!([lab.ask("n1.ct"), lab.ask("x.ct")], ["NOERROR 101", "NXDOMAIN"]);
-    lab.copies().shrink(&whole).unwrap();
+    lab.node.shrink_to_light_copy(&whole).unwrap();
     lab.run(Input::Changed { page: lab.page });
-    assert!(lab.node.page(&lab.page).is_none() && lab.copies().choice(&lab.page) == Some(true));
+    assert!(lab.node.page(&lab.page).is_none() && lab.node.light_choice(&lab.page) == Some(true));
     lab.change(0, "n1", Some(102));
     lab.wait(80);
     assert_eq!((lab.ask("n1.ct").as_str(), lab.height()), ("NOERROR 102", 3));
@@ -389,8 +389,8 @@ fn damaged_files_are_fetched_again() {
     assert_eq!(lab.ask(&asked), expect);
     lab.node.store.set_light_file(&lab.page.to_string(), b"no copy").unwrap();
     lab.restart();
-    assert!(!lab.copies().has(&lab.page) && lab.node.store.light_files().is_empty());
-    assert_eq!(lab.copies().choice(&lab.page), Some(true));
+    assert!(!lab.node.has_light_copy(&lab.page) && lab.node.store.light_files().is_empty());
+    assert_eq!(lab.node.light_choice(&lab.page), Some(true));
 }
 
 #[test]
@@ -407,25 +407,24 @@ fn buckets_and_copies_without_queries_are_removed() {
     }
     assert_eq!(unfetched(&lab).0, idle);
     assert_eq!(lab.node.store.light_files().len(), 3);
-    let evict =
-        |lab: &Lab| lab.node.retention().evict(Bounds { pages: 0, bytes: 0 }, &BTreeSet::new());
+    let evict = |lab: &Lab| lab.node.evict(Bounds { pages: 0, bytes: 0 }, &BTreeSet::new());
     lab.node.set_anchor(&name("ct"), None).unwrap();
     assert_eq!(evict(&lab), []);
-    lab.copies().choose(&lab.page, None).unwrap();
+    lab.node.choose_light(&lab.page, None).unwrap();
     assert!(evict(&lab) == [lab.page] && lab.node.store.light_files().is_empty());
 }
 
 #[test]
 fn the_least_recently_used_buckets_are_surplus() {
     let lab = Lab::with_light_copy(1, hosts(1));
-    let mut copy = lab.copies().get(&lab.page).unwrap();
+    let mut copy = lab.node.light_copy(&lab.page).unwrap();
     copy.buckets = Arc::default();
     let prefix = |n: usize| Prefix::of(&Id::hash(&[&(n as u64).to_be_bytes()]), 40);
     for n in 0..LIGHT_BUCKETS_MAX + 2 {
         Arc::make_mut(&mut copy.buckets).insert(prefix(n), Vec::new(), n as u64);
     }
     lab.node.replace_light_copy(copy);
-    let kept = digests(&lab.copies().get(&lab.page).unwrap());
+    let kept = digests(&lab.node.light_copy(&lab.page).unwrap());
     assert!(!kept.contains_key(&prefix(0)) && !kept.contains_key(&prefix(1)));
     assert_eq!([kept.len(), lab.node.store.light_files().len() - 1], [LIGHT_BUCKETS_MAX; 2]);
 }

@@ -1,24 +1,21 @@
 //! Restores a page as it was under an earlier seal, from its log.
 
-use super::{
-    replay::{Check, PageLog},
-    versions::PageHistory,
-};
+use super::replay::{Check, PageLog};
 use crate::{
     control::{request::Failure, shell_word::typed},
     governance::{Governance, seal::SealRecord},
     id::Kind,
-    node::Progress,
+    node::{Node, Progress},
     page::Page,
     store::Cursor,
 };
 
-impl PageHistory<'_> {
+impl Node {
     /// The page under its seal of this height, without open operations.
     ///
     /// # Errors
     /// [`Failure`] when there is no such seal yet, or its state is not stored here.
-    pub(crate) fn page_at(
+    pub fn page_at(
         &self,
         page: &Governance,
         height: u64,
@@ -39,7 +36,7 @@ impl PageHistory<'_> {
                 typed(name)
             ))
         };
-        let read = self.node.loader().read_from(&page.page().id(), Cursor::START);
+        let read = self.read_from(&page.page().id(), Cursor::START);
         let (mut log, _) = read.map_err(|error| unsound(&error))?;
         log.cut_after(height).map_err(|next| {
             Failure::not_found(format!(

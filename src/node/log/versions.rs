@@ -44,30 +44,18 @@ pub struct Versions {
     cached: BTreeMap<(Owner, Id), RecordSets>,
 }
 
-/// Reads earlier states and statements of pages from their logs.
-#[derive(Clone, Copy)]
-pub(crate) struct PageHistory<'a> {
-    pub(super) node: &'a Node,
-}
-
 impl Node {
-    pub(crate) fn history(&self) -> PageHistory<'_> {
-        PageHistory { node: self }
-    }
-}
-
-impl PageHistory<'_> {
     /// [`Versions::changed`] for these operations. Commands show what they have just sealed, and the replaced versions
     /// are then still in memory.
     ///
     /// # Errors
     /// [`Failure`] when the log cannot be read.
-    pub(crate) fn changes(
+    pub(crate) fn page_changes(
         &self,
         page: &Page,
         ids: &[Id],
     ) -> Result<Vec<Option<EntryChange>>, Failure> {
-        let below = self.node.state().pages.get(&page.id()).and_then(|held| held.below.clone());
+        let below = self.state().pages.get(&page.id()).and_then(|held| held.below.clone());
         let recent = |id: &Id| {
             let statement = self.stored_statement(&page.id(), id)?;
             let set = match &statement.as_operation()?.change {
@@ -83,7 +71,7 @@ impl PageHistory<'_> {
         if let Some(all) = ids.iter().map(recent).collect() {
             return Ok(all);
         }
-        let versions = Versions::of(self.node, page, ids)?;
+        let versions = Versions::of(self, page, ids)?;
         Ok(ids.iter().map(|id| versions.changed(id)).collect())
     }
 
@@ -92,25 +80,24 @@ impl PageHistory<'_> {
     /// # Errors
     /// [`Failure`] when the log cannot be read.
     pub(crate) fn statements_start(&self, page: &Id) -> Result<Cursor, Failure> {
-        let log = (*page, self.node.store.log_id(page).map_err(sentence)?);
-        let cached = lock(&self.node.log_lookups).start(log);
+        let log = (*page, self.store.log_id(page).map_err(sentence)?);
+        let cached = lock(&self.log_lookups).start(log);
         if let Some(start) = cached {
             return Ok(start);
         }
         let mut start = Cursor::START;
-        while let Some((records, next)) =
-            self.node.store.read_change(page, start).map_err(sentence)?
+        while let Some((records, next)) = self.store.read_change(page, start).map_err(sentence)?
             && !has_statement(&records)
         {
             start = next;
         }
-        lock(&self.node.log_lookups).add_start(log, start);
+        lock(&self.log_lookups).add_start(log, start);
         Ok(start)
     }
 
     /// A statement in the log of a page, found by the index.
     pub(crate) fn stored_statement(&self, page: &Id, id: &Id) -> Option<Statement> {
-        Statement::reopen(&self.node.store.find_in(page, id).ok()??.bytes).ok()
+        Statement::reopen(&self.store.find_in(page, id).ok()??.bytes).ok()
     }
 }
 
@@ -188,7 +175,7 @@ impl Versions {
     /// Loads an operation or a batch, and returns the change of an operation.
     fn load(&mut self, node: &Node, id: &Id) -> Option<&Change> {
         if !self.statements.contains_key(id) {
-            let statement = node.history().stored_statement(&self.page, id);
+            let statement = node.stored_statement(&self.page, id);
             let statement =
                 statement.filter(|it| matches!(it.kind(), Kind::Operation | Kind::Batch));
             self.statements.insert(*id, statement?);

@@ -18,7 +18,7 @@ pub fn hosts(page: &Governance) -> Vec<PublicKey> {
 
 /// Whether this node keeps petitions and messages for a page: it is one of the hosts, and its user chose the page (N2).
 pub(crate) fn is_host(node: &Node, page: &Governance) -> bool {
-    hosts(page).contains(&node.key()) && node.retention().is_hosted(page)
+    hosts(page).contains(&node.key()) && node.is_hosted(page)
 }
 
 /// Whether petitions to a page are delivered to other nodes: it has hosts, and this node is none of

@@ -121,7 +121,7 @@ fn check_chosen(node: &Node, page: &Governance) -> Result<(), Failure> {
 /// Participants answer no petitions to a page that they have renewed.
 fn check_current(node: &Node, page: &Governance) -> Result<(), Failure> {
     let name = page.page().name();
-    match node.name_sources().successor(page.page()) {
+    match node.successor_page(page.page()) {
         None => Ok(()),
         Some(next) => Err(Failure::refused(format!(
             "the participants renewed {name}, as the page {}\n\

@@ -265,7 +265,7 @@ fn seals_are_applied_and_logged_with_their_statements() {
     for home in [&b, &again] {
         assert_eq!(home.page(&id).page().head(), a.page(&id).page().head());
         assert_eq!(home.page(&id).contents(), a.page(&id).contents());
-        let page_log = home.node.loader().read_whole(&id).unwrap();
+        let page_log = home.node.read_whole(&id).unwrap();
         let founded = Governance::new(Page::admit(&page_log.raw, &mut |_| {}).unwrap());
         let replayed = page_log.replay(founded, Check::Full, &mut |_, _, _| {}).unwrap();
         assert_eq!(replayed.page().state_root(), a.page(&id).page().state_root());

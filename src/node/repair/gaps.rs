@@ -12,7 +12,6 @@ use crate::{
     governance::{Governance, statement::Statement},
     id::{Id, Kind},
     limits::DUE_PER_PEER_MAX,
-    node::late::LateOperations,
     node::{
         Node, State,
         log::rewrite::{reopened, seal_of},
@@ -58,25 +57,12 @@ impl GapFinder {
     }
 }
 
-/// Adds missing statements to the logs of pages.
-#[derive(Clone, Copy)]
-pub(crate) struct GapFiller<'a> {
-    node: &'a Node,
-}
-
 impl Node {
-    pub(crate) fn gap_filler(&self) -> GapFiller<'_> {
-        GapFiller { node: self }
-    }
-}
-
-impl GapFiller<'_> {
     /// Moves the statements into their gaps that arrived after their seals.
     pub(crate) fn fill_gaps_from_log(&self, id: &Id) {
-        let mut state = self.node.state();
+        let mut state = self.state();
         let Some(held) = state.pages.get(id) else { return };
-        let stored =
-            |gap: &Id| Statement::reopen(&self.node.store.find_in(id, gap).ok()??.bytes).ok();
+        let stored = |gap: &Id| Statement::reopen(&self.store.find_in(id, gap).ok()??.bytes).ok();
         let statements = held.gaps.iter().filter_map(stored).collect();
         self.fill_gaps(&mut state, id, statements);
     }
@@ -109,7 +95,7 @@ impl GapFiller<'_> {
         let mut waiting: BTreeMap<Id, Statement> =
             statements.into_iter().map(|statement| (statement.id(), statement)).collect();
         let mut records = Vec::new();
-        self.node.store.read(id, Cursor::START, &mut |next| {
+        self.store.read(id, Cursor::START, &mut |next| {
             let listed = seal_of(&next).map(|seal| seal.contents).unwrap_or_default();
             records.extend(listed.ids().filter_map(|id| waiting.remove(id)).map(|it| record(&it)));
             if !filled.contains(&next.id) {
@@ -118,13 +104,13 @@ impl GapFiller<'_> {
         })?;
         // A ballot may also count on an operation that is still open, so the page is replayed.
         let page = reopened(&records)?.0.page;
-        self.node.store.replace(id, self.node.nonce(), records)?;
+        self.store.replace(id, self.nonce(), records)?;
         state.of(id).gaps.retain(|gap| !filled.contains(gap));
         if state.is_shown {
-            self.node.view.store(Arc::new(with_page(&self.node.view.load(), built(&page), &page)));
+            self.view.store(Arc::new(with_page(&self.view.load(), built(&page), &page)));
         }
-        self.node.replace(state, page, &[]);
-        LateOperations::of(self.node).restore(state, id);
+        self.replace(state, page, &[]);
+        self.restore_late(state, id);
         Ok(())
     }
 }

@@ -1,14 +1,13 @@
 //! Decides whether the user chose a page (N2).
 //!
 //! Any page can name this node in a presence, so being named gives a page nothing but this node's signatures. Everything
-//! that spends this machine's resources or its user's attention on a page asks [`Retention::choice`].
+//! that spends this machine's resources or its user's attention on a page asks [`Node::page_choice`].
 
-use super::Retention;
 use crate::{
     control::report::Kept,
     governance::Governance,
     id::Id,
-    node::{State, pages_towards},
+    node::{Node, State, pages_towards},
 };
 
 /// Who decided that a page is stored here.
@@ -30,14 +29,14 @@ impl Choice {
     }
 }
 
-impl Retention<'_> {
+impl Node {
     /// Whether the user chose a page. The page may be missing, unfinished or a light copy.
-    pub(crate) fn choice(&self, id: &Id) -> Choice {
-        self.choice_in(&self.node.state(), id)
+    pub(crate) fn page_choice(&self, id: &Id) -> Choice {
+        self.page_choice_in(&self.state(), id)
     }
 
-    /// [`Retention::choice`] while the node is locked.
-    pub(crate) fn choice_in(&self, state: &State, id: &Id) -> Choice {
+    /// [`Node::page_choice`] while the node is locked.
+    pub(crate) fn page_choice_in(&self, state: &State, id: &Id) -> Choice {
         let page = state.page(id);
         let reason = match page {
             Some(page) => self.own_reason(state, page),
@@ -56,14 +55,14 @@ impl Retention<'_> {
 
     /// Whether this node hosts a page: a seat names the node, and the user chose the page.
     pub(crate) fn is_hosted(&self, page: &Governance) -> bool {
-        self.is_hosted_in(&self.node.state(), page)
+        self.is_hosted_in(&self.state(), page)
     }
 
-    /// [`Retention::is_hosted`] while the node is locked.
+    /// [`Node::is_hosted`] while the node is locked.
     pub(super) fn is_hosted_in(&self, state: &State, page: &Governance) -> bool {
         let id = page.page().id();
-        page.is_named(&self.node.key())
-            && match self.choice_in(state, &id) {
+        page.is_named(&self.key())
+            && match self.page_choice_in(state, &id) {
                 Choice::User => true,
                 // One participant can propose a link to any page.
                 Choice::Subpage => pages_towards(state, page.page().name()).last() == Some(&id),
@@ -73,16 +72,16 @@ impl Retention<'_> {
 
     /// The pages that this node only seals: a seat names the node, but the user did not choose the page.
     pub(crate) fn only_sealed(&self) -> Vec<Governance> {
-        let (state, key) = (self.node.state(), self.node.key());
+        let (state, key) = (self.state(), self.key());
         let named = state.held().filter(|(_, page)| page.is_named(&key));
-        let unchosen = named.filter(|(id, _)| !self.choice_in(&state, id).is_chosen());
+        let unchosen = named.filter(|(id, _)| !self.page_choice_in(&state, id).is_chosen());
         unchosen.map(|(_, page)| page.clone()).collect()
     }
 
     /// Wakes the tasks that act on the choice of a page. The node may be locked.
     pub(crate) fn choice_changed(&self, id: &Id) {
-        self.node.sites().page_changed(*id);
-        self.node.tell_change(id);
+        self.note_site_change(*id);
+        self.tell_change(id);
     }
 
     fn is_small_subpage_of_hosted(&self, state: &State, page: &Governance) -> bool {
@@ -92,6 +91,6 @@ impl Retention<'_> {
         };
         last == page.page().id()
             && state.page(&parent).is_some_and(keeps_subpages)
-            && self.is_small(page)
+            && self.is_small_page(page)
     }
 }

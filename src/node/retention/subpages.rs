@@ -5,15 +5,15 @@ use std::{
     sync::Mutex,
 };
 
-use super::{Retention, choice::Choice};
+use super::choice::Choice;
 use crate::{
     dns::Lacking,
     governance::{Governance, State as Standing, operation::Change},
     id::Id,
-    limits::KEPT_SUBPAGE_LOGS_BYTES_MAX,
-    limits::*,
+    limits::{KEPT_SUBPAGE_LOGS_BYTES_MAX, *},
     mutex::lock,
     node::{
+        Node,
         entry_index::{EntryIndex, Filter},
         pages_towards,
     },
@@ -29,38 +29,37 @@ pub(in crate::node) struct Subpages {
     kept: Mutex<Option<BTreeSet<Id>>>,
 }
 
-impl Retention<'_> {
+impl Node {
     /// Chooses the subpages to keep, and returns the chosen pages that are missing. The pages in `refused` cannot be
     /// fetched now, and take no place.
     pub(crate) fn choose_subpages(&self, refused: &BTreeSet<Id>) -> Vec<Lacking> {
-        let node = self.node;
         let (mut kept, mut missing) = (BTreeSet::new(), Vec::new());
         let mut room = KEPT_SUBPAGE_LOGS_BYTES_MAX;
         for link in self.links_of_hosted_pages() {
             if kept.len() == KEPT_SUBPAGES_MAX {
                 break;
             }
-            match node.page(&link.page) {
-                Some(held) if *held.page().name() == link.name && self.is_small(&held) => {
-                    let bytes = node.store.bytes(&link.page).unwrap_or_default();
+            match self.page(&link.page) {
+                Some(held) if *held.page().name() == link.name && self.is_small_page(&held) => {
+                    let bytes = self.store.bytes(&link.page).unwrap_or_default();
                     if bytes <= room && kept.insert(link.page) {
                         room -= bytes;
                     }
                 }
                 Some(_) => {}
                 None => {
-                    let is_stored = node.loading.has(&link.page)
-                        || node.state().light.copies.contains_key(&link.page)
-                        || node.damaged_pages().is_damaged(&link.page);
+                    let is_stored = self.loading.has(&link.page)
+                        || self.state().light.copies.contains_key(&link.page)
+                        || self.is_damaged(&link.page);
                     if !is_stored && !refused.contains(&link.page) && kept.insert(link.page) {
                         missing.push(link);
                     }
                 }
             }
         }
-        let before = lock(&node.subpages.kept).replace(kept.clone()).unwrap_or_default();
+        let before = lock(&self.subpages.kept).replace(kept.clone()).unwrap_or_default();
         // A subpage that names this node is hosted for as long as it is kept.
-        let is_named = |id: &&Id| node.page(id).is_some_and(|page| page.is_named(&node.key()));
+        let is_named = |id: &&Id| self.page(id).is_some_and(|page| page.is_named(&self.key()));
         kept.symmetric_difference(&before).filter(is_named).for_each(|id| self.choice_changed(id));
         missing
     }
@@ -70,15 +69,14 @@ impl Retention<'_> {
         self.is_selected_subpage(id) == Some(true)
     }
 
-    /// [`Retention::is_kept_subpage`], or `None` before the first selection.
+    /// [`Node::is_kept_subpage`], or `None` before the first selection.
     pub(super) fn is_selected_subpage(&self, id: &Id) -> Option<bool> {
-        lock(&self.node.subpages.kept).as_ref().map(|kept| kept.contains(id))
+        lock(&self.subpages.kept).as_ref().map(|kept| kept.contains(id))
     }
 
     /// Whether a page is stored only as a kept subpage. Its votes and participants then do not concern this machine's user.
     pub(crate) fn is_only_subpage(&self, page: &Governance) -> bool {
-        self.is_kept_subpage(&page.page().id())
-            && self.own_reason(&self.node.state(), page).is_none()
+        self.is_kept_subpage(&page.page().id()) && self.own_reason(&self.state(), page).is_none()
     }
 
     /// The pages whose music, agents and sites count here, in the order of their ids. `is_needed` sees every page first, while
@@ -90,17 +88,17 @@ impl Retention<'_> {
         &self,
         mut is_needed: impl FnMut(&Governance) -> bool,
     ) -> Vec<Governance> {
-        let state = self.node.state();
+        let state = self.state();
         let counts = |(id, page): &(&Id, &Governance)| {
-            self.choice_in(&state, id) == Choice::User
+            self.page_choice_in(&state, id) == Choice::User
                 || pages_towards(&state, page.page().name()).last() == Some(*id)
         };
         let needed = state.held().filter(|(_, page)| is_needed(page));
         needed.filter(counts).map(|(_, page)| page.clone()).collect()
     }
 
-    pub(super) fn is_small(&self, page: &Governance) -> bool {
-        let log = self.node.store.bytes(&page.page().id()).unwrap_or_default();
+    pub(super) fn is_small_page(&self, page: &Governance) -> bool {
+        let log = self.store.bytes(&page.page().id()).unwrap_or_default();
         let state = page.page().state();
         // Each leaf also has a key, which the limit of a download counts (N8).
         (state.bytes() + state.len() * size_of::<Id>()) as u64 <= KEPT_SUBPAGE_BYTES_MAX
@@ -112,7 +110,7 @@ impl Retention<'_> {
     /// The links of hosted subpages come last. Links come before proposed links. The
     /// rest of the order depends on the node key, so that the hosts of a large page keep different subpages.
     fn links_of_hosted_pages(&self) -> Vec<Lacking> {
-        let (node, key) = (self.node, self.node.key());
+        let (node, key) = (self, self.key());
         let mut indexes = lock(&node.subpages.links);
         let hosted: Vec<(Governance, Choice)> = {
             let state = node.state();
@@ -125,7 +123,7 @@ impl Retention<'_> {
                     || !indexes.get(*id).is_some_and(|index| index.stays_empty(page))
             };
             let hosted = state.held().filter(may_link).filter(|(_, page)| is_hosted(page));
-            hosted.map(|(id, page)| (page.clone(), self.choice_in(&state, id))).collect()
+            hosted.map(|(id, page)| (page.clone(), self.page_choice_in(&state, id))).collect()
         };
         let filter = Filter {
             types: &[RecordType::PAGE],

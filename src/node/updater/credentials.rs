@@ -11,13 +11,11 @@ use arc_swap::ArcSwapOption;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use super::Updater;
 use crate::{
     control::request::Failure,
     id::Id,
     limits::{CREDENTIAL_TYPES_MAX, CREDENTIALS_MAX, NOTE_BYTES_MAX},
     mutex::lock,
-    node::stored_files::StoredFiles,
     node::{Node, name_keys::NameKey, sentence},
     page::{codec, entry::Rdata, name::Name, record::RecordType},
     store::files,
@@ -47,39 +45,27 @@ pub(in crate::node) struct Cached {
     file: Mutex<()>,
 }
 
-/// Access to the credentials of a node. A credential ends with the name key of its page.
-#[derive(Clone, Copy)]
-pub(crate) struct Credentials<'a> {
-    node: &'a Node,
-}
-
-impl<'a> Updater<'a> {
-    pub(crate) fn credentials(&self) -> Credentials<'a> {
-        Credentials { node: self.node }
-    }
-}
-
-impl Credentials<'_> {
-    /// The credential with this id, once [`Credentials::list`] has read the file.
-    pub(crate) fn get(&self, id: &Name) -> Option<Arc<Credential>> {
-        let found = self.node.credentials.all.load().as_ref()?.get(id).cloned();
-        found.filter(|credential| self.node.name_keys().get(&credential.page).is_some())
+impl Node {
+    /// The credential with this id, once [`Node::credentials`] has read the file.
+    pub(crate) fn credential(&self, id: &Name) -> Option<Arc<Credential>> {
+        let found = self.credentials.all.load().as_ref()?.get(id).cloned();
+        found.filter(|credential| self.name_key(&credential.page).is_some())
     }
 
     /// All credentials, in the order of their ids.
     ///
     /// # Errors
     /// If a file is damaged or cannot be read.
-    pub(crate) fn list(&self) -> Result<Vec<Arc<Credential>>, Failure> {
-        let _file = lock(&self.node.credentials.file);
-        Ok(self.valid()?.into_values().collect())
+    pub(crate) fn credentials(&self) -> Result<Vec<Arc<Credential>>, Failure> {
+        let _file = lock(&self.credentials.file);
+        Ok(self.valid_credentials()?.into_values().collect())
     }
 
     /// Creates a credential for `name` in the page of `key`. No types: all types.
     ///
     /// # Errors
     /// For a type that no update can change, at the limit, or if the file cannot be written.
-    pub(crate) fn create(
+    pub(crate) fn create_credential(
         &self,
         key: &NameKey,
         name: Name,
@@ -101,20 +87,20 @@ impl Credentials<'_> {
                 "a secret can list at most {CREDENTIAL_TYPES_MAX} types\nLeave out --types to allow all types"
             )));
         }
-        let _file = lock(&self.node.credentials.file);
-        let mut all = self.valid()?;
+        let _file = lock(&self.credentials.file);
+        let mut all = self.valid_credentials()?;
         if all.len() >= CREDENTIALS_MAX {
             return Err(Failure::refused(format!(
                 "this node has {CREDENTIALS_MAX} secrets, which is the limit\n\
                  `djdns name secrets` lists them, and `djdns name revoke ID` removes a secret"
             )));
         }
-        let random = Zeroizing::new(self.node.random());
+        let random = Zeroizing::new(self.random());
         let (id, secret) = credential::generate(&name, &random, &|id| all.contains_key(id));
-        let (page, zone, created) = (key.page(), key.name().clone(), self.node.now());
+        let (page, zone, created) = (key.page(), key.name().clone(), self.now());
         let new = Arc::new(Credential { id, secret, page, zone, name, types, created });
         all.insert(new.id.clone(), new.clone());
-        self.replace(all)?;
+        self.replace_credentials(all)?;
         Ok(new)
     }
 
@@ -122,45 +108,45 @@ impl Credentials<'_> {
     ///
     /// # Errors
     /// If there is no such credential, or the file cannot be written. The credential is then revoked in memory.
-    pub(crate) fn revoke(&self, id: &str) -> Result<Arc<Credential>, Failure> {
-        let _file = lock(&self.node.credentials.file);
-        let mut all = self.valid()?;
+    pub(crate) fn revoke_credential(&self, id: &str) -> Result<Arc<Credential>, Failure> {
+        let _file = lock(&self.credentials.file);
+        let mut all = self.valid_credentials()?;
         let Some(revoked) = Name::parse(id).ok().and_then(|id| all.remove(&id)) else {
             return Err(Failure::not_found(format!(
                 "there is no secret with the id `{id}`\n`djdns name secrets` lists the ids"
             )));
         };
-        let stored = StoredFiles::of(self.node).save_closing(files::UPDATE_SECRETS, &encode(&all));
-        self.node.credentials.all.store(Some(Arc::new(all)));
+        let stored = self.save_closing(files::UPDATE_SECRETS, &encode(&all));
+        self.credentials.all.store(Some(Arc::new(all)));
         stored.map(|()| revoked)
     }
 
     /// The credentials whose pages have a name key. The caller holds the file's lock.
-    fn valid(&self) -> Result<ById, Failure> {
-        let cached = &self.node.credentials.all;
+    fn valid_credentials(&self) -> Result<ById, Failure> {
+        let cached = &self.credentials.all;
         let mut all = match cached.load_full() {
             Some(all) => ById::clone(&all),
             None => {
-                let all = self.read()?;
+                let all = self.read_credentials()?;
                 cached.store(Some(Arc::new(all.clone())));
                 all
             }
         };
         if !all.is_empty() {
-            let keys = self.node.name_keys().list()?;
+            let keys = self.name_keys()?;
             all.retain(|_, credential| keys.iter().any(|key| key.page() == credential.page));
         }
         Ok(all)
     }
 
-    fn read(&self) -> Result<ById, Failure> {
+    fn read_credentials(&self) -> Result<ById, Failure> {
         let damaged = || {
             Failure::refused(
                 "the file `update-secrets` is damaged, so all dynamic updates are refused\n\
                  Take the file from a backup that was made with `--keys`. Or remove it, and run `djdns name secret` again",
             )
         };
-        let bytes = self.node.store.load_secret(files::UPDATE_SECRETS).map_err(Failure::refused)?;
+        let bytes = self.store.load_secret(files::UPDATE_SECRETS).map_err(Failure::refused)?;
         if bytes.is_empty() {
             return Ok(ById::new());
         }
@@ -173,9 +159,9 @@ impl Credentials<'_> {
         Ok(rows.into_iter().map(entry).collect())
     }
 
-    fn replace(&self, all: ById) -> Result<(), Failure> {
-        self.node.store.save(files::UPDATE_SECRETS, &encode(&all)).map_err(sentence)?;
-        self.node.credentials.all.store(Some(Arc::new(all)));
+    fn replace_credentials(&self, all: ById) -> Result<(), Failure> {
+        self.store.save(files::UPDATE_SECRETS, &encode(&all)).map_err(sentence)?;
+        self.credentials.all.store(Some(Arc::new(all)));
         Ok(())
     }
 }

@@ -14,7 +14,6 @@ use crate::{
     id::Id,
     limits::UPDATES_WAITING_MAX,
     node::Node,
-    node::stored_files::StoredFiles,
     page::{Page, name::Name},
     runtime::{Spawner, spawn_blocking},
     store::files,
@@ -36,12 +35,12 @@ impl UpdateQueue {
     /// Starts the task, which sleeps until an update arrives.
     pub(crate) fn start(runtime: &Spawner, node: &Arc<Node>) -> Arc<UpdateQueue> {
         // Reads the credentials now, so that no listener waits for the disk.
-        if let Err(failure) = node.updater().credentials().list()
+        if let Err(failure) = node.credentials()
             && !are_secrets_lost(node)
         {
             node.notice(failure.message);
         }
-        let left_out = StoredFiles::of(node).old_machine().unwrap_or_default().left_out;
+        let left_out = node.old_machine().unwrap_or_default().left_out;
         let were_secrets_left_out = left_out.iter().any(|name| name == files::UPDATE_SECRETS.name);
         let (sender, receiver) = mpsc::channel(UPDATES_WAITING_MAX);
         runtime.spawn(run(node.clone(), receiver));
@@ -65,7 +64,7 @@ fn commit(node: &Node, mut waiting: Vec<Queued>) {
             group.map(|(_, job, sender)| (job, sender)).unzip();
         let (mut done, mut senders) = (0, senders.into_iter());
         while done < jobs.len() {
-            let results = node.updater().commit(&page, &jobs[done..]);
+            let results = node.commit_update(&page, &jobs[done..]);
             done += results.len();
             for (result, sender) in results.into_iter().zip(&mut senders) {
                 // The client may be gone.
@@ -81,7 +80,7 @@ fn are_secrets_lost(node: &Node) -> bool {
 
 impl Updates for UpdateQueue {
     fn credential(&self, id: &Name) -> Option<Arc<Credential>> {
-        self.node.updater().credentials().get(id)
+        self.node.credential(id)
     }
 
     fn is_unavailable(&self) -> bool {
@@ -98,6 +97,6 @@ impl Updates for UpdateQueue {
     }
 
     fn current(&self, credential: &Credential, zone: &Name) -> Result<Page, UpdateRefusal> {
-        self.node.updater().current(credential, zone)
+        self.node.current_update_page(credential, zone)
     }
 }

@@ -65,11 +65,11 @@ impl Home {
     fn new() -> Home {
         let disk = FakeDisk::new();
         let node = open(&disk);
-        let key = node.name_keys().found(&name("home"), RecordSets::NONE).unwrap();
-        node.name_keys().host(&key).unwrap();
+        let key = node.found_name_page(&name("home"), RecordSets::NONE).unwrap();
+        node.host_name_page(&key).unwrap();
         node.join(key.name(), &key.page()).unwrap();
         node.view();
-        let credential = node.updater().credentials().create(&key, name("home"), vec![]).unwrap();
+        let credential = node.create_credential(&key, name("home"), vec![]).unwrap();
         Home { node, disk, key, credential }
     }
 
@@ -78,7 +78,7 @@ impl Home {
             update: message(text).unwrap(),
             credential: Some(credential.clone()),
         };
-        self.node.updater().commit(&self.key.page(), &messages.iter().map(job).collect::<Vec<_>>())
+        self.node.commit_update(&self.key.page(), &messages.iter().map(job).collect::<Vec<_>>())
     }
 
     /// The response code of one message.
@@ -165,8 +165,8 @@ fn a_refused_update_writes_nothing() {
 #[test]
 fn a_credential_changes_only_its_grant() {
     let home = Home::new();
-    let credentials = home.node.updater().credentials();
-    let nas = credentials.create(&home.key, name("nas.home"), vec![RecordType::A]).unwrap();
+    let nas =
+        home.node.create_credential(&home.key, name("nas.home"), vec![RecordType::A]).unwrap();
     assert_eq!(home.send("nas.home IN TXT 60 x"), 0);
     let inside = "x.nas.home IN A 60 192.0.2.1";
     let messages = ["xnas.home ANY A", "nas.home ANY TXT", "nas.home ANY ANY", inside];
@@ -175,11 +175,14 @@ fn a_credential_changes_only_its_grant() {
     let text = Err(UpdateRefusal::TypeNotGranted(RecordType::TXT));
     let expect = [Err(outside), text.clone(), text, Ok(Outcome::Changed)];
     assert_eq!(home.commit(&nas, &messages), expect);
-    assert!(home.node.updater().current(&nas, home.key.name()).is_err());
-    credentials.revoke(&nas.id.to_string()).unwrap();
+    assert!(home.node.current_update_page(&nas, home.key.name()).is_err());
+    home.node.revoke_credential(&nas.id.to_string()).unwrap();
     assert_eq!(home.commit(&nas, &[inside]), [Err(UpdateRefusal::Revoked)]);
-    home.node.name_keys().remove(&home.key.page()).unwrap();
-    assert_eq!((credentials.get(&home.credential.id), credentials.list().unwrap()), (None, vec![]));
+    home.node.remove_name_key(&home.key.page()).unwrap();
+    assert_eq!(
+        (home.node.credential(&home.credential.id), home.node.credentials().unwrap()),
+        (None, vec![])
+    );
 }
 
 #[test]
@@ -192,7 +195,7 @@ fn a_group_is_one_write_and_keeps_its_order() {
     let in_use = Err(UpdateRefusal::NameInUse(name("lock.home")));
     assert_eq!(results, [Ok(Outcome::Changed), in_use, Ok(Outcome::Changed)]);
     assert_eq!((writes(), home.page().batches().count()), (before + 1, 1));
-    let current = home.node.updater().current(&home.credential, home.key.name()).unwrap();
+    let current = home.node.current_update_page(&home.credential, home.key.name()).unwrap();
     assert_eq!((current.entry_count(), home.page().page().entry_count()), (2, 0));
 }
 
@@ -207,7 +210,7 @@ fn an_update_is_on_disk_or_not_served() {
     for survival in Survival::all().take(2) {
         let again = open(&home.disk.reboot(survival));
         assert_eq!(again.page(&home.key.page()).unwrap().contents().len(), 2);
-        let credentials = again.updater().credentials().list().unwrap();
+        let credentials = again.credentials().unwrap();
         assert_eq!(credentials, std::slice::from_ref(&home.credential));
     }
 }

@@ -71,7 +71,7 @@ impl Peers {
         let has_effect =
             shared.dht.settings.as_ref().is_some_and(|own| shared.has_public_entries(own));
         let permission = if has_effect { Permission::Explained } else { Permission::Given };
-        let before = shared.node.dht_file().update(|memory| {
+        let before = shared.node.update_dht_memory(|memory| {
             let before = memory.permission;
             memory.permission = before.max(permission);
             before
@@ -89,7 +89,7 @@ impl Peers {
 impl Shared {
     /// Whether this node may send queries to DHT nodes that it is told of or remembers.
     pub(super) fn may_use_dht(&self, settings: &DhtSettings) -> bool {
-        let memory = self.node.dht_file().get();
+        let memory = self.node.dht_memory();
         let is_configured = settings.address != USUAL
             || !settings.nodes.is_empty()
             || !lock(&self.contacts).is_empty();
@@ -122,7 +122,7 @@ impl Shared {
         let is_own =
             |node: &SocketAddrV4| state.serves_at == Some(node.port()) && own.contains(node.ip());
         nodes.extend(self.dht_nodes_of_peers().await.into_iter().filter(|node| !is_own(node)));
-        let memory = self.node.dht_file().get();
+        let memory = self.node.dht_memory();
         // A peer must not lead this node into the public DHT, unless an older version had joined it.
         let was_public = memory.nodes.iter().any(|node| node.port() != DHT_PORT);
         let is_configured = settings.address != USUAL || !settings.nodes.is_empty();
@@ -157,7 +157,7 @@ impl Shared {
         if !self.may_use_public_entries(settings) {
             return None;
         }
-        if self.node.dht_file().get().permission == Permission::Given {
+        if self.node.dht_memory().permission == Permission::Given {
             self.remember_dht(|memory| memory.permission = Permission::Explained);
             tracing::warn!("{NOTICE}");
         }
@@ -173,8 +173,7 @@ impl Shared {
     }
 
     pub(super) fn may_use_public_entries(&self, settings: &DhtSettings) -> bool {
-        self.node.dht_file().get().permission != Permission::None
-            && self.has_public_entries(settings)
+        self.node.dht_memory().permission != Permission::None && self.has_public_entries(settings)
     }
 
     async fn join_through(&self, dht: &Dht, nodes: Vec<SocketAddr>) -> bool {

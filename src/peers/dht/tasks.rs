@@ -35,7 +35,7 @@ impl Shared {
         let (peers, sources) =
             self.query_engine(PEERS_LOOK_PATIENCE, |engine| (engine.peers(), engine.sources()))?;
         let connected: BTreeSet<PublicKey> = peers.iter().map(|peer| peer.key).collect();
-        let (kept, inviters) = (self.node.retention().all_kept(), self.dht.state().inviters);
+        let (kept, inviters) = (self.node.all_kept(), self.dht.state().inviters);
         let (mut pages, mut counts) = (Vec::new(), BTreeMap::new());
         let (mut announced, mut sought) = (Vec::new(), Vec::new());
         for (page, why, count) in sources {
@@ -44,7 +44,7 @@ impl Shared {
             }
             let held = self.node.page(&page);
             let name = held.as_ref().map(|held| held.page().name().to_string());
-            let is_announced = held.is_some() && self.node.announcements().is_announced(&page);
+            let is_announced = held.is_some() && self.node.is_announced(&page);
             if is_announced {
                 announced.extend(name.clone());
             }

@@ -109,7 +109,7 @@ fn interfaces(addresses: &[&str]) -> Evidence {
 fn a_name_key_signs_for_its_own_page_alone() {
     let node = Machine::new().open();
     let [one, other] = ["one", "other"].map(|text| claim(&node, &name(text), None).unwrap().page);
-    let key = node.name_keys().get(&one).unwrap();
+    let key = node.name_key(&one).unwrap();
     let presence = |author: crate::key::PublicKey| {
         let node = vec![node.key().raw()];
         Body::Presence(Presence { node, ..Presence::new(author.raw(), BEGIN * 2000) })
@@ -118,7 +118,7 @@ fn a_name_key_signs_for_its_own_page_alone() {
     assert_eq!(Statement::admit(signed.bytes()).unwrap().page(), one);
     assert!(node.page(&other).unwrap().admit(&signed).is_err());
     node.submit(&[signed]).unwrap();
-    let foreign = key.sign(presence(node.name_keys().get(&other).unwrap().public()));
+    let foreign = key.sign(presence(node.name_key(&other).unwrap().public()));
     assert!(foreign.and_then(|signed| Statement::admit(signed.bytes())).is_err());
 }
 
@@ -147,9 +147,9 @@ fn a_claim_moves_records_and_refuses_taken_names() {
         assert!(failure.message.contains(why), "{text}: {failure}");
     }
     assert!(claim(&node, &name("club"), None).unwrap_err().message.contains("another page"));
-    assert_eq!(node.name_keys().list().unwrap().len(), 1);
+    assert_eq!(node.name_keys().unwrap().len(), 1);
     release(&node, &name("home.club")).unwrap();
-    assert!(node.name_keys().list().unwrap().is_empty() && node.page(&home.page).is_none());
+    assert!(node.name_keys().unwrap().is_empty() && node.page(&home.page).is_none());
 }
 
 /// U1 accepts: a new address, and the removal of an address family that stays missing.
@@ -165,7 +165,7 @@ fn a_name_follows_only_real_changes() {
     let check = |evidence: Evidence, expect: &str, is_written: bool| {
         let before = node.store.bytes(&page);
         let again = follower::follow(&node, &|| evidence.clone());
-        let followed = report(&node, &node.name_keys().get(&page).unwrap()).followed.remove(0);
+        let followed = report(&node, &node.name_key(&page).unwrap()).followed.remove(0);
         assert_eq!(format!("{:?}", followed.addresses), expect);
         assert_eq!(node.store.bytes(&page) != before, is_written, "{evidence:?}");
         again
@@ -225,18 +225,17 @@ fn a_host_keeps_a_bounded_set_of_subpages() {
     let absent = Id::hash(&[b"absent"]);
     let club =
         found(&node, "club", &[link("small", small), link("large", large), link("absent", absent)]);
-    let choose =
-        |refused: &[Id]| node.retention().choose_subpages(&refused.iter().copied().collect());
+    let choose = |refused: &[Id]| node.choose_subpages(&refused.iter().copied().collect());
     assert_eq!(choose(&[]), []);
     host(&node, &club, &node.key());
     assert_eq!(choose(&[absent]), []);
     assert_eq!(choose(&[]), [crate::dns::Lacking { page: absent, name: name("absent.club") }]);
     let one_page = Bounds { pages: 1, bytes: u64::MAX };
-    assert_eq!(node.retention().evict(one_page, &BTreeSet::new()), [large]);
+    assert_eq!(node.evict(one_page, &BTreeSet::new()), [large]);
     let links: Vec<_> = (0..100u8).map(|n| link(&format!("n{n}"), Id::hash(&[&[n]]))).collect();
     host(&node, &found(&node, "registry", &links), &node.key());
     let missing = choose(&[]).len();
-    assert_eq!(missing + usize::from(node.retention().is_kept_subpage(&small)), KEPT_SUBPAGES_MAX);
+    assert_eq!(missing + usize::from(node.is_kept_subpage(&small)), KEPT_SUBPAGES_MAX);
 }
 
 #[test]
@@ -249,7 +248,7 @@ fn an_unlinked_fetched_page_lists_nothing() {
     }
     let club = found(&node, "club", &[link("a", linked)]);
     node.join(&name("club"), &club).unwrap();
-    let pages = node.retention().listing_pages(|_| true);
+    let pages = node.listing_pages(|_| true);
     let ids: BTreeSet<Id> = pages.iter().map(|page| page.page().id()).collect();
     assert_eq!(ids, BTreeSet::from([club, linked]));
 }
@@ -280,9 +279,9 @@ fn a_page_gets_only_seals_until_the_user_chooses_it() {
         let petition = Petition::sign(&page, &asking, &key).unwrap();
         let answer = inbox::hand_in(&node, [192, 0, 2, 1].into(), petition.bytes(), BEGIN);
         [
-            node.sites().listed().iter().any(|site| site.is_hosted),
-            !node.retention().choose_subpages(&BTreeSet::new()).is_empty(),
-            node.announcements().is_announced(&page),
+            node.listed_sites().iter().any(|site| site.is_hosted),
+            !node.choose_subpages(&BTreeSet::new()).is_empty(),
+            node.is_announced(&page),
             matches!(answer, PetitionAnswer::Waiting(_)),
             !Api::offline(&node).status().petitions.is_empty(),
         ]
@@ -305,11 +304,11 @@ fn a_kept_subpage_counts_as_chosen() {
     let parent = found(&node, "ct", &[link("a", kept)]);
     node.join(&name("ct"), &parent).unwrap();
     [kept, unlinked].iter().for_each(|id| named_by_stranger(&node, id));
-    let choices = || [parent, kept, unlinked].map(|id| node.retention().choice(&id));
+    let choices = || [parent, kept, unlinked].map(|id| node.page_choice(&id));
     assert_eq!(choices(), [Choice::User, Choice::Stranger, Choice::Stranger]);
     host(&node, &parent, &node.key());
     assert_eq!(choices(), [Choice::User, Choice::Subpage, Choice::Stranger]);
-    node.retention().choose_subpages(&BTreeSet::new());
+    node.choose_subpages(&BTreeSet::new());
     assert_eq!(choices(), [Choice::User, Choice::Subpage, Choice::Stranger]);
-    assert!(node.retention().is_hosted(&node.page(&kept).unwrap()));
+    assert!(node.is_hosted(&node.page(&kept).unwrap()));
 }

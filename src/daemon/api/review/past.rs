@@ -62,7 +62,7 @@ struct Tail {
 
 impl Tail {
     fn read(node: &Node, page: &Id) -> Result<Tail, Failure> {
-        let floor = node.history().statements_start(page)?;
+        let floor = node.statements_start(page)?;
         let start = Cursor::at(node.store.bytes(page).unwrap_or(0));
         let (seals, ballots, batches, presences) = Default::default();
         let mut tail =
@@ -274,7 +274,7 @@ pub(super) fn timeline(
     if !tail.is_whole() {
         let support = tail.seals.iter().filter(is_meant).take(count).flat_map(|seal| &seal.support);
         let support: Vec<Statement> =
-            support.filter_map(|said| node.history().stored_statement(&id, said)).collect();
+            support.filter_map(|said| node.stored_statement(&id, said)).collect();
         support.into_iter().for_each(|statement| tail.take(statement));
     }
     let (mut seals, mut listed) = (Vec::new(), 0);

@@ -93,7 +93,7 @@ fn query(asked: &Name, rtype: RecordType) -> Vec<u8> {
 
 /// Makes buckets so small that nearly every owner needs its own, and starts without any.
 fn use_small_buckets(lab: &Lab) {
-    let mut copy = lab.copies().get(&lab.page).unwrap();
+    let mut copy = lab.node.light_copy(&lab.page).unwrap();
     (copy.buckets, copy.sampled) = (Arc::default(), Some(1 << 20));
     lab.node.replace_light_copy(copy);
 }

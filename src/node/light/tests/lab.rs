@@ -19,7 +19,7 @@ use crate::{
     },
     id::Id,
     key::SecretKey,
-    node::{Node, env::Environment, light::LightCopies, log::replay::PageLog},
+    node::{Node, env::Environment, log::replay::PageLog},
     page::{
         Page, RawPage,
         entry::RecordSets,
@@ -136,19 +136,15 @@ impl Lab {
     pub fn with_light_copy(peers: u8, records: Vec<Record>) -> Lab {
         let mut lab = Lab::new(peers, records);
         lab.host(0, 1);
-        lab.copies().choose(&lab.page, Some(true)).unwrap();
+        lab.node.choose_light(&lab.page, Some(true)).unwrap();
         lab.connect(0);
         lab.want(Want::Anchor);
-        assert!(lab.copies().has(&lab.page));
+        assert!(lab.node.has_light_copy(&lab.page));
         lab
     }
 
-    pub fn copies(&self) -> LightCopies<'_> {
-        LightCopies::of(&self.node)
-    }
-
     pub fn height(&self) -> u64 {
-        self.copies().get(&self.page).unwrap().seal.newest.height
+        self.node.light_copy(&self.page).unwrap().seal.newest.height
     }
 
     /// Starts the node again from its disk, without connections.

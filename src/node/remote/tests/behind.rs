@@ -38,14 +38,14 @@ fn a_restored_sole_sealer_waits() {
         assert!(a.node.submit(&said).unwrap_err().message.contains("djdns page confirm"));
         a.node.admit(&id, &b.node.key(), bytes(&said));
         a.clock.fetch_add(3600, Ordering::Relaxed);
-        a.node.sealer().run_due();
+        a.node.run_due_seals();
         assert_eq!(a.page(&id).page().height(), 1);
         match is_confirmed {
-            true => assert!(Behind::of(&a.node).confirm(&a.page(&id)).unwrap()),
+            true => assert!(a.node.confirm_not_behind(&a.page(&id)).unwrap()),
             false => in_step(&a, &id, &b.node.key()),
         }
         let a = a.again();
-        a.node.sealer().run_due();
+        a.node.run_due_seals();
         assert_eq!(a.page(&id).page().height(), 2);
     }
 }
@@ -69,8 +69,8 @@ fn a_short_log_waits_for_the_missing_seals() {
     let lost = a.sealed(&id);
     a.disk.set_bytes(&log, &short);
     let a = a.again();
-    let is_behind = || Behind::of(&a.node).message(&a.node.state(), &b.page(&id)).is_some();
-    assert!(Behind::of(&a.node).confirm(&a.page(&id)).is_err());
+    let is_behind = || a.node.behind_message(&a.node.state(), &b.page(&id)).is_some();
+    assert!(a.node.confirm_not_behind(&a.page(&id)).is_err());
     in_step(&a, &id, &b.node.key());
     assert!(is_behind(), "the peer lacks the seal too");
     let said = b.pass(&id, 8, &[1]);

@@ -50,7 +50,7 @@ fn start(home: &Home, change: impl FnOnce(&FakeDisk)) -> (Home, usize) {
 }
 
 fn picture(home: &Home, id: &Id) -> impl PartialEq + std::fmt::Debug + use<> {
-    let (page, attested) = (home.page(id), home.node.freshness().picture(&home.page(id)));
+    let (page, attested) = (home.page(id), home.node.picture(&home.page(id)));
     let state = home.node.state();
     let held = &state.pages[id];
     let closed: Vec<_> = page.closed().map(|(id, ended)| (*id, ended)).collect();
@@ -112,7 +112,7 @@ fn a_checkpoint_that_was_read_ahead_is_used() {
     let (expect, mut is_replayed) = (picture(&home, &id), false);
     *home.node.checkpoints.lock().unwrap() = read;
     home.node.store.remove_checkpoint(&id).unwrap();
-    home.node.loader().load_page(&id, &mut |_, _, _| is_replayed = true);
+    home.node.load_page(&id, &mut |_, _, _| is_replayed = true);
     assert_eq!((is_replayed, picture(&home, &id)), (false, expect));
 }
 
@@ -162,16 +162,16 @@ fn a_running_node_renews_checkpoints_safely() {
     let (home, id) = restarted();
     let (path, expect) = (file(&id, "checkpoint"), picture(&home, &id));
     home.node.store.remove_checkpoint(&id).unwrap();
-    home.node.loader().renew_checkpoints(&mut home.node.loader().log_sizes());
+    home.node.renew_checkpoints(&mut home.node.log_sizes());
     assert!(!home.disk.exists(&path).unwrap(), "the log has not grown");
     // The write of the content is the second change.
     let crashing = start(&home, |_| {}).0;
     crashing.node.store.remove_checkpoint(&id).unwrap();
     crashing.disk.crash_at(1, 100);
-    crashing.node.loader().renew_checkpoints(&mut BTreeMap::new());
+    crashing.node.renew_checkpoints(&mut BTreeMap::new());
     assert!(crashing.disk.has_crashed());
     assert_eq!(picture(&crashing.again(), &id), expect);
-    home.node.loader().renew_checkpoints(&mut BTreeMap::new());
+    home.node.renew_checkpoints(&mut BTreeMap::new());
     assert_eq!(start(&home, |_| {}).1, 0);
 }
 
@@ -187,7 +187,7 @@ fn a_renewal_without_memory_keeps_the_checkpoint() {
         let (dir, progress) = (Path::new("/data"), &mut |_: &str, _, _| {});
         let node = Node::begin(env, dir, "a test", Opening::Whole, Some(limit), progress).unwrap();
         if node.page(&id).is_some() && disk.exists(&path).unwrap() {
-            node.loader().renew_checkpoints(&mut BTreeMap::new());
+            node.renew_checkpoints(&mut BTreeMap::new());
             assert!(disk.exists(&path).unwrap(), "with {limit} bytes");
             tried += 1;
         }

@@ -43,12 +43,7 @@ fn without_ticks(home: &Home) -> Home {
 fn next_seal_time(home: &Home, id: &Id) -> u64 {
     let height = home.page(id).page().height();
     seal(home, id, height as u8 + 1);
-    assert_eq!(
-        home.page(id).page().height(),
-        height + 1,
-        "{:?}",
-        home.node.sealer().all_held_back()
-    );
+    assert_eq!(home.page(id).page().height(), height + 1, "{:?}", home.node.held());
     home.page(id).page().head().time
 }
 
@@ -185,8 +180,7 @@ fn seals_and_attestations_resume_after_a_leap() {
     assert_eq!((head.height, head.time), (4, right + 200));
     let later = home.clock.fetch_add(7 * 3600, Ordering::Relaxed) + 7 * 3600;
     home.node.seal_due();
-    let attested: Vec<u64> =
-        home.node.freshness().field(&id).attestations().map(Attestation::time).collect();
+    let attested: Vec<u64> = home.node.field(&id).attestations().map(Attestation::time).collect();
     assert_eq!(attested, [later]);
 }
 

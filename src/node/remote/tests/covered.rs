@@ -32,7 +32,7 @@ fn network(followers: u8) -> (TestNetwork, Id) {
     let mut homes = vec![sealer(11, &clock, &raw, &id, 2)];
     for number in 12..12 + followers {
         let follower = home(number, &clock);
-        import(&follower, homes[0].node.loader().read_whole(&id).unwrap()).unwrap();
+        import(&follower, homes[0].node.read_whole(&id).unwrap()).unwrap();
         homes.push(follower);
     }
     (TestNetwork::new(homes), id)
@@ -238,7 +238,7 @@ fn a_batch_covers_sealed_entries_of_its_author() {
 fn bundles_prove_their_covered_operations() {
     let (network, id) = relayed(2);
     let [relay, behind] = [1, 2].map(|n| &network.members[n].home);
-    let log = || relay.node.loader().read_whole(&id).unwrap();
+    let log = || relay.node.read_whole(&id).unwrap();
     let first = log().said.iter().position(|(_, bytes)| is_covered(bytes)).unwrap();
     let invented = (Kind::Operation, without_signature(&address(&behind.page(&id), 99, 1)));
     for home in [behind, &home(20, &relay.clock)] {
@@ -291,7 +291,7 @@ fn covered_operations_leave_with_their_seal() {
     seal(&twin, &id, 7);
     for (n, open) in [(0, 40), (1, 0)] {
         let home = &network.members[n].home;
-        let log = || twin.node.loader().read_whole(&id).unwrap();
+        let log = || twin.node.read_whole(&id).unwrap();
         import(home, log()).unwrap();
         choose(
             Api::offline(&home.node),
@@ -314,7 +314,7 @@ fn a_snapshot_has_no_covered_operation() {
     relay.pass(&id, 9, &[1, 2]);
     for home in [behind, &home(20, &relay.clock)] {
         let mut log = PageLog::default();
-        let records = relay.node.snapshots().export(&relay.page(&id)).unwrap();
+        let records = relay.node.export_snapshot(&relay.page(&id)).unwrap();
         records.for_each(|record| log.take(record.kind, record.bytes).unwrap());
         import(home, log).unwrap();
         assert_eq!(home.page(&id).contents(), relay.page(&id).contents());

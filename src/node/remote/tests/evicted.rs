@@ -96,7 +96,7 @@ impl Scenario {
     }
 
     fn evicts(&mut self, bounds: Bounds) -> Vec<usize> {
-        let gone = self.node().retention().evict(bounds, &BTreeSet::new());
+        let gone = self.node().evict(bounds, &BTreeSet::new());
         for page in &gone {
             self.network.input(1, Input::Changed { page: *page });
         }
@@ -111,7 +111,7 @@ impl Scenario {
     fn restart(self) -> Scenario {
         let Scenario { network, clock, above, below } = self;
         let mut homes: Vec<Home> = network.members.into_iter().map(|member| member.home).collect();
-        homes[1].node.retention().save_query_times(true);
+        homes[1].node.save_query_times(true);
         homes[1] = homes[1].again();
         homes[1].node.view();
         let mut scenario = Scenario { network: TestNetwork::new(homes), clock, above, below };
@@ -170,7 +170,7 @@ fn pages_without_queries_go_after_a_month() {
     scenario.asks(0);
     scenario.asks(1);
     scenario.waits(ASKED_IDLE.as_secs() - 10);
-    scenario.node().retention().save_query_times(true);
+    scenario.node().save_query_times(true);
     assert_eq!(scenario.asks(1), NOTHING);
     let mut scenario = scenario.restart();
     scenario.waits(20);
@@ -179,9 +179,9 @@ fn pages_without_queries_go_after_a_month() {
     assert_eq!(scenario.evicts(THREE), [0]);
     // A clock that is ahead is no proof that a month has passed.
     scenario.waits(ASKED_IDLE.as_secs());
-    scenario.node().clock().note_peer_offset(-100_000);
+    scenario.node().note_peer_offset(-100_000);
     assert_eq!(scenario.evicts(THREE), NOTHING);
-    scenario.node().clock().note_peer_offset(0);
+    scenario.node().note_peer_offset(0);
     assert_eq!(scenario.evicts(THREE), [1]);
 }
 
@@ -193,7 +193,7 @@ fn pages_with_a_reason_stay_and_report_it() {
     for n in 0..5 {
         scenario.asks(n);
         let page = scenario.below[n];
-        assert_eq!(scenario.node().retention().kept(&page), Some(Kept::Asked), "{n}");
+        assert_eq!(scenario.node().kept(&page), Some(Kept::Asked), "{n}");
         match n {
             0 => _ = scenario.network.members[1].home.pass(&page, 7, &[]),
             1 => {
@@ -213,10 +213,9 @@ fn pages_with_a_reason_stay_and_report_it() {
         }
     }
     let reasons = |scenario: &Scenario| {
-        let kept = scenario.node().retention().all_kept();
+        let kept = scenario.node().all_kept();
         let each: Vec<_> = (0..5).map(|n| kept.get(&scenario.below[n]).copied()).collect();
-        let one_by_one: Vec<_> =
-            (0..5).map(|n| scenario.node().retention().kept(&scenario.below[n])).collect();
+        let one_by_one: Vec<_> = (0..5).map(|n| scenario.node().kept(&scenario.below[n])).collect();
         assert_eq!(each, one_by_one);
         each
     };
@@ -224,16 +223,16 @@ fn pages_with_a_reason_stay_and_report_it() {
     assert_eq!(reasons(&scenario), expect);
     let mut scenario = scenario.restart();
     assert_eq!(reasons(&scenario), expect);
-    assert_eq!(scenario.node().retention().kept(&scenario.above), Some(Kept::Trusted));
+    assert_eq!(scenario.node().kept(&scenario.above), Some(Kept::Trusted));
     assert_eq!(scenario.evicts(Bounds { pages: 9, bytes: u64::MAX }), NOTHING);
     scenario.node().set_anchor(&c2, None).unwrap();
-    assert_eq!(scenario.node().retention().kept(&scenario.below[2]), Some(Kept::Asked));
+    assert_eq!(scenario.node().kept(&scenario.below[2]), Some(Kept::Asked));
     assert_eq!(scenario.evicts(NONE), [4, 2, 3], "the one that only names this node goes last");
     scenario.holds(&[0, 1]);
     // No held page is below the parent any more.
     scenario.node().set_anchor(&ct, None).unwrap();
-    assert_eq!(scenario.node().retention().kept(&scenario.above), Some(Kept::Asked));
-    assert_eq!(scenario.node().retention().kept(&scenario.below[0]), Some(Kept::Used));
+    assert_eq!(scenario.node().kept(&scenario.above), Some(Kept::Asked));
+    assert_eq!(scenario.node().kept(&scenario.below[0]), Some(Kept::Used));
 }
 
 /// N2 accepts: a page that the operator imports after queries fetched it, even if nothing in the
@@ -249,7 +248,7 @@ fn a_queried_page_stays_once_it_is_imported() {
             giver.pass(&page, 9, &[1]);
         }
         for expect in [expect, ("nothing", 0)] {
-            let page_log = giver.node.loader().read_whole(&page).unwrap();
+            let page_log = giver.node.read_whole(&page).unwrap();
             let carried =
                 carry(Api::offline(scenario.node()), page_log, &mut |_, _, _| {}).unwrap();
             assert_eq!((carried.outcome.as_str(), carried.statements), expect);
@@ -257,7 +256,7 @@ fn a_queried_page_stays_once_it_is_imported() {
         }
     }
     for _ in 0..2 {
-        let kept = scenario.node().retention().all_kept();
+        let kept = scenario.node().all_kept();
         let expect = [Kept::Brought, Kept::Brought, Kept::Asked];
         assert_eq!([0, 1, 2].map(|n| kept[&scenario.below[n]]), expect);
         scenario = scenario.restart();
@@ -270,17 +269,17 @@ fn a_queried_page_stays_once_it_is_imported() {
 fn an_unfinished_download_is_removed_like_a_page() {
     let mut scenario = Scenario::begin();
     let (id, raw) = linking("c9.ct", &[]);
-    scenario.node().snapshots().stash(&id, Some(&raw.genesis), &[]).unwrap();
+    scenario.node().stash(&id, Some(&raw.genesis), &[]).unwrap();
     scenario.asks(0);
     let node = scenario.node().clone();
-    assert_eq!(node.retention().evict(NONE, &[id].into()), [scenario.below[0]]);
+    assert_eq!(node.evict(NONE, &[id].into()), [scenario.below[0]]);
     assert!(node.store.has(&id));
-    assert_eq!(node.retention().evict(NONE, &BTreeSet::new()), [id]);
-    assert!(!node.store.has(&id) && node.snapshots().stashed(&id).genesis.is_none());
+    assert_eq!(node.evict(NONE, &BTreeSet::new()), [id]);
+    assert!(!node.store.has(&id) && node.stashed(&id).genesis.is_none());
     // An unfinished download of a trusted page stays.
-    node.snapshots().stash(&id, Some(&raw.genesis), &[]).unwrap();
+    node.stash(&id, Some(&raw.genesis), &[]).unwrap();
     node.set_anchor(&Name::parse("c9.ct").unwrap(), Some(id)).unwrap();
-    assert!(node.retention().evict(NONE, &BTreeSet::new()).is_empty());
+    assert!(node.evict(NONE, &BTreeSet::new()).is_empty());
 }
 
 /// N2 refuses: names that the parent page does not link. Nothing is fetched or stored for them.
@@ -292,7 +291,7 @@ fn queries_for_unlinked_names_fetch_nothing() {
     for n in 0..1000 {
         assert_eq!(scenario.lacks(&format!("www.none{n}.ct")), None);
     }
-    assert!(node.retention().evict(THREE, &BTreeSet::new()).is_empty());
+    assert!(node.evict(THREE, &BTreeSet::new()).is_empty());
     assert_eq!(node.store.pages().unwrap(), [scenario.above]);
     assert_eq!(scenario.network.members[1].home.disk.operations().len(), before);
     // A linked page is fetched.
@@ -341,7 +340,7 @@ fn the_driver_removes_pages_and_saves_query_times() {
         let told = || format!("it holds {:?}, not {expect:?}", held().collect::<Vec<_>>());
         waits_until(told, || held().eq(expect.iter().copied()));
         // The bounds were applied since the pages came, by the present time.
-        let is_noted = |n: &usize| home.node.retention().last_queried().of(&below[*n]).is_some();
+        let is_noted = |n: &usize| home.node.last_queried().of(&below[*n]).is_some();
         waits_until(|| "each is noted".to_owned(), || expect.iter().all(is_noted));
         assert!(home.node.page(&above).is_some());
     };

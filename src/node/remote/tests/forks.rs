@@ -24,7 +24,7 @@ use crate::{
 fn is_forked(network: &TestNetwork, at: usize, id: &Id) -> bool {
     let member = &network.members[at];
     let told = member.events.contains(&Event::Forked { page: *id });
-    assert_eq!(told, member.home.node.fork_tracker().forked_at(id).is_some());
+    assert_eq!(told, member.home.node.forked_at(id).is_some());
     told
 }
 
@@ -40,12 +40,8 @@ fn two_seals_by_copies_of_a_key_are_detected() {
         let twin = Home::on(a.disk.reboot(KEPT), 11, &clock);
         let [b, c, behind, new] = [12, 13, 14, 15].map(|number| home(number, &clock));
         behind.hold(&raw);
-        carry(
-            Api::offline(&behind.node),
-            a.node.loader().read_whole(&id).unwrap(),
-            &mut |_, _, _| {},
-        )
-        .unwrap();
+        carry(Api::offline(&behind.node), a.node.read_whole(&id).unwrap(), &mut |_, _, _| {})
+            .unwrap();
         let mut one = TestNetwork::new([a, b]);
         let mut two = TestNetwork::new([twin, c]);
         for (network, last) in [(&mut one, 100), (&mut two, 200)] {
@@ -73,15 +69,11 @@ fn two_seals_by_copies_of_a_key_are_detected() {
         network.run(600);
         for n in 0..4 {
             assert!(is_forked(&network, n, &id), "{seals}: {n}");
-            assert_eq!(
-                network.members[n].home.node.fork_tracker().forked_at(&id),
-                Some(3),
-                "{seals}: {n}"
-            );
+            assert_eq!(network.members[n].home.node.forked_at(&id), Some(3), "{seals}: {n}");
         }
         for (n, head) in heads.iter().enumerate() {
             assert_eq!(network.members[n].home.page(&id).page().head(), *head);
-            assert_eq!(network.members[n].home.again().node.fork_tracker().forked_at(&id), Some(3));
+            assert_eq!(network.members[n].home.again().node.forked_at(&id), Some(3));
         }
         // A node that took a snapshot above the fork cannot judge the other history, and reports
         // it.
@@ -125,12 +117,8 @@ fn parted_with_twin(seals: u8) -> (TestNetwork, Home, Id, [Id; 2], Arc<AtomicU64
     let others: Vec<Home> = (12..17).map(|number| home(number, &clock)).collect();
     for other in &others {
         other.hold(&raw);
-        carry(
-            Api::offline(&other.node),
-            a.node.loader().read_whole(&id).unwrap(),
-            &mut |_, _, _| {},
-        )
-        .unwrap();
+        carry(Api::offline(&other.node), a.node.read_whole(&id).unwrap(), &mut |_, _, _| {})
+            .unwrap();
     }
     let [b, c, behind, e, f] = others.try_into().ok().unwrap();
     let mut firsts = Vec::new();
@@ -139,7 +127,7 @@ fn parted_with_twin(seals: u8) -> (TestNetwork, Home, Id, [Id; 2], Arc<AtomicU64
         for follower in followers {
             carry(
                 Api::offline(&follower.node),
-                sealer.node.loader().read_whole(&id).unwrap(),
+                sealer.node.read_whole(&id).unwrap(),
                 &mut |_, _, _| {},
             )
             .unwrap();
@@ -157,7 +145,7 @@ fn parted_with_twin(seals: u8) -> (TestNetwork, Home, Id, [Id; 2], Arc<AtomicU64
 }
 
 fn seals_of(home: &Home, id: &Id) -> Vec<SealRecord> {
-    let page_log = home.node.loader().read_whole(id).unwrap();
+    let page_log = home.node.read_whole(id).unwrap();
     let seals = page_log.said.iter().filter(|(kind, _)| *kind == Kind::Seal);
     seals.map(|(_, bytes)| SealRecord::decode(bytes).unwrap()).collect()
 }
@@ -192,7 +180,7 @@ fn a_decision_holds_while_others_keep_the_evidence() {
             let member = &network.members[n].home;
             for member in [member, &member.again()] {
                 assert_eq!(member.page(&id).page().height(), height + 1, "{seals}: {n}");
-                assert_eq!(member.node.fork_tracker().forked_at(&id), None, "{seals}: {n}");
+                assert_eq!(member.node.forked_at(&id), None, "{seals}: {n}");
                 assert_eq!(head(&network, n, &id), head(&network, 2, &id));
                 let verified = verify(&member.node, &member.page(&id), true, &mut |_, _, _| {});
                 assert_eq!(verified.unwrap().height, height + 1);
@@ -213,7 +201,7 @@ fn a_decision_holds_while_others_keep_the_evidence() {
         // Nodes without a decision stay stopped, and keep sending the evidence.
         for n in [4, 5] {
             assert_eq!(network.height(n, &id), Some(height));
-            assert_eq!(network.members[n].home.node.fork_tracker().forked_at(&id), Some(3));
+            assert_eq!(network.members[n].home.node.forked_at(&id), Some(3));
         }
         // This holds later too, and with new connections.
         network.disconnect(1, 5);
@@ -221,9 +209,7 @@ fn a_decision_holds_while_others_keep_the_evidence() {
         network.connect(2, 5);
         clock.fetch_add(7200, Ordering::Relaxed);
         network.run(7200);
-        assert!(
-            (0..4).all(|n| network.members[n].home.node.fork_tracker().forked_at(&id).is_none())
-        );
+        assert!((0..4).all(|n| network.members[n].home.node.forked_at(&id).is_none()));
         network.check_no_lies();
     }
 }
@@ -276,7 +262,7 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
     }
     // A bundle and a snapshot of the rejected history are refused.
     let other = &network.members[4].home;
-    let page_log = || other.node.loader().read_whole(&id).unwrap();
+    let page_log = || other.node.read_whole(&id).unwrap();
     let failure = carry(Api::offline(&home.node), page_log(), &mut |_, _, _| {}).unwrap_err();
     assert!(failure.message.contains("but you chose"), "{failure}");
     let refused = Replica::adopt(&*home.node, snapshot(other, &id)).unwrap_err();
@@ -286,12 +272,8 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
     let again = home.again();
     let right = &network.members[5].home;
     Replica::adopt(&*again.node, snapshot(right, &id)).unwrap();
-    carry(
-        Api::offline(&home.node),
-        right.node.loader().read_whole(&id).unwrap(),
-        &mut |_, _, _| {},
-    )
-    .unwrap();
+    carry(Api::offline(&home.node), right.node.read_whole(&id).unwrap(), &mut |_, _, _| {})
+        .unwrap();
     for home in [home, again] {
         assert_eq!(home.page(&id).page().seal(), right.page(&id).page().seal());
         assert_eq!(Api::offline(&home.node).page_summary(&home.page(&id)).awaited, None);
@@ -316,11 +298,7 @@ fn a_decision_can_change_while_its_seal_is_missing() {
         verify(&home.node, &home.page(&id), true, &mut |_, _, _| {}).unwrap();
     }
     assert_eq!(decide(home, &id, &theirs).unwrap().page.height, 2);
-    assert_eq!(
-        home.node.fork_tracker().decisions(&id)[0].stood,
-        5,
-        "what secondaries may have of the first"
-    );
+    assert_eq!(home.node.decisions(&id)[0].stood, 5, "what secondaries may have of the first");
 }
 
 /// T4 accepts: to follow peers as soon as the operator decides as they did, however long they were
@@ -354,7 +332,7 @@ fn a_bundle_of_another_history_is_refused() {
     let clean = home(91, &clock);
     clean.hold(&furnished().1);
     Replica::adopt(&*clean.node, snapshot(&network.members[0].home, &id)).unwrap();
-    let page_log = jumped.node.loader().read_whole(&id).unwrap();
+    let page_log = jumped.node.read_whole(&id).unwrap();
     let failure = carry(Api::offline(&clean.node), page_log, &mut |_, _, _| {}).unwrap_err();
     assert!(failure.message.contains("contains another history of club.ct."), "{failure}");
 }
@@ -402,9 +380,9 @@ pub(super) fn snapshot(from: &Home, id: &Id) -> Snapshot {
     let page = from.page(id);
     Snapshot {
         genesis: page.page().genesis().encode(),
-        proofs: from.node.snapshots().ladder(id).unwrap().above(0),
+        proofs: from.node.ladder(id).unwrap().above(0),
         state: page.page().state().clone(),
-        window: from.node.snapshots().window(id).unwrap(),
+        window: from.node.window(id).unwrap(),
     }
 }
 
@@ -414,7 +392,7 @@ pub(super) fn snapshot(from: &Home, id: &Id) -> Snapshot {
 fn seals_of_a_skipped_height_can_be_chosen() {
     let (network, id, [ours, theirs], clock) = parted(3);
     let [left, right] = [0, 1].map(|n| &network.members[n].home);
-    let page_log = |from: &Home| from.node.loader().read_whole(&id).unwrap();
+    let page_log = |from: &Home| from.node.read_whole(&id).unwrap();
     let jumped = |number: u8, below: bool| {
         let home = home(number, &clock);
         if below {
@@ -448,8 +426,8 @@ fn seals_of_a_skipped_height_can_be_chosen() {
     Replica::adopt(&*again.node, snapshot(right, &id)).unwrap();
     for home in [&home, &home.again(), &again, &again.again()] {
         assert_eq!(home.page(&id).page().seal(), right.page(&id).page().seal());
-        let decisions = home.node.fork_tracker().decisions(&id);
-        assert_eq!((home.node.fork_tracker().forked_at(&id), decisions.len()), (None, 1));
+        let decisions = home.node.decisions(&id);
+        assert_eq!((home.node.forked_at(&id), decisions.len()), (None, 1));
         assert_eq!(decisions[0].stood, 5, "what secondaries may have");
     }
     // Back to the first seal, for which there is no certificate among the evidence.
@@ -461,12 +439,9 @@ fn seals_of_a_skipped_height_can_be_chosen() {
     let bytes = home.node.store.bytes(&id);
     let failure = decide(&home, &id, &theirs).unwrap_err();
     assert!(failure.message.contains("`djdns page forget club.ct.`"), "{failure}");
-    assert_eq!(
-        (home.node.store.bytes(&id), home.node.fork_tracker().forked_at(&id)),
-        (bytes, Some(3))
-    );
+    assert_eq!((home.node.store.bytes(&id), home.node.forked_at(&id)), (bytes, Some(3)));
     decide(&home, &id, &ours).unwrap();
-    assert_eq!(home.again().node.fork_tracker().forked_at(&id), None);
+    assert_eq!(home.again().node.forked_at(&id), None);
 }
 
 /// T4 refuses: to fetch again and again a state that cannot be installed.
@@ -518,8 +493,7 @@ fn a_fork_is_found_however_far_one_side_has_gone() {
     (0..3).for_each(|n| seal(&a, &id, n));
     let left = home(80, &clock);
     left.hold(&raw);
-    carry(Api::offline(&left.node), a.node.loader().read_whole(&id).unwrap(), &mut |_, _, _| {})
-        .unwrap();
+    carry(Api::offline(&left.node), a.node.read_whole(&id).unwrap(), &mut |_, _, _| {}).unwrap();
     (0..SEALS_REPLAYED_MAX as u8 + 6).for_each(|n| seal(&twin, &id, 100 + n));
     let mut network = TestNetwork::new([twin, left]);
     network.connect(0, 1);

@@ -1,7 +1,7 @@
 //! Shortened logs lose nothing but history (N13).
 
 use super::*;
-use crate::node::{history::History, verify::verify};
+use crate::node::verify::verify;
 
 /// A sealer with thirteen seals.
 fn with_history() -> (Home, Id) {
@@ -24,12 +24,12 @@ fn picture(home: &Home, id: &Id) -> (Id, Vec<Id>) {
 fn a_shortened_log_leads_to_the_same_page() {
     let (a, id) = with_history();
     a.pass(&id, 50, &[1]);
-    let cut = History::of(&a.node).cut(&id).unwrap();
+    let cut = a.node.history_cut(&id).unwrap();
     a.clock.fetch_add(61, Ordering::Relaxed);
     a.pass(&id, 51, &[1, 2, 3]);
     a.pass(&id, 52, &[1]);
     let (expect, before) = (picture(&a, &id), a.node.store.bytes(&id).unwrap());
-    History::of(&a.node).shorten(cut).unwrap();
+    a.node.shorten_log(cut).unwrap();
     assert!(a.node.store.bytes(&id).unwrap() < before * 2 / 3);
     for home in [&a, &a.again()] {
         assert_eq!(picture(home, &id), expect);
@@ -48,9 +48,9 @@ fn a_kill_while_shortening_loses_nothing() {
     let expect = picture(&a, &id);
     for step in 0.. {
         let crashing = a.again();
-        let cut = History::of(&crashing.node).cut(&id).unwrap();
+        let cut = crashing.node.history_cut(&id).unwrap();
         crashing.disk.crash_at(step, 100);
-        let shortened = History::of(&crashing.node).shorten(cut);
+        let shortened = crashing.node.shorten_log(cut);
         for survival in Survival::all() {
             let after = Home::on(crashing.disk.reboot(survival), a.number, &a.clock);
             assert_eq!(picture(&after, &id), expect, "step {step}");
@@ -66,11 +66,11 @@ fn a_kill_while_shortening_loses_nothing() {
 #[test]
 fn a_chosen_page_keeps_its_whole_history() {
     let (a, id) = with_history();
-    let (history, page) = (History::of(&a.node), id.to_string());
+    let page = id.to_string();
     let limit = crate::control::request::WishChange { bytes_max: Some(4096), ..Default::default() };
     crate::node::follow_policy::follow(&a.node, &page, &limit).unwrap();
-    assert_eq!(history.take_due(), []);
-    assert!(!history.set(&page, Some(false)).unwrap());
-    assert_eq!(History::of(&a.again().node).take_due(), [id]);
-    assert!(history.set(&page, None).unwrap());
+    assert_eq!(a.node.take_due_histories(), []);
+    assert!(!a.node.set_history(&page, Some(false)).unwrap());
+    assert_eq!(a.again().node.take_due_histories(), [id]);
+    assert!(a.node.set_history(&page, None).unwrap());
 }

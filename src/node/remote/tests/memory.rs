@@ -40,7 +40,7 @@ fn pages_share_the_memory_limit() {
     limited.hold(&first_raw);
     check_refused(&second_raw, "`djdns page forget`");
     assert_eq!(limited.node.store.pages().unwrap(), [first]);
-    limited.node.retention().remove_page(&first).unwrap();
+    limited.node.remove_page(&first).unwrap();
     limited.hold(&second_raw);
 }
 
@@ -72,8 +72,8 @@ fn a_stored_page_beyond_the_limit_is_left_alone() {
         assert!(narrow.node.page(&small).is_some() && narrow.node.page(&huge).is_none());
         let expect = "club.ct. is too large for a 32-bit machine, and is not served\n";
         assert!(notices(&narrow).contains(expect), "{}", notices(&narrow));
-        assert_eq!(sync_status::of(&narrow.node.damaged_pages().damaged()[0].summary()), TOO_LARGE);
-        assert!(narrow.node.damaged_pages().pages_to_refetch().is_empty());
+        assert_eq!(sync_status::of(&narrow.node.damaged()[0].summary()), TOO_LARGE);
+        assert!(narrow.node.pages_to_refetch().is_empty());
         let fetched = Replica::stash(&*narrow.node, &huge, Some(&huge_raw.genesis), &[]);
         assert!(fetched.unwrap_err().starts_with(expect));
         assert_eq!(narrow.again().page(&huge).page().entry_count(), 600);

@@ -30,7 +30,7 @@ fn check_sound(home: &Home, id: &Id) {
     for home in [home, &home.again()] {
         let verified = verify(&home.node, &home.page(id), true, &mut |_, _, _| {});
         verified.map_err(|failure| failure.message).unwrap();
-        assert_eq!(home.node.repairs().missing_statements(id), []);
+        assert_eq!(home.node.missing_for_repair(id), []);
     }
 }
 
@@ -50,8 +50,7 @@ fn pair() -> (Home, Home, Id, Vec<Statement>) {
     clock.fetch_add(61, Ordering::Relaxed);
     let listed = a.pass(&id, 3, &[1, 2, 3]);
     seal(&a, &id, 4);
-    carry(Api::offline(&b.node), a.node.loader().read_whole(&id).unwrap(), &mut |_, _, _| {})
-        .unwrap();
+    carry(Api::offline(&b.node), a.node.read_whole(&id).unwrap(), &mut |_, _, _| {}).unwrap();
     (a, b, id, listed)
 }
 
@@ -105,13 +104,13 @@ fn a_missing_statement_is_fetched_from_a_peer() {
         let view = a.node.view().load();
         assert_eq!(view.trouble(&id), Some(Trouble::Damaged));
         assert!(view.page(&id).is_some_and(|page| !page.meta().fresh && page.meta().serial == 2));
-        assert!(a.node.repairs().message(&id).unwrap().contains("up to height 5"));
+        assert!(a.node.repair_message(&id).unwrap().contains("up to height 5"));
         let refused = a.node.submit(&[presence(&id, 5, BEGIN, a)]).unwrap_err();
         assert!(refused.message.contains("is being repaired"), "{}", refused.message);
         a.clock.fetch_add(7 * 3600, Ordering::Relaxed);
         a.node.seal_due();
         assert_eq!(a.page(&id).page().height(), 2);
-        assert!(a.node.freshness().field(&id).statements().is_empty());
+        assert!(a.node.field(&id).statements().is_empty());
         assert_eq!(
             a.node.store.vote(&id, &a.node.key().raw()).ok(),
             journal.as_ref().ok().copied()
@@ -121,7 +120,7 @@ fn a_missing_statement_is_fetched_from_a_peer() {
     let network = synced(a.again(), b);
     network.check_equal(0, 1, &id);
     let a = &network.members[0].home;
-    assert_eq!((a.page(&id).page().head(), a.node.repairs().message(&id)), (head, None));
+    assert_eq!((a.page(&id).page().head(), a.node.repair_message(&id)), (head, None));
     assert_eq!(a.page(&id).proposal(&open[0].id()).map(|it| it.cast().count()), Some(1));
     assert_eq!(a.node.view().load().trouble(&id), None);
     check_sound(a, &id);
@@ -151,7 +150,7 @@ fn a_snapshot_repairs_what_no_peer_has() {
 fn a_log_without_a_ballot_keeps_its_newest_state() {
     let (a, b, id, listed) = pair();
     let b = restarted_without(&b, &id, &listed[1].id());
-    assert_eq!((b.page(&id).page().height(), b.node.repairs().message(&id)), (4, None));
+    assert_eq!((b.page(&id).page().height(), b.node.repair_message(&id)), (4, None));
     assert!(verify(&b.node, &b.page(&id), true, &mut |_, _, _| {}).is_err());
     check_sound(&synced(a, b).members[1].home, &id);
 }
@@ -161,8 +160,7 @@ fn a_bundle_repairs_a_page() {
     for lost in [0, 1] {
         let (a, b, id, listed) = pair();
         let b = restarted_without(&b, &id, &listed[lost].id());
-        carry(Api::offline(&b.node), a.node.loader().read_whole(&id).unwrap(), &mut |_, _, _| {})
-            .unwrap();
+        carry(Api::offline(&b.node), a.node.read_whole(&id).unwrap(), &mut |_, _, _| {}).unwrap();
         assert_eq!(b.page(&id).page().head(), a.page(&id).page().head());
         check_sound(&b, &id);
     }
@@ -183,7 +181,7 @@ fn a_flipped_bit_is_repaired_wherever_it_is() {
         disk.set_bytes(&file(&id, "log"), &damaged);
         let mut network = TestNetwork::new([Home::on(disk, 11, &a.clock), b.again()]);
         network.connect(0, 1);
-        for lacking in network.members[0].home.node.damaged_pages().pages_to_refetch() {
+        for lacking in network.members[0].home.node.pages_to_refetch() {
             network.want(0, lacking.page, &lacking.name.to_string());
         }
         network.run(20);
@@ -194,7 +192,7 @@ fn a_flipped_bit_is_repaired_wherever_it_is() {
         let repaired = &network.members[0].home;
         assert!(repaired.page(&id).proposal(&open[0].id()).is_some(), "{at}");
         assert_eq!(repaired.disk.bytes(&file(&id, "log.damaged-1")), damaged, "{at}");
-        assert!(repaired.node.damaged_pages().damaged().is_empty(), "{at}");
+        assert!(repaired.node.damaged().is_empty(), "{at}");
         check_sound(repaired, &id);
     }
 }
@@ -212,7 +210,7 @@ fn a_lost_proposal_is_awaited_from_a_peer() {
     let disk = b.disk.reboot(KEPT);
     disk.set_bytes(&file(&id, "log"), &log);
     let b = Home::on(disk, 12, &b.clock).again();
-    assert!(b.node.repairs().message(&id).is_some_and(|it| it.contains("supplies what was lost")));
+    assert!(b.node.repair_message(&id).is_some_and(|it| it.contains("supplies what was lost")));
     let network = synced(a, b);
     network.check_equal(0, 1, &id);
     let b = &network.members[1].home;
@@ -235,5 +233,5 @@ fn a_node_behind_its_journal_does_not_vote() {
     let b = &network.members[1].home.node;
     assert_eq!([0, 1].map(|n| network.height(n, &id)), [Some(0); 2]);
     assert_eq!(b.store.open_height(&id, &voter).unwrap(), None);
-    assert!(b.sealer().held_back(&id).unwrap().contains("has voted at height 3"));
+    assert!(b.held_back(&id).unwrap().contains("has voted at height 3"));
 }

@@ -83,13 +83,13 @@ fn a_download_is_forgotten_by_its_trusted_name() {
     node.set_anchor(&name, Some(id)).unwrap();
     is_told("--untrust");
     for selector in ["club.ct".to_owned(), id.to_string()] {
-        node.snapshots().stash(&id, Some(&raw.genesis), &[]).unwrap();
+        node.stash(&id, Some(&raw.genesis), &[]).unwrap();
         let forgotten = forget(Api::offline(&node), &selector, false).unwrap();
         assert!(forgotten.unfinished && forgotten.trusted.is_some(), "{forgotten:?}");
         assert_eq!(forgotten.name.as_deref(), Some("club.ct."));
-        assert!(node.snapshots().stashed(&id).genesis.is_none());
+        assert!(node.stashed(&id).genesis.is_none());
     }
-    node.snapshots().stash(&id, Some(&raw.genesis), &[]).unwrap();
+    node.stash(&id, Some(&raw.genesis), &[]).unwrap();
     let forgotten = forget(Api::offline(&node), &"club.ct".to_owned(), true).unwrap();
     assert!(forgotten.unfinished && forgotten.trusted.is_none(), "{forgotten:?}");
     assert_eq!(forgotten.name.as_deref(), Some("club.ct."));

@@ -51,6 +51,6 @@ fn a_node_that_awaits_a_proposal_wakes_its_engine() {
     let counted = changes.clone();
     node.on_change(Box::new(move |_| _ = counted.fetch_add(1, Ordering::Relaxed)));
     node.seal_due();
-    assert!(node.consensus().run_rounds(&id).is_some_and(|open| open.wake_at < u64::MAX));
+    assert!(node.run_rounds(&id).is_some_and(|open| open.wake_at < u64::MAX));
     assert_eq!(changes.load(Ordering::Relaxed), 1);
 }

@@ -38,7 +38,7 @@ pub fn seal(home: &Home, id: &Id, last: u8) {
 #[track_caller]
 fn check_certificates(home: &Home, id: &Id) {
     let page = home.page(id);
-    let proofs = home.node.snapshots().ladder(id).unwrap().above(0);
+    let proofs = home.node.ladder(id).unwrap().above(0);
     let known = climb(Standpoint::Genesis(page.page().genesis()), &proofs).unwrap();
     assert_eq!(known.head, page.page().head());
 }
@@ -66,7 +66,7 @@ fn a_snapshot_can_be_taken_from_a_snapshot() {
     network.want(2, id, "club.ct");
     network.run(60);
     network.check_equal(0, 2, &id);
-    let window = |n: usize| network.members[n].home.node.snapshots().window(&id).unwrap();
+    let window = |n: usize| network.members[n].home.node.window(&id).unwrap();
     assert_eq!(window(1), window(0));
     assert_eq!(window(2), window(0));
     assert_eq!(window(2).seals.len(), 6);
@@ -84,7 +84,7 @@ fn every_new_seal_extends_the_certificates() {
     let [followed, carried] = [12, 13].map(|number| home(number, &clock));
     followed.hold(&raw);
     carried.hold(&raw);
-    let page_log = |home: &Home| home.node.loader().read_whole(&id).unwrap();
+    let page_log = |home: &Home| home.node.read_whole(&id).unwrap();
     carry(Api::offline(&carried.node), page_log(&a), &mut |_, _, _| {}).unwrap();
     let mut network = TestNetwork::new([a, followed, home(14, &clock)]);
     network.connect(0, 1);
@@ -115,9 +115,9 @@ fn every_new_seal_extends_the_certificates() {
     let last = &network.members[0].home;
     let snapshot = Snapshot {
         genesis: raw.genesis.clone(),
-        proofs: last.node.snapshots().ladder(&id).unwrap().above(0),
+        proofs: last.node.ladder(&id).unwrap().above(0),
         state: last.page(&id).page().state().clone(),
-        window: last.node.snapshots().window(&id).unwrap(),
+        window: last.node.window(&id).unwrap(),
     };
     Replica::adopt(&*behind.node, snapshot).unwrap();
     check_certificates(&behind, &id);
@@ -159,7 +159,7 @@ fn a_bundle_of_a_synced_page_has_nothing_new() {
     network.connect(0, 2);
     network.want(2, id, "club.ct");
     network.run(100);
-    let page_log = || network.members[0].home.node.loader().read_whole(&id).unwrap();
+    let page_log = || network.members[0].home.node.read_whole(&id).unwrap();
     for n in [1, 2] {
         network.check_equal(0, n, &id);
         let home = &network.members[n].home;
@@ -208,14 +208,14 @@ fn a_skipped_height_has_no_fork() {
     forged.seal.time += 1;
     forged.certificate.commits.clear();
     assert!(matches!(node.forks(&id, &from, vec![forged])[..], [Verdict::NotNow(_)]));
-    assert_eq!(node.fork_tracker().forked_at(&id), None);
+    assert_eq!(node.forked_at(&id), None);
     // A peer at a height that was jumped over has no other history.
     let mut network = TestNetwork::new(
         network.members.into_iter().map(|member| member.home).skip(1).chain([old]),
     );
     network.connect(0, 1);
     network.run(600);
-    assert_eq!(network.members[0].home.node.fork_tracker().forked_at(&id), None);
+    assert_eq!(network.members[0].home.node.forked_at(&id), None);
     assert_eq!(network.members[0].events.iter().find(|e| matches!(e, Event::Stuck { .. })), None);
     network.check_no_lies();
 }
@@ -279,7 +279,7 @@ fn a_restarted_node_is_fresh_once_it_meets_a_peer() {
     let [a, b] = network.members.try_into().ok().unwrap();
     a.home.node.seal_due();
     let b = b.home.again();
-    let is_fresh = |home: &Home| home.node.freshness().picture(&home.page(&id)).is_fresh();
+    let is_fresh = |home: &Home| home.node.picture(&home.page(&id)).is_fresh();
     assert!(is_fresh(&a.home) && !is_fresh(&b));
     b.node.view();
     let mut network = TestNetwork::new([a.home, b]);
@@ -379,9 +379,9 @@ fn a_shifting_clock_difference_stops_seals_once() {
     let clock = clock();
     let (id, raw) = found("club.ct");
     let home = sealer(11, &clock, &raw, &id, 2);
-    home.node.clock().note_peer_offset(-7200);
+    home.node.note_peer_offset(-7200);
     seal(&home, &id, 1);
-    assert_eq!((home.page(&id).page().height(), home.node.sealer().all_held_back().len()), (2, 1));
+    assert_eq!((home.page(&id).page().height(), home.node.held().len()), (2, 1));
     let page = home.page(&id);
     let passed = page.proposals().next().unwrap().statement().id().to_string();
     let Ok(Answer::Proposals { operations, .. }) =
@@ -392,18 +392,18 @@ fn a_shifting_clock_difference_stops_seals_once() {
     let why = operations[0].unsealed.as_ref().unwrap();
     assert!(why.contains("clock is ahead"), "{why}");
     clock.fetch_add(1800, Ordering::Relaxed);
-    home.node.clock().note_peer_offset(-7300);
+    home.node.note_peer_offset(-7300);
     home.node.seal_due();
-    assert_eq!((home.page(&id).page().height(), home.node.sealer().all_held_back().len()), (2, 1));
+    assert_eq!((home.page(&id).page().height(), home.node.held().len()), (2, 1));
     clock.fetch_add(1800, Ordering::Relaxed);
-    home.node.clock().note_peer_offset(-7400);
+    home.node.note_peer_offset(-7400);
     home.node.seal_due();
-    assert_eq!((home.page(&id).page().height(), home.node.sealer().all_held_back().len()), (3, 0));
+    assert_eq!((home.page(&id).page().height(), home.node.held().len()), (3, 0));
     // The clock was right in between, so that the hour begins again.
-    home.node.clock().note_peer_offset(0);
-    home.node.clock().note_peer_offset(-7200);
+    home.node.note_peer_offset(0);
+    home.node.note_peer_offset(-7200);
     seal(&home, &id, 2);
-    assert_eq!((home.page(&id).page().height(), home.node.sealer().all_held_back().len()), (3, 1));
+    assert_eq!((home.page(&id).page().height(), home.node.held().len()), (3, 1));
 }
 
 #[test]
@@ -412,8 +412,7 @@ fn the_newest_change_is_shown_without_the_log() {
     let a = sealer(11, &clock(), &raw, &id, 3);
     let applied = SealRecord::decode(&a.sealed(&id).record).unwrap().contents.operations;
     let shown = |home: &Home| {
-        let changed =
-            home.node.history().changes(home.page(&id).page(), &applied).ok()?.pop()??;
+        let changed = home.node.page_changes(home.page(&id).page(), &applied).ok()?.pop()??;
         Some((changed.owner, changed.before?, changed.after))
     };
     let from_log = shown(&a.again()).unwrap();
@@ -423,6 +422,6 @@ fn the_newest_change_is_shown_without_the_log() {
     let mut log = a.disk.bytes(&path);
     log[100] ^= 1;
     a.disk.set_bytes(&path, &log);
-    assert!(a.node.loader().read_whole(&id).is_err());
+    assert!(a.node.read_whole(&id).is_err());
     assert_eq!(shown(&a), Some(from_log));
 }

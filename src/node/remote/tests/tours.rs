@@ -63,7 +63,7 @@ impl Friends {
         }
         network.check_no_lies();
         for (n, member) in who.iter().zip(network.members) {
-            member.home.node.carried_votes().store_pending();
+            member.home.node.store_pending_carried();
             self.homes[*n] = member.home;
         }
     }
@@ -203,8 +203,7 @@ fn a_lost_proposer_costs_a_week() {
     tours(&mut friends, 1);
     friends.wait(ROUND_LONG_TIME.as_secs() - 3600);
     tours(&mut friends, 1);
-    let awaited =
-        friends.homes[left[0]].again().node.consensus().seal_progress(&friends.id).unwrap().awaited;
+    let awaited = friends.homes[left[0]].again().node.seal_progress(&friends.id).unwrap().awaited;
     let node = Some(friends.homes[lost].node.key().raw());
     assert!(
         matches!(awaited, Awaited::Proposal { node: awaited, .. } if awaited == node),
@@ -247,7 +246,7 @@ fn a_restore_during_a_tour_forks_nothing() {
         let heads: Vec<_> =
             friends.homes[..5].iter().map(|home| home.page(&id).page().head()).collect();
         assert!(heads.iter().all(|head| *head == heads[0]), "{restored_at}: {heads:?}");
-        assert!(friends.homes.iter().all(|home| home.node.fork_tracker().forked().is_empty()));
+        assert!(friends.homes.iter().all(|home| home.node.forked().is_empty()));
     }
 }
 
@@ -262,12 +261,12 @@ fn a_silent_node_is_heard_of_through_a_peer() {
     friends.wait(3 * DAY);
     let ([asking, peer], id) = ([0, 1].map(|n| friends.homes[n].again().node), friends.id);
     let silent = friends.homes[2].node.key();
-    let heard = |node: &PublicKey| asking.activity().last_heard(&id).unwrap().time(node);
+    let heard = |node: &PublicKey| asking.last_heard(&id).unwrap().time(node);
     assert!(heard(&silent) < Some(met - 10 * DAY));
-    let request = asking.activity().heard_request(&id, &peer.key()).unwrap();
-    asking.activity().take_heard(&id, &peer.activity().serve_heard(&request.encode()).unwrap());
+    let request = asking.heard_request(&id, &peer.key()).unwrap();
+    asking.take_heard(&id, &peer.serve_heard(&request.encode()).unwrap());
     assert!(heard(&silent) > Some(met - 60));
     let stranger = Attestation::sign(&key(99), &id, &asking.page(&id).unwrap().page().head(), met);
-    asking.activity().take_heard(&id, &codec::encode(&vec![Rdata(stranger.bytes().into())]));
+    asking.take_heard(&id, &codec::encode(&vec![Rdata(stranger.bytes().into())]));
     assert_eq!(heard(&key(99).public()), None);
 }
