@@ -6,15 +6,20 @@
 
 use std::{ffi::OsString, io::Write, path::PathBuf, process::ExitCode};
 
-use clap::{ArgAction, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::{ArgAction, Args, CommandFactory, FromArgMatches, Parser};
 use clap_complete::CompleteEnv;
 
-use crate::config::directories::DEFAULTS;
+use crate::{
+    config::directories::DEFAULTS,
+    daemon::log_buffer::LogBuffer,
+    features,
+    os::{self, platform::Platform},
+    text::shortened,
+};
 
 mod admit;
-mod agent;
 mod anchor;
-mod args;
+pub(crate) mod args;
 mod attestations;
 mod audit;
 mod backup;
@@ -25,27 +30,25 @@ mod clock;
 mod complete;
 mod config;
 mod connect;
-mod context;
+pub(crate) mod context;
 mod explain;
 mod found;
 mod help;
 mod inbox;
-mod input;
+pub(crate) mod input;
 mod join;
 mod key;
 mod logs;
 mod mcp;
-mod music;
 mod name;
 mod open;
-mod out;
-mod output;
+pub(crate) mod out;
+pub(crate) mod output;
 mod page;
 mod peers;
-mod pipe;
 mod presence;
 mod proposals;
-mod propose;
+pub(crate) mod propose;
 mod qr;
 mod repair;
 mod request;
@@ -54,29 +57,18 @@ mod resolve;
 mod restore;
 mod sentences;
 mod serve;
-mod service;
-mod share;
 mod shell;
 mod simulate;
-mod site;
 mod stats;
 mod status;
-mod system;
-mod table;
+pub(crate) mod table;
 mod terminal;
 mod vote;
 mod welcome;
 mod wrap;
 mod zone;
 
-use context::Context;
-
-use crate::{
-    client::Result,
-    daemon::log_buffer::LogBuffer,
-    os::{self, platform::Platform},
-    text::shortened,
-};
+use context::{Context, commands};
 
 /// A DNS server for names that people decide by vote.
 ///
@@ -120,56 +112,49 @@ struct Global {
     quiet: bool,
 }
 
-#[derive(Subcommand)]
-enum Command {
-    Found(found::FoundCommand),
-    Admit(admit::Admit),
-    Serve(serve::Serve),
-    Resolve(resolve::Resolve),
-    Explain(explain::Explain),
-    #[command(alias = "field")]
-    Attestations(attestations::Attestations),
-    Status(status::Status),
-    Stats(stats::Stats),
-    Peers(peers::Peers),
-    Connect(connect::Connect),
-    Open(open::Open),
-    Mcp(mcp::Mcp),
-    Logs(logs::Logs),
-    Cache(cache::Cache),
-    System(system::System),
-    Join(join::Join),
-    Key(key::Key),
-    Page(page::Page),
-    Propose(propose::Propose),
-    Proposals(proposals::Proposals),
-    Vote(vote::Vote),
-    Host(presence::Host),
-    Unhost(presence::Unhost),
-    Delegate(presence::Delegate),
-    Audit(audit::Audit),
-    Inbox(inbox::Inbox),
-    Request(request::Request),
-    Requests(requests::Requests),
-    Name(name::NameCommand),
-    Site(site::SiteCommand),
-    #[command(visible_alias = "music")]
-    Track(music::Track),
-    Share(share::Share),
-    Unshare(share::Unshare),
-    Pipe(pipe::Pipe),
-    Agent(agent::Agent),
-    Beacon(beacon::Beacon),
-    Config(config::Config),
-    Clock(clock::Clock),
-    Backup(backup::Backup),
-    Restore(restore::Restore),
-    Repair(repair::Repair),
-    Simulate(simulate::Simulate),
-    Completions(shell::Completions),
-    Man(shell::Man),
-    #[command(hide = true)]
-    Confine(agent::confine::Confine),
+commands! {
+    enum Command {
+        Found(found::FoundCommand),
+        Admit(admit::Admit),
+        Serve(serve::Serve),
+        Resolve(resolve::Resolve),
+        Explain(explain::Explain),
+        #[command(alias = "field")]
+        Attestations(attestations::Attestations),
+        Status(status::Status),
+        Stats(stats::Stats),
+        Peers(peers::Peers),
+        Connect(connect::Connect),
+        Open(open::Open),
+        Mcp(mcp::Mcp),
+        Logs(logs::Logs),
+        Cache(cache::Cache),
+        Join(join::Join),
+        Key(key::Key),
+        Page(page::Page),
+        Propose(propose::Propose),
+        Proposals(proposals::Proposals),
+        Vote(vote::Vote),
+        Host(presence::Host),
+        Unhost(presence::Unhost),
+        Delegate(presence::Delegate),
+        Audit(audit::Audit),
+        Inbox(inbox::Inbox),
+        Request(request::Request),
+        Requests(requests::Requests),
+        Name(name::NameCommand),
+        #[command(flatten)]
+        Feature(features::Command),
+        Beacon(beacon::Beacon),
+        Config(config::Config),
+        Clock(clock::Clock),
+        Backup(backup::Backup),
+        Restore(restore::Restore),
+        Repair(repair::Repair),
+        Simulate(simulate::Simulate),
+        Completions(shell::Completions),
+        Man(shell::Man),
+    }
 }
 
 /// Runs the program with the process's own arguments.
@@ -223,13 +208,13 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
     }
     let mut context = Context::new(&cli.global, &name, recent);
     // On macOS sudo keeps $HOME, so root would write the user's list of reminders.
-    let is_sudo = Platform::CURRENT != Platform::Linux && matches!(cli.command, Command::System(_));
+    let is_sudo = Platform::CURRENT != Platform::Linux
+        && matches!(cli.command, Command::Feature(features::Command::System(_)));
     let reminds = !cli.global.quiet
         && !is_sudo
         && !matches!(
             cli.command,
-            Command::Confine(_)
-                | Command::Pipe(_)
+            Command::Feature(features::Command::Confine(_) | features::Command::Pipe(_))
                 | Command::Mcp(_)
                 | Command::Inbox(_)
                 | Command::Status(_)
@@ -291,58 +276,6 @@ fn print_usage(error: &clap::Error) {
 
 /// Characters of a wrong value that its error shows (choice: a line).
 const VALUE_SHOWN: usize = 80;
-
-impl Command {
-    fn run(self, context: &mut Context) -> Result<()> {
-        match self {
-            Command::Found(command) => command.run(context),
-            Command::Admit(command) => command.run(context),
-            Command::Serve(command) => command.run(context),
-            Command::Resolve(command) => command.run(context),
-            Command::Explain(command) => command.run(context),
-            Command::Attestations(command) => command.run(context),
-            Command::Status(command) => command.run(context),
-            Command::Stats(command) => command.run(context),
-            Command::Peers(command) => command.run(context),
-            Command::Connect(command) => command.run(context),
-            Command::Open(command) => command.run(context),
-            Command::Mcp(command) => command.run(context),
-            Command::Logs(command) => command.run(context),
-            Command::Cache(command) => command.run(context),
-            Command::System(command) => command.run(context),
-            Command::Join(command) => command.run(context),
-            Command::Key(command) => command.run(context),
-            Command::Page(command) => command.run(context),
-            Command::Propose(command) => command.run(context),
-            Command::Proposals(command) => command.run(context),
-            Command::Vote(command) => command.run(context),
-            Command::Host(command) => command.run(context),
-            Command::Unhost(command) => command.run(context),
-            Command::Delegate(command) => command.run(context),
-            Command::Audit(command) => command.run(context),
-            Command::Inbox(command) => command.run(context),
-            Command::Request(command) => command.run(context),
-            Command::Requests(command) => command.run(context),
-            Command::Name(command) => command.run(context),
-            Command::Site(command) => command.run(context),
-            Command::Track(command) => command.run(context),
-            Command::Share(command) => command.run(context),
-            Command::Unshare(command) => command.run(context),
-            Command::Pipe(command) => command.run(context),
-            Command::Agent(command) => command.run(context),
-            Command::Confine(command) => command.run(),
-            Command::Beacon(command) => command.run(context),
-            Command::Config(command) => command.run(context),
-            Command::Clock(command) => command.run(context),
-            Command::Backup(command) => command.run(context),
-            Command::Restore(command) => command.run(context),
-            Command::Repair(command) => command.run(context),
-            Command::Simulate(command) => command.run(context),
-            Command::Completions(command) => command.run(context),
-            Command::Man(command) => command.run(context),
-        }
-    }
-}
 
 #[cfg(test)]
 mod tests;

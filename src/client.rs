@@ -60,7 +60,6 @@
 
 #![warn(missing_docs)]
 
-mod agents;
 mod attendance;
 mod autostart;
 mod backup;
@@ -68,9 +67,8 @@ pub(crate) mod beacon;
 pub(crate) mod bundle;
 mod configuration;
 pub(crate) mod dht_entry;
-mod error;
+pub(crate) mod error;
 pub(crate) mod founding;
-mod gateway;
 pub(crate) mod inbox;
 pub(crate) mod input;
 pub(crate) mod json;
@@ -79,7 +77,6 @@ pub(crate) mod keys;
 mod lookup;
 mod maintenance;
 mod monitoring;
-pub mod music;
 mod names;
 mod options;
 pub(crate) mod pages;
@@ -88,20 +85,16 @@ pub(crate) mod participant;
 mod peers;
 pub(crate) mod petition;
 pub(crate) mod presence;
-mod proposal;
+pub(crate) mod proposal;
 pub(crate) mod propose;
 mod repair;
-mod report_fields;
+pub(crate) mod report_fields;
 mod restore;
 pub(crate) mod review;
-mod secrets;
-mod services;
 pub(crate) mod session;
 mod sign_options;
 pub(crate) mod signing;
-mod sites;
 pub(crate) mod status;
-pub(crate) mod system;
 pub(crate) mod text;
 mod ui;
 mod vote;
@@ -112,8 +105,6 @@ pub use session::Client;
 pub(crate) use ui::Progress;
 pub use ui::{NoteKind, Passphrase, Silent, Ui};
 
-#[doc(inline)]
-pub use crate::control::secrets::{NewSecret, UpdateSecret};
 #[doc(inline)]
 pub use crate::{control::history::AuditRow, page::genesis::Parameters, sync::Pace};
 pub use backup::{BackupContents, BackupOptions};
@@ -161,12 +152,8 @@ pub use crate::{control::report::Power, governance::ballot::Choice};
 #[doc(inline)]
 pub use crate::control::names::{ClaimState, FollowedName, Scope};
 
-pub use agents::{
-    Agent, AgentOffer, AgentOptions, AgentProgram,
-    messages::{AgentMessage, Delivery, DeliveryState, Mailbox},
-    permissions::AgentPermissions,
-    tasks::{Task, TaskInput, TaskOptions, TaskStatus},
-};
+#[doc(inline)]
+pub use crate::features::client::*;
 pub use attendance::{Attendance, Attendee, NodeContact, PageAttendance};
 pub use autostart::StartedDaemon;
 pub use beacon::{Beacon, DecodedBeacon};
@@ -176,20 +163,11 @@ pub use lookup::{AnswerRecord, AnswerStatus, Explanation, ProvenPage, Resolution
 pub use monitoring::{Log, LogLevel, LogLine, Stats};
 pub use names::{Claim, ClaimOptions, ClaimedName, Release, ReleaseOptions};
 pub use peers::{Connected, Peer, Peers};
-pub use services::{PipeReader, PipeWriter, ShareChange, ShareOptions, SharedService};
-pub use sites::{LeftOut, LeftOutReason, PublishOptions, PublishedSite, Site, SiteList};
 pub use status::Status;
 
 #[doc(inline)]
 pub use crate::api::problem::{
     Outage, Problem, ProblemArea, ProblemKind, Remedy, RestoreStep, Severity,
-};
-
-pub use system::{
-    NameserverOptions, SystemChange, SystemOptions, SystemPlan,
-    https::{HttpsOptions, HttpsStatus},
-    record::FileState,
-    show::{ChangedFile, ServiceStatus, SystemState, SystemStatus},
 };
 
 #[doc(inline)]

@@ -1,4 +1,6 @@
-//! Released reports of strings, made from the data of [`crate::api`].
+//! The released paths, and the released reports of strings, which are made from the data of [`crate::api`].
 
+mod node;
+pub(crate) mod paths;
 pub mod review;
 pub mod status;

@@ -19,19 +19,17 @@ mod inbox;
 pub(crate) mod invite;
 mod joining;
 mod machines;
-mod markup;
-mod music;
+pub(crate) mod markup;
 mod page;
 mod pages;
 mod participants;
 mod peers;
 mod people;
-mod player;
 mod proposals;
 pub(crate) mod records;
 pub(crate) mod response;
 mod this_machine;
-mod ui;
+pub(crate) mod ui;
 mod welcome;
 mod why;
 
@@ -54,6 +52,7 @@ use crate::{
         request::{Failure, FailureKind},
     },
     demo,
+    features::music,
 };
 
 /// A key with which the user of the console signs.
@@ -193,7 +192,7 @@ pub(crate) struct View {
 }
 
 impl View {
-    fn new(title: impl Into<String>, main: Markup) -> View {
+    pub(crate) fn new(title: impl Into<String>, main: Markup) -> View {
         View { title: title.into(), main }
     }
 }
@@ -213,7 +212,7 @@ impl Console<'_> {
             Route::Why => why::view(self, query),
             Route::Peers => peers::view(self),
             Route::Charts => Ok(charts::view(self)),
-            Route::Music => music::view(self, query),
+            Route::Music => music::console::view(self, query),
             Route::Inbox => inbox::view(self, query),
         };
         let (status, view) = match view {
@@ -254,12 +253,12 @@ impl Console<'_> {
     }
 
     /// Sends a call to the node.
-    fn call<T>(&mut self, call: Call<T>) -> Result<T, Failure> {
+    pub(crate) fn call<T>(&mut self, call: Call<T>) -> Result<T, Failure> {
         call.send(|request| self.transport.execute(request))
     }
 
     /// The user's keys that are participants of a page.
-    fn seats(&mut self, page: &str) -> Vec<OwnKey> {
+    pub(crate) fn seats(&mut self, page: &str) -> Vec<OwnKey> {
         let keys = self.keys.unwrap_or_default().iter().take(KEYS_ASKED).cloned();
         keys.filter(|own| self.takes_part(page, &own.key)).collect()
     }

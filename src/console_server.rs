@@ -7,6 +7,7 @@ mod command_line;
 mod form_ui;
 mod gate;
 mod joins;
+mod limits;
 mod machine;
 mod outcome;
 mod site;

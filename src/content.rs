@@ -13,4 +13,4 @@ pub mod tree;
 pub mod uploads;
 
 #[doc(hidden)]
-pub use crate::music::library as shelf;
+pub use crate::compat::paths::content::*;

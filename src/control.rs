@@ -5,18 +5,14 @@
 //! [`server::Session`] executes the requests.
 
 pub(crate) mod admissions;
-pub mod agents;
 pub(crate) mod attested;
 pub mod client;
 pub(crate) mod connections;
-pub mod content;
 pub(crate) mod day;
 pub mod effect;
 pub(crate) mod excerpt;
 pub(crate) mod files;
-pub(crate) mod gateway;
 pub mod history;
-pub(crate) mod https;
 pub(crate) mod light;
 pub(crate) mod machines;
 pub(crate) mod names;
@@ -28,17 +24,14 @@ pub mod report;
 pub mod request;
 pub(crate) mod review;
 pub mod running;
-pub(crate) mod secrets;
 pub mod server;
-pub(crate) mod services;
 pub(crate) mod shares;
 pub(crate) mod shell_word;
-pub(crate) mod sites;
 pub(crate) mod states;
 pub mod sync_status;
 
 #[doc(hidden)]
-pub use sync_status as remarks;
+pub use crate::compat::paths::control::*;
 
 use std::{
     io::{self, Read, Write},
@@ -73,7 +66,7 @@ pub fn socket_path(data_dir: &Path) -> PathBuf {
 ///
 /// # Errors
 /// If the socket fails, or the message is larger than [`CONTROL_MESSAGE_BYTES_MAX`].
-fn write_message<T: Serialize>(out: &mut impl Write, message: &T) -> io::Result<()> {
+pub(crate) fn write_message<T: Serialize>(out: &mut impl Write, message: &T) -> io::Result<()> {
     let bytes = rmp_serde::to_vec_named(message).map_err(io::Error::other)?;
     if bytes.len() > CONTROL_MESSAGE_BYTES_MAX {
         let max = CONTROL_MESSAGE_BYTES_MAX;
@@ -92,7 +85,7 @@ fn write_message<T: Serialize>(out: &mut impl Write, message: &T) -> io::Result<
 ///
 /// # Errors
 /// If the socket fails, or the received bytes are not a message.
-fn read_message<T: DeserializeOwned>(from: &mut impl Read) -> io::Result<Option<T>> {
+pub(crate) fn read_message<T: DeserializeOwned>(from: &mut impl Read) -> io::Result<Option<T>> {
     let mut len = [0; 4];
     match from.read_exact(&mut len) {
         Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(None),

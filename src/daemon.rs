@@ -29,72 +29,46 @@ use crate::{
         report::Status,
         server::{self, Session},
     },
-    dns::{Cookies, Encrypted, Listeners, Places, Service, Upstream, updates::UpdateService},
-    http::Dyndns,
+    dns::{Cookies, Encrypted, Listeners, Places, Service, Upstream},
+    features::{self, gateway::host::introduction_url},
     limits::{
         CHECKPOINT_INTERVAL, DNS_CERTIFICATE_EARLY_CHECKS, DNS_CERTIFICATE_EARLY_PAUSE,
         DNS_CERTIFICATE_LOOK, SEAL_LOOK_INTERVAL,
     },
     mutex::lock,
     network::{NetworkError, relay::RelayLimits},
+    node::{Node, retention},
+    os::{
+        control_socket, open_files,
+        signals::{Hangup, Request, Signals},
+    },
+    peers::{self, Peers, handle::PeersHandle},
     runtime::{SharedRuntime, Spawner, spawn_blocking},
-    store::{disk::RealDisk, signature_times::SignatureTimes},
     sync::Book,
     system,
     time::date,
-    web::host::introduction_url,
 };
 
-pub(crate) mod agents;
 pub mod api;
 mod attached;
 pub mod certificate;
 mod console;
-mod content;
 mod follower;
 pub mod handle;
 mod hours;
-mod http;
-pub(crate) mod https;
-mod live_config;
+pub(crate) mod http;
+pub(crate) mod live_config;
 pub mod log_buffer;
 mod log_file;
 pub(crate) mod log_output;
 mod output_queue;
 mod secondaries;
-mod services;
-pub(crate) mod sites;
 pub mod sockets;
-pub(crate) mod suffixes;
 pub(crate) mod systemd;
 mod unused_settings;
-mod web;
 
-/// Modules at the paths that they had in version 0.1.
 #[doc(hidden)]
-pub use self::{api::beacon, handle as running, log_buffer as recent, sockets as doors};
-#[doc(hidden)]
-pub use crate::node::{
-    self, env as surroundings, follow_policy as wishes, freshness, log::verify_parallel as many,
-    publish as shown,
-};
-#[doc(hidden)]
-pub mod adopt {
-    pub use crate::node::install_snapshot::*;
-
-    /// How the message of a full disk begins.
-    pub const NO_ROOM: &str = "the disk is full";
-}
-#[doc(hidden)]
-pub mod whole {
-    pub use crate::node::log::replay::*;
-
-    /// Causes of notes, as the log has them.
-    pub const FETCHED: &str = "fetched";
-    pub const CARRIED: &str = "carried";
-    pub const SUBMITTED: &str = "submitted";
-}
-
+pub use crate::compat::paths::daemon::*;
 pub use api::status;
 use api::{Api, session::NodeSession};
 use certificate::Certificate;
@@ -103,32 +77,6 @@ use live_config::LiveConfig;
 use log_buffer::LogBuffer;
 use sockets::BoundSockets;
 use systemd::notify;
-
-use crate::{
-    node::{Node, retention, updater::queue::UpdateQueue},
-    os::{
-        control_socket, open_files,
-        signals::{Hangup, Request, Signals},
-    },
-    peers::{self, Peers, handle::PeersHandle},
-};
-
-#[doc(hidden)]
-pub mod inbox {
-    #[expect(deprecated, reason = "a released path")]
-    pub use super::api::petitions::awaiting;
-    pub use super::api::petitions::{ask, of, one, own, petition_report, refuse};
-
-    #[deprecated(note = "renamed to `daemon::api::petitions::PetitionStatus`")]
-    pub type Told<'a> = super::api::petitions::PetitionStatus<'a>;
-
-    pub use crate::node::petitions::inbox::*;
-}
-#[doc(hidden)]
-pub mod outbox {
-    pub use super::api::petitions::{keep, sent, with_prefix};
-    pub use crate::node::petitions::{hosts::*, outbox::*};
-}
 
 /// The arguments and settings of `djdns serve`.
 #[derive(Clone, Debug)]
@@ -159,10 +107,6 @@ pub struct Startup {
     runtime: Runtime,
     hangup: Hangup,
 }
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `Startup`")]
-pub type Ground = Startup;
 
 impl Startup {
     /// Creates the runtime and handles SIGHUP from here on. A reload requested early runs once
@@ -264,15 +208,14 @@ pub(crate) fn serve_with(
                 .with_runtime(shared),
         );
         daemon.add_socket_problems(problems);
-        daemon.set_sites(sites::Sites::start(shared, node, &started_peers));
         daemon.set_certificate(certificate.clone());
         daemon.set_mirrors(config.transfers.notifier.clone());
-        let updates = UpdateQueue::start(shared, node);
+        let (updates, dyndns) = features::start_updates(shared, node)?;
         let service = Service::new(node.view().clone(), Some(Arc::new(forward)))
             .with_cookies(Cookies::new(system::random(), system::now))
             .with_access(config.access.clone())
             .with_transfers(config.transfers.notifier.transfers.clone())
-            .with_updates(UpdateService::new(updates.clone(), signature_times(node)?, system::now))
+            .with_updates(updates)
             .with_witness(daemon.witness.clone());
         let service = match may_fetch {
             true => service.with_fetch(started_peers.clone()),
@@ -286,22 +229,16 @@ pub(crate) fn serve_with(
         config.transfers.clone().follow(shared);
         let [http, players] =
             [http, players].map(|http| http.map(|http| http.with_names(config.http_names.clone())));
-        let http = http.map(|http| http.with_dyndns(Dyndns::new(updates.clone(), system::ticks)));
+        let sockets = features::Sockets { players, web, dns: addresses.clone() };
+        let _features = features::serve(shared, node, &daemon, &started_peers, &config, sockets)?;
+        let http = http.map(|http| http.with_dyndns(dyndns));
         let http = http.map(|http| http::serve(node, &daemon, http, config.access.clone()));
         let _http = http.transpose().context("serving HTTP")?;
-        let players =
-            players.map(|http| content::serve(node, &daemon, http, config.access.clone()));
-        let _players = players.transpose().context("serving content")?;
-        let (gateway, _web) =
-            web::start(node, &daemon, web, config.access.clone()).context("serving sites")?;
-        daemon.set_https(https::Https::start(node, gateway));
         let (served, serving_daemon) = (node.clone(), daemon.clone());
         let new_session = move || -> Box<dyn Session> {
             Box::new(NodeSession::new(served.clone(), Some(serving_daemon.clone())))
         };
         server::start(shared, control, new_session).context("serving the control socket")?;
-        let launcher = agents::Launcher { config: config.clone(), dns: addresses.clone() };
-        shared.spawn(agents::run(node.clone(), started_peers.clone(), launcher));
         shared.spawn(follower::run(node.clone(), started_peers.clone()));
         shared.spawn(seal_when_due(node.clone()));
         let (loaded, notified) = (node.clone(), daemon.clone());
@@ -348,19 +285,6 @@ pub(crate) fn serve_with(
         node.keep_images();
     }
     served
-}
-
-/// The times of the newest signed updates. Signatures up to these times count as replays (U3), so after a restart within
-/// the second of an update this waits for the next second.
-fn signature_times(node: &Node) -> anyhow::Result<SignatureTimes> {
-    let times = SignatureTimes::open(Arc::new(RealDisk), node.data_dir()).with_context(|| {
-        format!("cannot open the file update-times in {}", node.data_dir().display())
-    })?;
-    let now = system::milliseconds();
-    if times.at_start().iter().any(|mark| mark.time == now / 1000) {
-        system::pause(Duration::from_millis(1000 - now % 1000));
-    }
-    Ok(times)
 }
 
 /// Loads the logs of pages that are served from their images.

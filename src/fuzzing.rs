@@ -16,14 +16,14 @@ macro_rules! targets {
 }
 
 targets! {
-    site_index => web::site,
+    site_index => features::sites,
     krpc_message => discovery::dht,
     pcp_response => network::upnp::pcp,
     relay_datagram => network::relay,
-    service_request => web::service,
+    service_request => features::services,
     light_copy => sync::light_copy,
-    dyndns_request => http::dyndns,
-    music_file => client::music::tags,
+    dyndns_request => features::updates::http,
+    music_file => features::music::client::tags,
 }
 
 #[cfg(test)]

@@ -27,15 +27,13 @@ use hyper::{
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::{task::AbortHandle, time::timeout};
 
-mod accept;
-pub(crate) mod dyndns;
+pub(crate) mod accept;
 pub mod metrics;
-pub(crate) mod music;
-mod proxy;
-mod range;
+pub(crate) mod proxy;
+pub(crate) mod range;
 mod status_page;
-pub(crate) mod web;
 
+pub(crate) use crate::features::updates::http::Dyndns;
 use crate::{
     limits::{
         HTTP_BACKLOG, HTTP_BODY_BYTES_MAX, HTTP_CONNECTION_TIME, HTTP_CONNECTIONS_MAX,
@@ -45,16 +43,12 @@ use crate::{
     runtime::{SharedRuntime, Spawner, spawn_blocking},
 };
 use accept::{Client, Connections, Server};
-pub(crate) use dyndns::Dyndns;
 use metrics::Family;
 use proxy::Proxied;
 pub(crate) use proxy::{ProxyNames, host_of};
 
 #[doc(hidden)]
-pub use self::{
-    StatusProvider as Shown,
-    music::{gateway, subsonic},
-};
+pub use crate::compat::paths::http::*;
 
 /// The content of the HTTP server, built on request.
 pub trait StatusProvider: Send + Sync {
@@ -122,14 +116,14 @@ pub type Admits = Arc<dyn Fn(IpAddr) -> bool + Send + Sync>;
 
 /// A bound socket that is not served yet.
 pub struct Http {
-    listener: TcpListener,
-    routes: Routes,
+    pub(crate) listener: TcpListener,
+    pub(crate) routes: Routes,
 }
 
 /// What a server handles before its site.
 #[derive(Clone, Default)]
-struct Routes {
-    names: ProxyNames,
+pub(crate) struct Routes {
+    pub(crate) names: ProxyNames,
     dyndns: Option<Arc<Dyndns>>,
 }
 
@@ -339,7 +333,7 @@ fn is_embedded<B>(request: &Request<B>) -> bool {
 
 /// Whether a browser loads a page in advance. Any web site can cause that, and Chromium then sends `Sec-Fetch-Site: none`
 /// as if the user had typed the address.
-fn is_prefetch(headers: &hyper::HeaderMap) -> bool {
+pub(crate) fn is_prefetch(headers: &hyper::HeaderMap) -> bool {
     headers.contains_key("sec-purpose")
 }
 
@@ -360,12 +354,12 @@ pub(crate) fn refusal<B>(request: &Request<B>, here: IpAddr) -> Option<Response<
         .then(|| plain(StatusCode::MISDIRECTED_REQUEST, WRONG_HOST.to_owned()))
 }
 
-const WRONG_HOST: &str = "Wrong host name. Use localhost or the address of this machine.\n\
+pub(crate) const WRONG_HOST: &str = "Wrong host name. Use localhost or the address of this machine.\n\
     The name of a reverse proxy has to be listed in `http-names` in the daemon's configuration.\n";
 
 /// Whether the request names this machine: `localhost`, the address of the connection, or a configured reverse
 /// proxy. The port may differ, for example in a tunnel.
-fn is_meant<B>(request: &Request<B>, here: IpAddr) -> bool {
+pub(crate) fn is_meant<B>(request: &Request<B>, here: IpAddr) -> bool {
     if request.extensions().get::<Proxied>().is_some() {
         return true;
     }

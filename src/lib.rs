@@ -15,7 +15,8 @@
 //!          console_server                     the console of `djdns open`, which signs
 //!          mcp                                the tools of `djdns mcp` for assistants
 //!          fuzzing                            the fuzz targets of private parsers
-//! layer 7  daemon, compat                     the process: sockets, systemd, reports
+//!          compat                             released paths and reports
+//! layer 7  daemon                             the process: sockets, systemd, reports
 //! layer 6  peers                              drives sync, network and discovery
 //! layer 5  node                               pages of one data directory
 //! layer 4  config, console, demo, system      settings; the only real clock and randomness; pages for browsers
@@ -26,9 +27,13 @@
 //! layer 0  limits, time, id, key, text_file,  pure: no clock, no randomness, no runtime, no files,
 //!          chunks, octets, forwarding, page,  no sockets
 //!          governance, beacon, sync, content,
-//!          agent, pasted, mutex, plural,
-//!          rate_limiter, music, update, web
+//!          pasted, mutex, plural,
+//!          rate_limiter, features
 //! ```
+//!
+//! Music, sites, services, the web gateway, agents, updates and the set-up of the system each have a folder in `src/features`. A
+//! file there that is named like a module of the core, such as `sites/node.rs` or `sites/cli.rs`, is on that module's layer. All
+//! other files are pure. `src/features.rs` is the list that connects the features with the core.
 //!
 //! # Rule index
 //!
@@ -100,32 +105,30 @@
 //! | D7 | `discovery::interfaces`, `network::upnp`, `peers::local_beacon`, `peers::port_mapping`, `peers::public_address` | built |
 //! | D8 | `discovery::dht::doorbell`, `peers::doorbell`, `peers::calling`, `network::punch`, `beacon::hints` | built |
 //! | D9 | `peers::reachability`, `network::shared_socket` | built |
-//! | C1 | `content::tree`, `music::library`, `page::rdata::album` | built |
+//! | C1 | `content::tree`, `features::music::library`, `page::rdata::album` | built |
 //! | C2 | `store::content`, `content::replicas`, `peers::copies` | built |
 //! | C3 | `content::fetch`, `content::message`, `store::content`, `peers::content` | built |
-//! | C4 | `page::rdata::tags`, `music::details`, `music::album`, `music::layout`, `music::merge` | built |
-//! | A1 | `agent::card`, `agent::own`, `page::rdata::agent` | built |
-//! | A2 | `agent::message`, `agent::own`, `agent::receiving`, `node::agents::seal` | built |
-//! | A3 | `agent::exchange`, `agent::holding`, `agent::outgoing`, `peers::agents` | built |
-//! | A4 | `agent::task`, `agent::jobs`, `agent::attachment`, `daemon::agents` | built |
-//! | A5 | `agent::asked` | built |
-//! | A6 | `agent::outgoing::handover` | built |
-//! | A7 | `agent::policy`, `daemon::agents`, `os::confinement` | built |
-//! | A8 | `agent::home_proof`, `agent::senders`, `agent::policy` | built |
-//! | W1 | `web::site`, `web::site::layout`, `web::site::retention`, `store::sites`, `node::sites`, `peers::site_parts`, `daemon::sites`, `client::sites` | built |
-//! | W2 | `http::web`, `http::web::router`, `http::web::isolation`, `http::web::owners`, `web::host`, `daemon::web` | built |
-//! | W3 | `daemon::https`, `daemon::https::authority`, `client::system::https` | built |
-//! | W4 | `web::service`, `network::service`, `node::services`, `peers::services`, `daemon::services` | built |
-//! | W5 | `web::origin`, `dns::web_names`, `http::web::origin`, `http::web::origin::dane`, `http::web::proxy` | built |
+//! | C4 | `page::rdata::tags`, `features::music::details`, `features::music::album`, `features::music::layout`, `features::music::merge` | built |
+//! | A1 | `features::agents::card`, `features::agents::own`, `page::rdata::agent` | built |
+//! | A2 | `features::agents::message`, `features::agents::own`, `features::agents::receiving`, `features::agents::node::seal` | built |
+//! | A3 | `features::agents::exchange`, `features::agents::holding`, `features::agents::outgoing`, `features::agents::peers` | built |
+//! | A4 | `features::agents::task`, `features::agents::jobs`, `features::agents::attachment`, `features::agents::daemon` | built |
+//! | A5 | `features::agents::asked` | built |
+//! | A6 | `features::agents::outgoing::handover` | built |
+//! | A7 | `features::agents::policy`, `features::agents::daemon`, `os::confinement` | built |
+//! | A8 | `features::agents::home_proof`, `features::agents::senders`, `features::agents::policy` | built |
+//! | W1 | `features::sites`, `features::sites::layout`, `features::sites::retention`, `features::sites::store`, `features::sites::node`, `features::sites::peers`, `features::sites::daemon`, `features::sites::client` | built |
+//! | W2 | `features::gateway::http`, `features::gateway::http::router`, `features::gateway::http::isolation`, `features::gateway::http::owners`, `features::gateway::host`, `features::gateway::daemon` | built |
+//! | W3 | `features::gateway::daemon::https`, `features::gateway::daemon::https::authority`, `features::system::client::https` | built |
+//! | W4 | `features::services`, `features::services::network`, `features::services::node`, `features::services::peers`, `features::services::daemon` | built |
+//! | W5 | `features::gateway::origin`, `features::gateway::dns`, `features::gateway::http::origin`, `features::gateway::http::origin::dane`, `features::gateway::http::proxy` | built |
 //! | U1 | `node::name_keys`, `node::follower`, `node::addresses`, `node::retention::subpages`, `peers::subpages`, `daemon::api::names` | built |
-//! | U2 | `update`, `update::evaluate`, `update::credential`, `node::updater`, `http::dyndns` | built |
-//! | U3 | `dns::service::signed`, `dns::updates`, `dns::updates::replays`, `store::signature_times` | built |
+//! | U2 | `features::updates`, `features::updates::evaluate`, `features::updates::credential`, `features::updates::node`, `features::updates::http` | built |
+//! | U3 | `dns::service::signed`, `features::updates::dns`, `features::updates::dns::replays`, `features::updates::store` | built |
 
 // Here and not in Cargo.toml: the helpers of integration tests may unwrap.
 #![warn(clippy::unwrap_used)]
 
-#[doc(hidden)]
-pub mod agent;
 pub(crate) mod api;
 #[doc(hidden)]
 pub mod beacon;
@@ -150,6 +153,7 @@ pub mod demo;
 pub mod discovery;
 #[doc(hidden)]
 pub mod dns;
+pub(crate) mod features;
 pub(crate) mod forwarding;
 #[cfg(any(test, feature = "fuzzing"))]
 #[doc(hidden)]
@@ -165,7 +169,6 @@ pub mod key;
 #[doc(hidden)]
 pub mod limits;
 pub(crate) mod mcp;
-pub(crate) mod music;
 mod mutex;
 #[doc(hidden)]
 pub mod network;
@@ -193,10 +196,8 @@ pub(crate) mod text;
 pub mod text_file;
 #[doc(hidden)]
 pub mod time;
-pub(crate) mod update;
-pub(crate) mod web;
 #[doc(hidden)]
-pub use {simulation as world, system as ambient};
+pub use compat::paths::root::*;
 
 #[doc = include_str!("protocol.md")]
 pub mod protocol {}

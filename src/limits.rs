@@ -1,63 +1,49 @@
-//! Every limit and interval of djdns, with its unit and the source of its number (P5).
+//! The limits and intervals of the core, each with its unit and the source of its number (P5). Features have their own.
 //!
 //! The compiler checks relations that must hold between numbers.
 
 use std::time::Duration;
 
-mod agents;
 mod backup;
 mod content;
 mod dht;
-mod gateway;
-mod https;
 mod light;
 mod machines;
+mod mcp;
 mod meeting;
 mod memory;
 mod names;
 mod network;
 mod nodes;
-mod origins;
+mod os;
 mod places;
-mod players;
 mod relay;
 mod reviews;
 mod routers;
 mod sealing;
-mod services;
-mod sites;
-mod system_service;
-mod updates;
-mod uploads;
 
-pub use agents::*;
+#[doc(hidden)]
+pub use crate::compat::paths::limits::*;
 pub use backup::*;
 pub use content::*;
 pub use dht::*;
-pub(crate) use gateway::*;
-pub(crate) use https::*;
 pub(crate) use light::*;
 pub(crate) use machines::*;
+pub(crate) use mcp::*;
 pub(crate) use meeting::*;
 pub(crate) use memory::*;
 pub(crate) use names::*;
 pub use network::*;
 pub use nodes::*;
-pub(crate) use origins::*;
+pub(crate) use os::*;
 pub(crate) use places::*;
-pub(crate) use players::*;
 pub(crate) use relay::*;
 pub(crate) use reviews::*;
 pub(crate) use routers::*;
 pub(crate) use sealing::*;
-pub(crate) use services::*;
-pub(crate) use sites::*;
-pub(crate) use system_service::*;
-pub(crate) use updates::*;
-pub(crate) use uploads::*;
 
-const KIB: usize = 1024;
-const MIB: usize = 1024 * KIB;
+pub(crate) const KIB: usize = 1024;
+pub(crate) const MIB: usize = 1024 * KIB;
 
 /// Nested arrays in an encoded value. The deepest statement has 6; guess with room.
 pub const CODEC_DEPTH_MAX: usize = 12;

@@ -7,7 +7,7 @@
 //! to every first build, and over 2 MB to the program.
 
 mod protocol;
-mod tools;
+pub(crate) mod tools;
 
 use std::{
     collections::BTreeMap,

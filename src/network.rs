@@ -30,6 +30,7 @@ use self::{
     connection_limits::ConnectionLimits, fault::Code, shared_socket::SharedSocket, table::Table,
 };
 use crate::{
+    features::services::network::Services,
     key::{PublicKey, SecretKey},
     limits::{
         NETWORK_FAREWELL, NETWORK_KEEP_ALIVE, NETWORK_LONG_ANSWERS_MAX,
@@ -44,13 +45,12 @@ use crate::{
 
 mod bounds;
 mod connection;
-mod connection_limits;
-mod fault;
+pub(crate) mod connection_limits;
+pub(crate) mod fault;
 mod handshake;
 mod punch;
 pub(crate) mod relay;
 mod reset;
-pub(crate) mod service;
 mod shared_socket;
 mod slow_readers;
 mod sockets;
@@ -166,20 +166,20 @@ impl PeerLook {
 
 /// The connections of a node. A clone shares them.
 #[derive(Clone)]
-pub struct Network(Arc<Shared>);
+pub struct Network(pub(crate) Arc<Shared>);
 
 /// The state that all connections share.
-struct Shared {
+pub(crate) struct Shared {
     me: PublicKey,
     door: Arc<dyn ConnectionHandler>,
-    bounds: Bounds,
+    pub(crate) bounds: Bounds,
     ticks: fn() -> u64,
     client: quinn::ClientConfig,
     sockets: Vec<Listening>,
     places: ConnectionLimits,
-    table: Table,
+    pub(crate) table: Table,
     relaying: relay::Relaying,
-    services: service::Services,
+    pub(crate) services: Services,
     /// Requests being handled.
     worked_on: Arc<Semaphore>,
     /// Bytes of answers being sent.
@@ -223,7 +223,7 @@ impl Network {
             places: ConnectionLimits::new(&bounds, ticks()),
             answers: Arc::new(Semaphore::new(bounds.answers_bytes)),
             relaying: relay::Relaying::new(&key, &bounds, ticks)?,
-            services: service::Services::new(&key)?,
+            services: Services::new(&key)?,
             bounds,
             ticks,
             client,
@@ -333,7 +333,7 @@ impl Network {
 
 impl Shared {
     /// The socket from which to connect to an address.
-    fn endpoint_for(&self, address: SocketAddr) -> Option<&Endpoint> {
+    pub(crate) fn endpoint_for(&self, address: SocketAddr) -> Option<&Endpoint> {
         self.socket_for(address).map(|socket| &socket.endpoint)
     }
 

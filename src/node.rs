@@ -33,6 +33,7 @@ use crate::{
     beacon::Verified,
     control::request::Failure,
     dns::{Trouble, View},
+    features,
     governance::{Governance, statement::Statement},
     id::Id,
     key::{KnownKeys, PublicKey, SecretKey},
@@ -45,7 +46,6 @@ use crate::{
 
 pub(crate) mod add_page;
 pub(crate) mod addresses;
-pub mod agents;
 mod alarm;
 pub(crate) mod anchors;
 mod announced;
@@ -53,9 +53,7 @@ mod append_seal;
 pub(crate) mod behind;
 mod carrying;
 mod consensus;
-pub mod content;
 pub(crate) mod damage;
-mod deprecated;
 pub(crate) mod dht_memory;
 pub(crate) mod directory;
 mod entry_index;
@@ -94,14 +92,13 @@ mod seal_clock;
 pub(crate) mod seal_delay;
 mod seal_time;
 pub(crate) mod select;
-pub(crate) mod services;
-pub(crate) mod sites;
 pub(crate) mod state;
 pub(crate) mod stored_files;
 pub(crate) mod submit;
-pub(crate) mod updater;
 pub(crate) mod verify;
 
+#[doc(hidden)]
+pub use crate::compat::paths::node::*;
 pub(super) use add_page::check_no_demonstration;
 pub use open::Reopening;
 pub(super) use select::pages_towards;
@@ -117,9 +114,9 @@ pub fn is_new(data_dir: &Path) -> bool {
 
 /// The pages of one data directory.
 pub struct Node {
-    data_dir: PathBuf,
+    pub(crate) data_dir: PathBuf,
     pub(crate) store: Store,
-    env: Environment,
+    pub(crate) env: Environment,
     /// Bytes of memory for all pages, if there is a limit.
     memory_max: Option<u64>,
     /// The node key, which signs seals (P4).
@@ -156,21 +153,13 @@ pub struct Node {
     pub wishes: FollowPolicies,
     /// The files of light copies (N12).
     pub(crate) light: light::LightFiles,
-    /// Content that pages list.
-    library: content::Library,
-    sites: sites::SiteState,
+    pub(crate) features: features::State,
     announced: announced::Announced,
-    /// Secrets for dynamic updates (U2).
-    credentials: updater::credentials::Cached,
     name_keys: name_keys::Cached,
     pub(crate) follower: follower::Follower,
     addresses: addresses::Cached,
     subpages: retention::subpages::Subpages,
     dht_memory: dht_memory::Cached,
-    /// Agents of this node, and messages for others.
-    pub(crate) agents: agents::AgentRoom,
-    /// The local ports that are shared (W4).
-    pub(crate) services: services::SharedServices,
     /// Pages that are answered from an image while their log is not read yet.
     pub(crate) loading: Loading,
     /// Checkpoints that were read at the start, until their pages are loaded.
@@ -309,7 +298,7 @@ impl Node {
         notices.extend(damaged.map(NodeNotice::from));
         let (seal_clock, damaged) = seal_time::open(&store, &env);
         notices.extend(damaged.map(NodeNotice::from));
-        let services = services::SharedServices::open(&store);
+        let features = features::State::open(&store);
         // Only sealing needs the key. No participant names a replacement, so it signs nothing.
         let (key, has_key) = match key::load_or_create(&env, data_dir) {
             Ok(key) => (key, true),
@@ -352,17 +341,13 @@ impl Node {
             secondaries: OnceLock::new(),
             wishes,
             light: light::LightFiles::default(),
-            library: content::Library::default(),
-            sites: sites::SiteState::default(),
             announced: announced::Announced::default(),
-            credentials: updater::credentials::Cached::default(),
             name_keys: name_keys::Cached::default(),
             follower: follower::Follower::default(),
             addresses: addresses::Cached::default(),
             subpages: retention::subpages::Subpages::default(),
             dht_memory: dht_memory::Cached::default(),
-            agents: agents::AgentRoom::default(),
-            services,
+            features,
             loading,
             checkpoints: Mutex::new(read_ahead.map(ReadAhead::finish).unwrap_or_default()),
             last_queried: Mutex::new(last_queried),
@@ -560,14 +545,13 @@ impl Node {
     /// Puts a stored page into the state, in place of its older version.
     pub(crate) fn put(&self, state: &mut State, page: Governance) {
         state.directory.put(page.page().id(), page.page().name(), self.ticks());
-        self.note_site_change(page.page().id());
         self.compare_journal(state, &page);
         state.history.note_change(page.page().id());
         let held = state.of(&page.page().id());
         if page.is_named(&self.key.public()) {
             held.next_seal = Some(0);
         }
-        self.services.note_page(&page.page().id(), Some(&page));
+        features::page_stored(self, &page.page().id(), Some(&page));
         held.governance = Some(page);
         held.is_changed = true;
         held.changed_at = self.now();

@@ -20,6 +20,7 @@ use crate::{
     beacon::Beacon,
     config::peers::{Contact, Lan},
     dns::{Lacking, View},
+    features,
     id::Id,
     key::PublicKey,
     limits::*,
@@ -31,9 +32,8 @@ use crate::{
     system,
 };
 
-mod ability;
+pub(crate) mod ability;
 mod address_evidence;
-mod agents;
 mod calling;
 mod candidates;
 mod connections;
@@ -58,7 +58,7 @@ mod memberships;
 pub mod missing_pages;
 mod page_beacons;
 mod partings;
-mod petition_delivery;
+pub(crate) mod petition_delivery;
 mod port_mapping;
 mod public_address;
 mod queue;
@@ -67,9 +67,7 @@ mod relay;
 mod report;
 mod retention;
 mod routes;
-pub(crate) mod services;
 pub mod sightings;
-mod site_parts;
 pub mod sockets;
 mod subpages;
 mod symmetric_router;
@@ -98,19 +96,19 @@ pub struct Options {
 
 /// The running sync engine, network and discovery. Their tasks end with the runtime, after [`Peers::stop`].
 pub struct Peers {
-    shared: Arc<Shared>,
+    pub(crate) shared: Arc<Shared>,
     engine: Mutex<Option<(JoinHandle<()>, mpsc::Receiver<()>)>>,
 }
 
 /// State that all parts of the driver share.
-struct Shared {
+pub(crate) struct Shared {
     /// A reference to itself, for background tasks.
-    me: Weak<Shared>,
-    node: Arc<Node>,
+    pub(crate) me: Weak<Shared>,
+    pub(crate) node: Arc<Node>,
     /// The DNS view of the pages, which is read without locking the node.
     view: Arc<ArcSwap<View>>,
-    queue: Queue,
-    runtime: Spawner,
+    pub(crate) queue: Queue,
+    pub(crate) runtime: Spawner,
     network: OnceLock<Network>,
     discovery: Mutex<Option<crate::discovery::Discovery>>,
     /// The port mapping on the router.
@@ -130,15 +128,15 @@ struct Shared {
     handed: ArcSwap<Handed>,
     /// Peers that lied provably. Their connections are refused.
     liars: Mutex<BTreeSet<PublicKey>>,
-    transfers: content::Transfers,
-    part_sources: site_parts::PartSources,
+    pub(crate) transfers: content::Transfers,
+    pub(crate) features: features::PeerState,
     abilities: ability::Abilities,
-    introductions: introductions::Introductions,
+    pub(crate) introductions: introductions::Introductions,
     memberships: memberships::Memberships,
     dht: dht::DhtService,
     doorbell: doorbell::Doorbell,
     outside: reachability::Outside,
-    log_limiter: LogLimiter,
+    pub(crate) log_limiter: LogLimiter,
     duplicates: Mutex<DuplicateKeys>,
     reported: Reported,
     /// Wakes the check whether all pages fit.
@@ -201,7 +199,7 @@ impl Peers {
             handed: ArcSwap::default(),
             liars: Mutex::default(),
             transfers: content::Transfers::default(),
-            part_sources: site_parts::PartSources::default(),
+            features: features::PeerState::default(),
             abilities: ability::Abilities::default(),
             introductions: introductions::Introductions::default(),
             memberships: memberships::Memberships::default(),
@@ -227,7 +225,7 @@ impl Peers {
             };
             Network::open(options, Arc::new(connections::PeerConnections(shared.clone())))?
         };
-        network.set_service_host(Arc::new(services::LocalPorts::new(node)));
+        features::accept_streams(node, &network);
         let _ = shared.network.set(network);
         let changed = shared.clone();
         node.on_change(Box::new(move |page| changed.queue.changed(*page)));
@@ -293,7 +291,7 @@ impl Shared {
         self.runtime.spawn(async move { calling.refresh_contacts().await });
         self.runtime.spawn(async move { evicting.limit_pages(options.asked_max).await });
         let runtime = self.runtime.clone();
-        runtime.spawn(self.clone().exchange_mail());
+        features::start_peer_tasks(&self);
         runtime.spawn(self.clone().maintain_relaying());
         runtime.spawn(self.clone().keep_subpages());
         runtime.spawn(last_heard::keep_asking(self.me.clone()));
@@ -320,7 +318,7 @@ impl Shared {
         }
     }
 
-    fn network(&self) -> Option<&Network> {
+    pub(crate) fn network(&self) -> Option<&Network> {
         self.network.get()
     }
 

@@ -11,7 +11,7 @@
 //! acknowledged survive any crash. Others are stored completely or not at all. A damaged log disables only
 //! its own page. The store does not interpret its records.
 
-mod atomic_file;
+pub(crate) mod atomic_file;
 pub mod backup;
 mod backward;
 mod checkpoint;
@@ -20,26 +20,23 @@ pub mod disk;
 mod extents;
 pub mod fake;
 pub(crate) mod files;
-mod frame;
+pub(crate) mod frame;
 mod image;
 mod index;
 mod journal;
 mod light;
-mod lock;
-mod log;
-pub mod mail;
+pub(crate) mod lock;
+pub(crate) mod log;
 mod opening;
 pub(crate) mod page_files;
 mod petition_box;
-mod read_only;
+pub(crate) mod read_only;
 mod replace;
-mod report;
+pub(crate) mod report;
 pub(crate) mod salvage;
-mod scan;
-pub(crate) mod signature_times;
-pub(crate) mod sites;
+pub(crate) mod scan;
 mod state_files;
-mod verified;
+pub(crate) mod verified;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -56,6 +53,8 @@ use lock::Lock;
 use log::{Log, Spot};
 use scan::{CHUNK_POINT, CHUNK_STREAM, Scan, Step};
 
+#[doc(hidden)]
+pub use crate::compat::paths::store::*;
 pub use frame::FileHeadFault;
 pub use image::Mark;
 pub use journal::Vote;
@@ -63,13 +62,6 @@ pub use petition_box::{Letters, PetitionBox};
 use report::failed;
 pub use report::{FaultKind, LogFault, Notice, StoreError};
 pub use state_files::StateFile;
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `PetitionBox`")]
-pub type Tray = PetitionBox;
-#[doc(hidden)]
-#[deprecated(note = "renamed to `StateFile`")]
-pub type Note = StateFile;
 
 use crate::{id::Id, mutex::lock};
 
@@ -134,22 +126,22 @@ pub struct Verified {
 /// An open data directory. Threads share it: they write pages independently, and reads do not wait for
 /// writes.
 pub struct Store {
-    disk: Arc<dyn Disk>,
-    dir: PathBuf,
+    pub(crate) disk: Arc<dyn Disk>,
+    pub(crate) dir: PathBuf,
     /// `None` if the store is open for reading only.
     owner: Option<Owner>,
     ledger: Mutex<files::ledger::Ledger>,
 }
 
 /// State that exists only while the process holds the lock.
-struct Owner {
+pub(crate) struct Owner {
     _lock: Option<Lock>,
     pages: RwLock<BTreeMap<Id, Arc<Page>>>,
     /// `None` after a failure. Lookups then read the logs.
     index: RwLock<Option<Index>>,
     extents: Mutex<Extents>,
     /// Held while a page is created or removed.
-    structure: Mutex<()>,
+    pub(crate) structure: Mutex<()>,
     /// Held while an image is written.
     images: Mutex<()>,
     /// Written while a new log takes the place of a log, so that no reader opens it with the end or index of the old log.
@@ -512,7 +504,7 @@ impl Store {
         done
     }
 
-    fn owner(&self) -> Result<&Owner, StoreError> {
+    pub(crate) fn owner(&self) -> Result<&Owner, StoreError> {
         self.owner.as_ref().ok_or(StoreError::ReadOnly)
     }
 
@@ -698,7 +690,10 @@ fn page_of(name: &str) -> Option<Id> {
 }
 
 /// Reads records up to the end of the scan, with the offsets of their frames.
-fn read_records(scan: &mut Scan, mut visit: impl FnMut(u64, Record)) -> Result<(), LogFault> {
+pub(crate) fn read_records(
+    scan: &mut Scan,
+    mut visit: impl FnMut(u64, Record),
+) -> Result<(), LogFault> {
     loop {
         let before = scan.place();
         let Step::Frame { offset, frame } = scan.step()? else {

@@ -9,6 +9,7 @@ use std::sync::LazyLock;
 mod tidy {
     pub mod circles;
     pub mod client;
+    pub mod features;
     pub mod layers;
     pub mod os;
     pub mod purity;
@@ -19,7 +20,7 @@ mod tidy {
 }
 
 use tidy::{
-    circles, client, layers, os, purity, rules, shape,
+    circles, client, features, layers, os, purity, rules, shape,
     source::{self, Source},
     words,
 };
@@ -40,6 +41,11 @@ fn expect_none(refusals: Vec<String>) {
 fn imports_go_to_the_same_or_a_lower_layer() {
     expect_none(layers::check_imports(&SRC));
     expect_none(layers::check_map(&source::read("src/lib.rs")));
+}
+
+#[test]
+fn the_core_names_features_through_one_list() {
+    expect_none(features::check(&SRC, features::EXCEPTIONS));
 }
 
 #[test]

@@ -3,12 +3,6 @@
 //! `calls::page("club")` is a [`Call`] whose reply is a [`PageReport`]. `Client::call` sends it, and so does `Console::call`
 //! in a view. The calls of a feature are in that feature's module. `daemon::api::session` handles the requests.
 
-pub mod agents;
-pub mod content;
-pub mod services;
-pub mod sites;
-pub mod updates;
-
 use super::problem::StatusWithProblems;
 use crate::{
     api::quorum::Obstacle,

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::quorum::QuorumWarning;
 use crate::{
     control::review::{ProposedAlbum, Votes},
+    features::sites::changes::ChangeKind,
     governance::{
         ballot::Choice,
         operation::{RosterChange, SetLink},
@@ -22,7 +23,6 @@ use crate::{
         name::{Name, Owner},
         record::RecordType,
     },
-    web::site::changes::ChangeKind,
 };
 
 /// A statement or a petition, with everything that a voter has to know about it.

@@ -56,3 +56,30 @@ impl DerefMut for Context {
         &mut self.client
     }
 }
+
+/// Declares an enum of commands, whose `run` calls the `run` of the variant's value.
+///
+/// `in "Group"` lists a command under that heading of `djdns --help`, where `cli::help` has a place for features.
+macro_rules! commands {
+    ($visibility:vis enum $name:ident {
+        $($(#[$attribute:meta])* $variant:ident($command:ty) $(in $group:literal)?,)*
+    }) => {
+        #[derive(clap::Subcommand)]
+        $visibility enum $name {
+            $($(#[$attribute])* $variant($command),)*
+        }
+
+        impl $name {
+            /// The heading and the variant of each command that has a group.
+            #[allow(dead_code, reason = "`cli::help` lists the commands of the core itself")]
+            $visibility const GROUPS: &[(&str, &str)] = &[$($(($group, stringify!($variant)),)?)*];
+
+            $visibility fn run(self, context: &mut Context) -> $crate::client::Result<()> {
+                match self {
+                    $($name::$variant(command) => command.run(context),)*
+                }
+            }
+        }
+    };
+}
+pub(crate) use commands;

@@ -4,10 +4,15 @@ use std::fmt::Write;
 
 use clap::{Command, builder::StyledStr};
 
+use crate::features;
+
+/// Stands for the commands that [`features::Command`] puts into the group.
+const FEATURES: &str = "";
+
 /// The groups in order, with their commands. The first two fill the first screen.
 const GROUPS: [(&str, &[&str]); 8] = [
     ("Start here", &["found", "join", "admit", "status", "open", "serve"]),
-    ("Every day", &["inbox", "propose", "vote", "proposals", "resolve", "system"]),
+    ("Every day", &["inbox", "propose", "vote", "proposals", "resolve", FEATURES]),
     (
         "Pages and people",
         &[
@@ -24,28 +29,47 @@ const GROUPS: [(&str, &[&str]); 8] = [
             "attestations",
         ],
     ),
-    ("Sites and services", &["site", "share", "unshare", "pipe"]),
-    ("Music and agents", &["track", "agent", "mcp"]),
+    ("Sites and services", &[FEATURES]),
+    ("Music and agents", &[FEATURES, "mcp"]),
     ("Peers", &["peers", "connect", "beacon"]),
     ("This machine", &["config", "backup", "restore", "repair", "logs", "stats", "cache", "clock"]),
     ("Tools", &["completions", "man", "simulate"]),
 ];
 
+/// The commands of a group, in order.
+fn members<'a>(command: &'a Command, (title, names): &(&str, &[&str])) -> Vec<&'a Command> {
+    let of_features = features::Command::GROUPS.iter().filter(|(group, _)| group == title);
+    let mut all = Vec::new();
+    for name in *names {
+        if *name == FEATURES {
+            all.extend(of_features.clone().map(|(_, variant)| *variant));
+        } else {
+            all.push(name);
+        }
+    }
+    // The variant `TwoWords` is the command `two-words`.
+    let find = |name: &str| {
+        command
+            .get_subcommands()
+            .find(|found| found.get_name().replace('-', "").eq_ignore_ascii_case(name))
+    };
+    all.into_iter().filter_map(find).collect()
+}
+
 /// Replaces the flat list of commands in the top-level help with [`GROUPS`].
 pub fn grouped(command: Command) -> Command {
     let styles = command.get_styles();
     let (header, literal) = (styles.get_header(), styles.get_literal());
-    let width =
-        GROUPS.iter().flat_map(|(_, names)| *names).map(|name| name.len()).max().unwrap_or(0);
+    let width = command.get_subcommands().map(|found| found.get_name().len()).max().unwrap_or(0);
     let mut template = StyledStr::new();
     // Writing to a string cannot fail.
     let _ = write!(template, "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n");
-    for (number, (title, names)) in GROUPS.iter().enumerate() {
+    for (number, group @ (title, _)) in GROUPS.iter().enumerate() {
         if number == 2 {
             let _ = writeln!(template, "\nRun `djdns COMMAND --help` for details and an example.");
         }
         let _ = writeln!(template, "\n{header}{title}:{header:#}");
-        for found in names.iter().filter_map(|name| command.find_subcommand(name)) {
+        for found in members(&command, group) {
             let (name, about) = (found.get_name(), found.get_about().cloned().unwrap_or_default());
             let _ = writeln!(template, "  {literal}{name:width$}{literal:#}  {about}");
         }
@@ -66,7 +90,11 @@ mod tests {
         let command = Cli::command();
         let visible = command.get_subcommands().filter(|command| !command.is_hide_set());
         let mut visible: Vec<&str> = visible.map(Command::get_name).collect();
-        let mut listed: Vec<&str> = GROUPS.iter().flat_map(|(_, names)| *names).copied().collect();
+        let mut listed: Vec<&str> = GROUPS
+            .iter()
+            .flat_map(|group| members(&command, group))
+            .map(Command::get_name)
+            .collect();
         visible.sort_unstable();
         listed.sort_unstable();
         assert_eq!(listed, visible);

@@ -3,11 +3,9 @@
 use clap::{Args, Subcommand};
 
 use super::context::Context;
-use crate::client::Result;
+use crate::{client::Result, features::updates};
 
 mod claims;
-mod recipes;
-mod secret;
 
 /// Claim a name that this machine keeps current.
 #[derive(Args)]
@@ -25,9 +23,9 @@ enum Action {
     List(claims::List),
     Follow(claims::Follow),
     Release(claims::Release),
-    Secret(secret::Secret),
-    Secrets(secret::Secrets),
-    Revoke(secret::Revoke),
+    Secret(updates::cli::Secret),
+    Secrets(updates::cli::Secrets),
+    Revoke(updates::cli::Revoke),
 }
 
 impl NameCommand {

@@ -19,11 +19,11 @@ use crate::{
         shell_word::typed,
         states::{OperationState, state_text},
     },
+    features::sites::changes::ChangeKind,
     plural::{counted, whole_or_padded_percent},
     system,
     text::{change::diff::Line, review::Review},
     time::{date, left as time_left},
-    web::site::changes::ChangeKind,
 };
 
 /// Show the proposed changes of a page, and their votes.

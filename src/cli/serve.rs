@@ -17,7 +17,6 @@ use crate::{
     client::{
         ClientError, Options, Result,
         session::{LOCK_PAUSE, LOCK_TRIES, daemon_status},
-        system::service::{self, DAEMON_LOG, Service},
     },
     config::{
         dht::{DhtArguments, DhtDoor, DhtNode},
@@ -27,8 +26,13 @@ use crate::{
         public_address::{PublicAddress, PublicAddressSetting},
     },
     control::{report::Status, request::FailureKind},
-    daemon::{self, ServeOptions, Startup, log_output, sockets, suffixes},
+    daemon::{self, ServeOptions, Startup, log_output, sockets},
     dns::{Places, Upstream},
+    features::system::{
+        cli::runner,
+        client::service::{self, DAEMON_LOG, Service},
+        daemon::{FILE, Publisher},
+    },
     node::Node,
     os::{autostart::LAUNCH_AGENT, process},
     store::StoreError,
@@ -179,7 +183,7 @@ impl Serve {
             let config = config_file.filter(|file| !matches!(file.try_exists(), Ok(false)));
             let global = Global { data_dir, config, quiet: true, ..Global::default() };
             let serve = move || self.serve(&Context::new(&global, HOLDER, recent));
-            return super::service::run(Service::Daemon, log, serve);
+            return runner::run(Service::Daemon, log, serve);
         }
         // The start at login stays set up for the time after `djdns system disable`. launchd would repeat a start that fails.
         let is_login = self.background
@@ -246,13 +250,8 @@ impl Serve {
         for notice in node.notices() {
             tracing::warn!("{notice}");
         }
-        let publish = |dir: PathBuf| {
-            suffixes::Publisher::start(
-                node.clone(),
-                &doors.dns_addresses(),
-                dir.join(suffixes::FILE),
-            )
-        };
+        let publish =
+            |dir: PathBuf| Publisher::start(node.clone(), &doors.dns_addresses(), dir.join(FILE));
         let _suffixes = self.service.map(publish).transpose().map_err(anyhow::Error::from)?;
         Ok(daemon::serve_with(&node, doors, &options, public_address, ground)?)
     }

@@ -15,21 +15,20 @@ use super::{
 use crate::{
     api::problem::Problem,
     client::{self, Attendance, NodeContact, Result, signing::Acquaintances},
-    control::plain_text::list_item,
     control::{
         connections::{Connections, WithConnections},
-        https::HttpsReport,
         light::LightReport,
+        plain_text::list_item,
         report,
         running::{EncryptedDoors, Forwarding, Mirror},
         shell_word::typed,
     },
+    features::gateway::{api::https::HttpsReport, host::introduction_url},
     page::outside_use::OutsideUse,
     plural::{agree, counted},
     system,
     text::problem::{details, summary},
     time::{date, lasted},
-    web::host::introduction_url,
 };
 
 /// Show your pages, who is online, and what needs attention.

@@ -6,7 +6,7 @@ use std::{
 };
 
 use super::{Client, ClientError, Result};
-use crate::{os::autostart, system};
+use crate::{features::system::client::service, os::autostart, system};
 
 /// How often the client checks whether the new daemon runs, and the pause between two checks (choice: 30 s).
 const START_POLLS: usize = 300;
@@ -36,7 +36,7 @@ impl Client {
                 "cannot start the daemon: {why}\nRun `djdns serve` in another terminal"
             ))
         };
-        super::system::service::check_not_served(&self.data_dir()?)?;
+        service::check_not_served(&self.data_dir()?)?;
         let text = |path: &Path| {
             let path = path::absolute(path).map_err(|error| failed(&error))?;
             path.into_os_string()

@@ -24,6 +24,7 @@ use crate::{
     },
     config::file,
     control::files::{OldMachine, SYSTEM_RECORD},
+    features::gateway,
     id::Id,
     node,
     os::platform::Platform,
@@ -212,7 +213,7 @@ fn describe_machine(client: &mut Client, dir: &Path) -> OldMachine {
     let mut had_https = false;
     if had_daemon {
         had_https =
-            client.call_daemon(calls::sites::https()).is_ok_and(|https| !https.labels.is_empty());
+            client.call_daemon(gateway::calls::https()).is_ok_and(|https| !https.labels.is_empty());
         // A daemon of an older version closes the connection.
         if client.call_daemon(calls::check_files()).is_err() {
             client.disconnect();

@@ -5,11 +5,12 @@ use super::{
     pages::join, participant, propose::entry, signing,
 };
 use crate::{
-    api::calls::{self, Call},
+    api::calls::Call,
     control::{
         names::{ClaimReport, ClaimState, FollowedName, Scope},
         shell_word::{typed, typed_page},
     },
+    features::updates,
     id::Id,
     key::{PublicKey, SecretKey},
     page::{name::Name, record::RecordType},
@@ -118,7 +119,7 @@ impl Client {
     /// If the page above is not on this machine, or the name is taken.
     pub fn claim_name(&mut self, name: &Name, options: &ClaimOptions) -> Result<Claim> {
         let parent = self.parent_page(name)?;
-        let claim = calls::updates::claim(name.clone(), Some(parent.clone()));
+        let claim = updates::calls::claim(name.clone(), Some(parent.clone()));
         let is_settled = |claimed: &ClaimedName| match claimed.name == *name {
             true => claimed.state == ClaimState::Granted,
             false => name.is_at_or_below(&claimed.name),
@@ -148,7 +149,7 @@ impl Client {
     /// If the name comes from another page.
     pub fn claim_page(&mut self, name: &Name) -> Result<ClaimedName> {
         self.allow_creating();
-        let claimed = self.call_about_name(calls::updates::claim(name.clone(), None))?;
+        let claimed = self.call_about_name(updates::calls::claim(name.clone(), None))?;
         self.warn_of_takeover(name);
         Ok(claimed)
     }
@@ -158,7 +159,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached, or cannot read its name keys.
     pub fn claimed_names(&mut self) -> Result<Vec<ClaimedName>> {
-        let claims = self.call_or_explain(calls::updates::claims(), UNSUPPORTED)?;
+        let claims = self.call_or_explain(updates::calls::claims(), UNSUPPORTED)?;
         claims.into_iter().map(ClaimedName::of).collect()
     }
 
@@ -169,7 +170,7 @@ impl Client {
     /// # Errors
     /// If the name is not claimed, or cannot have addresses.
     pub fn follow_name(&mut self, name: &Name, scope: Option<Scope>) -> Result<ClaimedName> {
-        let claimed = self.call_about_name(calls::updates::follow(name.clone(), scope))?;
+        let claimed = self.call_about_name(updates::calls::follow(name.clone(), scope))?;
         if scope == Some(Scope::Public) {
             // DHT nodes report the public address (D9).
             dht_entry::permit(self, Some(claimed.page), false);
@@ -188,7 +189,7 @@ impl Client {
         if !options.force {
             self.confirm_release(&claimed)?;
         }
-        let released = self.call_about_name(calls::updates::release(name.clone()))?;
+        let released = self.call_about_name(updates::calls::release(name.clone()))?;
         let proposal = self.give_back(&released, options.key.clone()).unwrap_or_else(|error| {
             self.warn(format!("the page above was not changed: {error}"));
             None

@@ -2,7 +2,7 @@
 
 pub(crate) mod apply;
 pub(super) mod change;
-pub(super) mod diff;
+pub(crate) mod diff;
 pub(crate) mod edit;
 pub(crate) mod entry;
 mod from_petition;

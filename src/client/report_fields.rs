@@ -5,11 +5,11 @@ use std::net::SocketAddr;
 use super::error::{ClientError, Result};
 use crate::{id::Id, key::PublicKey, page::name::Name};
 
-pub(super) fn key(text: &str) -> Result<PublicKey> {
+pub(crate) fn key(text: &str) -> Result<PublicKey> {
     PublicKey::parse(text).map_err(|_| ClientError::UnexpectedResponse)
 }
 
-pub(super) fn id(text: &str) -> Result<Id> {
+pub(crate) fn id(text: &str) -> Result<Id> {
     Id::from_hex(text).ok_or(ClientError::UnexpectedResponse)
 }
 

@@ -19,7 +19,8 @@ use crate::{
     },
     compat,
     config::paths,
-    control::{connections::Connections, https::HttpsReport, report},
+    control::{connections::Connections, report},
+    features::gateway::{self, api::https::HttpsReport},
     id::Id,
     limits::CONTROL_SILENCE,
     page::name::Name,
@@ -141,7 +142,7 @@ impl Client {
 /// What the daemon serves by https, if anything.
 pub(crate) fn https(client: &mut Client) -> Option<HttpsReport> {
     client.require_daemon().ok()?;
-    client.call_optional(calls::sites::https()).filter(|https| https.address.is_some())
+    client.call_optional(gateway::calls::https()).filter(|https| https.address.is_some())
 }
 
 /// The problems of the user's keys. Adds the details of superseded proposals and of removals to the report.

@@ -5,7 +5,7 @@
 use serde::Deserialize;
 
 use super::{Config, ConfigError, file, size::Size};
-use crate::limits::{SITE_HOST_BYTES, SITE_STORE_BYTES};
+use crate::features::sites::limits::{SITE_HOST_BYTES, SITE_STORE_BYTES};
 
 /// The names of these settings.
 pub(super) const NAMES: [&str; 2] = ["sites-max-size", "sites-host-size"];

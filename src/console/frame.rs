@@ -5,9 +5,9 @@ use maud::{DOCTYPE, Markup, html};
 use super::{
     ActionReport, Notes, Route, View,
     markup::{Tone, clean, sentence},
-    player,
     ui::{Icon, command_toggle, icon, notice},
 };
+use crate::features::music::console::player;
 
 /// The navigation. Six entries fit in one row on a phone.
 const SECTIONS: [(Route, &str, &str, Icon); 6] = [

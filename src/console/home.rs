@@ -13,11 +13,11 @@ use super::{
 use crate::{
     api::calls,
     control::{
-        gateway::WebLink,
         machines::MachinesOf,
         report::{PageReport, PageSummary, Participant},
         request::Failure,
     },
+    features::gateway::{self, api::WebLink},
 };
 
 /// The most pages that are shown, and that are searched for the user's seats (choice: each costs several requests).
@@ -44,7 +44,7 @@ pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
     let links = if own.is_empty() {
         Vec::new()
     } else {
-        console.call(calls::sites::web_names()).unwrap_or_default()
+        console.call(gateway::calls::web_names()).unwrap_or_default()
     };
     let example = shown.first().map(|(page, _)| {
         let first = links.iter().find(|link| link.page == page.page_id && !link.is_service);

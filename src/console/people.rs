@@ -2,7 +2,9 @@
 
 use std::collections::HashMap;
 
-use crate::{control::people, key::PublicKey, limits::PEOPLE_TOLD_MAX, music::search::fold};
+use crate::{
+    control::people, features::music::search::fold, key::PublicKey, limits::PEOPLE_TOLD_MAX,
+};
 
 /// Names by key.
 #[derive(Clone, Debug, Default)]

@@ -3,8 +3,9 @@
 use std::{env, net::SocketAddr, path::Path};
 
 use crate::{
-    client::{self, Client, SystemOptions, session::DEFAULT, system as machine},
+    client::{self, Client, SystemOptions, session::DEFAULT},
     console::{Machine, typed_line},
+    features::{gateway::host, system::client as machine},
     os::{autostart, platform::Platform},
 };
 
@@ -46,7 +47,7 @@ pub fn of(client: &mut Client) -> Option<Machine> {
         other_port,
         has_resolved: client.system_status(&options).ok()?.manager == "systemd-resolved",
         restart: autostart::restart_command(process),
-        labels: labels.iter().map(crate::web::host::of_name).collect(),
+        labels: labels.iter().map(host::of_name).collect(),
     };
     let https_labels = match client::status::https(client) {
         Some(report) if asks_djdns => report.labels,

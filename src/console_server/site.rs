@@ -25,8 +25,9 @@ use super::{
 use crate::{
     client::{Client, Options, signing::Acquaintances},
     console::{ActionReport, Console, Fields, OwnKey, Page, People, RefusedForm, response},
+    console_server::limits::UPLOAD_REQUEST_BYTES_MAX,
     http::{Site, host_of, plain, refusal},
-    limits::{HTTP_BODY_BYTES_MAX, UPLOAD_REQUEST_BYTES_MAX},
+    limits::HTTP_BODY_BYTES_MAX,
     mutex::lock,
     system,
 };

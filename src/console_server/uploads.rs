@@ -26,8 +26,8 @@ use hyper::{Method, Request, Response, StatusCode, body::Bytes};
 
 use crate::{
     console::Fields,
+    console_server::limits::{UPLOAD_IDLE, UPLOADS_MAX},
     http::plain,
-    limits::{UPLOAD_IDLE, UPLOADS_MAX},
     mutex::lock,
     system,
     time::millis,

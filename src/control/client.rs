@@ -9,10 +9,10 @@ use std::{
 use super::{
     Reply, read_message,
     request::{Answer, Failure, FailureKind, Request},
-    services::PipeEnd,
     socket_path, write_message,
 };
 use crate::{
+    features::services::api::PipeEnd,
     limits::{CONTROL_IDLE, CONTROL_SILENCE},
     os::{
         control_socket::{self, Stream},

@@ -6,23 +6,28 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     admissions::Admissions,
-    agents::{AgentAnswer, AgentRequest},
     connections::Connections,
-    content::{ContentAnswer, ContentRequest},
     effect::{Effect, OpenAlready},
     excerpt::{Excerpt, ExcerptOf},
-    gateway::GatewayReport,
     history::{AuditRow, Event},
-    https::{HttpsReport, HttpsRequest},
     peers::{Connected, Joining, OfferedPage, Peers},
     replacement::Comparison,
     report::*,
     running::{LogPart, Stats},
-    secrets::{SecretAnswer, SecretRequest},
-    services::{ServiceRequest, ShareReport},
 };
 use crate::{
     api::problem::StatusWithProblems,
+    features::{
+        agents::api::{AgentAnswer, AgentRequest},
+        gateway::api::{
+            GatewayReport, WebLink,
+            https::{HttpsReport, HttpsRequest},
+        },
+        music::api::{ContentAnswer, ContentRequest},
+        services::api::{ServiceRequest, ShareReport},
+        sites::api::{SiteAnswer, SiteRequest},
+        updates::api::{SecretAnswer, SecretRequest},
+    },
     governance::presence::Presence,
     id::Id,
     key::RawKey,
@@ -171,7 +176,7 @@ pub enum Request {
     /// A request about shared services.
     Service(ServiceRequest),
     /// Publishes or lists sites.
-    Site(super::sites::SiteRequest),
+    Site(SiteRequest),
     /// Proposals as sentences, with their votes.
     Review(super::review::ReviewRequest),
     /// The people of pages with their machines, and the progress of seals.
@@ -306,10 +311,10 @@ pub enum Answer {
     Claims(Vec<super::names::ClaimReport>),
     Https(HttpsReport),
     Services(Vec<ShareReport>),
-    Site(super::sites::SiteAnswer),
+    Site(SiteAnswer),
     Review(super::review::ReviewAnswer<crate::text::review::Review>),
     Machines(super::machines::Machines),
-    WebNames(Vec<super::gateway::WebLink>),
+    WebNames(Vec<WebLink>),
     Day(Vec<super::day::HourReport>),
     Light(super::light::LightAnswer),
     Files(super::files::FilesReport),

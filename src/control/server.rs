@@ -16,10 +16,10 @@ use std::{
 use super::{
     Reply, read_message,
     request::{Answer, Failure, Request},
-    services::{PipeEnd, Takeover},
     socket_path, write_message,
 };
 use crate::{
+    features::services::api::{PipeEnd, Takeover},
     limits::{CONTROL_ALIVE, CONTROL_CLIENTS_MAX, CONTROL_IDLE},
     mutex::lock,
     os::{

@@ -462,7 +462,7 @@ fn fits(chain: &[CertificateDer<'_>], pair: &rcgen::KeyPair, names: &[String], n
     is_of_key(certificate, pair) && holds && names.iter().all(is_for)
 }
 
-pub(super) fn is_of_key(certificate: &CertificateDer<'_>, pair: &rcgen::KeyPair) -> bool {
+pub(crate) fn is_of_key(certificate: &CertificateDer<'_>, pair: &rcgen::KeyPair) -> bool {
     let parsed = ParsedCertificate::try_from(certificate);
     parsed.is_ok_and(|parsed| parsed.subject_public_key_info().ends_with(pair.public_key_raw()))
 }
@@ -522,7 +522,7 @@ fn machine_addresses(all: IpAddr) -> Vec<IpAddr> {
 const ADDRESSES_MAX: usize = 16;
 
 /// Encodes DER as PEM (RFC 7468).
-pub(super) fn pem(label: &str, der: &[u8]) -> String {
+pub(crate) fn pem(label: &str, der: &[u8]) -> String {
     let text = BASE64.encode(der);
     let mut out = format!("-----BEGIN {label}-----\n");
     for line in text.as_bytes().chunks(64) {

@@ -13,10 +13,9 @@ use arc_swap::ArcSwap;
 use tokio::runtime::Handle;
 
 use super::{
-    certificate::Certificate, log_buffer::LogBuffer, log_output, secondaries::Notifier,
-    sites::Sites, unused_settings::UnusedSettings,
+    certificate::Certificate, hours::Hours, log_buffer::LogBuffer, log_output,
+    secondaries::Notifier, unused_settings::UnusedSettings,
 };
-use super::{hours::Hours, https::Https};
 use crate::{
     api::problem::{Outage, Problem, ProblemArea, ProblemKind, Severity},
     beacon::Beacon,
@@ -29,6 +28,7 @@ use crate::{
         Answer, Forward, QueryObserver, Rcode, Resolver, Upstream, View, encrypted::DOH_PATH,
         follow, forward::pool::Server, service::Wanted,
     },
+    features,
     limits::{FORWARD_FAILURES_OUTAGE, FORWARD_FAILURES_TOLD},
     mutex::lock,
     node::Node,
@@ -57,11 +57,8 @@ pub struct DaemonHandle {
     http: Mutex<Option<SocketAddr>>,
     /// The address for players.
     content: OnceLock<SocketAddr>,
-    sites: OnceLock<Arc<Sites>>,
     /// The address at which the gateway serves `NAME.localhost`.
     web: OnceLock<SocketAddr>,
-    /// The gateway's ports 80 and 443.
-    https: OnceLock<Https>,
     /// The certificate of the encrypted listeners, if there are any.
     certificate: Mutex<Option<Arc<Certificate>>>,
     /// The sockets that could not be opened.
@@ -75,8 +72,7 @@ pub struct DaemonHandle {
     pub recent: LogBuffer,
     /// The peers. Empty if no socket is open for them.
     peers: Arc<PeersHandle>,
-    /// The streams of this machine's programs to shared services.
-    pub(super) streams: super::services::Streams,
+    pub(crate) features: features::DaemonState,
 }
 
 #[doc(hidden)]
@@ -121,9 +117,7 @@ impl DaemonHandle {
             dns,
             http: Mutex::default(),
             content: OnceLock::new(),
-            sites: OnceLock::new(),
             web: OnceLock::new(),
-            https: OnceLock::new(),
             certificate: Mutex::default(),
             socket_problems: Mutex::default(),
             notifier: OnceLock::new(),
@@ -131,7 +125,7 @@ impl DaemonHandle {
             unused: ArcSwap::default(),
             recent,
             peers,
-            streams: super::services::Streams::default(),
+            features: features::DaemonState::default(),
         }
     }
 
@@ -153,15 +147,6 @@ impl DaemonHandle {
     /// The peers, also while they start.
     pub(crate) fn peers_handle(&self) -> &PeersHandle {
         &self.peers
-    }
-
-    pub(super) fn set_sites(&self, sites: Arc<Sites>) {
-        let _ = self.sites.set(sites);
-    }
-
-    /// The sites, which are set before any listener starts.
-    pub(crate) fn sites(&self) -> Option<&Arc<Sites>> {
-        self.sites.get()
     }
 
     /// The earlier name of `peers`.
@@ -250,15 +235,6 @@ impl DaemonHandle {
 
     pub fn set_http(&self, address: Option<SocketAddr>) {
         *lock(&self.http) = address;
-    }
-
-    pub(super) fn set_https(&self, https: Https) {
-        // This is called once, before the first request.
-        let _ = self.https.set(https);
-    }
-
-    pub(super) fn https(&self) -> Option<&Https> {
-        self.https.get()
     }
 
     pub fn set_certificate(&self, certificate: Option<Arc<Certificate>>) {

@@ -79,7 +79,7 @@ pub fn serve(
 }
 
 /// Why a TCP address cannot be bound, with the program that has it.
-pub(super) fn bind_failure(address: SocketAddr, error: &io::Error) -> String {
+pub(crate) fn bind_failure(address: SocketAddr, error: &io::Error) -> String {
     match error.kind() {
         io::ErrorKind::AddrInUse => {
             let by = port_owner::of("tcp", address);

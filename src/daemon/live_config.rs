@@ -41,6 +41,7 @@ use crate::{
         forward::{Ambient, Roots, Rules},
         upstream,
     },
+    features,
     http::ProxyNames,
     limits::HOSTS_BYTES_READ_FIRST,
     mutex::lock,
@@ -327,7 +328,7 @@ impl LiveConfig {
         if change.slept {
             // These sleep until a time of day, by a timer that has stood still.
             self.node.alarm.raise();
-            self.node.agents.wake();
+            features::clock_jumped(&self.node);
             self.renew_dated();
         }
         let mut state = self.state();

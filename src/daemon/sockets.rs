@@ -9,11 +9,12 @@ use std::{
 
 use anyhow::{Context, anyhow};
 
-use super::{ServeOptions, content, http, log_output, web};
+use super::{ServeOptions, http, log_output};
 use crate::{
     api::problem::{Problem, ProblemArea, ProblemKind},
     config::{self, door::HttpDoor},
     dns::{Access, Encrypted, ListenError, Listeners, is_present},
+    features::{gateway, music},
     http::Http,
     os::{platform::Platform, port_owner, privileges, service_manager},
     peers::sockets::PeerSockets,
@@ -65,11 +66,11 @@ pub(crate) fn open_with(
     let (http, note) = http::bind(options.http, &access)?;
     doors.http = http;
     doors.notes.extend(note);
-    let (players, note) = content::bind(options.config.content.door(), &access);
+    let (players, note) = music::daemon::bind(options.config.content.door(), &access);
     doors.players = players;
     doors.notes.extend(note);
     let web = config::web::addresses(web.or(config::web::load(&options.config)?), options.http);
-    let (web, note) = web::bind(&web, &access)?;
+    let (web, note) = gateway::daemon::bind(&web, &access)?;
     doors.web = web;
     doors.notes.extend(note);
     let PeerSockets { sockets, notes } = PeerSockets::open(&options.listen);

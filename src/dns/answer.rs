@@ -120,20 +120,20 @@ impl ExtendedError {
     }
 }
 
-pub(super) const EDE_OTHER: u16 = 0;
+pub(crate) const EDE_OTHER: u16 = 0;
 pub(super) const EDE_STALE: u16 = 3;
 pub(super) const EDE_CACHED_ERROR: u16 = 13;
 pub(super) const EDE_NOT_READY: u16 = 14;
-pub(super) const EDE_PROHIBITED: u16 = 18;
+pub(crate) const EDE_PROHIBITED: u16 = 18;
 pub(super) const EDE_STALE_NXDOMAIN: u16 = 19;
 pub(super) const EDE_NO_REACHABLE_AUTHORITY: u16 = 22;
 pub(super) const EDE_NOT_AUTHORITATIVE: u16 = 20;
-pub(super) const EDE_NOT_SUPPORTED: u16 = 21;
+pub(crate) const EDE_NOT_SUPPORTED: u16 = 21;
 /// This server made the answer itself (IANA registry of extended DNS errors).
 pub(super) const EDE_SYNTHESIZED: u16 = 29;
 pub(super) const EDE_INVALID_TYPE: u16 = 30;
 
-pub(super) const CLASS_IN: u16 = 1;
+pub(crate) const CLASS_IN: u16 = 1;
 /// Text of the extended error for a page that may be outdated (T6).
 pub(super) const STALE: &str = "this page may be outdated: too few nodes confirm its version";
 /// Text of the extended error for a name outside the pages, by servers without a resolver.

@@ -17,8 +17,8 @@ use super::{
     service::{Answering, Begun, Started, Via},
     shutdown::Shutdown,
     view::{Authority, Group},
-    web_names,
 };
+use crate::features::gateway;
 
 /// Takes a query that must wait, with the way back to its client.
 type Later<'a> = dyn FnMut(Answering, ReturnPath) + 'a;
@@ -145,7 +145,7 @@ impl<'s> BatchContext<'s> {
         Datagram { query: message, room, .. }: &mut Datagram<'_>,
     ) -> Result<usize, NotNow> {
         let (service, client) = (self.service, from.ip());
-        if web_names::may_lead_to_gateway(view, usual.path, usual.qtype, client) {
+        if gateway::dns::may_lead_to_gateway(view, usual.path, usual.qtype, client) {
             return self.begin(message, from, room).map(|(len, _)| len);
         }
         service.give_cookie(usual, client, &mut self.moment);

@@ -16,7 +16,7 @@ pub(super) fn read_name(wire: &[u8]) -> Option<rr::Name> {
 }
 
 /// The name in lower case.
-pub(super) fn own_name(name: &rr::Name) -> Option<Name> {
+pub(crate) fn own_name(name: &rr::Name) -> Option<Name> {
     let mut wire = Vec::with_capacity(name.len() + 1);
     for label in name {
         wire.push(u8::try_from(label.len()).ok()?);
@@ -46,7 +46,7 @@ pub(super) fn to_record(owner: &[u8], rtype: RecordType, ttl: u32, rdata: &[u8])
 }
 
 /// The wire form without name compression.
-pub(super) fn uncompressed(value: &dyn BinEncodable) -> Option<Vec<u8>> {
+pub(crate) fn uncompressed(value: &dyn BinEncodable) -> Option<Vec<u8>> {
     let mut bytes = Vec::new();
     let mut encoder = BinEncoder::new(&mut bytes);
     encoder.set_name_encoding(NameEncoding::Uncompressed);

@@ -227,7 +227,7 @@ fn cut(
 }
 
 /// The target of the alias at `name`, in an answer to a query for `asked`.
-pub(super) fn alias(found: &Answer<'_>, name: &QueryName, asked: &QueryName) -> Option<QueryName> {
+pub(crate) fn alias(found: &Answer<'_>, name: &QueryName, asked: &QueryName) -> Option<QueryName> {
     let is_its = |part: &&Part<'_>| {
         let owner = part.owner.as_deref().unwrap_or(asked.wire());
         part.rtype == RecordType::CNAME && owner == name.wire()

@@ -173,12 +173,12 @@ impl<'q> Query<'q> {
     }
 
     /// Whether this is a dynamic update (RFC 2136). Its zone section is read as the question.
-    pub(super) fn is_update(&self) -> bool {
+    pub(crate) fn is_update(&self) -> bool {
         self.opcode == OPCODE_UPDATE
     }
 
     /// Whether this asks for a zone transfer.
-    pub(super) fn is_transfer(&self) -> bool {
+    pub(crate) fn is_transfer(&self) -> bool {
         let qtype = self.question.as_ref().map(|question| question.qtype);
         self.is_question() && matches!(qtype, Some(RecordType::AXFR | RecordType::IXFR))
     }

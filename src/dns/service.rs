@@ -27,15 +27,17 @@ use super::{
     query_name::QueryName,
     response::Response,
     transfer::{Transfer, Transfers, tsig::Signing},
-    updates::UpdateService,
-    web_names, wire,
+    wire,
 };
 use crate::{
+    features::{
+        gateway,
+        updates::{Credential, dns::UpdateService},
+    },
     limits::{
         HOSTS_PATIENCE, HOSTS_POLL_INTERVAL, MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE,
         UDP_ANSWER_BYTES_MAX,
     },
-    update::Credential,
 };
 
 mod signed;
@@ -293,7 +295,7 @@ impl Service {
         usual.is_on_stream = client.transport != Transport::Udp;
         self.give_cookie(&mut usual, client.address, &mut None);
         let (view, recursive) = (self.0.views.load(), self.0.outside.is_some());
-        if web_names::may_lead_to_gateway(&view, usual.path, usual.qtype, client.address) {
+        if gateway::dns::may_lead_to_gateway(&view, usual.path, usual.qtype, client.address) {
             return None;
         }
         let mut room = [0; UDP_ANSWER_BYTES_MAX as usize];
@@ -510,7 +512,7 @@ impl Service {
         }
         // Clients that sign manage or copy the page, so they get its own records.
         let is_signed = !matches!(exchange.signing, Signing::None);
-        let gateway = || web_names::gateway_answer(view, query, client.address);
+        let gateway = || gateway::dns::gateway_answer(view, query, client.address);
         let mut answer = self
             .by_options(query, client)
             .or_else(|| if is_signed { None } else { gateway() })

@@ -18,6 +18,7 @@ use super::{
     query::Question,
 };
 use crate::{
+    features::updates::Credential,
     id::Id,
     limits::TRANSFERS_MAX,
     page::{
@@ -26,7 +27,6 @@ use crate::{
         name::Name,
         record::RecordType,
     },
-    update::Credential,
 };
 
 mod ixfr;

@@ -399,7 +399,7 @@ impl View {
 
     /// Finds the page that is authoritative for `qtype` at `path`, and marks all pages on the way as used.
     /// Labels are counted in `path`, including the suffix.
-    pub(super) fn place(&self, path: &QueryName, qtype: RecordType) -> Authority<'_> {
+    pub(crate) fn place(&self, path: &QueryName, qtype: RecordType) -> Authority<'_> {
         self.find(path, qtype, PageView::note_asked)
     }
 
@@ -642,7 +642,7 @@ impl PageView {
     }
 
     /// Number of existing names.
-    pub(super) fn name_count(&self) -> usize {
+    pub(crate) fn name_count(&self) -> usize {
         self.nodes.len()
     }
 

@@ -27,7 +27,7 @@ use crate::{
 };
 
 /// An accepted connection.
-pub(super) struct Client {
+pub(crate) struct Client {
     pub stream: TcpStream,
     pub peer: SocketAddr,
     pub local: SocketAddr,
@@ -35,7 +35,7 @@ pub(super) struct Client {
 }
 
 /// A server that accepts clients.
-pub(super) struct Server {
+pub(crate) struct Server {
     /// Its name in the log.
     pub name: &'static str,
     pub admits: Admits,
@@ -79,7 +79,7 @@ impl Server {
 }
 
 /// The open connections of a server.
-pub(super) struct Connections {
+pub(crate) struct Connections {
     permits: Arc<Semaphore>,
     /// Counts new connections and their uses, which puts them in order.
     clock: AtomicU64,
@@ -120,7 +120,7 @@ impl Connections {
 }
 
 /// Counts a connection towards the limit, until this is dropped.
-pub(super) struct Slot {
+pub(crate) struct Slot {
     pub activity: Arc<Activity>,
     number: u64,
     all: Arc<Connections>,
@@ -149,7 +149,7 @@ const FLUSHING: u8 = 2;
 
 /// What one connection is doing.
 #[derive(Default)]
-pub(super) struct Activity {
+pub(crate) struct Activity {
     state: AtomicU8,
     last_used: AtomicU64,
     evict: Notify,

@@ -11,7 +11,7 @@ pub(crate) struct ProxyNames(Arc<ArcSwap<Vec<String>>>);
 
 /// The extension of a request that names a reverse proxy.
 #[derive(Clone, Copy)]
-pub(super) struct Proxied {
+pub(crate) struct Proxied {
     /// Whether the client reached the proxy by HTTPS.
     pub is_https: bool,
 }
@@ -24,7 +24,7 @@ impl ProxyNames {
     }
 
     /// Adds [`Proxied`] to a request for one of these names.
-    pub(super) fn mark<B>(&self, request: &mut Request<B>) {
+    pub(crate) fn mark<B>(&self, request: &mut Request<B>) {
         let Some(host) = host_of(request) else { return };
         let host = host.strip_suffix('.').unwrap_or(host);
         if self.0.load().iter().any(|name| name.eq_ignore_ascii_case(host)) {

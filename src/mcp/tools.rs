@@ -1,6 +1,5 @@
 //! The tools of the MCP server: their descriptions, the check of their arguments, and the form of their results.
 
-mod agents;
 mod pages;
 
 use std::sync::{Arc, Mutex};
@@ -10,6 +9,7 @@ use serde_json::{Map, Value, json};
 use crate::{
     client::{Client, ClientError, Options, Result, Ui},
     control::plain_text::is_bidi_control,
+    features::agents::mcp::TOOLS,
     key::SecretKey,
     mutex::lock,
 };
@@ -24,17 +24,17 @@ pub struct Toolbox {
 }
 
 /// A tool.
-struct Tool {
-    name: &'static str,
-    description: &'static str,
-    effect: Effect,
-    parameters: &'static [Parameter],
-    run: fn(&mut Call) -> Result<Value>,
+pub(crate) struct Tool {
+    pub(crate) name: &'static str,
+    pub(crate) description: &'static str,
+    pub(crate) effect: Effect,
+    pub(crate) parameters: &'static [Parameter],
+    pub(crate) run: fn(&mut Call) -> Result<Value>,
 }
 
 /// What a tool changes. An assistant decides by this whether to ask its user first.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Effect {
+pub(crate) enum Effect {
     Reads,
     /// It sends something to other people, or changes the state of messages and tasks.
     Acts,
@@ -43,14 +43,14 @@ enum Effect {
 }
 
 /// An argument of a tool.
-struct Parameter {
+pub(crate) struct Parameter {
     name: &'static str,
     kind: Kind,
     is_required: bool,
     description: &'static str,
 }
 
-enum Kind {
+pub(crate) enum Kind {
     Text,
     OneOf(&'static [&'static str]),
     /// A whole number from 0 to this maximum.
@@ -58,38 +58,46 @@ enum Kind {
     Flag,
 }
 
-const fn required(name: &'static str, kind: Kind, description: &'static str) -> Parameter {
+pub(crate) const fn required(
+    name: &'static str,
+    kind: Kind,
+    description: &'static str,
+) -> Parameter {
     Parameter { name, kind, is_required: true, description }
 }
 
-const fn optional(name: &'static str, kind: Kind, description: &'static str) -> Parameter {
+pub(crate) const fn optional(
+    name: &'static str,
+    kind: Kind,
+    description: &'static str,
+) -> Parameter {
     Parameter { name, kind, is_required: false, description }
 }
 
 /// One call of a tool, with checked arguments.
-struct Call<'a> {
-    client: Client,
-    toolbox: &'a Toolbox,
+pub(crate) struct Call<'a> {
+    pub(crate) client: Client,
+    pub(crate) toolbox: &'a Toolbox,
     arguments: &'a Map<String, Value>,
     /// Returns `false` once the assistant has cancelled the call, or has gone.
-    may_wait: &'a dyn Fn() -> bool,
+    pub(crate) may_wait: &'a dyn Fn() -> bool,
 }
 
 impl<'a> Call<'a> {
-    fn text(&self, name: &str) -> Option<&'a str> {
+    pub(crate) fn text(&self, name: &str) -> Option<&'a str> {
         self.arguments.get(name)?.as_str()
     }
 
     /// An argument that the tool requires.
-    fn given(&self, name: &str) -> &'a str {
+    pub(crate) fn given(&self, name: &str) -> &'a str {
         self.text(name).unwrap_or_default()
     }
 
-    fn number(&self, name: &str) -> Option<u64> {
+    pub(crate) fn number(&self, name: &str) -> Option<u64> {
         self.arguments.get(name)?.as_u64()
     }
 
-    fn flag(&self, name: &str) -> bool {
+    pub(crate) fn flag(&self, name: &str) -> bool {
         self.arguments.get(name).is_some_and(|value| *value == true)
     }
 }
@@ -106,7 +114,7 @@ impl Ui for Notes {
 impl Toolbox {
     fn tools(&self) -> impl Iterator<Item = &'static Tool> {
         let may_propose = self.proposer.is_some();
-        let all = pages::TOOLS.iter().chain(agents::TOOLS);
+        let all = pages::TOOLS.iter().chain(TOOLS);
         all.filter(move |tool| may_propose || tool.effect != Effect::Proposes)
     }
 

@@ -41,7 +41,7 @@ use crate::{
 };
 
 /// A connection that both sides have accepted.
-pub(super) struct Live {
+pub(crate) struct Live {
     pub peer: Peer,
     pub connection: Connection,
     /// When it was accepted, in milliseconds of the network's clock.

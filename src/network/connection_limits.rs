@@ -24,9 +24,9 @@ use crate::{
 };
 
 /// The unit that limits per address count: an IPv4 address or an IPv6 /64. None: this machine.
-pub(super) type Neighbourhood = Option<IpAddr>;
+pub(crate) type Neighbourhood = Option<IpAddr>;
 
-pub(super) fn neighbourhood(address: IpAddr) -> Neighbourhood {
+pub(crate) fn neighbourhood(address: IpAddr) -> Neighbourhood {
     match address.to_canonical() {
         ip if ip.is_loopback() => None,
         // All machines on a link share one /64.

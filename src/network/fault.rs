@@ -135,7 +135,7 @@ pub enum AskError {
 
 /// The error code in a CONNECTION_CLOSE frame (RFC 9000 section 19.19).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Code {
+pub(crate) enum Code {
     /// The node shuts down.
     Farewell = 0,
     /// The two nodes have another connection.
@@ -153,7 +153,7 @@ pub(super) enum Code {
 /// The error code of a stream whose request was cancelled.
 pub(super) const CANCELLED: VarInt = VarInt::from_u32(6);
 
-pub(super) fn close(connection: &Connection, code: Code, why: &str) {
+pub(crate) fn close(connection: &Connection, code: Code, why: &str) {
     let mut len = why.len().min(NETWORK_REASON_BYTES_MAX);
     while !why.is_char_boundary(len) {
         len -= 1;
@@ -162,7 +162,7 @@ pub(super) fn close(connection: &Connection, code: Code, why: &str) {
 }
 
 /// Whether the peer closed the connection with this code.
-pub(super) fn is_closed_for(error: &ConnectionError, code: Code) -> bool {
+pub(crate) fn is_closed_for(error: &ConnectionError, code: Code) -> bool {
     let ConnectionError::ApplicationClosed(close) = error else { return false };
     close.error_code == VarInt::from_u32(code as u32)
 }
@@ -181,7 +181,7 @@ pub(super) fn broken(error: &ConnectionError) -> Option<Misbehaviour> {
 }
 
 /// Describes why a connection ended.
-pub(super) fn why_ended(error: &ConnectionError) -> String {
+pub(crate) fn why_ended(error: &ConnectionError) -> String {
     match error {
         ConnectionError::ApplicationClosed(close) if close.reason.is_empty() => {
             "the peer closed it".to_owned()
@@ -204,7 +204,7 @@ fn words(bytes: &[u8]) -> String {
 }
 
 /// Converts an error of quinn for a connection to this address.
-pub(super) fn connect_error(
+pub(crate) fn connect_error(
     address: SocketAddr,
     error: &ConnectionError,
     time: Duration,

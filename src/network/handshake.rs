@@ -17,11 +17,12 @@ use super::{
     connection::{Live, Notices},
     connection_limits::{ConnectionPermit, HalfOpen, Verdict},
     fault::{CloseReason, Code, ConnectError, Misbehaviour, close, connect_error, is_closed_for},
-    service, sockets,
+    sockets,
     table::News,
     tls, wire,
 };
 use crate::{
+    features::services::network::visitors,
     key::PublicKey,
     limits::{NETWORK_ADDRESSES_TRIED_MAX, NETWORK_NEXT_ADDRESS},
     runtime,
@@ -109,7 +110,7 @@ pub(super) async fn welcome(
         );
     }
     if is_for_services {
-        return drop(runtime::spawn(service::visitors::serve(shared, connection, key, from)));
+        return drop(runtime::spawn(visitors::serve(shared, connection, key, from)));
     }
     let Some(place) = take_place(&shared, Some(&key), from, false) else {
         return close(&connection, Code::NotAdmitted, "it accepts no more connections for now");

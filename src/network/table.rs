@@ -29,7 +29,7 @@ pub(super) enum News {
     Misbehaved(PublicKey, Misbehaviour),
 }
 
-pub(super) struct Table {
+pub(crate) struct Table {
     me: PublicKey,
     rows: Mutex<Rows>,
     news: mpsc::UnboundedSender<News>,
@@ -66,7 +66,7 @@ impl Table {
         (Table { me, rows, news, changed: watch::Sender::new(()) }, told)
     }
 
-    pub(super) fn get(&self, key: &PublicKey) -> Option<Arc<Live>> {
+    pub(crate) fn get(&self, key: &PublicKey) -> Option<Arc<Live>> {
         self.rows().live.get(key).cloned()
     }
 

@@ -32,7 +32,7 @@ use crate::key::{KeyRefusal, PublicKey, RawKey, SecretKey};
 pub const ALPN: &[u8] = b"djdns/1";
 
 /// A host name for APIs that require one. It is not sent.
-pub(super) const SERVER_NAME: &str = "djdns";
+pub(crate) const SERVER_NAME: &str = "djdns";
 
 /// The PKCS#8 header of a 32-byte Ed25519 seed (RFC 8410 section 7).
 const PKCS8_HEAD: [u8; 16] =
@@ -54,7 +54,7 @@ pub enum IdentityRefusal {
 }
 
 /// The TLS configurations for connecting and listening.
-pub(super) struct Crypto {
+pub(crate) struct Crypto {
     pub client: Arc<QuicClientConfig>,
     pub server: Arc<QuicServerConfig>,
 }
@@ -75,7 +75,7 @@ impl Crypto {
         Crypto::with_protocol(key, ALPN)
     }
 
-    pub(super) fn with_protocol(key: &SecretKey, alpn: &[u8]) -> Result<Crypto, CryptoError> {
+    pub(crate) fn with_protocol(key: &SecretKey, alpn: &[u8]) -> Result<Crypto, CryptoError> {
         let provider = Arc::new(ring::default_provider());
         let verifier = Arc::new(Verifier(provider.clone()));
         let certificate = certificate(key)?;
@@ -133,7 +133,7 @@ fn spki(
 }
 
 /// The node key that the peer of a connection has proved to own.
-pub(super) fn peer_of(connection: &quinn::Connection) -> Result<PublicKey, IdentityRefusal> {
+pub(crate) fn peer_of(connection: &quinn::Connection) -> Result<PublicKey, IdentityRefusal> {
     let identity_of_peer = connection.peer_identity();
     let certificates =
         identity_of_peer.and_then(|any| any.downcast::<Vec<CertificateDer<'static>>>().ok());

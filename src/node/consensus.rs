@@ -184,7 +184,7 @@ impl Node {
     ///
     /// # Errors
     /// Why this node cannot seal the page now.
-    pub(super) fn seal_early(&self, state: &mut State, id: &Id, now: u64) -> Result<(), String> {
+    pub(crate) fn seal_early(&self, state: &mut State, id: &Id, now: u64) -> Result<(), String> {
         let page = state.page(id).cloned().ok_or("the page is not here")?;
         let time = self.seal_time(&page, now);
         let (record, proposal) =

@@ -22,11 +22,11 @@ use super::{
 };
 use crate::{
     control::names::Scope,
+    features::updates::Change,
     limits::{FOLLOW_ABSENCE, FOLLOW_RETRY, FOLLOW_TTL_SECONDS},
     mutex::lock,
     page::{entry::RecordSets, name::Name, record::RecordType},
     time::millis,
-    update::Change,
 };
 
 /// The state of following.

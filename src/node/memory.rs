@@ -203,7 +203,7 @@ impl Node {
     }
 
     /// Checks a page as it will be when these records are appended to its log.
-    pub(super) fn check_memory_for_change(
+    pub(crate) fn check_memory_for_change(
         &self,
         state: &State,
         page: &Page,

@@ -319,6 +319,6 @@ impl Node {
 }
 
 /// The node that a key's newest presence names.
-pub(super) fn named_node(page: &Governance, key: &NameKey) -> Option<PublicKey> {
+pub(crate) fn named_node(page: &Governance, key: &NameKey) -> Option<PublicKey> {
     page.presence(&key.public()).and_then(Statement::as_presence).and_then(Presence::node)
 }

@@ -12,6 +12,7 @@ use crate::{
         request::{Failure, PageSelector},
         shell_word::typed,
     },
+    features,
     id::Id,
     node::Node,
     page::name::Name,
@@ -43,7 +44,6 @@ impl Node {
         // A thread that holds one of the locks below may wait for the state.
         drop(state);
         self.tell_change(id);
-        self.note_site_change(*id);
         self.inboxes.forget(id);
         self.outboxes.forget(id);
         self.last_queried().forget(id);
@@ -53,7 +53,7 @@ impl Node {
 
     /// Takes a page out of the view, and ends the admission of its participants to services.
     pub(crate) fn hide_page(&self, state: &State, id: &Id) {
-        self.services.note_page(id, None);
+        features::page_stored(self, id, None);
         if state.is_shown {
             self.view.store(Arc::new(self.view.load().without_page(id)));
         }

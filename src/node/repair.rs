@@ -308,7 +308,7 @@ impl State {
     }
 
     /// See [`Node::repair_message`].
-    pub(super) fn repair_message(&self, id: &Id) -> Option<String> {
+    pub(crate) fn repair_message(&self, id: &Id) -> Option<String> {
         self.repair_problem(id).map(|problem| problem.to_string())
     }
 

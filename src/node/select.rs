@@ -109,7 +109,7 @@ impl Node {
 }
 
 /// Whether the name of a page resolves to another page of that name.
-pub(super) fn is_shadowed(node: &Node, page: &Page) -> bool {
+pub(crate) fn is_shadowed(node: &Node, page: &Page) -> bool {
     let state = node.state();
     let resolved = pages_towards(&state, page.name()).last().copied();
     let namesakes: Vec<Id> = state.directory.named(page.name()).copied().collect();

@@ -98,7 +98,7 @@ fn check_not_overtaken(page: &Governance, statements: &[Statement]) -> Result<()
 }
 
 /// Refuses statements on a forked page (T4), since they may be invalid in one of its histories.
-pub(super) fn check_not_forked(state: &State, id: &Id) -> Result<(), Failure> {
+pub(crate) fn check_not_forked(state: &State, id: &Id) -> Result<(), Failure> {
     let Some(page) = state.page(id) else { return Ok(()) };
     let words = fork_message(page.page().name(), id, &state.forks_of(id));
     words.map_or(Ok(()), |words| Err(Failure::refused(words)))

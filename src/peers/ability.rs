@@ -86,14 +86,14 @@ impl Abilities {
 
 impl Shared {
     /// Connected peers that may understand requests of this family.
-    pub(super) fn able_peers(&self, family: Family) -> Vec<PublicKey> {
+    pub(crate) fn able_peers(&self, family: Family) -> Vec<PublicKey> {
         let peers = self.network().map(Network::peers).unwrap_or_default();
         let keys = peers.into_iter().map(|peer| peer.key);
         keys.filter(|key| self.abilities.may(key, family)).collect()
     }
 
     /// Sends a request of this family, if the peer may understand it. `None` if there is no answer.
-    pub(super) async fn ask_newer(
+    pub(crate) async fn ask_newer(
         &self,
         peer: &PublicKey,
         family: Family,

@@ -7,8 +7,8 @@ use std::{
 
 use super::{Shared, lock, reachability};
 use crate::{
-    agent::exchange,
     content, discovery,
+    features::agents::exchange,
     key::PublicKey,
     network::{CloseReason, ConnectionHandler, Misbehaviour, Peer},
     node::petitions::outbox,

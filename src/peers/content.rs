@@ -112,7 +112,7 @@ impl Transfers {
     }
 
     /// Milliseconds until this many more bytes may be requested.
-    pub(super) fn download_wait(&self, bytes: u64, now: u64) -> u64 {
+    pub(crate) fn download_wait(&self, bytes: u64, now: u64) -> u64 {
         let Some(spacing) = (bytes * 1000).checked_div(self.download.load(Ordering::Relaxed))
         else {
             return 0;
@@ -447,7 +447,7 @@ impl Shared {
         tracing::warn!(%peer, %content, piece, "a peer sent an invalid piece of content");
     }
 
-    pub(super) async fn ask_content(&self, peer: &PublicKey, request: &Request) -> Option<Vec<u8>> {
+    pub(crate) async fn ask_content(&self, peer: &PublicKey, request: &Request) -> Option<Vec<u8>> {
         let (bytes, most) = (request.encode(), request.answer_bytes_max());
         self.ask_newer(peer, Family::Content, bytes, most, CONTENT_PATIENCE).await
     }

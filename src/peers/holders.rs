@@ -29,7 +29,7 @@ type Holders = Vec<(PublicKey, Option<Beacon>)>;
 
 impl Shared {
     /// Calls more nodes whenever a transfer has not advanced. `advance`: the pieces that are here, once a peer has the content.
-    pub(super) async fn seek_holders(
+    pub(crate) async fn seek_holders(
         self: &Arc<Self>,
         content: Id,
         advance: impl Fn() -> Option<u32>,

@@ -55,7 +55,7 @@ impl Introductions {
 
 impl Shared {
     /// Connects to a node, directly, by an introduction, or else through a relay (N11). `kept`: the introductions that are not used for it.
-    pub(super) async fn reach(
+    pub(crate) async fn reach(
         &self,
         addresses: &[SocketAddr],
         key: Option<PublicKey>,

@@ -16,6 +16,7 @@ use crate::{
     beacon::Beacon,
     config::peers::Lan,
     discovery::{self, Discovery, NetworkChanges, Route, Sighting, dht::is_public},
+    features,
     limits::*,
     network::Network,
     runtime::spawn_blocking,
@@ -235,8 +236,7 @@ impl Shared {
             discovery.set_beacon(beacon.clone());
         }
         self.queue.run(move |engine| engine.set_beacon(beacon));
-        // The cards of agents name the beacon.
-        self.node.agents.mail.notify_one();
+        features::beacon_changed(&self.node);
         // The machine may be in another network.
         self.dht.wake();
         self.outside.wake();

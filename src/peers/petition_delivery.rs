@@ -57,7 +57,7 @@ impl ChangedPages {
 }
 
 /// The hosts that are being asked, with a limit for how many at a time.
-pub(super) struct HostTasks {
+pub(crate) struct HostTasks {
     tasks: JoinSet<()>,
     hosts: HashMap<task::Id, PublicKey>,
     at_once: Arc<Semaphore>,
@@ -65,13 +65,13 @@ pub(super) struct HostTasks {
 
 impl HostTasks {
     /// No tasks, and at most this many at a time.
-    pub(super) fn new(at_once: usize) -> HostTasks {
+    pub(crate) fn new(at_once: usize) -> HostTasks {
         let at_once = Arc::new(Semaphore::new(at_once));
         HostTasks { tasks: JoinSet::new(), hosts: HashMap::new(), at_once }
     }
 
     /// Starts a task for a host, unless one is running. Returns whether it did.
-    pub(super) fn begin(
+    pub(crate) fn begin(
         &mut self,
         host: PublicKey,
         asking: impl Future<Output = ()> + Send + 'static,
@@ -89,7 +89,7 @@ impl HostTasks {
     }
 
     /// Waits until a task ends. Never returns while none is running.
-    pub(super) async fn ended(&mut self) {
+    pub(crate) async fn ended(&mut self) {
         match self.tasks.join_next_with_id().await {
             Some(Ok((id, ()))) => drop(self.hosts.remove(&id)),
             Some(Err(failed)) => drop(self.hosts.remove(&failed.id())),
@@ -98,7 +98,7 @@ impl HostTasks {
     }
 
     /// The hosts with a running task.
-    pub(super) fn busy(&self) -> Vec<PublicKey> {
+    pub(crate) fn busy(&self) -> Vec<PublicKey> {
         self.hosts.values().copied().collect()
     }
 
@@ -212,7 +212,7 @@ impl Shared {
     }
 
     /// The addresses of a host: from the page's beacon, from discovery, and from the address book.
-    pub(super) fn host_addresses(
+    pub(crate) fn host_addresses(
         &self,
         host: &PublicKey,
         beacon: Option<Beacon>,

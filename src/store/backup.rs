@@ -25,9 +25,12 @@ use super::{
     lock::{Lock, LockError},
     page_of,
     report::{StoreError, failed},
-    sites::{self, SITES, VERSIONS},
 };
 use crate::{
+    features::sites::{
+        self,
+        store::{SITES, VERSIONS},
+    },
     id::Id,
     os::{file_system, permissions},
 };
@@ -124,7 +127,7 @@ fn expected(dir: &Path) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
         }
     }
     found.push(format!("{SITES}/{VERSIONS}"));
-    found.extend(sites::published_files(dir));
+    found.extend(sites::store::published_files(dir));
     found.extend(saved_names(Saved::WithKeys).map(str::to_owned));
     found.push(NODE_KEY.to_owned());
     let votes = names(&dir.join(VOTES))?;

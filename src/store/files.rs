@@ -4,7 +4,7 @@
 //! which of them exist. Their contents are opaque here.
 
 pub(super) mod inventory;
-pub(super) mod ledger;
+pub(crate) mod ledger;
 mod table;
 #[cfg(test)]
 mod tests;

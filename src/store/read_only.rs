@@ -74,7 +74,7 @@ pub(super) fn is_refusal(error: &StoreError) -> bool {
 }
 
 /// The result of a repair that a read-only directory can do without: whether it was made.
-pub(super) fn optional(repair: Result<(), StoreError>) -> Result<bool, StoreError> {
+pub(crate) fn optional(repair: Result<(), StoreError>) -> Result<bool, StoreError> {
     match repair {
         Err(error) if is_refusal(&error) => Ok(false),
         repair => repair.map(|()| true),

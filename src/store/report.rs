@@ -125,7 +125,7 @@ pub enum Notice {
 }
 
 /// Adds operation and file to an I/O error. A full disk and missing permissions have errors of their own.
-pub(super) fn failed(what: &'static str, path: &Path) -> impl Fn(io::Error) -> StoreError + use<> {
+pub(crate) fn failed(what: &'static str, path: &Path) -> impl Fn(io::Error) -> StoreError + use<> {
     let path = path.to_owned();
     move |source| {
         let path = path.clone();

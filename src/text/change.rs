@@ -3,7 +3,6 @@
 //! A description is complete: each changed record is part of a clause, or is counted in a note.
 
 pub mod diff;
-mod music;
 mod records;
 mod roster;
 pub mod summary;
@@ -12,6 +11,7 @@ pub mod undo;
 use super::sentence::{Clause, Description, Text, Word, count, number, words};
 use crate::{
     api::change::{Change, Content, Effect, EffectKind, Operations},
+    features::music,
     governance::{ballot::Choice, presence::Presence},
     key::{PublicKey, RawKey},
     limits::REVIEW_TEXT_CHARS_MAX,
@@ -56,7 +56,7 @@ fn of_operations(change: &Change, operations: &Operations) -> Description {
         description.summary.clone_from(&part.summary);
         description.extend(part);
     }
-    let music = music::describe(&change.page.name, music);
+    let music = music::text::describe(&change.page.name, music);
     let music_summary = music.summary.clone();
     description.extend(music);
 
@@ -178,7 +178,7 @@ pub fn full_name(page: &Name, owner: &Owner) -> String {
     bare(&owner.at(page).map_or_else(|_| owner.to_string(), |name| name.to_string()))
 }
 
-fn name(page: &Name, owner: &Owner) -> Word {
+pub(crate) fn name(page: &Name, owner: &Owner) -> Word {
     Word::Name(full_name(page, owner))
 }
 
@@ -187,7 +187,7 @@ fn bare(name: &str) -> String {
 }
 
 /// A user's text. If it is too long, the sentence says that it is cut.
-fn quoted(text: &str) -> Text {
+pub(crate) fn quoted(text: &str) -> Text {
     match text.char_indices().nth(REVIEW_TEXT_CHARS_MAX) {
         None => Word::Quoted(text.to_owned()).into(),
         Some((at, _)) => words![

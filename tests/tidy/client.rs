@@ -50,7 +50,7 @@ pub fn check(sources: &[Source]) -> Vec<String> {
     let mut refusals = Vec::new();
     for source in sources.iter().filter(|source| !tests.contains(&source.module())) {
         let (here, tokens) = (source.module(), source.tokens_outside_tests());
-        let module: Vec<&str> = here.iter().map(String::as_str).collect();
+        let module = layers::as_core(&here);
         if !matches!(module[..], ["client" | "cli" | "console" | "console_server" | "mcp", ..]) {
             continue;
         }
@@ -59,7 +59,7 @@ pub fn check(sources: &[Source]) -> Vec<String> {
             refusals.push(format!("{}:{line}: `{what}` {why}", source.path));
         };
         for named in named(&tokens, &here, &modules) {
-            let path: Vec<&str> = named.segments.iter().map(String::as_str).collect();
+            let path = [vec![named.segments[0].as_str()], layers::as_core(&named.segments[1..])].concat();
             let is_stream = matches!(path[..], ["io", stream] if STREAMS.contains(&stream));
             if is_raw(&module, &path) {
                 refuse(named.line, &path.join("::"), RAW);

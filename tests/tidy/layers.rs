@@ -27,10 +27,7 @@ pub const LAYERS: [&[&str]; 9] = [
         "beacon",
         "sync",
         "content",
-        "music",
-        "agent",
-        "web",
-        "update",
+        "features",
     ],
     &["store", "os", "runtime"],
     &["network", "discovery"],
@@ -38,8 +35,8 @@ pub const LAYERS: [&[&str]; 9] = [
     &["config", "console", "demo", "system"],
     &["node"],
     &["peers"],
-    &["daemon", "compat"],
-    &["main", "cli", "client", "console_server", "mcp", "simulation", "fuzzing"],
+    &["daemon"],
+    &["main", "cli", "client", "console_server", "mcp", "simulation", "fuzzing", "compat"],
 ];
 
 /// Tests from here on may import from higher layers: a test of the node looks at the answers for people.
@@ -51,9 +48,29 @@ const APART: [usize; 2] = [2, 3];
 /// The modules of the control interface, which may import each other: its messages, their data, and their sentences.
 const CONTROL: [&str; 3] = ["control", "api", "text"];
 
+/// The only files that may use the released reports: the dispatcher of the control socket, the two sources of the status
+/// as JSON, and a released path.
+const COMPAT_USERS: [&str; 4] = ["src/daemon/api/session.rs", "src/daemon/api/status.rs", "src/client/status.rs", "src/daemon/api/beacon.rs"];
+
 /// The layer of a top-level module.
 pub fn layer_of(module: &str) -> Option<usize> {
     LAYERS.iter().position(|modules| modules.contains(&module))
+}
+
+/// A path into a feature as the path that it would have in the core: `features::sites::node` is `node::sites`.
+///
+/// The pure parts of a feature keep their path. The list `features.rs` and the released paths have no layer, and get an empty path.
+pub fn as_core(path: &[String]) -> Vec<&str> {
+    let path: Vec<&str> = path.iter().map(String::as_str).collect();
+    let (top, feature, rest): (&[&str], _, _) = match &path[..] {
+        ["features"] | ["compat", "paths", ..] => return Vec::new(),
+        ["features", feature, "api", rest @ ..] => (&["control"], feature, rest),
+        ["features", feature, "calls", rest @ ..] => (&["api", "calls"], feature, rest),
+        ["features", feature, "handlers", rest @ ..] => (&["daemon", "api"], feature, rest),
+        ["features", feature, part, rest @ ..] if layer_of(part).is_some() => (&[*part], feature, rest),
+        _ => return path,
+    };
+    [top, &[*feature], rest].concat()
 }
 
 /// Refuses imports from a higher layer or between siblings, and modules without a layer.
@@ -63,8 +80,8 @@ pub fn check_imports(sources: &[Source]) -> Vec<String> {
     let mut refusals = BTreeSet::new();
     for source in sources {
         let here = source.module();
-        // lib.rs declares them all, and has no layer.
-        let Some(from) = here.first() else { continue };
+        // lib.rs and features.rs have no layer.
+        let Some(&from) = as_core(&here).first() else { continue };
         let Some(layer) = layer_of(from) else {
             refusals.insert(format!("{}: `{from}` has no layer: list it in LAYERS", source.path));
             continue;
@@ -75,8 +92,9 @@ pub fn check_imports(sources: &[Source]) -> Vec<String> {
             false => source.tokens(),
         };
         for named in named(&tokens, &here, &modules) {
-            if let [krate, to, ..] = &named.segments[..]
-                && krate == "crate"
+            if named.segments[0] == "crate"
+                && let [to, ..] = as_core(&named.segments[1..])[..]
+                && (to != "compat" || !COMPAT_USERS.contains(&&*source.path))
                 && let Some(refusal) = refusal(from, to)
             {
                 refusals.insert(format!("{}:{}: {refusal}", source.path, named.line));
@@ -91,6 +109,7 @@ fn refusal(from: &str, to: &str) -> Option<String> {
     let layer = layer_of(from)?;
     match layer_of(to) {
         None => Some(format!("`{from}` imports `{to}`, which has no layer: list it in LAYERS")),
+        Some(_) if to == "compat" && from != to => Some("only COMPAT_USERS may use `compat`".to_owned()),
         Some(above) if above > layer => Some(format!(
             "{from} (layer {layer}) imports {to} (layer {above}): \
              move the import up to layer {above}, or the imported item down to layer {layer}"
@@ -139,7 +158,7 @@ pub fn check_cycles(sources: &[Source]) -> Vec<String> {
     let modules = modules(sources);
     let tests = test_modules(sources);
     let pure = |module: &Module| {
-        module.first().and_then(|name| layer_of(name)) == Some(0) && !tests.contains(module)
+        as_core(module).first().and_then(|name| layer_of(name)) == Some(0) && !tests.contains(module)
     };
     let parts = parts(sources);
     let mut imports: BTreeMap<Module, BTreeSet<Module>> = BTreeMap::new();
@@ -262,6 +281,8 @@ mod tests {
             "\nmod tests { use super::super::super::store; }",
             Some(upward),
         );
+        check_import("src/features/a/store.rs", "use super::node;", Some("up to layer 5"));
+        check_import("src/features/a/card.rs", "use crate::store;", Some("up to layer 1"));
         check_import("src/store.rs", "use crate::daemon;", Some("up to layer 7"));
         check_import("src/node.rs", "use crate::daemon;", Some("node (layer 5) imports daemon"));
         check_import("src/node.rs", "#[cfg(test)] mod tests { use crate::daemon; }", None);
@@ -281,13 +302,10 @@ mod tests {
 
     #[test]
     fn a_map_that_differs_from_the_layers_is_refused() {
-        let map = "//! Text.\n//! layer 8  main, cli, client, console_server, mcp, simulation, fuzzing  commands\n//! layer 7  daemon, compat\n//! layer 6  peers\n\
-            //! layer 5  node  pages\n//! layer 4  config, console, demo, system   settings\n\
-            //! layer 3  dns, http, control, api, text  faces\n//! layer 2  network, discovery\n\
-            //! layer 1  store, os, runtime  disk\n//! layer 0  limits, time, id, key, text_file, beacon,   pure\n\
-            //!          chunks, octets, forwarding, page, governance, sync, content, agent, pasted, mutex, plural, rate_limiter, music, update, web  more\n//! ```\n//! layer 1  other\n";
-        assert_eq!(check_map(map), [""; 0]);
-        assert_eq!(check_map(&map.replace("cli, ", "")).len(), 1);
+        let row = |(n, modules): (usize, &&[&str])| format!("//! layer {n}  {}  text\n", modules.join(",  a\n//!  "));
+        let map: String = LAYERS.iter().enumerate().map(row).collect();
+        assert_eq!(check_map(&format!("//! Text.\n{map}//! ```\n//! layer 1  other\n")), [""; 0]);
+        assert_eq!(check_map(&map.replace("cli,", ",")).len(), 1);
         assert_eq!(check_map(&map.replace("governance", "government")).len(), 1);
         assert_eq!(check_map("//! No map.").len(), LAYERS.len());
     }

@@ -15,8 +15,8 @@ use crate::{
         ui::{self, Icon, icon},
     },
     control::{excerpt::NameRow, states::OperationState},
+    features::gateway::{self, host},
     page::{name::Name, rdata, record::RecordType},
-    web::host,
 };
 
 /// Records of one name that the table lists (choice: a name's own view has all of them).
@@ -131,7 +131,7 @@ pub(super) fn gateway_port(console: &mut Console<'_>) -> Option<u16> {
     if !["127.0.0.1", "localhost", "[::1]"].contains(&console.host) {
         return None;
     }
-    Some(console.call(calls::sites::gateway(None)).ok()?.address?.port())
+    Some(console.call(gateway::calls::gateway(None)).ok()?.address?.port())
 }
 
 /// The link that opens a site or an app in a new tab.

@@ -7,15 +7,17 @@ use crate::{
     api::change::{FileChanges, SiteChange},
     console::{
         markup::{Tone, counted, plain, sentence},
-        player::{self, Song},
         ui::{Icon, fold, icon, notice},
     },
     control::review::ProposedAlbum,
+    features::{
+        music::console::player::{self, Song},
+        sites::changes::ChangeKind,
+    },
     text::{
         change::diff::{self, Line},
         review::Review,
     },
-    web::site::changes::ChangeKind,
 };
 
 /// The parts that the sentence summarizes, and the notes. Every view of a sentence must show them.

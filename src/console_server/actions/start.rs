@@ -14,10 +14,10 @@ use crate::{
         joins,
         submission::{AtField, Parsed, Refusal, Submission, action},
     },
+    features::gateway::host::{self, of_name},
     governance::founding::FRIENDS_MAX,
     page::icann,
     plural::counted,
-    web::host::{self, of_name},
 };
 
 /// The actions of people who may never have seen a terminal.

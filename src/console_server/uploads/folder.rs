@@ -11,7 +11,7 @@ use std::{
 };
 
 use crate::{
-    limits::{
+    console_server::limits::{
         UPLOAD_BYTES_MAX, UPLOAD_FILES_MAX, UPLOAD_FOLDERS_MAX, UPLOAD_FREE_BYTES_MIN,
         UPLOAD_PATH_BYTES_MAX,
     },

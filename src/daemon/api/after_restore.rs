@@ -7,6 +7,7 @@ use crate::{
     api::problem::{Problem, ProblemKind, Remedy, RestoreStep},
     control::files::{OldMachine, SYSTEM_RECORD},
     daemon::handle::DaemonHandle,
+    features::services,
     governance::{Governance, presence::Presence, statement::Statement},
     key::PublicKey,
     store::files::{Declared, OLD_MACHINE},
@@ -47,9 +48,9 @@ pub(super) fn steps(api: Api<'_>, old: &OldMachine) -> Vec<Problem> {
         let file = file.name.to_owned();
         steps.push(problem(RestoreStep::SecretMissing { file }, Remedy::RepairFromBackup));
     }
-    for share in api.node.services.list() {
+    for share in api.node.features.services.list() {
         let (service, port, is_public) = (share.name.clone(), share.port, share.is_public);
-        if !super::services::report(api.node, share).is_named {
+        if !services::handlers::report(api.node, share).is_named {
             let step = RestoreStep::ServiceElsewhere { service: service.clone() };
             steps.push(problem(step, Remedy::Share { service, port, is_public }));
         }

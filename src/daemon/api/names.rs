@@ -11,6 +11,7 @@ use crate::{
         shell_word::{typed, typed_page},
     },
     daemon::follower::evidence,
+    features::updates::Change,
     governance::{Governance, State},
     id::Id,
     limits::OPEN_OPERATIONS_DEFAULT,
@@ -27,7 +28,6 @@ use crate::{
         record::RecordType,
     },
     store::files,
-    update::Change,
 };
 
 /// Handles a request. The response lists the claimed names that it concerns.

@@ -1,15 +1,15 @@
 //! Collects the problems of a node from all its parts.
 
 use super::{
-    after_restore, agent_policy, attestations, beacon, clock, light, lost_nodes, names,
+    after_restore, attestations, beacon, clock, light, lost_nodes, names,
     quorum::Seats,
-    services,
     survey::{Survey, concerns_user, unsealed_page, waits_for_a_seal},
     unchosen,
 };
 use crate::{
     api::problem::{Problem, ProblemArea, ProblemKind, Remedy},
-    daemon::{handle::DaemonHandle, sites::hosting},
+    daemon::handle::DaemonHandle,
+    features::{agents::handlers::policy, services, sites::daemon::hosting},
     governance::{Governance, Proposal, State},
     id::Id,
     node::{forks, petitions::inbox},
@@ -30,7 +30,7 @@ const SOURCES: &[fn(&Survey<'_>) -> Vec<Problem>] = &[
     |survey| survey.node.memory_problems(&survey.node.state()),
     |survey| beacon::problems(survey.node),
     |survey| names::problems(survey.node),
-    |survey| agent_policy::problems(survey.node),
+    |survey| policy::problems(survey.node),
     unchosen::special_names,
     settings,
     anchors,
@@ -46,7 +46,7 @@ const SOURCES: &[fn(&Survey<'_>) -> Vec<Problem>] = &[
             .and_then(DaemonHandle::sites)
             .map_or_else(Vec::new, |sites| hosting::problems(sites))
     },
-    |survey| services::problems(survey.api),
+    |survey| services::handlers::problems(survey.api),
     waiting,
     |survey| survey.peer_problems.clone(),
     // Last, because the other functions may find a damaged file when they read it.

@@ -1,7 +1,6 @@
 //! Collects what voters have to know about operations, batches and petitions, as [`Change`]s with their votes.
 
 mod batch;
-mod music;
 mod past;
 mod power;
 mod roster;
@@ -19,7 +18,7 @@ use super::{
     petition_changes::{self, Stored},
     petitions,
     quorum::{Attendance, Seats},
-    sites, survey,
+    survey,
 };
 use crate::{
     api::change::{Change, Content, Diff, EntryChange, Tense},
@@ -27,6 +26,7 @@ use crate::{
         request::Failure,
         review::{Needed, ReviewAnswer, ReviewRequest},
     },
+    features::sites::{self, limits::SITE_REVIEW_REPEAT_PATIENCE, node::site_of},
     governance::{
         Governance, Proposal, State,
         ballot::{Ballot, Choice},
@@ -36,12 +36,11 @@ use crate::{
     },
     id::Id,
     key::{PublicKey, RawKey},
-    limits::{REVIEW_ENDED_MAX, REVIEW_PARTS_MAX, REVIEWS_MAX, SITE_REVIEW_REPEAT_PATIENCE},
+    limits::{REVIEW_ENDED_MAX, REVIEW_PARTS_MAX, REVIEWS_MAX},
     node::{
         Node,
         log::versions::Versions,
         petitions::{inbox, requested},
-        sites::site_of,
     },
 };
 use power::Powers;
@@ -203,9 +202,10 @@ impl<'a> Reviewer<'a> {
     fn complete(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<Change>, Failure> {
         let mut changes = self.all(ids, viewers)?;
         let diffs = changes.iter_mut().flat_map(|change| &mut change.diffs);
-        let (proposed, diffs): (Vec<_>, Vec<_>) =
-            diffs.filter_map(|diff| Some((sites::proposed(self.page, &diff.id)?, diff))).unzip();
-        let compared = sites::compare(self.api, &proposed, SITE_REVIEW_REPEAT_PATIENCE);
+        let (proposed, diffs): (Vec<_>, Vec<_>) = diffs
+            .filter_map(|diff| Some((sites::handlers::proposed(self.page, &diff.id)?, diff)))
+            .unzip();
+        let compared = sites::handlers::compare(self.api, &proposed, SITE_REVIEW_REPEAT_PATIENCE);
         diffs.into_iter().zip(compared).for_each(|(diff, site)| diff.site = Some(site));
         let (attendance, seats) = (Attendance::of(self.api), OnceCell::new());
         for change in &mut changes {
@@ -347,7 +347,7 @@ impl<'a> Reviewer<'a> {
             let Found::Entry(entry) = found else { return None };
             let site =
                 site_of(&entry.after).filter(|new| site_of(entry.known_before()) != Some(*new))?;
-            Some((entry.owner.clone(), sites::preview_url(self.api, site)?))
+            Some((entry.owner.clone(), sites::handlers::preview_url(self.api, site)?))
         });
         let previews = previews.take(REVIEW_PARTS_MAX).collect();
         Change { previews, ..self.change(id, author, tense, Content::Operations(Box::new(ranked))) }

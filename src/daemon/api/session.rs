@@ -3,9 +3,8 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use super::{
-    Api, agents, attestations, content, effect, excerpt, explain, forget, history, invitations,
-    keys, open_already, operations, petitions, quorum, reading::Reading, resolve, secrets, sites,
-    stats, trust,
+    Api, attestations, effect, excerpt, explain, forget, history, invitations, keys, open_already,
+    operations, petitions, quorum, reading::Reading, resolve, stats, trust,
 };
 use crate::{
     compat,
@@ -15,9 +14,9 @@ use crate::{
         report::{Carried, Chosen},
         request::{Answer, Draft, Failure, PageSelector, Request},
         server::Session,
-        services::Takeover,
     },
     daemon::handle::DaemonHandle,
+    features::{self, services::api::Takeover, sites},
     governance::{
         Governance, Refusal, operation::Register, presence::Presence, statement::Statement,
     },
@@ -57,21 +56,16 @@ pub struct NodeSession {
     exporting: Option<Records>,
     /// The log that is being exported as a bundle, by its id.
     bundled_log: Option<u64>,
-    /// Files that are being added.
-    importing: super::import::Importing,
-    /// The user of the client, by number.
-    user: u32,
-    /// The pipe that the last request has opened.
-    takeover: Option<Takeover>,
+    features: features::Session,
 }
 
 impl Session for NodeSession {
     fn set_user(&mut self, user: u32) {
-        self.user = user;
+        self.features.user = user;
     }
 
     fn takeover(&mut self) -> Option<Takeover> {
-        self.takeover.take()
+        self.features.takeover.take()
     }
 
     fn handle(&mut self, request: Request, progress: Progress) -> Result<Answer, Failure> {
@@ -102,10 +96,6 @@ impl Session for NodeSession {
             Request::Stats => Answer::Stats(Box::new(stats::stats(&node, running(api)?))),
             Request::Day => Answer::Day(crate::daemon::hours::day(running(api)?, node.now())),
             Request::Peers => Answer::Peers(Box::new(peers(api)?.peers()?)),
-            Request::Gateway { name } => {
-                Answer::Gateway(super::gateway::report(api, name.as_ref())?)
-            }
-            Request::WebNames => Answer::WebNames(super::gateway::links(api)),
             Request::Connections => Answer::Connections(peers(api)?.connections()),
             Request::Connect { to } => {
                 let peers = peers(api)?;
@@ -120,10 +110,6 @@ impl Session for NodeSession {
             Request::Log { from, wait } => {
                 let patience = if wait { LOG_WAIT } else { Duration::ZERO };
                 Answer::Log(running(api)?.recent.read(from, patience))
-            }
-            Request::Https(request) => {
-                let https = running(api)?.https();
-                Answer::Https(https.map(|https| https.handle(&node, request)).unwrap_or_default())
             }
             Request::FlushCache => {
                 Answer::CacheFlushed { removed: running(api)?.forward().flush() as u64 }
@@ -206,7 +192,7 @@ impl Session for NodeSession {
             Request::OwnPetitions => petitions::own(&node, node.now())?,
             Request::Refuse { refusal } => petitions::refuse(&node, &refusal, node.now())?,
             Request::Inbox { key } => {
-                sites::with_changed_files(api, None, api.awaiting(key, node.now())?)
+                sites::handlers::with_changed_files(api, None, api.awaiting(key, node.now())?)
             }
             Request::OfferedPages { keys } => Answer::OfferedPages(offered_pages(api, keys)?),
             Request::Stage { genesis, entries, said } => self.stage(genesis, entries, said)?,
@@ -242,23 +228,15 @@ impl Session for NodeSession {
             Request::Resolve { name, rtype, offline } => {
                 Answer::Resolved(resolve::resolve(api, &name, rtype, offline))
             }
-            Request::Explain { name } => sites::with_changed_files(
+            Request::Explain { name } => sites::handlers::with_changed_files(
                 api,
                 None,
                 Answer::Explained(explain::explain(api, &name)),
             ),
-            Request::Secret(request) => Answer::Secret(secrets::handle(api, request)?),
-            Request::Content(request) => {
-                Answer::Content(content::handle(api, &mut self.importing, request, progress)?)
-            }
-            Request::Agent(request) => Answer::Agent(agents::handle(&node, self.user, request)?),
-            Request::Service(request) => {
-                Answer::Services(super::services::handle(api, request, &mut self.takeover)?)
-            }
             Request::Field { page } => {
                 Answer::Field(attestations::report(api, &node.select(&page)?))
             }
-            Request::Site(request) => Answer::Site(sites::handle(api, request)?),
+            request => features::handle(api, &mut self.features, request, progress)?,
         })
     }
 }
@@ -294,18 +272,15 @@ impl NodeSession {
     }
 
     pub fn new(node: Arc<Node>, daemon: Option<Arc<DaemonHandle>>) -> NodeSession {
-        let (reading, importing) = (None, Default::default());
         let user = control_socket::user_number(users::real_id());
         NodeSession {
             node,
             daemon,
             staged: PageLog::default(),
-            reading,
+            reading: None,
             exporting: None,
             bundled_log: None,
-            importing,
-            user,
-            takeover: None,
+            features: features::Session::new(user),
         }
     }
 
@@ -406,7 +381,7 @@ fn peers(api: Api<'_>) -> Result<&Peers, Failure> {
 }
 
 /// The running daemon.
-fn running(api: Api<'_>) -> Result<&DaemonHandle, Failure> {
+pub(crate) fn running(api: Api<'_>) -> Result<&DaemonHandle, Failure> {
     api.daemon.ok_or_else(|| {
         Failure::unreachable(match Platform::CURRENT {
             Platform::Linux => {

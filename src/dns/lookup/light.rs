@@ -19,7 +19,7 @@ use crate::{
 
 impl Answer<'_> {
     /// SERVFAIL, because a light copy is missing the bucket of this name.
-    pub(in crate::dns) fn without_bucket(page: Id, name: Name) -> Answer<'static> {
+    pub(crate) fn without_bucket(page: Id, name: Name) -> Answer<'static> {
         let text = format!("the light copy of its page has not fetched the part with {name} yet");
         let failed = Answer::failed(Rcode::SERVFAIL, EDE_NOT_READY, text);
         Answer { source: Source::Page, lacking: Some(Lacking { page, name }), ..failed }

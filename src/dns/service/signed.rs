@@ -12,14 +12,19 @@ use super::{
     Exchange, Service, Via,
     waiting::{PendingTransfer, Work},
 };
-use crate::dns::{
-    Answer, Client, Query, Rcode,
-    answer::{CLASS_IN, EDE_NOT_SUPPORTED},
-    transfer::{
-        Handled, Transfer, Transfers,
-        tsig::{self, Malformed, Signed, Signing},
+use crate::{
+    dns::{
+        Answer, Client, Query, Rcode,
+        answer::{CLASS_IN, EDE_NOT_SUPPORTED},
+        transfer::{
+            Handled, Transfer, Transfers,
+            tsig::{self, Malformed, Signed, Signing},
+        },
     },
-    updates::{self, Holder, Rejection, SignedUpdate, UpdateService},
+    features::updates::{
+        self,
+        dns::{Holder, Rejection, SignedUpdate, UpdateService},
+    },
 };
 
 /// What becomes of a message.
@@ -106,7 +111,7 @@ impl Service {
                 if !query.is_update() {
                     return Route::Query;
                 }
-                let rejection = updates::read(query, request).err();
+                let rejection = updates::dns::read(query, request).err();
                 self.rejected(query, exchange, &rejection.unwrap_or(Rejection::TransferKey))
             }
             Handled::Answer(answer, signing) => {
@@ -164,7 +169,7 @@ impl Service {
         if query.is_update() {
             let port = if let Via::Datagram(port) = via { Some(port) } else { None };
             let source = (exchange.client.address, port);
-            return match updates::read(query, request) {
+            return match updates::dns::read(query, request) {
                 Ok(update) => {
                     let update = Box::new(SignedUpdate { holder, update, source });
                     Route::Wait(Work::Update(updates.clone(), update))

@@ -23,9 +23,11 @@ use crate::{
             metrics::Course,
             tsig::{Signer, Signing},
         },
-        updates::{Rejection, SignedUpdate, UpdateService},
     },
-    update::Credential,
+    features::updates::{
+        Credential,
+        dns::{Rejection, SignedUpdate, UpdateService},
+    },
 };
 
 /// A message whose response is not known yet.

@@ -110,7 +110,7 @@ impl RecentRefusals {
     }
 
     /// Does the same for a reason that the caller has numbered.
-    pub(in crate::dns) fn is_reason_due(&mut self, from: IpAddr, reason: usize, now: u64) -> bool {
+    pub(crate) fn is_reason_due(&mut self, from: IpAddr, reason: usize, now: u64) -> bool {
         // A clock that was set back must not suppress messages for longer.
         self.0.retain(|(.., at)| now.abs_diff(*at) < REFUSAL_SAID_EVERY.as_secs());
         let is_it = |logged: &(IpAddr, usize, u64)| (logged.0, logged.1) == (from, reason);

@@ -331,22 +331,22 @@ impl Signed {
     }
 
     /// The name of the key that the record claims.
-    pub(in crate::dns) fn key_name(&self) -> &Name {
+    pub(crate) fn key_name(&self) -> &Name {
         &self.record.key
     }
 
     /// The algorithm of the record, if it is supported.
-    pub(in crate::dns) fn supported_algorithm(&self) -> Option<Algorithm> {
+    pub(crate) fn supported_algorithm(&self) -> Option<Algorithm> {
         let row = Algorithm::ALL.iter().find(|(.., wire)| *wire == self.record.algorithm.wire());
         row.map(|(algorithm, ..)| *algorithm)
     }
 
     /// The time of signing, in seconds since 1970.
-    pub(in crate::dns) fn time(&self) -> u64 {
+    pub(crate) fn time(&self) -> u64 {
         self.record.time
     }
 
-    pub(in crate::dns) fn mac(&self) -> &[u8] {
+    pub(crate) fn mac(&self) -> &[u8] {
         &self.record.mac
     }
 
@@ -449,7 +449,7 @@ impl Signer {
 
 /// How a response is signed.
 #[derive(Clone)]
-pub(in crate::dns) enum Signing {
+pub(crate) enum Signing {
     None,
     Signer(Signer),
     /// The request's signature was invalid. The response carries a TSIG error.

@@ -101,16 +101,13 @@ impl Network {
     }
 
     /// The endpoint and address for another connection with a relayed peer, through the same relay (W4).
-    pub(in crate::network) fn relayed_way(
-        &self,
-        key: &PublicKey,
-    ) -> Option<(&Endpoint, SocketAddr)> {
+    pub(crate) fn relayed_way(&self, key: &PublicKey) -> Option<(&Endpoint, SocketAddr)> {
         let (address, _) = self.0.relaying.switch.route(self.relay_of(key)?, key)?;
         Some((&self.0.relaying.endpoint, address))
     }
 
     /// Checks and replaces the relay of a service connection, as for an N1 connection.
-    pub(in crate::network) fn supervise_relayed(
+    pub(crate) fn supervise_relayed(
         &self,
         connection: Connection,
         key: PublicKey,
@@ -268,7 +265,7 @@ impl Shared {
     }
 
     /// The current address of a peer.
-    pub(in crate::network) fn address_of(&self, live: &Live) -> SocketAddr {
+    pub(crate) fn address_of(&self, live: &Live) -> SocketAddr {
         let address = crate::network::canonical(live.connection.remote_address());
         match live.peer.is_relayed() {
             true => self.relaying.switch.path(address).map_or(live.peer.address, |at| at.shown()),

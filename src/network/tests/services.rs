@@ -9,11 +9,13 @@ use tokio::{
 
 use super::*;
 use crate::{
+    features::services::{
+        Caller, Refusal, ServiceError, StreamRequest, Target,
+        limits::{SERVICE_STREAMS_MAX, SERVICE_UPLOAD_WINDOW_BYTES},
+        network::{Admitted, ServiceHost, ServiceStream},
+    },
     id::Id,
-    limits::{SERVICE_STREAMS_MAX, SERVICE_UPLOAD_WINDOW_BYTES},
-    network::service::{Admitted, ServiceHost, ServiceStream},
     page::name::Name,
-    web::service::{Caller, Refusal, ServiceError, StreamRequest, Target},
 };
 
 /// Admits one node to one port, until `revoked` changes.

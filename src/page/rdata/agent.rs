@@ -5,7 +5,7 @@ use crate::key::PublicKey;
 /// The data of an AGENT record.
 ///
 /// Wire form: character-strings (RFC 1035 section 3.3): the identity as `did:key`, a beacon of the agent's node, and one or
-/// more capabilities. The agent's card ([`crate::agent::Card`]) says what is current.
+/// more capabilities. The agent's card (`crate::features::agents::Card`) says what is current.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AgentEntry {
     pub agent: PublicKey,

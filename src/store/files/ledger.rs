@@ -45,7 +45,7 @@ pub(in crate::store) struct Ledger {
 }
 
 /// A file as it is on the disk.
-pub(in crate::store) enum Found {
+pub(crate) enum Found {
     Sound(Bytes),
     Lost(Loss),
 }

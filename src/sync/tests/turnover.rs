@@ -128,7 +128,7 @@ fn news_of_a_busy_page_stays_within_the_budget() {
             newest = Some(news.standing);
         }
     }
-    assert!(bytes < crate::limits::NOTICE_BUDGET_BYTES, "{bytes} bytes");
+    assert!(bytes < NOTICE_BUDGET_BYTES, "{bytes} bytes");
     assert_eq!(newest, Some(standing(&lone)));
 }
 

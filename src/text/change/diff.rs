@@ -5,7 +5,7 @@ use std::fmt;
 use crate::{
     api::change::{Diff, EntryChange, FileChanges, SiteChange, Totals},
     control::shell_word::{typed, typed_page},
-    music::album::MUSIC_TYPES,
+    features::{music::album::MUSIC_TYPES, sites::changes::ChangeKind},
     page::{
         entry::RecordSet,
         name::Owner,
@@ -14,7 +14,6 @@ use crate::{
     },
     plural::{counted, percent, size},
     text::shortened,
-    web::site::changes::ChangeKind,
 };
 
 /// Lines of a diff, and characters of each (choice: a large entry must keep a list readable and a

@@ -1,14 +1,14 @@
-//! Describes a change of one name's records, type by type. Music is described in [`super::music`].
+//! Describes a change of one name's records, type by type. Music is described in `crate::features::music::text`.
 
 use std::collections::BTreeSet;
 
 use super::{bare, diff::data_text, key_text, name, quoted};
 use crate::{
     api::change::{EntryEffect, PageContext},
+    features::music::album::MUSIC_TYPES,
     id::Id,
     key::PublicKey,
     limits::REVIEW_VALUES_MAX,
-    music::album::MUSIC_TYPES,
     page::{
         entry::RecordSets,
         name::Owner,

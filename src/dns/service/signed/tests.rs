@@ -18,15 +18,17 @@ use crate::{
         shutdown::Shutdown,
         transfer::{Algorithm, Key, Rules, tsig::Signer},
     },
+    features::updates::{
+        Applying, Change, Credential, Outcome, Update, UpdateRefusal, Updates,
+        store::SignatureTimes,
+    },
     id::Id,
     mutex::lock,
     page::{Page, name::Name, rdata, record::RecordType},
     store::{
         disk::Disk,
         fake::{Bytes, FakeDisk, Names, Operation, Survival},
-        signature_times::SignatureTimes,
     },
-    update::{Applying, Change, Credential, Outcome, Update, UpdateRefusal, Updates},
 };
 
 const NOW: u64 = 1_700_000_000;

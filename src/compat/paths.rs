@@ -1,0 +1,97 @@
+//! The released paths of modules and types that have moved or were renamed.
+//!
+//! Each module here has the name of the module that re-exports all of it.
+
+pub mod root {
+    pub use crate::{simulation as world, system as ambient};
+
+    pub mod agent {
+        #[expect(deprecated, reason = "the name in version 0.2")]
+        pub use crate::features::agents::card::Place;
+        pub use crate::features::agents::{
+            AgentRefusal, Agents, Asked, Attachment, Attempt, Body, Capability, Card, Change, Job,
+            Message, NodeContact, Outgoing, OwnAgent, Received, Recipient, Row, SealedMessage,
+            TaskState, asked, attachment, card, exchange, holding, jobs, message, outgoing, own,
+            policy, receiving, task,
+        };
+    }
+}
+
+pub mod content {
+    pub use crate::features::music::library as shelf;
+}
+
+pub mod control {
+    pub use crate::{
+        control::sync_status as remarks,
+        features::{agents::api as agents, music::api as content},
+    };
+}
+
+pub mod daemon {
+    pub use crate::daemon::{
+        api::beacon, handle as running, log_buffer as recent, sockets as doors,
+    };
+    pub use crate::node::{
+        self, env as surroundings, follow_policy as wishes, freshness,
+        log::verify_parallel as many, publish as shown,
+    };
+
+    pub mod adopt {
+        pub use crate::node::install_snapshot::*;
+
+        /// How the message of a full disk begins.
+        pub const NO_ROOM: &str = "the disk is full";
+    }
+
+    pub mod whole {
+        pub use crate::node::log::replay::*;
+
+        /// Causes of notes, as the log has them.
+        pub const FETCHED: &str = "fetched";
+        pub const CARRIED: &str = "carried";
+        pub const SUBMITTED: &str = "submitted";
+    }
+
+    pub mod inbox {
+        #[expect(deprecated, reason = "a released path")]
+        pub use crate::daemon::api::petitions::awaiting;
+        pub use crate::daemon::api::petitions::{ask, of, one, own, petition_report, refuse};
+
+        #[deprecated(note = "renamed to `daemon::api::petitions::PetitionStatus`")]
+        pub type Told<'a> = crate::daemon::api::petitions::PetitionStatus<'a>;
+
+        pub use crate::node::petitions::inbox::*;
+    }
+
+    pub mod outbox {
+        pub use crate::daemon::api::petitions::{keep, sent, with_prefix};
+        pub use crate::node::petitions::{hosts::*, outbox::*};
+    }
+    #[deprecated(note = "renamed to `Startup`")]
+    pub type Ground = crate::daemon::Startup;
+}
+
+pub mod http {
+    pub use crate::{
+        features::music::http::{gateway, subsonic},
+        http::StatusProvider as Shown,
+    };
+}
+
+pub mod limits {
+    pub use crate::features::agents::limits::*;
+}
+
+pub mod node {
+    pub use crate::features::{agents::node as agents, music::node as content};
+}
+
+pub mod store {
+    pub use crate::features::agents::store as mail;
+
+    #[deprecated(note = "renamed to `PetitionBox`")]
+    pub type Tray = crate::store::PetitionBox;
+    #[deprecated(note = "renamed to `StateFile`")]
+    pub type Note = crate::store::StateFile;
+}

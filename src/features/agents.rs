@@ -1,0 +1,345 @@
+//! Agents: programs that act for people, their messages, and their tasks (A1 to A6).
+//!
+//! [`Agents`] has all that a node keeps of them: its own agents, other agents' cards, and messages on their way. It
+//! decides
+//! what is sent to which node, what is accepted, and who works on a task. Calls take the time and random octets, and collect
+//! what has to be stored as [`Change`]s. Clones are cheap, so that a change that cannot be stored is dropped.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use imbl::OrdMap;
+use serde::{Serialize, de::IgnoredAny};
+
+use crate::{
+    features::agents::limits::{AGENT_NAME_CHARS_MAX, AGENTS_MAX, MAIL_KEY_LIFE},
+    forwarding::{quota::Tally, retries::Retries},
+    id::Id,
+    key::{PublicKey, RawKey},
+    limits::CLOCK_SET_BACK_MIN,
+};
+
+pub mod api;
+pub mod asked;
+pub mod attachment;
+pub(crate) mod calls;
+pub mod card;
+pub(crate) mod cli;
+#[warn(missing_docs)]
+pub(crate) mod client;
+pub(crate) mod daemon;
+pub mod exchange;
+pub(crate) mod handlers;
+pub mod holding;
+pub(crate) mod home_proof;
+pub mod jobs;
+pub(crate) mod limits;
+pub(crate) mod mcp;
+pub mod message;
+pub mod node;
+pub mod outgoing;
+pub mod own;
+pub(crate) mod peers;
+mod policies;
+pub mod policy;
+pub mod receiving;
+mod rows;
+mod senders;
+pub mod store;
+pub mod task;
+
+pub use attachment::Attachment;
+pub use card::{Capability, Card, NodeContact};
+pub use message::{Body, Message, SealedMessage};
+pub use own::OwnAgent;
+pub use rows::{AgentRefusal, Asked, Attempt, Change, Job, Outgoing, Received, Recipient, Row};
+pub use task::TaskState;
+
+use rows::{Handover, HeldMessage, KnownCard, Relay, decode, encode, id_of};
+
+/// What a node keeps of agents.
+#[derive(Clone, Default)]
+pub struct Agents {
+    own: OrdMap<PublicKey, Arc<OwnAgent>>,
+    /// The policies of its agents with programs.
+    policies: BTreeMap<RawKey, Arc<policy::Policy>>,
+    /// Cards of agents of other nodes.
+    cards: OrdMap<PublicKey, Arc<KnownCard>>,
+    /// Messages of its agents that wait for their delivery.
+    outgoing: OrdMap<Id, Arc<Outgoing>>,
+    outgoing_places: usize,
+    /// Messages that it keeps for agents of other nodes.
+    held: OrdMap<Id, Arc<HeldMessage>>,
+    held_places: usize,
+    held_from: Tally,
+    /// Messages for people.
+    inbox: OrdMap<Id, Arc<Received>>,
+    inbox_places: usize,
+    inbox_from: Tally,
+    /// Messages that have arrived, and until when they could be repeated.
+    seen: OrdMap<Id, u64>,
+    /// Tasks that its agents have received.
+    jobs: OrdMap<Id, Arc<Job>>,
+    /// Tasks that its agents gave to other agents.
+    asked: OrdMap<Id, Arc<Asked>>,
+    /// The nodes of the senders of `inbox` and `jobs`, by sender.
+    homes: OrdMap<Id, RawKey>,
+
+    // Not stored.
+    /// Nodes that have not answered.
+    retries: Retries,
+    handover: Handover,
+    relays: BTreeMap<PublicKey, Relay>,
+    /// When a node that had no space for an agent's messages may get some again.
+    pauses: BTreeMap<(PublicKey, PublicKey), u64>,
+    /// When a node may be asked again for the card of an agent.
+    card_pauses: BTreeMap<(PublicKey, PublicKey), u64>,
+    expired_at: u64,
+    /// Counts the messages that were sent since the start.
+    sent: u64,
+    changes: Vec<Change>,
+}
+
+/// Seconds of a day, after which removed rows leave the disk.
+const DAY: u64 = 86_400;
+
+impl Agents {
+    /// What has to be stored since the last call.
+    pub fn take_changes(&mut self) -> Vec<Change> {
+        let mut changes = std::mem::take(&mut self.changes);
+        // Both ends of a task between two agents of this node refer to the same files.
+        changes.retain(|change| !matches!(change, Change::Forget(file) if self.needs(file)));
+        changes
+    }
+
+    /// Whether a task is unfinished, or its result has not arrived.
+    pub(crate) fn has_work(&self) -> bool {
+        self.has_open_tasks()
+            || self.jobs.values().any(|job| !job.state.is_final())
+            || !self.wanted_results().is_empty()
+    }
+
+    /// Whether a task still needs a content as its input or result.
+    fn needs(&self, content: &Id) -> bool {
+        let of_asked = self.asked.values().flat_map(|it| it.input.iter().chain(&it.result));
+        let of_jobs = self.jobs.values().flat_map(|job| {
+            let input = Some(&job.order.input).filter(|_| !job.state.is_final());
+            input.into_iter().chain(&job.result)
+        });
+        of_asked.chain(of_jobs).filter_map(Attachment::content).any(|it| it.content == *content)
+    }
+
+    /// The agents of this node.
+    pub fn own(&self) -> impl Iterator<Item = &OwnAgent> {
+        self.own.values().map(|agent| &**agent).filter(|agent| agent.removed.is_none())
+    }
+
+    /// The agent of this node with this name.
+    ///
+    /// # Errors
+    /// [`AgentRefusal::Unknown`].
+    pub fn named(&self, name: &str) -> Result<&OwnAgent, AgentRefusal> {
+        let found = self.own().find(|agent| agent.name == name);
+        found.ok_or_else(|| AgentRefusal::Unknown(name.to_owned()))
+    }
+
+    /// The agent of this node with this key.
+    pub fn own_agent(&self, agent: &PublicKey) -> Option<&OwnAgent> {
+        self.own.get(agent).map(|agent| &**agent)
+    }
+
+    /// Adds an agent, which is refreshed next. One of this name that no page lists yet keeps its key and messages.
+    ///
+    /// # Errors
+    /// [`AgentRefusal`]. Nothing has changed then.
+    pub fn add(&mut self, agent: OwnAgent) -> Result<(), AgentRefusal> {
+        let name = &agent.name;
+        let is_name = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
+        if !(1..=AGENT_NAME_CHARS_MAX).contains(&name.len()) || !name.chars().all(is_name) {
+            return Err(AgentRefusal::Name(name.clone()));
+        }
+        agent.capabilities.iter().try_for_each(Capability::check)?;
+        let known = self.own().find(|other| other.name == *name).cloned();
+        if let Some(mut other) = known {
+            if other.page.is_some() || agent.page.is_none() || other.owner != agent.owner {
+                return Err(AgentRefusal::Taken(name.clone()));
+            }
+            (other.page, other.program) = (agent.page, agent.program.clone());
+            other.capabilities.clone_from(&agent.capabilities);
+            self.own.insert(other.public(), Arc::new(other));
+            self.changes.push(Change::Own);
+            return Ok(());
+        }
+        if self.own().count() >= AGENTS_MAX {
+            return Err(AgentRefusal::Many);
+        }
+        self.own.insert(agent.public(), Arc::new(agent));
+        self.changes.push(Change::Own);
+        Ok(())
+    }
+
+    /// Removes an agent with its messages and tasks. Its key follows when the givers of its tasks know.
+    ///
+    /// # Errors
+    /// [`AgentRefusal::Unknown`].
+    pub fn remove(&mut self, name: &str, now: u64) -> Result<(), AgentRefusal> {
+        let mut own = self.named(name)?.clone();
+        let (agent, raw) = (own.public(), own.public().raw());
+        let of = |is_its: bool, id: &Id| is_its.then_some(*id);
+        let asked = self.asked.iter().filter_map(|(id, row)| of(row.from == raw, id));
+        for id in asked.collect::<Vec<_>>() {
+            // One that has ended is only dropped.
+            let _ = self.cancel_asked(&id, now);
+            self.drop_asked(&id);
+        }
+        let jobs = self.jobs.iter().filter_map(|(id, row)| of(row.agent == raw, id));
+        for id in jobs.collect::<Vec<_>>() {
+            self.reject_job(&id, "the agent was removed", now);
+            self.drop_job(&id);
+        }
+        let inbox = self.inbox.iter().filter_map(|(id, row)| of(row.to == raw, id));
+        inbox.collect::<Vec<_>>().iter().for_each(|id| self.drop_received(id));
+        (own.removed, own.program) = (Some(now), None);
+        self.own.insert(agent, Arc::new(own));
+        self.changes.extend([Change::Own, Change::Erase]);
+        Ok(())
+    }
+
+    /// Deletes the keys of removed agents that have nothing left to say.
+    fn expire_own(&mut self, now: u64) {
+        let is_over = |(key, own): &(&PublicKey, &Arc<OwnAgent>)| {
+            let is_silent = !self.outgoing.values().any(|row| row.from == key.raw());
+            own.removed.is_some_and(|at| is_silent || now >= at + MAIL_KEY_LIFE.as_secs())
+        };
+        let over: Vec<PublicKey> = self.own.iter().filter(is_over).map(|(key, _)| *key).collect();
+        for key in over {
+            self.own.remove(&key);
+            self.policies.remove(&key.raw());
+            self.changes.push(Change::Own);
+            let left = self.outgoing.iter().filter(|(_, row)| row.from == key.raw());
+            let left: Vec<Id> = left.map(|(id, _)| *id).collect();
+            left.iter().for_each(|id| self.drop_outgoing(id));
+        }
+    }
+
+    /// Renews the keys and cards of all agents. `nodes`: this node, and the nodes that the page names.
+    ///
+    /// # Errors
+    /// [`AgentRefusal::Card`].
+    pub fn refresh(
+        &mut self,
+        nodes: &dyn Fn(Option<&Id>) -> Vec<NodeContact>,
+        random: &mut dyn FnMut() -> [u8; 32],
+        now: u64,
+    ) -> Result<(), AgentRefusal> {
+        let all: Vec<PublicKey> = self.own.keys().copied().collect();
+        for key in all {
+            let Some(agent) = self.own.get(&key) else { continue };
+            let mut renewed = OwnAgent::clone(agent);
+            if renewed.refresh(nodes(agent.page.as_ref()), random, now)? {
+                self.own.insert(key, Arc::new(renewed));
+                self.changes.push(Change::Own);
+            }
+        }
+        Ok(())
+    }
+
+    /// The own agents in stored form. It has their keys. Their policies follow as a second value, which older versions ignore.
+    pub fn encode_own(&self) -> Vec<u8> {
+        let mut bytes = encode(&self.own.values().collect::<Vec<_>>());
+        if !self.policies.is_empty() {
+            bytes.extend(encode(&self.policies));
+        }
+        bytes
+    }
+
+    /// Restores the own agents.
+    ///
+    /// # Errors
+    /// Why the bytes are not agents.
+    pub fn restore_own(&mut self, bytes: &[u8]) -> Result<(), String> {
+        let agents: Vec<OwnAgent> = decode(bytes)?;
+        let mut rest = bytes;
+        rmp_serde::from_read::<_, IgnoredAny>(&mut rest).map_err(|error| error.to_string())?;
+        self.policies = if rest.is_empty() { BTreeMap::new() } else { decode(rest)? };
+        self.own = agents.into_iter().map(|agent| (agent.public(), Arc::new(agent))).collect();
+        Ok(())
+    }
+
+    /// Restores a stored row.
+    ///
+    /// # Errors
+    /// Why the bytes are not such a row.
+    pub fn restore(&mut self, row: Row, id: Id, bytes: &[u8]) -> Result<(), String> {
+        match row {
+            Row::Card => {
+                let known: KnownCard = decode(bytes)?;
+                self.cards.insert(known.card.agent(), Arc::new(known));
+            }
+            Row::Outgoing => self.put_outgoing(id, decode(bytes)?),
+            Row::Held => self.put_held(id, decode(bytes)?),
+            Row::Received => self.put_received(id, decode(bytes)?),
+            Row::Seen => drop(self.seen.insert(id, decode(bytes)?)),
+            Row::Job => drop(self.jobs.insert(id, Arc::new(decode(bytes)?))),
+            Row::Home => drop(self.homes.insert(id, decode(bytes)?)),
+            Row::Asked => drop(self.asked.insert(id, Arc::new(decode(bytes)?))),
+        }
+        self.changes.clear();
+        Ok(())
+    }
+
+    /// All rows in stored form.
+    pub fn rows(&self) -> impl Iterator<Item = (Row, Id, Vec<u8>)> {
+        fn of<T: Serialize>(
+            row: Row,
+            rows: &OrdMap<Id, T>,
+        ) -> impl Iterator<Item = (Row, Id, Vec<u8>)> {
+            rows.iter().map(move |(id, value)| (row, *id, encode(value)))
+        }
+        let cards = self.cards.iter().map(|(key, card)| (Row::Card, id_of(key), encode(card)));
+        cards
+            .chain(of(Row::Outgoing, &self.outgoing))
+            .chain(of(Row::Held, &self.held))
+            .chain(of(Row::Received, &self.inbox))
+            .chain(of(Row::Seen, &self.seen))
+            .chain(of(Row::Job, &self.jobs))
+            .chain(of(Row::Asked, &self.asked))
+            .chain(of(Row::Home, &self.homes))
+    }
+
+    fn store<T: Serialize>(&mut self, row: Row, id: Id, value: &T) {
+        self.changes.push(Change::Put(row, id, encode(value)));
+    }
+
+    /// Drops rows whose time is over.
+    fn expire(&mut self, now: u64) {
+        // A minute is nothing in two weeks.
+        if now < self.expired_at + 60 && now >= self.expired_at {
+            return;
+        }
+        if self.expired_at.saturating_sub(now) > CLOCK_SET_BACK_MIN.as_secs() {
+            // These hold times of the wrong clock.
+            self.pauses.clear();
+            self.card_pauses.clear();
+            self.relays.clear();
+        }
+        if now / DAY != self.expired_at / DAY {
+            self.changes.push(Change::Erase);
+        }
+        self.expired_at = now;
+        self.expire_own(now);
+        let held = self.held.iter().filter(|(_, held)| now >= held.message.until);
+        held.map(|(id, _)| *id).collect::<Vec<_>>().iter().for_each(|id| self.drop_held(id));
+        let seen = self.seen.iter().filter(|(_, until)| now >= **until).map(|(id, _)| *id);
+        for id in seen.collect::<Vec<_>>() {
+            self.seen.remove(&id);
+            self.changes.push(Change::Remove(Row::Seen, id));
+        }
+        self.pauses.retain(|_, until| now < *until);
+        self.card_pauses.retain(|_, until| now < *until);
+        self.expire_cards(now);
+        self.expire_outgoing(now);
+        self.expire_jobs(now);
+        self.expire_asked(now);
+        self.expire_homes();
+    }
+}

@@ -1,0 +1,342 @@
+//! Tasks that agents of this node gave to other agents (A5).
+//!
+//! A task goes to one agent that offers the capability. When that one rejects it, fails, or is late, the next one gets it. The
+//! first result counts.
+
+use std::sync::Arc;
+
+use super::{
+    Agents,
+    attachment::{Attachment, SealedContent},
+    card::NodeContact,
+    limits::{ASKED_AGENTS_MAX, ASKED_MAX, JOB_KEPT, REPORT_WORDS_BYTES_MAX},
+    message::Body,
+    rows::{AgentRefusal, Asked, Attempt, Change, Recipient, Row},
+    task::{Order, Report, TaskState},
+};
+use crate::{
+    id::Id,
+    key::{PublicKey, RawKey},
+};
+
+/// A result that is content, and not on this machine yet.
+#[derive(Clone, Debug)]
+pub struct WantedResult {
+    pub asked: Id,
+    pub content: SealedContent,
+    /// The node of the agent that has it.
+    pub from: Option<NodeContact>,
+}
+
+/// A new task.
+#[derive(Clone, Debug)]
+pub struct Task {
+    pub capability: String,
+    pub input: Attachment,
+    pub deadline: u64,
+    pub only: Option<Recipient>,
+}
+
+/// The reason of a task that has reached its deadline.
+const LATE: &str = "no agent completed the task in time";
+
+impl Attempt {
+    /// How the attempt has ended, as a sentence.
+    fn outcome(&self) -> String {
+        let state = self.state.unwrap_or(TaskState::Failed);
+        let why = if self.words.is_empty() { String::new() } else { format!(": {}", self.words) };
+        format!("{} {state}{why}", self.to.name)
+    }
+}
+
+impl Asked {
+    /// Why the task has failed at its deadline, with the last reason that an agent gave.
+    fn why_late(&self) -> String {
+        let failed = self.attempts.iter().rfind(|past| past.state == Some(TaskState::Failed));
+        failed.map_or_else(|| LATE.to_owned(), |past| format!("{LATE}; {}", past.outcome()))
+    }
+}
+
+impl Agents {
+    /// Keeps a new task, which [`Agents::advance`] gives to an agent.
+    ///
+    /// # Errors
+    /// [`AgentRefusal`]. Nothing has changed then.
+    pub fn ask(
+        &mut self,
+        from: &PublicKey,
+        task: Task,
+        id: Id,
+        now: u64,
+    ) -> Result<(), AgentRefusal> {
+        if self.asked.len() >= ASKED_MAX {
+            let over = self.asked.values().filter(|asked| !asked.is_open());
+            let oldest = over.min_by_key(|asked| asked.ended).map(|asked| asked.id);
+            self.drop_asked(&oldest.ok_or(AgentRefusal::ManyTasks(ASKED_MAX))?);
+        }
+        let Task { capability, input, deadline, only } = task;
+        let (attempts, words, result, ended) = Default::default();
+        let asked = Asked {
+            id,
+            from: from.raw(),
+            capability,
+            input: Some(input),
+            created: now,
+            deadline,
+            only,
+            attempts,
+            state: TaskState::Submitted,
+            words,
+            result,
+            is_here: false,
+            ended,
+        };
+        self.put_asked(asked);
+        Ok(())
+    }
+
+    /// Whether an agent has to be found for a task, or may be late.
+    pub fn has_open_tasks(&self) -> bool {
+        self.asked.values().any(|asked| !asked.state.is_final())
+    }
+
+    fn put_asked(&mut self, asked: Asked) {
+        self.store(Row::Asked, asked.id, &asked);
+        self.asked.insert(asked.id, Arc::new(asked));
+    }
+
+    /// Gives open tasks to the next agents where that is due. `offers`: agents that offer a capability.
+    pub fn advance(
+        &mut self,
+        offers: &dyn Fn(&str) -> Vec<Recipient>,
+        random: &mut dyn FnMut() -> [u8; 32],
+        now: u64,
+    ) {
+        let open = self.asked.values().filter(|asked| !asked.state.is_final());
+        for asked in open.cloned().collect::<Vec<_>>() {
+            if now >= asked.deadline {
+                self.end_asked(&asked, TaskState::Failed, &asked.why_late(), now);
+                continue;
+            }
+            let tried =
+                |one: &Recipient| asked.attempts.iter().any(|past| past.to.agent == one.agent);
+            let mut next = match &asked.only {
+                Some(only) => vec![only.clone()],
+                None => offers(&asked.capability),
+            };
+            next.retain(|one| !tried(one));
+            // An agent of this node gets it when its inbox has space.
+            let has_room = |one: &Recipient| {
+                let agent = PublicKey::admitted_before(one.agent);
+                !self.own.contains_key(&agent) || self.has_room_for_job(asked.from)
+            };
+            if !next.is_empty() && !next.iter().any(has_room) {
+                continue;
+            }
+            next.retain(has_room);
+            // First those whose nodes answer. Each task begins at another one, so that all get some.
+            next.sort_by_key(|one| {
+                let place = Id::hash(&[asked.id.as_bytes(), &one.agent.0]);
+                (self.is_away(&one.agent), place)
+            });
+            let may_go_on = !next.is_empty() && asked.attempts.len() < ASKED_AGENTS_MAX;
+            let last = asked.attempts.last();
+            let is_away = last.is_some_and(|last| self.is_away(&last.to.agent));
+            if !asked.is_due(may_go_on, is_away, now) {
+                continue;
+            }
+            match next.into_iter().next().filter(|_| may_go_on) {
+                Some(next) => self.give(&asked, next, Id::hash(&[&random()]), now),
+                None => self.give_up(&asked, now),
+            }
+        }
+    }
+
+    /// Whether the node of an agent has not answered.
+    fn is_away(&self, agent: &RawKey) -> bool {
+        let known = self.cards.get(&PublicKey::admitted_before(*agent));
+        known.is_some_and(|known| self.retries.is_silent(&known.card.home().key))
+    }
+
+    /// Notes that the node of an agent refuses a task.
+    pub(super) fn note_refused(&mut self, task: &Id, why: &str) {
+        let has_it = |asked: &&Arc<Asked>| asked.attempts.iter().any(|past| past.task == *task);
+        if let Some(asked) = self.asked.values().find(has_it).map(|asked| asked.id) {
+            let words = &why[..why.floor_char_boundary(REPORT_WORDS_BYTES_MAX)];
+            self.note_state(&asked, task, TaskState::Rejected, words);
+        }
+    }
+
+    /// Gives a task to an agent.
+    fn give(&mut self, asked: &Asked, to: Recipient, task: Id, now: u64) {
+        let Some(input) = asked.input.clone() else { return };
+        let (id, capability, deadline) = (asked.id, asked.capability.clone(), asked.deadline);
+        let order = Order { id, capability, input, deadline };
+        let from = PublicKey::admitted_before(asked.from);
+        // Noted first: an agent of this node answers immediately.
+        let (state, words) = (None, String::new());
+        let attempt = Attempt { to: to.clone(), task, since: now, state, words };
+        let mut given = asked.clone();
+        given.attempts.push(attempt);
+        self.put_asked(given);
+        if let Err(refusal) = self.send(&from, to, Body::Task(order), None, task, now) {
+            let words = refusal.to_string();
+            let end = words.floor_char_boundary(REPORT_WORDS_BYTES_MAX);
+            self.note_state(&asked.id, &task, TaskState::Failed, &words[..end]);
+        }
+    }
+
+    /// Ends a task that no further agent can do. An agent that still works on it may end it.
+    fn give_up(&mut self, asked: &Asked, now: u64) {
+        let is_worked_on = |past: &Attempt| past.state.is_none_or(|state| !state.is_final());
+        if asked.attempts.iter().any(is_worked_on) {
+            return;
+        }
+        let words = match asked.attempts.last() {
+            None => format!("no agent listed in this node's pages offers `{}`", asked.capability),
+            Some(last) => last.outcome(),
+        };
+        self.end_asked(asked, TaskState::Failed, &words, now);
+    }
+
+    fn note_state(&mut self, asked: &Id, task: &Id, state: TaskState, words: &str) {
+        let Some(row) = self.asked.get(asked) else { return };
+        let mut row = Asked::clone(row);
+        let attempt = row.attempts.iter_mut().find(|attempt| attempt.task == *task);
+        if let Some(attempt) = attempt
+            && attempt.state.is_none_or(|before| before < state && !before.is_final())
+        {
+            attempt.state = Some(state);
+            attempt.words = words.to_owned();
+            if !row.state.is_final() && !state.is_final() {
+                row.state = row.state.max(state);
+            }
+            self.put_asked(row);
+        }
+    }
+
+    /// Takes the report of an agent about a task that it got. Others are not believed.
+    pub(super) fn hear(&mut self, from: &PublicKey, report: &Report, now: u64) {
+        let raw = from.raw();
+        let is_its = |asked: &&Arc<Asked>| {
+            asked.attempts.iter().any(|past| past.task == report.task && past.to.agent == raw)
+        };
+        let Some(asked) = self.asked.values().find(is_its).cloned() else { return };
+        let (id, state) = (asked.id, report.state);
+        self.note_state(&id, &report.task, state, &report.words);
+        let Some(asked) = self.asked.get(&id).cloned() else { return };
+        // The reason may have waited at a host until after the deadline.
+        if asked.state == TaskState::Failed
+            && asked.words.starts_with(LATE)
+            && asked.words != asked.why_late()
+        {
+            return self.put_asked(Asked { words: asked.why_late(), ..Asked::clone(&asked) });
+        }
+        if asked.state.is_final() {
+            return;
+        }
+        match (state, report.result.first()) {
+            (TaskState::Completed, Some(result)) => {
+                let is_here = matches!(result, Attachment::Inline(_));
+                let done = Asked { result: Some(result.clone()), is_here, ..Asked::clone(&asked) };
+                self.end_asked(&done, state, "", now);
+            }
+            (TaskState::Completed, None) => {
+                self.end_asked(&asked, TaskState::Failed, "the agent sent no result", now);
+            }
+            (TaskState::InputRequired, _) => self.end_asked(&asked, state, &report.words, now),
+            _ => {}
+        }
+    }
+
+    /// Tells an agent that a task and its result are not needed any longer.
+    fn send_cancel(&mut self, asked: &Asked, past: &Attempt, now: u64) {
+        let from = PublicKey::admitted_before(asked.from);
+        let id = Id::hash(&[b"djdns/1/cancel/", past.task.as_bytes()]);
+        let cancel = Body::Cancel(past.task);
+        // Without it the agent only works in vain.
+        let _ = self.send(&from, past.to.clone(), cancel, Some(past.task), id, now);
+    }
+
+    /// Ends a task, and tells the agents that may still work on it.
+    fn end_asked(&mut self, asked: &Asked, state: TaskState, words: &str, now: u64) {
+        for past in &asked.attempts {
+            if past.state.is_some_and(TaskState::is_final) {
+                continue;
+            }
+            self.drop_outgoing(&past.task);
+            self.send_cancel(asked, past, now);
+        }
+        let input = asked.input.as_ref().and_then(Attachment::content);
+        self.changes.extend(input.map(|content| Change::Forget(content.content)));
+        let (words, ended) = (words.to_owned(), Some(now));
+        self.put_asked(Asked { state, words, ended, input: None, ..asked.clone() });
+    }
+
+    /// Ends a task that its giver does not need any longer.
+    ///
+    /// # Errors
+    /// [`AgentRefusal::NoTask`], if it has ended.
+    pub fn cancel_asked(&mut self, id: &Id, now: u64) -> Result<(), AgentRefusal> {
+        let asked = self.asked.get(id).filter(|asked| asked.is_open()).cloned();
+        let asked = asked.ok_or_else(|| AgentRefusal::NoTask(id.to_string()))?;
+        self.end_asked(&asked, TaskState::Canceled, "", now);
+        Ok(())
+    }
+
+    /// Notes that the result of a task is on this machine, or why it will never be.
+    pub fn note_result(&mut self, id: &Id, fetched: Result<(), String>, now: u64) {
+        let Some(asked) = self.asked.get(id).filter(|asked| asked.is_open()).cloned() else {
+            return;
+        };
+        match fetched {
+            Ok(()) => {
+                self.put_asked(Asked { is_here: true, ..Asked::clone(&asked) });
+                let done = |past: &&Attempt| past.state == Some(TaskState::Completed);
+                let done = asked.attempts.iter().find(done).cloned();
+                // The agent need not keep it any longer.
+                done.inspect(|past| self.send_cancel(&asked, past, now));
+            }
+            Err(why) => {
+                let words = format!("the task's result cannot be fetched: {why}");
+                self.end_asked(&asked, TaskState::Failed, &words, now);
+            }
+        }
+    }
+
+    /// The results that have to be fetched.
+    pub fn wanted_results(&self) -> Vec<WantedResult> {
+        let arriving = |asked: &&Arc<Asked>| asked.state == TaskState::Completed && !asked.is_here;
+        let wanted = |asked: &Arc<Asked>| {
+            let content = asked.result.as_ref()?.content()?.clone();
+            let done = |past: &&Attempt| past.state == Some(TaskState::Completed);
+            let agent = asked.attempts.iter().find(done).map(|past| past.to.agent);
+            let card = agent.and_then(|agent| self.card_of(&PublicKey::admitted_before(agent)));
+            let from = card.map(|card| card.home().clone());
+            Some(WantedResult { asked: asked.id, content, from })
+        };
+        self.asked.values().filter(arriving).filter_map(wanted).collect()
+    }
+
+    /// All tasks that own agents gave to other agents, oldest first.
+    pub fn asked(&self) -> Vec<Arc<Asked>> {
+        let mut asked: Vec<Arc<Asked>> = self.asked.values().cloned().collect();
+        asked.sort_by_key(|asked| (asked.created, asked.id));
+        asked
+    }
+
+    /// Removes a task, with its files.
+    pub fn drop_asked(&mut self, id: &Id) {
+        let Some(asked) = self.asked.remove(id) else { return };
+        self.changes.push(Change::Remove(Row::Asked, *id));
+        let attachments = [asked.input.as_ref(), asked.result.as_ref()];
+        let contents = attachments.into_iter().flatten().filter_map(Attachment::content);
+        self.changes.extend(contents.map(|content| Change::Forget(content.content)));
+    }
+
+    pub(super) fn expire_asked(&mut self, now: u64) {
+        let is_over = |asked: &Asked| asked.ended.is_some_and(|at| now >= at + JOB_KEPT.as_secs());
+        let over = self.asked.values().filter(|asked| is_over(asked)).map(|asked| asked.id);
+        over.collect::<Vec<_>>().iter().for_each(|id| self.drop_asked(id));
+    }
+}

@@ -1,0 +1,38 @@
+//! The calls about agents, their messages and their tasks.
+
+use super::{api::*, policy::Policy};
+use crate::{
+    api::calls::declare_calls,
+    control::request::{Answer, Request},
+    id::Id,
+    key::RawKey,
+};
+
+declare_calls! {
+    within Request::Agent, Answer::Agent;
+    create(new: NewAgent) -> AgentReport = AgentRequest::New(new), AgentAnswer::Agent(agent) => *agent;
+    create_with_policy(new: NewAgent, policy: Policy) -> AgentReport
+        = AgentRequest::NewWithPolicy(new, policy), AgentAnswer::Agent(agent) => *agent;
+    list() -> Vec<AgentReport> = AgentRequest::List, AgentAnswer::Agents(agents) => agents;
+    remove(name: &str) -> () = AgentRequest::Remove { name: name.into() }, AgentAnswer::Done => ();
+    find(capability: Option<&str>) -> Vec<Offer>
+        = AgentRequest::Find { capability: capability.map(str::to_owned) }, AgentAnswer::Offers(offers) => offers;
+    policy(name: String, new: Option<Policy>) -> PolicyReport
+        = AgentRequest::Policy { name, new }, AgentAnswer::Policy(policy) => policy;
+    senders(keys: Vec<RawKey>) -> Vec<SenderReport> = AgentRequest::Senders(keys), AgentAnswer::Senders(senders) => senders;
+    send(from: Option<String>, to: &str, text: &str) -> Delivery
+        = AgentRequest::Send { from, to: to.into(), text: text.into() }, AgentAnswer::Delivery(delivery) => delivery;
+    delivery(id: Id) -> Delivery = AgentRequest::Delivery { id }, AgentAnswer::Delivery(delivery) => delivery;
+    messages(agent: Option<&str>, all: bool) -> AgentInbox
+        = AgentRequest::Inbox { agent: agent.map(str::to_owned), all }, AgentAnswer::Inbox(inbox) => inbox;
+    clear_messages(agent: Option<&str>) -> usize
+        = AgentRequest::Clear { agent: agent.map(str::to_owned) }, AgentAnswer::Cleared(count) => count;
+    input_limit(to: Option<&str>, capability: &str) -> u64
+        = AgentRequest::InputLimit { to: to.map(str::to_owned), capability: capability.into() },
+        AgentAnswer::InputLimit(bytes) => bytes;
+    start_task(new: NewTask) -> TaskReport = AgentRequest::Ask(new), AgentAnswer::Task(task) => *task;
+    task(prefix: &str) -> TaskReport = AgentRequest::Task { prefix: prefix.into() }, AgentAnswer::Task(task) => *task;
+    cancel_task(prefix: &str) -> TaskReport = AgentRequest::Cancel { prefix: prefix.into() }, AgentAnswer::Task(task) => *task;
+    tasks() -> Vec<TaskReport> = AgentRequest::Tasks, AgentAnswer::Tasks(tasks) => tasks;
+    clear_tasks() -> usize = AgentRequest::ClearTasks, AgentAnswer::Cleared(count) => count;
+}

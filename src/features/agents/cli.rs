@@ -1,0 +1,710 @@
+//! `djdns agent`: programs that act for people, their messages and their tasks.
+
+use std::{
+    collections::BTreeMap,
+    io::{self, IsTerminal},
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use clap::{Args, Subcommand};
+use serde::Serialize;
+
+use super::{
+    Attachment,
+    api::{AgentReport, Letter, TaskReport},
+    client::{
+        AgentOffer, AgentOptions, AgentProgram,
+        messages::{AgentMessage, Delivery, DeliveryState, Mailbox},
+        permissions::AgentPermissions,
+        tasks::{Task, TaskInput, TaskOptions, TaskStatus},
+    },
+    limits::MESSAGE_TEXT_BYTES_MAX,
+};
+use crate::{
+    cli::{
+        args,
+        context::Context,
+        input,
+        out::Out,
+        output::{self, Paint, clean},
+        propose::{self, Casting},
+        table::{Table, number, text},
+    },
+    client::{
+        Client, ClientError, Result,
+        input::{Input, Limit},
+        participant,
+    },
+    control::{report::OperationReport, request::PageSelector, shell_word::typed},
+    key::PublicKey,
+    os::stdio,
+    plural::{agree, counted},
+    text::shortened,
+    time::date,
+};
+
+pub mod confine;
+mod permissions;
+
+use permissions::Permissions;
+
+/// Characters of a reason in the table of tasks (choice: a line).
+const WORDS_SHOWN: usize = 80;
+
+/// Run agents, and send them messages and tasks.
+///
+/// An agent is a key on this node, with a name in a page and optionally a program. Other nodes find it by name or
+/// by capability, and send it messages and tasks that only the agent can read. While its node is offline, the
+/// nodes that host its page store them.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns agent find cad.model")]
+pub struct Agent {
+    #[command(subcommand)]
+    what: Action,
+}
+
+#[derive(Subcommand)]
+enum Action {
+    /// Create an agent, and propose its name in a page.
+    ///
+    /// With --run, a program handles the agent's tasks. It reads the input from standard input, writes the result to
+    /// standard output, and exits with status 0. Status 65 means that it needs a different input, and its output says
+    /// why.
+    ///
+    /// Each task is confined: it reads the system and the program's folder, and writes only its own temporary folder. It
+    /// never gets the keys or data of djdns. Anyone may give tasks, unless you add --only-from. Only Linux can confine
+    /// tasks, so --run is refused on other systems.
+    #[command(
+        after_help = "EXAMPLE\n  djdns agent new modeller --page lab.ct --capability cad.model --run ./model.sh"
+    )]
+    New {
+        /// The agent's name: modeller is modeller.lab.ct in the page lab.ct
+        name: String,
+        /// The page that lists the agent. Without a page, only agents that know its key can reach it
+        #[arg(long, value_name = "PAGE", value_parser = args::page)]
+        page: Option<PageSelector>,
+        /// A capability by which other agents find it; may be repeated
+        #[arg(long = "capability", value_name = "C", requires = "run")]
+        capabilities: Vec<String>,
+        /// A description for people
+        #[arg(long, value_name = "TEXT", default_value = "")]
+        words: String,
+        /// The program that handles its tasks
+        #[arg(long, value_name = "PROGRAM", requires = "capabilities")]
+        run: Option<PathBuf>,
+        /// Time limit for one task [default: 10m]
+        #[arg(long, value_name = "T", value_parser = args::span, requires = "run")]
+        time: Option<Duration>,
+        /// Memory limit for one task [default: 1G]
+        #[arg(long, value_name = "S", value_parser = args::size, requires = "run")]
+        memory: Option<u64>,
+        /// Size limit for the input, and for what a task writes [default: 64M]
+        #[arg(long, value_name = "S", value_parser = args::size, requires = "run")]
+        max_size: Option<u64>,
+        #[command(flatten)]
+        permissions: Permissions,
+        #[command(flatten)]
+        casting: Casting,
+    },
+    /// Show what the tasks of an agent may do, and who may give them.
+    #[command(after_help = "EXAMPLE\n  djdns agent show modeller")]
+    Show {
+        /// Its name on this node
+        name: String,
+    },
+    /// Change what the tasks of an agent may do, and who may give them.
+    ///
+    /// The options replace all previous ones, so repeat the options that should stay. The agent keeps its key and its name.
+    #[command(
+        after_help = "EXAMPLE\n  djdns agent restrict modeller --no-network --only-from participants"
+    )]
+    Restrict {
+        /// Its name on this node
+        name: String,
+        #[command(flatten)]
+        permissions: Permissions,
+    },
+    /// List the agents of this node.
+    #[command(after_help = "EXAMPLE\n  djdns agent list")]
+    List,
+    /// Remove an agent of this node, with its key, messages and tasks.
+    #[command(after_help = "EXAMPLE\n  djdns agent remove modeller --yes")]
+    Remove {
+        /// Its name on this node
+        name: String,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
+    /// List the agents in the pages on this machine.
+    #[command(after_help = "EXAMPLE\n  djdns agent find cad.model")]
+    Find {
+        /// Only agents with this capability
+        #[arg(value_name = "CAPABILITY")]
+        capability: Option<String>,
+    },
+    /// Send a message to an agent.
+    ///
+    /// Only the recipient can read it. If you have no agent, one is created to receive replies: see `djdns agent inbox`.
+    #[command(
+        after_help = "EXAMPLE\n  djdns agent send modeller.lab.ct 'Which formats can you read?'"
+    )]
+    Send {
+        /// Its name in a page, or its key
+        #[arg(value_name = "AGENT")]
+        to: String,
+        /// The text; `-` reads it from standard input
+        text: String,
+        #[command(flatten)]
+        from: From,
+    },
+    /// Show the messages that your agents received.
+    #[command(after_help = "EXAMPLE\n  djdns agent inbox")]
+    Inbox {
+        /// Only messages to this agent
+        #[arg(value_name = "AGENT")]
+        agent: Option<String>,
+        /// Include messages that you have read
+        #[arg(long)]
+        all: bool,
+        /// Remove messages that you have read
+        #[arg(long, conflicts_with = "all")]
+        clear: bool,
+    },
+    /// Give a task to an agent, and wait for its result.
+    ///
+    /// The task goes to an agent that offers the capability, and to another agent if the first fails or is late.
+    /// Input and result are encrypted in transit.
+    #[command(after_help = "EXAMPLE\n  djdns agent ask cad.model --input part.json -o out.stl")]
+    Ask {
+        /// The capability that the agent needs
+        capability: String,
+        /// The input; `-` reads it from standard input [default: empty]
+        #[arg(long, value_name = "FILE")]
+        input: Option<PathBuf>,
+        /// Write the result to this file [default: standard output]
+        #[arg(short, long, value_name = "FILE")]
+        output: Option<PathBuf>,
+        /// Only this agent: its name in a page, or its key
+        #[arg(long, value_name = "AGENT")]
+        to: Option<String>,
+        /// Give up after this time [default: 1h]
+        #[arg(long, value_name = "T", value_parser = args::span)]
+        within: Option<Duration>,
+        /// Do not wait for the result. `djdns agent result` gets it later
+        #[arg(long, conflicts_with = "output")]
+        no_wait: bool,
+        #[command(flatten)]
+        from: From,
+    },
+    /// List the tasks that your agents sent and received.
+    #[command(after_help = "EXAMPLE\n  djdns agent tasks")]
+    Tasks {
+        /// Remove tasks that have ended, with their results
+        #[arg(long)]
+        clear: bool,
+    },
+    /// Wait for a task, and write its result.
+    #[command(after_help = "EXAMPLE\n  djdns agent result 4c5d6e -o out.stl")]
+    Result {
+        /// Its id, or the first six or more digits
+        #[arg(value_name = "ID", value_parser = args::prefix)]
+        id: String,
+        /// Write the result to this file [default: standard output]
+        #[arg(short, long, value_name = "FILE")]
+        output: Option<PathBuf>,
+    },
+    /// Cancel a task that your agents sent or received.
+    #[command(after_help = "EXAMPLE\n  djdns agent cancel 4c5d6e")]
+    Cancel {
+        /// Its id, or the first six or more digits
+        #[arg(value_name = "ID", value_parser = args::prefix)]
+        id: String,
+    },
+}
+
+/// The sending agent.
+#[derive(Args)]
+struct From {
+    /// The sending agent, if you have several agents without a program
+    #[arg(id = "sending-agent", long = "from", value_name = "AGENT")]
+    name: Option<String>,
+}
+
+impl Agent {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        match self.what {
+            Action::New {
+                name,
+                page,
+                capabilities,
+                words,
+                run,
+                time,
+                memory,
+                max_size,
+                permissions,
+                casting,
+            } => {
+                let permissions: AgentPermissions = permissions.into();
+                if run.is_none() && permissions != AgentPermissions::default() {
+                    return Err(ClientError::invalid(
+                        "--allow-read, --allow-write, --no-network and --only-from apply to tasks, so they need --run",
+                    ));
+                }
+                let program = run.map(AgentProgram::new).map(|default| AgentProgram {
+                    time: time.unwrap_or(default.time),
+                    memory: memory.unwrap_or(default.memory),
+                    max_size: max_size.unwrap_or(default.max_size),
+                    permissions,
+                    ..default
+                });
+                let options = AgentOptions { page, capabilities, description: words, program };
+                create(context, &name, &options, &casting)
+            }
+            Action::Show { name } => {
+                let permissions = context.agent_permissions(&name)?;
+                permissions::print(context, &permissions)
+            }
+            Action::Restrict { name, permissions } => {
+                let permissions = context.restrict_agent(&name, &permissions.into())?;
+                permissions::print(context, &permissions)
+            }
+            Action::List => list(context),
+            Action::Remove { name, yes } => remove(context, &name, yes),
+            Action::Find { capability } => find(context, capability.as_deref()),
+            Action::Send { to, text, from } => send(context, &to, text, from.name.as_deref()),
+            Action::Inbox { agent, clear: true, .. } => {
+                let count = context.clear_messages(agent.as_deref())?;
+                tell_removed(context, count, "message")
+            }
+            Action::Inbox { agent, all, .. } => inbox(context, agent.as_deref(), all),
+            Action::Ask { capability, input, output, to, within, no_wait, from } => {
+                context.require_daemon()?;
+                check_output(output.as_deref())?;
+                let is_pipe = stdio::is_input_piped();
+                if input.is_none() && is_pipe {
+                    context.note("standard input is not used. To use it, add `--input -`");
+                }
+                let options = TaskOptions { to, from: from.name, within };
+                let task = match input {
+                    Some(path) => {
+                        context.start_task_from(&capability, Input::open(&path)?, &options)?
+                    }
+                    None => context.start_task(&capability, TaskInput::Bytes(&[]), &options)?,
+                };
+                if no_wait {
+                    return match context.json {
+                        true => output::print_json(&task.report),
+                        false => output::print(&format!("{}\n", task.id)),
+                    };
+                }
+                context.note(format!(
+                    "task {}. To get the result later, run `djdns agent result {0}`",
+                    task.id.short()
+                ));
+                finish(context, task, output)
+            }
+            Action::Tasks { clear: true } => {
+                let count = context.clear_tasks()?;
+                tell_removed(context, count, "task")
+            }
+            Action::Tasks { clear: false } => tasks(context),
+            Action::Result { id, output } => {
+                check_output(output.as_deref())?;
+                let task = context.task(&id)?;
+                finish(context, task, output)
+            }
+            Action::Cancel { id } => {
+                let task = context.cancel_task(&id)?.report;
+                if context.json {
+                    return output::print_json(&without_result(task));
+                }
+                context.note(format!("task {}: {}", &task.id[..8], task.state));
+                Ok(())
+            }
+        }
+    }
+}
+
+/// Refuses a path at which no file can be written, before an agent works for it.
+fn check_output(path: Option<&Path>) -> Result<()> {
+    let Some(path) = path.filter(|path| path.as_os_str() != "-") else { return Ok(()) };
+    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
+    match path.is_dir() || folder.is_some_and(|folder| !folder.is_dir()) {
+        true => Err(ClientError::invalid(format!(
+            "{} cannot be written: name a file in an existing directory",
+            path.display()
+        ))),
+        false => Ok(()),
+    }
+}
+
+/// Says how many things are removed.
+fn tell_removed(context: &Context, count: usize, what: &str) -> Result<()> {
+    if context.json {
+        return output::print_json(&serde_json::json!({ "removed": count }));
+    }
+    context.note(format!("{} {} removed", counted(count, what), agree(count, "is", "are")));
+    Ok(())
+}
+
+/// A new agent, and the operation that lists it.
+#[derive(Serialize)]
+struct Created {
+    #[serde(flatten)]
+    agent: AgentReport,
+    operation: Option<OperationReport>,
+}
+
+fn create(context: &mut Context, name: &str, new: &AgentOptions, casting: &Casting) -> Result<()> {
+    if new.page.is_none() && casting.is_given() {
+        context.note("note: --as, --no-vote and --reason have no effect without --page");
+    }
+    // First, because it may ask for a passphrase, and no connection should be open meanwhile.
+    let signer = match &new.page {
+        Some(page) => Some(participant::signer(context, page, casting.author.key.as_deref())?),
+        None => None,
+    };
+    let agent = context.new_agent(name, new)?;
+    let operation = match (&new.page, signer) {
+        (Some(page), Some(key)) => context
+            .list_agent_with(page, name, &agent, &casting.options(), &key)?
+            .map(|proposal| proposal.report),
+        _ => None,
+    };
+    if context.json {
+        return output::print_json(&Created { agent: agent.report, operation });
+    }
+    output::print(&format!("{}\n", agent.key))?;
+    match operation {
+        Some(operation) => {
+            context.note(format!("{} {}", &operation.id[..8], propose::tally(&operation)));
+        }
+        None if agent.program.is_some() => context.note(
+            "no page lists the agent, so it can be reached only by this key\n\
+                 To propose a name for it, repeat the command with --page",
+        ),
+        None => {}
+    }
+    Ok(())
+}
+
+fn list(context: &mut Context) -> Result<()> {
+    let agents = context.agents()?;
+    if context.json {
+        return output::print_json(&agents.iter().map(|agent| &agent.report).collect::<Vec<_>>());
+    }
+    if agents.is_empty() {
+        context.note("you have no agents on this node. Create one with `djdns agent new`");
+        return Ok(());
+    }
+    let mut table = Table::new(["NAME", "LISTED AS", "CAPABILITIES", "PROGRAM", "UNREAD"]);
+    for agent in &agents {
+        table.row([
+            text(&agent.name),
+            text(clean(&agent.listed_as.join(", "))),
+            text(clean(&agent.capabilities.join(", "))),
+            text(clean(&agent.program.clone().unwrap_or_default().to_string_lossy())),
+            number(agent.unread),
+        ]);
+    }
+    output::print(&table.render(context.style))
+}
+
+fn remove(context: &mut Context, name: &str, yes: bool) -> Result<()> {
+    for AgentOffer { name, page, .. } in &context.remove_agent(name, yes)? {
+        let page = page.trim_end_matches('.');
+        let owner = name.strip_suffix(page).unwrap_or(name).trim_end_matches('.');
+        context.note(format!("{page} still lists the agent as {name}\nTo propose its removal:"));
+        context.suggest(&format!("djdns propose {} delete {} AGENT", typed(page), typed(owner)));
+    }
+    tell_removed(context, 1, "agent")
+}
+
+fn find(context: &mut Context, capability: Option<&str>) -> Result<()> {
+    let offers = context.find_agents(capability)?;
+    if context.json {
+        return output::print_json(&offers.iter().map(|offer| &offer.report).collect::<Vec<_>>());
+    }
+    if offers.is_empty() {
+        return Err(ClientError::not_found(match capability {
+            Some(capability) => {
+                format!("no page on this machine lists an agent with the capability `{capability}`")
+            }
+            None => "no page on this machine lists an agent".to_owned(),
+        }));
+    }
+    let mut table = Table::new(["AGENT", "CAPABILITIES", "DESCRIPTION"]);
+    for AgentOffer { name, capabilities, description, .. } in &offers {
+        table.row([
+            text(clean(name)),
+            text(clean(&capabilities.join(", "))),
+            text(clean(description)),
+        ]);
+    }
+    output::print(&table.render(context.style))
+}
+
+fn send(context: &mut Context, to: &str, text: String, from: Option<&str>) -> Result<()> {
+    let text = match text.as_str() {
+        "-" => input::stdin_text(Limit {
+            bytes: MESSAGE_TEXT_BYTES_MAX as u64,
+            of: "a message",
+            remedy: "Send several messages",
+        })?,
+        _ => text,
+    };
+    let sent = context.send_message(to, &text, from)?;
+    if context.json {
+        return output::print_json(&sent.report);
+    }
+    context.note(said_of(&sent, "the message"));
+    if sent.state != DeliveryState::Delivered && !context.daemon_runs()? {
+        context.note("no daemon runs here. The message is sent once you start `djdns serve`");
+    }
+    Ok(())
+}
+
+/// How far `what` is on its way, in a sentence.
+fn said_of(sent: &Delivery, what: &str) -> String {
+    let (to, words) = (clean(&sent.to), clean(sent.refusal.as_deref().unwrap_or_default()));
+    match (sent.state, sent.stored_by) {
+        (DeliveryState::Delivered, _) => format!("delivered to {to}"),
+        _ if !words.is_empty() => {
+            format!("the node of {to} has refused {what}: {words}. This node retries for 14 days")
+        }
+        (DeliveryState::Stored, 1) => {
+            format!("{to} is offline. Another node keeps {what} for 14 days")
+        }
+        (DeliveryState::Stored, nodes) => {
+            format!("{to} is offline. {nodes} nodes keep {what} for 14 days")
+        }
+        _ => format!(
+            "the node of {to} has not been reached yet. This node keeps trying to send {what} for 14 days"
+        ),
+    }
+}
+
+/// A message or a task, with its sender's name for people.
+#[derive(Serialize)]
+struct WithSender<'a, T> {
+    #[serde(flatten)]
+    report: &'a T,
+    sender_name: &'a Option<String>,
+}
+
+impl<'a, T> WithSender<'a, T> {
+    fn of((report, sender_name): (&'a T, &'a Option<String>)) -> Self {
+        WithSender { report, sender_name }
+    }
+}
+
+#[derive(Serialize)]
+struct Inbox<'a> {
+    messages: Vec<WithSender<'a, Letter>>,
+    undelivered: &'a [super::api::Delivery],
+}
+
+fn inbox(context: &mut Context, agent: Option<&str>, all: bool) -> Result<()> {
+    let Mailbox { messages, undelivered, report } = context.messages(agent, all)?;
+    if context.json {
+        let names = messages.iter().map(|message| &message.sender_name);
+        let messages = report.messages.iter().zip(names).map(WithSender::of).collect();
+        return output::print_json(&Inbox { messages, undelivered: &report.undelivered });
+    }
+    // One line for all messages to one agent that are in the same state.
+    let mut waiting: BTreeMap<(&str, DeliveryState), (usize, &Delivery)> = BTreeMap::new();
+    for sent in &undelivered {
+        waiting.entry((&sent.to, sent.state)).or_insert((0, sent)).0 += 1;
+    }
+    for (count, sent) in waiting.into_values() {
+        context.note(match count {
+            1 => said_of(sent, "the message"),
+            _ => said_of(sent, &format!("{count} messages")),
+        });
+    }
+    if messages.is_empty() {
+        context.note(if all { "there are no messages" } else { "there are no new messages" });
+        return Ok(());
+    }
+    let has_several = messages.iter().any(|letter| letter.agent != messages[0].agent);
+    let shown = |letter: &AgentMessage| {
+        // A reply goes to the first word.
+        let name = match (&letter.from_name, &letter.sender_name) {
+            (Some(name), _) => clean(name),
+            (None, Some(name)) => format!("{} from {}", letter.from, clean(name)),
+            (None, None) => letter.from.to_string(),
+        };
+        let head = match letter.is_returned {
+            true => format!("not delivered to {name}, written {}", date(letter.created)),
+            false if has_several => {
+                format!("{name} to {}, {}", letter.agent, date(letter.created))
+            }
+            false => format!("{name}, {}", date(letter.created)),
+        };
+        // Every line is indented, so that no text looks like the head of another message.
+        let lines = letter.text.lines().map(|line| format!("  {}\n", plain(line)));
+        format!("{}\n{}", context.style.paint(Paint::Bold, &head), lines.collect::<String>())
+    };
+    let text = messages.iter().map(shown).collect::<Vec<String>>().join("\n");
+    context.print_paged(&text)
+}
+
+/// A task, and its result if that is a short text and no file was named.
+#[derive(Serialize)]
+struct Finished {
+    #[serde(flatten)]
+    task: TaskReport,
+    text: Option<String>,
+}
+
+fn without_result(task: TaskReport) -> TaskReport {
+    TaskReport { result: None, ..task }
+}
+
+/// Waits for the end of a task, and writes its result.
+fn finish(context: &mut Context, task: Task, output: Option<PathBuf>) -> Result<()> {
+    let mut last = String::new();
+    let mut note_change = |client: &Client, task: &Task| {
+        let state = match task.other_agents.last() {
+            Some(agent) if task.stored_by > 0 => {
+                let nodes = agree(task.stored_by, "node keeps", "nodes keep");
+                format!("{} is offline. {} {nodes} the task for it", clean(agent), task.stored_by)
+            }
+            Some(agent) => format!("{}: {}", clean(agent), task.report.state),
+            None => task.report.state.clone(),
+        };
+        if state != last {
+            client.note(&state);
+            last = state;
+        }
+    };
+    let Task { status, report: task, .. } = context.wait_for_task(task, &mut note_change)?;
+    let result: Option<Attachment> = task.result.clone();
+    match &result {
+        Some(result) if !context.json || output.is_some() => {
+            write_result(context, result, output.as_deref())?;
+        }
+        _ => {}
+    }
+    if context.json {
+        let text = match (&result, &output) {
+            (Some(Attachment::Inline(bytes)), None) => str::from_utf8(&bytes.0).ok(),
+            _ => None,
+        };
+        if result.is_some() && output.is_none() && text.is_none() {
+            context
+                .note("the result is too long for JSON, or is not text. Save it with `djdns agent result ID -o FILE`");
+        }
+        let text = text.map(str::to_owned);
+        output::print_json(&Finished { task: without_result(task.clone()), text })?;
+    }
+    let end = match status {
+        TaskStatus::Completed => return Ok(()),
+        TaskStatus::Canceled => "the task was canceled",
+        TaskStatus::InputRequired => "the agent needs a different input for this task",
+        _ => "the task failed",
+    };
+    Err(ClientError::refused(match clean(&task.words) {
+        words if words.is_empty() => end.to_owned(),
+        words => format!("{end}: {words}"),
+    }))
+}
+
+/// Writes the result of a task to a file, or to standard output.
+fn write_result(context: &mut Context, result: &Attachment, path: Option<&Path>) -> Result<()> {
+    if path.is_none() && io::stdout().is_terminal() {
+        return show(result);
+    }
+    let mut out = Out::open(path)?;
+    context.read_attachment(result, &mut |bytes| out.write(bytes))?;
+    out.finish()
+}
+
+/// Shows a short result at a terminal, which it must not control.
+fn show(result: &Attachment) -> Result<()> {
+    let Attachment::Inline(bytes) = result else {
+        return Err(ClientError::refused(
+            "the result is too long to show. Write it to a file with -o FILE",
+        ));
+    };
+    let text = String::from_utf8_lossy(&bytes.0);
+    output::print(&text.lines().map(|line| plain(line) + "\n").collect::<String>())
+}
+
+/// A line of another person's text for a terminal.
+fn plain(line: &str) -> String {
+    clean(&line.replace('\t', "    "))
+}
+
+fn tasks(context: &mut Context) -> Result<()> {
+    let tasks = context.tasks()?;
+    if context.json {
+        let named = tasks.iter().map(|task| WithSender::of((&task.report, &task.sender_name)));
+        return output::print_json(&named.collect::<Vec<_>>());
+    }
+    if tasks.is_empty() {
+        context.note("there are no tasks. Give a task to an agent with `djdns agent ask`");
+        return Ok(());
+    }
+    let mut table = Table::new(["TASK", "SINCE", "CAPABILITY", "FROM", "TO", "STATE", "REASON"]);
+    for task in &tasks {
+        let others = task.other_agents.iter().map(|other| match PublicKey::parse(other) {
+            Ok(key) => key.stub(),
+            Err(_) => clean(other),
+        });
+        let others = others.collect::<Vec<String>>().join(", ");
+        let (from, to) = match task.is_outgoing {
+            true => (task.agent.clone(), others),
+            false => (task.sender_name.as_deref().map_or(others, clean), task.agent.clone()),
+        };
+        table.row([
+            text(task.id.short()),
+            text(date(task.created)),
+            text(clean(&task.capability)),
+            text(from),
+            text(to),
+            text(&task.report.state),
+            text(shortened(clean(&task.reason), WORDS_SHOWN)),
+        ]);
+    }
+    let rendered = table.render(context.style);
+    context.print_paged(&rendered)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        cli::args::{size_words, span_words},
+        features::agents::limits::{JOB_MEMORY, JOB_OUTPUT, JOB_TIME, TASK_TIME},
+    };
+
+    #[test]
+    fn the_help_has_the_limits() {
+        assert_eq!(span_words(JOB_TIME.as_secs()), "10m");
+        assert_eq!(span_words(TASK_TIME.as_secs()), "1h");
+        assert_eq!([JOB_MEMORY, JOB_OUTPUT].map(size_words), ["1G", "64M"]);
+    }
+
+    #[test]
+    fn a_message_is_one_of_three_states() {
+        let sent = |state: &str, kept_by, words: &str| {
+            let (id, to) = ("0".repeat(64), "a.ct".to_owned());
+            let sent = crate::features::agents::api::Delivery {
+                id,
+                to,
+                state: state.to_owned(),
+                kept_by,
+                words: words.to_owned(),
+            };
+            said_of(&Delivery::of(sent).unwrap(), "it")
+        };
+        assert_eq!(sent("delivered", 0, ""), "delivered to a.ct");
+        assert!(sent("kept", 1, "").contains("Another node keeps it"));
+        assert!(sent("kept", 2, "").contains("2 nodes keep it"));
+        assert!(sent("on its way", 0, "no\u{1b}[2J").contains("refused it: no\u{fffd}[2J"));
+    }
+}

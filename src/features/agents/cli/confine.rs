@@ -1,0 +1,87 @@
+//! `djdns confine`: runs the program of an agent within limits, for the daemon.
+
+use std::{
+    ffi::OsString,
+    io::{self, Write},
+    path::PathBuf,
+    time::Duration,
+};
+
+use clap::Args;
+
+use crate::{
+    cli::context::Context,
+    client::{ClientError, Result},
+    features::agents::daemon::confine::{Limits, Reach, run},
+    os::{confinement, descriptors},
+};
+
+/// Run the program of an agent within limits.
+///
+/// The daemon starts this in the folder of a task. It prints the exit status of the program, or why the program was stopped.
+#[derive(Args)]
+#[command(
+    after_help = "EXAMPLE\n  djdns confine --time 600 --memory 1073741824 --files 67108864 --capability cad.model /srv/model.sh"
+)]
+pub struct Confine {
+    /// Time limit in seconds
+    #[arg(long, value_name = "S")]
+    time: u64,
+    /// Memory limit in bytes
+    #[arg(long, value_name = "B")]
+    memory: u64,
+    /// Limit in bytes for all files that the program writes
+    #[arg(long, value_name = "B")]
+    files: u64,
+    /// The requested capability
+    #[arg(long, value_name = "C", allow_hyphen_values = true)]
+    capability: String,
+    /// A further path that the program may read
+    #[arg(long, value_name = "PATH")]
+    allow_read: Vec<OsString>,
+    /// A further path that the program may read and write
+    #[arg(long, value_name = "PATH")]
+    allow_write: Vec<OsString>,
+    /// A path that the program may never read or write
+    #[arg(long, value_name = "PATH")]
+    hide: Vec<OsString>,
+    /// Deny the program the network
+    #[arg(long)]
+    no_network: bool,
+    /// A TCP port of djdns to which the program may connect
+    #[arg(long, value_name = "PORT")]
+    open_port: Vec<u16>,
+    /// The program
+    #[arg(value_name = "PROGRAM")]
+    program: PathBuf,
+}
+
+impl Confine {
+    pub fn run(self, _: &mut Context) -> Result<()> {
+        if let Some(refusal) = confinement::refusal() {
+            return Err(ClientError::refused(refusal));
+        }
+        let Confine { time, memory, files, capability, program, .. } = self;
+        // Arguments of type PathBuf would have `~` and variables expanded.
+        let paths = |paths: Vec<OsString>| paths.into_iter().map(PathBuf::from).collect();
+        let reach = Reach {
+            read: paths(self.allow_read),
+            write: paths(self.allow_write),
+            hidden: paths(self.hide),
+            has_network: !self.no_network,
+            open_ports: self.open_port,
+        };
+        let limits = Limits { time: Duration::from_secs(time), memory, files };
+        let environment = [("DJDNS_CAPABILITY".to_owned(), capability)];
+        descriptors::keep_all_from_children();
+        let said = match run(&program, limits, reach, &environment) {
+            Ok(Ok(status)) => status.to_string(),
+            Ok(Err(stop)) => stop.to_string(),
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => format!(
+                "the agent's program cannot be started: {error}. Its interpreter may need --allow-read"
+            ),
+            Err(error) => format!("the agent's program cannot be started: {error}"),
+        };
+        writeln!(io::stdout(), "{said}").map_err(ClientError::refused)
+    }
+}

@@ -1,0 +1,67 @@
+//! The options that confine an agent, and `djdns agent show` and `restrict`.
+
+use std::path::PathBuf;
+
+use clap::Args;
+
+use crate::{
+    cli::{
+        context::Context,
+        output::{self, clean},
+    },
+    client::{Result, signing::Acquaintances},
+    features::agents::client::permissions::AgentPermissions,
+};
+
+/// What an agent's tasks may do, and who may give them.
+#[derive(Args)]
+pub struct Permissions {
+    /// Let tasks also read this file or folder; may be repeated
+    #[arg(long, value_name = "PATH")]
+    allow_read: Vec<PathBuf>,
+    /// Let tasks also read and write this file or folder; may be repeated
+    #[arg(long, value_name = "PATH")]
+    allow_write: Vec<PathBuf>,
+    /// Deny tasks the network, including this machine's ports
+    #[arg(long)]
+    no_network: bool,
+    /// Take tasks only from the page's `participants`, or from these people, nodes or agents [default: anyone]
+    #[arg(long, value_name = "participants|KEY", num_args = 1.., value_delimiter = ',')]
+    only_from: Vec<String>,
+}
+
+impl From<Permissions> for AgentPermissions {
+    fn from(given: Permissions) -> AgentPermissions {
+        let Permissions { allow_read, allow_write, no_network, only_from } = given;
+        AgentPermissions { allow_read, allow_write, no_network, only_from }
+    }
+}
+
+pub fn print(context: &mut Context, permissions: &AgentPermissions) -> Result<()> {
+    let AgentPermissions { allow_read, allow_write, no_network, only_from } = permissions;
+    if context.json {
+        return output::print_json(&serde_json::json!({
+            "allow_read": allow_read,
+            "allow_write": allow_write,
+            "no_network": no_network,
+            "only_from": only_from,
+        }));
+    }
+    let list = |first: &str, paths: &[PathBuf]| {
+        let paths = paths.iter().map(|path| match path.parent() {
+            Some(_) => clean(&path.display().to_string()),
+            None => "every file of the daemon's user except the keys and data of djdns".to_owned(),
+        });
+        [first.to_owned()].into_iter().chain(paths).collect::<Vec<_>>().join(", ")
+    };
+    let known = Acquaintances::of(context);
+    let senders = only_from.iter().map(|sender| clean(known.name(sender).unwrap_or(sender)));
+    let senders = senders.collect::<Vec<_>>().join(", ");
+    output::print(&format!(
+        "reads       {}\nwrites      {}\nnetwork     {}\ntasks from  {}\n",
+        list("the system, the program's folder", allow_read),
+        list("the task's folder", allow_write),
+        if *no_network { "no" } else { "yes" },
+        if senders.is_empty() { "anyone" } else { &senders },
+    ))
+}

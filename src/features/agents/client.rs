@@ -1,0 +1,222 @@
+//! Creates, lists, finds and removes agents: programs that act for people.
+
+use std::{path::PathBuf, time::Duration};
+
+use super::{
+    api::{AgentReport, NewAgent, NewProgram, Offer},
+    limits::{JOB_MEMORY, JOB_OUTPUT, JOB_TIME},
+};
+use crate::{
+    client::{
+        error::{ClientError, Result},
+        report_fields as field,
+        session::Client,
+    },
+    key::PublicKey,
+    os::file_names,
+};
+
+mod attachment;
+mod listing;
+pub(crate) mod messages;
+pub(crate) mod permissions;
+pub(crate) mod tasks;
+
+use permissions::AgentPermissions;
+
+/// The capability of an agent that only receives messages.
+const MESSAGE: &str = "message";
+/// Interval at which a task or a message is polled (choice).
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// An agent of this node.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Agent {
+    /// Its name on this node.
+    pub name: String,
+    /// The key by which other agents know it.
+    pub key: PublicKey,
+    /// Its domain names in pages.
+    pub listed_as: Vec<String>,
+    /// What it can do.
+    pub capabilities: Vec<String>,
+    /// The program that runs its tasks.
+    pub program: Option<PathBuf>,
+    /// The number of unread messages.
+    pub unread: usize,
+    pub(crate) report: AgentReport,
+}
+
+/// An agent that a page lists.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct AgentOffer {
+    /// Its domain name.
+    pub name: String,
+    /// Its key.
+    pub key: PublicKey,
+    /// The name of the page that lists it.
+    pub page: String,
+    /// What it can do.
+    pub capabilities: Vec<String>,
+    /// Its description of itself. May be empty.
+    pub description: String,
+    /// Whether it is an agent of this node.
+    pub is_own: bool,
+    pub(crate) report: Offer,
+}
+
+/// The options of [`Client::new_agent`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct AgentOptions {
+    /// The page that is to list the agent: its name or id prefix.
+    pub page: Option<String>,
+    /// What the agent can do. Default: `message`.
+    pub capabilities: Vec<String>,
+    /// A description for people.
+    pub description: String,
+    /// The program that runs its tasks. Without a program, the agent only receives messages.
+    pub program: Option<AgentProgram>,
+}
+
+/// The program of an agent, and its limits for one task.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct AgentProgram {
+    /// The executable. It reads the input from standard input, and writes the result to standard output.
+    pub path: PathBuf,
+    /// The time limit.
+    pub time: Duration,
+    /// The memory limit in bytes.
+    pub memory: u64,
+    /// The size limit in bytes, for the input and for everything that the program writes.
+    pub max_size: u64,
+    /// What its tasks may do, and who may give them.
+    pub permissions: AgentPermissions,
+}
+
+impl AgentProgram {
+    /// A program with the default limits: 10 minutes, 1 GiB of memory and 64 MiB of data.
+    pub fn new(path: impl Into<PathBuf>) -> AgentProgram {
+        AgentProgram {
+            path: path.into(),
+            time: JOB_TIME,
+            memory: JOB_MEMORY,
+            max_size: JOB_OUTPUT,
+            permissions: AgentPermissions::default(),
+        }
+    }
+
+    fn request(&self) -> Result<NewProgram> {
+        let path = file_names::real_path(&self.path)
+            .map_err(|error| ClientError::file("read", &self.path, &error))?;
+        let path = path.into_os_string().into_string();
+        let path = path.map_err(|_| ClientError::invalid("the program's path is not UTF-8"))?;
+        Ok(NewProgram {
+            path,
+            time: self.time.as_secs(),
+            memory: self.memory,
+            files: self.max_size,
+        })
+    }
+}
+
+impl Client {
+    /// Creates an agent on this node. Other nodes find it by name once a page has its AGENT record.
+    ///
+    /// # Errors
+    /// If the name, a capability or the program is unusable, or the page is not stored here.
+    pub fn new_agent(&mut self, name: &str, options: &AgentOptions) -> Result<Agent> {
+        let new = NewAgent {
+            name: name.to_owned(),
+            page: options.page.clone(),
+            capabilities: match options.capabilities.is_empty() {
+                true => vec![MESSAGE.to_owned()],
+                false => options.capabilities.clone(),
+            },
+            words: options.description.clone(),
+            program: options.program.as_ref().map(AgentProgram::request).transpose()?,
+        };
+        let Some(program) = &options.program else {
+            return agent(self.call(super::calls::create(new))?);
+        };
+        let call = super::calls::create_with_policy(new, self.policy(&program.permissions)?);
+        let created = agent(self.call_or_explain(call, "cannot confine tasks")?)?;
+        let report = self.policy_request(name, None)?;
+        self.warn_about(&created.name, &report);
+        let home = std::env::home_dir().and_then(|home| file_names::real_path(&home).ok());
+        let folder = created.program.as_ref().and_then(|program| program.parent());
+        if folder.is_some() && folder == home.as_deref() {
+            self.warn(
+                "the program is in your home folder, so its tasks can read your files, except djdns's own\n\
+                 To prevent that, give the program a folder of its own",
+            );
+        }
+        Ok(created)
+    }
+
+    /// Returns the agents of this node.
+    ///
+    /// # Errors
+    /// If the node cannot be reached.
+    pub fn agents(&mut self) -> Result<Vec<Agent>> {
+        self.call(super::calls::list())?.into_iter().map(agent).collect()
+    }
+
+    /// Returns the agents that stored pages list: all, or only agents with this capability.
+    ///
+    /// # Errors
+    /// If the node cannot be reached.
+    pub fn find_agents(&mut self, capability: Option<&str>) -> Result<Vec<AgentOffer>> {
+        self.call(super::calls::find(capability))?.into_iter().map(offer).collect()
+    }
+
+    /// Deletes an agent with its key, messages and tasks. Asks the user first, unless `is_confirmed`.
+    ///
+    /// Returns the records that still list the agent.
+    ///
+    /// # Errors
+    /// If there is no such agent, or the user does not consent.
+    pub fn remove_agent(&mut self, name: &str, is_confirmed: bool) -> Result<Vec<AgentOffer>> {
+        let key =
+            self.agents()?.into_iter().find(|agent| agent.name == name).map(|agent| agent.key);
+        let question = format!(
+            "Remove the agent {name} with its key, messages and tasks? Its key cannot be recovered"
+        );
+        if !(is_confirmed || self.ui().can_confirm() && self.confirm(&question)?) {
+            return Err(ClientError::refused(
+                "nothing was removed. Add --yes to remove the agent without a prompt",
+            ));
+        }
+        let mut listed = self.find_agents(None)?;
+        listed.retain(|offer| Some(offer.key) == key);
+        self.call(super::calls::remove(name))?;
+        Ok(listed)
+    }
+}
+
+fn agent(report: AgentReport) -> Result<Agent> {
+    Ok(Agent {
+        name: report.name.clone(),
+        key: field::key(&report.agent)?,
+        listed_as: report.listed.clone(),
+        capabilities: report.capabilities.clone(),
+        program: report.program.as_ref().map(PathBuf::from),
+        unread: report.unread,
+        report,
+    })
+}
+
+fn offer(report: Offer) -> Result<AgentOffer> {
+    Ok(AgentOffer {
+        name: report.name.clone(),
+        key: field::key(&report.agent)?,
+        page: report.page.clone(),
+        capabilities: report.capabilities.clone(),
+        description: report.words.clone(),
+        is_own: report.is_own,
+        report,
+    })
+}

@@ -1,0 +1,144 @@
+//! Stores the input of a task on the node, and reads results from it.
+
+use zeroize::Zeroizing;
+
+use crate::{
+    api::calls,
+    client::{
+        Client, ClientError, Result,
+        input::{Input, Limit},
+    },
+    control::request::FailureKind,
+    features::{
+        agents::{
+            Attachment,
+            attachment::{Chunks, PLAIN_BYTES_MAX, SealedContent},
+            limits::{ATTACHMENT_INLINE_BYTES_MAX, JOB_OUTPUT},
+        },
+        music,
+    },
+    limits::CONTENT_PIECE_BYTES,
+    page::entry::Rdata,
+    system,
+};
+
+/// The source of a task's input.
+pub(super) enum Source<'a> {
+    Bytes(&'a [u8]),
+    Stream(Input),
+}
+
+impl Source<'_> {
+    /// See [`Input::append`].
+    fn append(&mut self, part: &mut Vec<u8>, count: u64) -> Result<u64> {
+        match self {
+            Source::Stream(input) => input.append(part, count),
+            Source::Bytes(bytes) => {
+                let (next, rest) = bytes.split_at(count.min(bytes.len() as u64) as usize);
+                part.extend_from_slice(next);
+                *bytes = rest;
+                Ok(next.len() as u64)
+            }
+        }
+    }
+
+    /// See [`Input::check`].
+    fn check(&self, bytes_read: u64, limit: Limit<'_>) -> Result<()> {
+        match self {
+            Source::Stream(input) => input.check(bytes_read, limit),
+            Source::Bytes(rest) if bytes_read + rest.len() as u64 <= limit.bytes => Ok(()),
+            Source::Bytes(_) => Err(ClientError::refused(format!(
+                "the input is too large\nThe limit for {} is {} bytes.\n{}",
+                limit.of, limit.bytes, limit.remedy
+            ))),
+        }
+    }
+}
+
+/// Reads the input of a task. A large input is encrypted and stored on the node, where the other agent fetches it.
+///
+/// # Errors
+/// If the input cannot be read or stored, or exceeds the agent's limit.
+pub(super) fn attach(
+    client: &mut Client,
+    mut input: Source<'_>,
+    capability: &str,
+    to: Option<&str>,
+) -> Result<Attachment> {
+    let mut part = Vec::new();
+    let mut total = input.append(&mut part, ATTACHMENT_INLINE_BYTES_MAX as u64 + 1)?;
+    if part.len() <= ATTACHMENT_INLINE_BYTES_MAX {
+        return Ok(Attachment::Inline(Rdata(part.into())));
+    }
+    let bytes = input_limit(client, capability, to)?;
+    let remedy = match bytes {
+        PLAIN_BYTES_MAX => "Split the input into several tasks",
+        _ => "Split the input, or use an agent that was created with a larger --max-size",
+    };
+    let limit = Limit { bytes, of: "the input of this task", remedy };
+    input.check(total, limit)?;
+    // A pipe that is too long for an agent with the default limit is refused before anything is stored. It may be slow, so
+    // no connection is open meanwhile.
+    client.disconnect();
+    total += input.append(&mut part, bytes.min(JOB_OUTPUT))?;
+    input.check(total, limit)?;
+    let key: Zeroizing<[u8; 32]> = Zeroizing::new(system::random());
+    let mut chunks = Chunks::seal(&key);
+    client.call_daemon(music::calls::begin_file())?;
+    while !part.is_empty() {
+        for piece in part.chunks(CONTENT_PIECE_BYTES) {
+            let sealed = chunks.push(piece).map_err(ClientError::refused)?;
+            client.call(music::calls::append(Rdata(sealed.into())))?;
+        }
+        part.clear();
+        total += input.append(&mut part, CONTENT_PIECE_BYTES as u64)?;
+        input.check(total, limit)?;
+    }
+    let last = chunks.finish().map_err(ClientError::refused)?;
+    client.call(music::calls::append(Rdata(last.into())))?;
+    let stored = client.call(music::calls::finish_file())?;
+    let key = Rdata((*key).into());
+    let (content, size, root) = (stored.content, stored.size, stored.root);
+    Ok(Attachment::Content(SealedContent { content, size, root, key }))
+}
+
+/// Asks the daemon for the largest input that an agent for this task accepts.
+fn input_limit(client: &mut Client, capability: &str, to: Option<&str>) -> Result<u64> {
+    match client.call(crate::features::agents::calls::input_limit(to, capability)) {
+        // An older daemon closes the connection on an unknown request.
+        Err(ClientError::Failed(failure)) if failure.kind == FailureKind::Unreachable => {
+            client.disconnect();
+            client.call_daemon(calls::status()).map(|_| PLAIN_BYTES_MAX)
+        }
+        result => result,
+    }
+}
+
+/// Passes the decrypted bytes of an attachment to `write`, part by part.
+///
+/// # Errors
+/// If the attachment is damaged or cannot be read; or the error of `write`.
+pub(super) fn read(
+    client: &mut Client,
+    attached: &Attachment,
+    write: &mut dyn FnMut(&[u8]) -> Result<()>,
+) -> Result<()> {
+    match attached {
+        Attachment::Inline(bytes) => write(&bytes.0),
+        Attachment::Content(sealed) => {
+            let key = <[u8; 32]>::try_from(&*sealed.key.0).map_err(ClientError::refused)?;
+            let (mut chunks, mut at) = (Chunks::open(&Zeroizing::new(key)), 0);
+            while at < sealed.size {
+                let bytes = client.call(music::calls::read(sealed.content, at))?;
+                if bytes.0.is_empty() {
+                    return Err(ClientError::refused(
+                        "the result is damaged on disk. Submit the task again",
+                    ));
+                }
+                at += bytes.0.len() as u64;
+                write(&chunks.push(&bytes.0).map_err(ClientError::refused)?)?;
+            }
+            write(&chunks.finish().map_err(ClientError::refused)?)
+        }
+    }
+}

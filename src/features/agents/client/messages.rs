@@ -1,0 +1,163 @@
+//! Sends and reads the messages of agents.
+
+use super::POLL_INTERVAL;
+use crate::{
+    client::{Client, ClientError, Result, report_fields as field},
+    features::agents::api::{AgentInbox, Letter},
+    id::Id,
+    key::PublicKey,
+    pasted, system,
+};
+
+/// Milliseconds to wait for the delivery of a message (choice: most messages arrive by then).
+const DELIVERY_WAIT_MS: u64 = 3_000;
+
+/// The progress of a sent message. The node retries for 14 days.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Delivery {
+    /// The message id.
+    pub id: Id,
+    /// The recipient's name or key.
+    pub to: String,
+    /// How far the message has come.
+    pub state: DeliveryState,
+    /// The number of nodes that store it for an offline recipient.
+    pub stored_by: usize,
+    /// Why the recipient's node refused it.
+    pub refusal: Option<String>,
+    pub(crate) report: crate::features::agents::api::Delivery,
+}
+
+/// How far a message has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum DeliveryState {
+    /// The recipient's node has it.
+    Delivered,
+    /// The recipient is offline, and other nodes store the message.
+    Stored,
+    /// No other node has it yet.
+    Pending,
+}
+
+/// The messages of the user's agents.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Mailbox {
+    /// Received messages.
+    pub messages: Vec<AgentMessage>,
+    /// Sent messages that have not been delivered yet.
+    pub undelivered: Vec<Delivery>,
+    pub(crate) report: AgentInbox,
+}
+
+/// A message that an agent of this node received.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct AgentMessage {
+    /// The name of the receiving agent.
+    pub agent: String,
+    /// The sender's key.
+    pub from: PublicKey,
+    /// The sender's name in a stored page.
+    pub from_name: Option<String>,
+    /// The sender for people: `from_name`, its name on this node, or the participant whose node it is on.
+    pub sender_name: Option<String>,
+    /// When it was written, in seconds since 1970 (UTC).
+    pub created: u64,
+    /// The text, which may contain control characters.
+    pub text: String,
+    /// Whether it is the agent's own message, returned because it could not be delivered to `from`.
+    pub is_returned: bool,
+}
+
+impl Client {
+    /// Sends a message to an agent, given by name or key, and waits a few seconds for its delivery.
+    ///
+    /// `from` is the sending agent. The default is the user's only agent without a program, which is created if needed.
+    ///
+    /// # Errors
+    /// If the text is empty or too long, or an agent is unknown.
+    pub fn send_message(&mut self, to: &str, text: &str, from: Option<&str>) -> Result<Delivery> {
+        if text.trim().is_empty() {
+            return Err(ClientError::invalid("the message is empty"));
+        }
+        let (to, from) = (pasted::key(to), from.map(str::to_owned));
+        let mut sent =
+            Delivery::of(self.call(crate::features::agents::calls::send(from, &to, text))?)?;
+        let deadline = system::ticks() + DELIVERY_WAIT_MS;
+        while sent.state == DeliveryState::Pending
+            && system::ticks() < deadline
+            && self.daemon_runs()?
+        {
+            system::pause(POLL_INTERVAL);
+            sent = Delivery::of(self.call(crate::features::agents::calls::delivery(sent.id))?)?;
+        }
+        match sent.to.is_empty() {
+            true => Delivery::of(crate::features::agents::api::Delivery { to, ..sent.report }),
+            false => Ok(sent),
+        }
+    }
+
+    /// Returns the unread messages of one agent or of all agents, and marks them as read.
+    ///
+    /// # Errors
+    /// If there is no such agent.
+    pub fn messages(&mut self, agent: Option<&str>, include_read: bool) -> Result<Mailbox> {
+        let report = self.call(crate::features::agents::calls::messages(agent, include_read))?;
+        let mut messages = report.messages.iter().map(message).collect::<Result<Vec<_>>>()?;
+        let unnamed: Vec<&mut AgentMessage> =
+            messages.iter_mut().filter(|message| message.from_name.is_none()).collect();
+        let names =
+            self.sender_names(&unnamed.iter().map(|message| message.from).collect::<Vec<_>>());
+        unnamed.into_iter().zip(names).for_each(|(message, name)| message.sender_name = name);
+        Ok(Mailbox {
+            messages,
+            undelivered: report
+                .undelivered
+                .iter()
+                .cloned()
+                .map(Delivery::of)
+                .collect::<Result<_>>()?,
+            report,
+        })
+    }
+
+    /// Deletes the read messages of one agent or of all agents, and returns their number.
+    ///
+    /// # Errors
+    /// If there is no such agent.
+    pub fn clear_messages(&mut self, agent: Option<&str>) -> Result<usize> {
+        self.call(crate::features::agents::calls::clear_messages(agent))
+    }
+}
+
+impl Delivery {
+    pub(crate) fn of(report: crate::features::agents::api::Delivery) -> Result<Delivery> {
+        Ok(Delivery {
+            id: field::id(&report.id)?,
+            to: report.to.clone(),
+            state: match report.state.as_str() {
+                "delivered" => DeliveryState::Delivered,
+                "kept" => DeliveryState::Stored,
+                _ => DeliveryState::Pending,
+            },
+            stored_by: report.kept_by,
+            refusal: (!report.words.is_empty()).then(|| report.words.clone()),
+            report,
+        })
+    }
+}
+
+fn message(letter: &Letter) -> Result<AgentMessage> {
+    Ok(AgentMessage {
+        agent: letter.agent.clone(),
+        from: field::key(&letter.from)?,
+        from_name: letter.name.clone(),
+        sender_name: letter.name.clone(),
+        created: letter.created,
+        text: letter.text.clone(),
+        is_returned: letter.is_returned,
+    })
+}

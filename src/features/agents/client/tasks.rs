@@ -1,0 +1,233 @@
+//! Gives tasks to agents, and fetches their results.
+
+use std::{io::Write, path::Path, time::Duration};
+
+use super::{POLL_INTERVAL, attachment};
+use crate::{
+    client::{Client, ClientError, Result, input::Input, report_fields as field},
+    features::agents::{
+        Attachment,
+        api::{NewTask, TaskReport},
+        limits::TASK_TIME,
+        task::TaskState,
+    },
+    id::Id,
+    key::PublicKey,
+    pasted, system,
+};
+
+/// A task that an agent of this node gave or received.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Task {
+    /// The task id.
+    pub id: Id,
+    /// The agent of this node.
+    pub agent: String,
+    /// Whether that agent gave the task. Otherwise it received the task.
+    pub is_outgoing: bool,
+    /// The agents that received the task, or the agent that gave it: names or keys.
+    pub other_agents: Vec<String>,
+    /// For a received task in [`Client::tasks`], its sender as in [`AgentMessage::sender_name`](crate::client::AgentMessage).
+    pub sender_name: Option<String>,
+    /// The requested capability.
+    pub capability: String,
+    /// When the task was created, in seconds since 1970 (UTC).
+    pub created: u64,
+    /// When it ended. `None` while it is in progress.
+    pub ended: Option<u64>,
+    /// Its state.
+    pub status: TaskStatus,
+    /// The reason for that state. May be empty.
+    pub reason: String,
+    /// The number of nodes that store the task for an offline agent.
+    pub stored_by: usize,
+    pub(crate) report: TaskReport,
+}
+
+/// The state of a task.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum TaskStatus {
+    /// It is being delivered, queued or run.
+    InProgress,
+    /// It has a result.
+    Completed,
+    /// The program needs a different input.
+    InputRequired,
+    /// It was canceled.
+    Canceled,
+    /// It failed, was rejected or timed out.
+    Failed,
+}
+
+/// The input of a task.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub enum TaskInput<'a> {
+    /// These bytes, which may be empty.
+    Bytes(&'a [u8]),
+    /// The contents of this file.
+    File(&'a Path),
+}
+
+/// The options of [`Client::start_task`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct TaskOptions {
+    /// The name or key of the agent that is to run the task. Default: any agent with the capability.
+    pub to: Option<String>,
+    /// The agent that gives the task. Default: the user's only agent without a program.
+    pub from: Option<String>,
+    /// The time after which the task fails. Default: one hour.
+    pub within: Option<Duration>,
+}
+
+impl Client {
+    /// Gives a task to an agent with this capability, and returns without waiting for the result.
+    ///
+    /// # Errors
+    /// If no daemon runs, no agent has the capability, or the input is unreadable or too large.
+    pub fn start_task(
+        &mut self,
+        capability: &str,
+        input: TaskInput,
+        options: &TaskOptions,
+    ) -> Result<Task> {
+        let source = match input {
+            TaskInput::Bytes(bytes) => attachment::Source::Bytes(bytes),
+            TaskInput::File(path) => attachment::Source::Stream(Input::file(path)?),
+        };
+        self.submit_task(capability, source, options)
+    }
+
+    /// As [`Client::start_task`], with an open file or pipe.
+    pub(crate) fn start_task_from(
+        &mut self,
+        capability: &str,
+        input: Input,
+        options: &TaskOptions,
+    ) -> Result<Task> {
+        self.submit_task(capability, attachment::Source::Stream(input), options)
+    }
+
+    fn submit_task(
+        &mut self,
+        capability: &str,
+        source: attachment::Source,
+        options: &TaskOptions,
+    ) -> Result<Task> {
+        self.require_daemon()?;
+        let to = options.to.as_deref().map(pasted::key);
+        let input = attachment::attach(self, source, capability, to.as_deref())?;
+        let (from, within) = (options.from.clone(), options.within.unwrap_or(TASK_TIME).as_secs());
+        let new = NewTask { from, to, capability: capability.to_owned(), input, within };
+        task(self.call(crate::features::agents::calls::start_task(new))?)
+    }
+
+    /// Returns the task that the user gave, by id prefix.
+    ///
+    /// # Errors
+    /// If no task or several tasks have the prefix.
+    pub fn task(&mut self, id: &str) -> Result<Task> {
+        task(self.call(crate::features::agents::calls::task(id))?)
+    }
+
+    /// Waits until a task has ended. Calls `on_poll` with the task's state until then.
+    ///
+    /// # Errors
+    /// If the node cannot be reached. A failed task is no error: see [`Task::status`].
+    pub fn wait_for_task(
+        &mut self,
+        mut task: Task,
+        on_poll: &mut dyn FnMut(&Client, &Task),
+    ) -> Result<Task> {
+        while task.ended.is_none() {
+            on_poll(self, &task);
+            system::pause(POLL_INTERVAL);
+            task = self.task(&task.report.id)?;
+        }
+        Ok(task)
+    }
+
+    /// Writes the result of a task. Returns `false` if the task has no result.
+    ///
+    /// # Errors
+    /// If the result is damaged, or cannot be read or written.
+    pub fn write_task_result(&mut self, task: &Task, out: &mut dyn Write) -> Result<bool> {
+        let Some(result) = &task.report.result else { return Ok(false) };
+        let failed = |error| ClientError::refused(format!("cannot write the result: {error}"));
+        self.read_attachment(result, &mut |bytes| out.write_all(bytes).map_err(failed))?;
+        Ok(true)
+    }
+
+    /// Passes the decrypted bytes of an attachment to `write`, part by part.
+    pub(crate) fn read_attachment(
+        &mut self,
+        attached: &Attachment,
+        write: &mut dyn FnMut(&[u8]) -> Result<()>,
+    ) -> Result<()> {
+        attachment::read(self, attached, write)
+    }
+
+    /// Returns all tasks that the user's agents gave or received.
+    ///
+    /// # Errors
+    /// If the node cannot be reached.
+    pub fn tasks(&mut self) -> Result<Vec<Task>> {
+        let reports = self.call(crate::features::agents::calls::tasks())?;
+        let mut tasks = reports.into_iter().map(task).collect::<Result<Vec<_>>>()?;
+        let received = tasks.iter_mut().filter(|task| !task.is_outgoing);
+        let (senders, unnamed): (Vec<PublicKey>, Vec<&mut Task>) = received
+            .filter_map(|task| Some((PublicKey::parse(task.other_agents.first()?).ok()?, task)))
+            .unzip();
+        let names = self.sender_names(&senders);
+        unnamed.into_iter().zip(names).for_each(|(task, name)| task.sender_name = name);
+        Ok(tasks)
+    }
+
+    /// Cancels a task that one of the user's agents gave or received, by id prefix.
+    ///
+    /// # Errors
+    /// As [`Client::task`].
+    pub fn cancel_task(&mut self, id: &str) -> Result<Task> {
+        task(self.call(crate::features::agents::calls::cancel_task(id))?)
+    }
+
+    /// Deletes the tasks that have ended, with their results, and returns their number.
+    ///
+    /// # Errors
+    /// If the node cannot be reached.
+    pub fn clear_tasks(&mut self) -> Result<usize> {
+        self.call(crate::features::agents::calls::clear_tasks())
+    }
+}
+
+fn task(report: TaskReport) -> Result<Task> {
+    let is = |state: TaskState| report.state == state.word();
+    let status = match report.ended {
+        None => TaskStatus::InProgress,
+        _ if is(TaskState::Completed) => TaskStatus::Completed,
+        _ if is(TaskState::InputRequired) => TaskStatus::InputRequired,
+        _ if is(TaskState::Canceled) => TaskStatus::Canceled,
+        _ => TaskStatus::Failed,
+    };
+    Ok(Task {
+        id: field::id(&report.id)?,
+        agent: report.agent.clone(),
+        is_outgoing: report.is_given,
+        other_agents: report.others.clone(),
+        sender_name: report
+            .others
+            .first()
+            .filter(|name| !report.is_given && PublicKey::parse(name).is_err())
+            .cloned(),
+        capability: report.capability.clone(),
+        created: report.created,
+        ended: report.ended,
+        status,
+        reason: report.words.clone(),
+        stored_by: report.kept_by,
+        report,
+    })
+}

@@ -1,0 +1,307 @@
+//! Works on the tasks of this node's agents, and fetches the results of tasks that they gave to other agents (A4).
+//!
+//! [`crate::features::agents`] decides which task is next. This module fetches its input, runs the program that the agent's owner has chosen,
+//! and reports the result.
+
+use std::{
+    collections::BTreeSet,
+    fs::{self, File},
+    io::{self, Read, Write},
+    path::{Path, PathBuf},
+    sync::{Arc, Mutex},
+    thread,
+};
+
+use tokio::time::timeout;
+use zeroize::Zeroizing;
+
+use super::{
+    Attachment, TaskState,
+    asked::WantedResult,
+    attachment::{Chunks, SealedContent},
+    jobs::{Assignment, Outcome},
+    limits::{ATTACHMENT_INLINE_BYTES_MAX, JOBS_AT_ONCE, REPORT_WORDS_BYTES_MAX},
+};
+use crate::{
+    control::plain_text::clean,
+    id::Id,
+    key::PublicKey,
+    limits::*,
+    mutex::lock,
+    node::Node,
+    os::{confinement, permissions},
+    page::entry::Rdata,
+    peers::handle::PeersHandle,
+    runtime::spawn_blocking,
+    store::content::Pin,
+};
+
+pub mod confine;
+mod fetch;
+pub(crate) mod launch;
+pub(crate) mod secrets;
+
+use confine::{ERRORS, INPUT, OUTPUT};
+use fetch::{FetchError, fetch};
+pub(crate) use launch::Launcher;
+use launch::remove_folder;
+
+/// The exit status by which a program says that it needs another input (`EX_DATAERR` of sysexits.h).
+const NEEDS_INPUT: i32 = 65;
+/// The folder of all tasks.
+const TASKS: &str = "tasks";
+
+/// The tasks or results that a thread is working on.
+type Busy = Mutex<BTreeSet<Id>>;
+
+/// Works on tasks for as long as the process runs. Only a task that is being worked on has a thread.
+pub(crate) async fn run(node: Arc<Node>, peers: Arc<PeersHandle>, launcher: Launcher) {
+    // What an interrupted run has left.
+    let folder = node.data_dir().join(TASKS);
+    let _ = spawn_blocking(move || remove_folder(&folder)).await;
+    let [jobs, results] = [Arc::new(Busy::default()), Arc::new(Busy::default())];
+    let (working, launcher) = (node.clone(), Arc::new(launcher));
+    let begin_work = move || {
+        working.wait_until_loaded();
+        if !working.has_agents() {
+            return IDLE_LOOK_INTERVAL;
+        }
+        if let Err(failure) = working.look_after_agents() {
+            tracing::warn!(%failure, "cannot process agent tasks; trying again later");
+        }
+        begin_jobs(&working, &peers, &launcher, &jobs);
+        fetch_results(&working, &peers, &results);
+        working.task_pause()
+    };
+    while let Ok(pause) = spawn_blocking(begin_work.clone()).await {
+        let _ = timeout(pause, node.features.agents.work.notified()).await;
+    }
+}
+
+/// Starts a thread for each task that is next.
+fn begin_jobs(
+    node: &Arc<Node>,
+    peers: &Arc<PeersHandle>,
+    launcher: &Arc<Launcher>,
+    busy: &Arc<Busy>,
+) {
+    loop {
+        let running: Vec<Id> = lock(busy).iter().copied().collect();
+        let now = node.now();
+        let next = node.with_agents(|agents| {
+            agents.reject_other_senders(&|| node.pages(), now);
+            if running.len() < JOBS_AT_ONCE { agents.next_job(&running, now) } else { None }
+        });
+        let Ok(Some(assignment)) = next else { return };
+        let (id, all_busy) = (assignment.id, busy);
+        lock(busy).insert(id);
+        let (node, peers, busy) = (node.clone(), peers.clone(), busy.clone());
+        let launcher = launcher.clone();
+        let started = thread::Builder::new().spawn(move || {
+            let outcome = work(&node, &peers, &launcher, &assignment);
+            let now = node.now();
+            if let Err(failure) = node.with_agents(|agents| agents.end_job(&id, outcome, now)) {
+                tracing::warn!(%failure, "the result of a task cannot be stored");
+            }
+            lock(&busy).remove(&id);
+            node.features.agents.work.notify_one();
+        });
+        // Another task may have used up the processes. The next look tries again.
+        if started.is_err() {
+            lock(all_busy).remove(&id);
+            return;
+        }
+    }
+}
+
+/// Starts a thread for each result that is content and not here yet.
+fn fetch_results(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<Busy>) {
+    let wanted = node.with_agents(|agents| agents.wanted_results()).unwrap_or_default();
+    for WantedResult { asked, content, from } in wanted {
+        if !lock(busy).insert(asked) {
+            continue;
+        }
+        let all_busy = busy;
+        let (node, peers, busy) = (node.clone(), peers.clone(), busy.clone());
+        let started = thread::Builder::new().spawn(move || {
+            let is_wanted = || {
+                let wanted = node.with_agents(|agents| agents.wanted_results());
+                wanted.is_ok_and(|wanted| wanted.iter().any(|one| one.asked == asked))
+            };
+            let fetched = match fetch(&node, &peers, &content, from.as_ref(), u64::MAX, &is_wanted)
+            {
+                Ok(()) => Some(Ok(())),
+                Err(FetchError::Never(why)) => Some(Err(why)),
+                // The other node may be off. It is tried again.
+                Err(FetchError::Now(why)) => {
+                    tracing::info!("cannot fetch the result of a task yet: {why}");
+                    None
+                }
+            };
+            let now = node.now();
+            if let Some(fetched) = fetched
+                && let Err(failure) =
+                    node.with_agents(|agents| agents.note_result(&asked, fetched, now))
+            {
+                tracing::warn!(%failure, "cannot record that the download of a task result has ended");
+            }
+            lock(&busy).remove(&asked);
+        });
+        // As in `begin_jobs`.
+        if started.is_err() {
+            lock(all_busy).remove(&asked);
+        }
+    }
+}
+
+/// Works on a task, in a folder of its own that is removed afterwards.
+fn work(node: &Node, peers: &PeersHandle, launcher: &Launcher, assignment: &Assignment) -> Outcome {
+    let folder = node.data_dir().join(TASKS).join(&assignment.id.to_string()[..16]);
+    let worked = work_in(node, peers, launcher, assignment, &folder);
+    if let Err(error) = remove_folder(&folder) {
+        tracing::warn!(%error, "cannot remove the task folder {}", folder.display());
+    }
+    worked.unwrap_or_else(|error| {
+        let (words, note) =
+            ("an error occurred on the agent's machine".to_owned(), error.to_string());
+        Outcome { state: TaskState::Failed, words, note, result: None }
+    })
+}
+
+fn work_in(
+    node: &Node,
+    peers: &PeersHandle,
+    launcher: &Launcher,
+    assignment: &Assignment,
+    folder: &Path,
+) -> io::Result<Outcome> {
+    let Assignment { id, job, program } = assignment;
+    let failed = |words: &str| {
+        let (words, note) = (words.to_owned(), words.to_owned());
+        Ok(Outcome { state: TaskState::Failed, words, note, result: None })
+    };
+    // The agent has come from Linux, with its data directory.
+    if let Some(refusal) = confinement::refusal() {
+        return failed(&refusal);
+    }
+    let is_wanted = || node.with_agents(|agents| agents.is_wanted(id)).unwrap_or(true);
+    let _ = remove_folder(folder);
+    permissions::create_private_dirs(folder)?;
+    let input = folder.join(INPUT);
+    match &job.order.input {
+        Attachment::Inline(bytes) => fs::write(&input, &bytes.0)?,
+        input if input.length() > program.output => {
+            let most = program.output >> 20;
+            return failed(&format!(
+                "the input is longer than the {most} MiB that the agent accepts"
+            ));
+        }
+        Attachment::Content(content) => {
+            let giver = PublicKey::admitted_before(job.from);
+            let from =
+                node.with_agents(|agents| agents.card_of(&giver).map(|card| card.home().clone()));
+            let from = from.unwrap_or_default();
+            match fetch(node, peers, content, from.as_ref(), job.order.deadline, &is_wanted) {
+                Ok(()) => decrypt(node, content, &input)?,
+                Err(FetchError::Now(why) | FetchError::Never(why)) => {
+                    return failed(&format!("the input cannot be fetched: {why}"));
+                }
+            }
+        }
+    }
+    let said = launcher.run(node, assignment, folder, &is_wanted)?;
+    let output = folder.join(OUTPUT);
+    let errors = excerpt(&folder.join(ERRORS), true);
+    let note = |words: &str| match errors.trim() {
+        "" => words.to_owned(),
+        errors => format!("{words}. It wrote: {errors}"),
+    };
+    match said.trim().parse::<i32>() {
+        Ok(0 | NEEDS_INPUT) if !fs::symlink_metadata(&output).is_ok_and(|file| file.is_file()) => {
+            failed("the agent's program deleted its own output file")
+        }
+        Ok(0) => {
+            let (words, result) = (String::new(), Some(attach(node, &output)?));
+            Ok(Outcome { state: TaskState::Completed, note: words.clone(), words, result })
+        }
+        Ok(NEEDS_INPUT) => {
+            let words = excerpt(&output, false);
+            let words = if words.trim().is_empty() {
+                "the agent's program gave no details"
+            } else {
+                words.trim()
+            };
+            let (words, state) = (words.to_owned(), TaskState::InputRequired);
+            Ok(Outcome { state, note: words.clone(), words, result: None })
+        }
+        ended => {
+            let words = match ended {
+                Ok(status) => format!("the agent's program ended with exit status {status}"),
+                Err(_) if said.trim().is_empty() => "the agent's program was killed".to_owned(),
+                Err(_) => clean(said.trim()),
+            };
+            Ok(Outcome { state: TaskState::Failed, note: note(&words), words, result: None })
+        }
+    }
+}
+
+/// The first bytes of a text file, or its last ones, as many as fit in a report.
+fn excerpt(path: &Path, from_end: bool) -> String {
+    let mut bytes = Vec::new();
+    // The program may have left a link to a key, or a pipe that blocks.
+    if fs::symlink_metadata(path).is_ok_and(|file| file.is_file())
+        && let Ok(mut file) = File::open(path)
+    {
+        let length = file.metadata().map_or(0, |metadata| metadata.len());
+        let skipped = length.saturating_sub(REPORT_WORDS_BYTES_MAX as u64);
+        if from_end && skipped > 0 {
+            let _ = io::Seek::seek(&mut file, io::SeekFrom::Start(skipped));
+        }
+        let _ = file.take(REPORT_WORDS_BYTES_MAX as u64).read_to_end(&mut bytes);
+    }
+    let text = clean(&String::from_utf8_lossy(&bytes));
+    text[..text.floor_char_boundary(REPORT_WORDS_BYTES_MAX)].to_owned()
+}
+
+/// Writes encrypted content to a file.
+fn decrypt(node: &Node, content: &SealedContent, to: &Path) -> io::Result<()> {
+    let store = node.content().map_err(io::Error::other)?;
+    let mut from = store.read(&content.content, node.now()).map_err(io::Error::other)?;
+    let key = <[u8; 32]>::try_from(&*content.key.0).map_err(io::Error::other)?;
+    let (mut chunks, mut file) = (Chunks::open(&Zeroizing::new(key)), File::create(to)?);
+    let mut part = vec![0; CONTENT_PIECE_BYTES];
+    loop {
+        match from.read(&mut part)? {
+            0 => break,
+            count => file.write_all(&chunks.push(&part[..count]).map_err(io::Error::other)?)?,
+        }
+    }
+    file.write_all(&chunks.finish().map_err(io::Error::other)?)
+}
+
+/// A file as the result of a task: a long one becomes encrypted content.
+fn attach(node: &Node, path: &PathBuf) -> io::Result<Attachment> {
+    let mut file = File::open(path)?;
+    if file.metadata()?.len() <= ATTACHMENT_INLINE_BYTES_MAX as u64 {
+        let mut bytes = Vec::new();
+        file.read_to_end(&mut bytes)?;
+        return Ok(Attachment::Inline(Rdata(bytes.into())));
+    }
+    let store = node.content().map_err(io::Error::other)?;
+    let key = Zeroizing::new(node.random());
+    let (mut chunks, mut part) = (Chunks::seal(&key), vec![0; CONTENT_PIECE_BYTES]);
+    let mut incoming = store.add(node.nonce()).map_err(io::Error::other)?;
+    loop {
+        let count = file.read(&mut part)?;
+        if count == 0 {
+            break;
+        }
+        let sealed = chunks.push(&part[..count]).map_err(io::Error::other)?;
+        incoming.write(&sealed).map_err(io::Error::other)?;
+    }
+    incoming.write(&chunks.finish().map_err(io::Error::other)?).map_err(io::Error::other)?;
+    let stored = store.finish(incoming, node.now()).map_err(io::Error::other)?;
+    store.pin(&stored.content, Pin::Task).map_err(io::Error::other)?;
+    let (size, root, key) = (stored.tree.size(), stored.tree.root(), Rdata((*key).into()));
+    Ok(Attachment::Content(SealedContent { content: stored.content, size, root, key }))
+}

@@ -1,0 +1,207 @@
+//! Runs the program of an agent confined and within limits (A7).
+//!
+//! The daemon starts itself once more for each task: that process starts the program in the task's folder, and measures it with
+//! all its children. It ends them when a limit is reached, when the program has ended, or when its standard input is closed:
+//! then the task was canceled, or the daemon has ended.
+
+use std::{
+    fs::{self, File},
+    io,
+    path::{Path, PathBuf},
+    process::Command,
+    time::Duration,
+};
+
+use crate::{
+    features::agents::limits::{
+        JOB_FILES_MAX, JOB_MEASURED_EVERY, JOB_PROCESSES_MAX, JOB_THREADS_MAX,
+    },
+    os::{
+        confinement::{self, Ending, FileAccess, Paths, Processes, Rules},
+        privileges, stdio,
+    },
+    system,
+};
+
+/// Files in the folder of a task.
+pub const INPUT: &str = "input";
+pub const OUTPUT: &str = "output";
+pub const ERRORS: &str = "errors";
+
+/// What one task may use.
+#[derive(Clone, Copy, Debug)]
+pub struct Limits {
+    pub time: Duration,
+    /// Bytes of memory of all processes.
+    pub memory: u64,
+    /// Bytes of all files that they write in the task's folder.
+    pub files: u64,
+}
+
+/// What one task may reach, besides the system and its own folder.
+#[derive(Clone, Debug)]
+pub struct Reach {
+    pub read: Vec<PathBuf>,
+    pub write: Vec<PathBuf>,
+    /// Paths that it can never reach.
+    pub hidden: Vec<PathBuf>,
+    pub has_network: bool,
+    /// The TCP ports of djdns to which it may connect.
+    pub open_ports: Vec<u16>,
+}
+
+/// Why a program has no exit status.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Stop {
+    #[error("the agent's program took longer than {} s", .0.as_secs())]
+    Time(Duration),
+    #[error("the agent's program used more than {} MiB of memory", .0 >> 20)]
+    Memory(u64),
+    #[error("the agent's program wrote more than {} MiB", .0 >> 20)]
+    Output(u64),
+    #[error("the agent's program created more than {JOB_FILES_MAX} files")]
+    Files,
+    #[error("the agent's program nested folders too deeply to be measured")]
+    Nesting,
+    #[error("the agent's program started more than {JOB_PROCESSES_MAX} processes")]
+    Processes,
+    #[error("the agent's program started more than {JOB_THREADS_MAX} threads")]
+    Threads,
+    #[error(
+        "the agent's program started a program that it may not read, so its memory cannot be measured"
+    )]
+    Hidden,
+    #[error("the agent's program was killed by signal 9. Its machine may have run out of memory")]
+    Killed,
+    #[error("the agent's program was killed by signal {0}")]
+    Signal(i32),
+    #[error("the agent's program was stopped")]
+    Canceled,
+}
+
+/// Runs a program in the present folder, and returns its exit status. `environment`: variables in addition to the variables that every
+/// program needs.
+///
+/// # Errors
+/// When it cannot be started.
+pub fn run(
+    program: &Path,
+    limits: Limits,
+    reach: Reach,
+    environment: &[(String, String)],
+) -> io::Result<Result<i32, Stop>> {
+    // A system without capabilities refuses, and has none to drop.
+    let _ = privileges::give_up();
+    let folder = std::env::current_dir()?;
+    let path = std::env::var_os("PATH").unwrap_or_else(|| "/usr/local/bin:/usr/bin:/bin".into());
+    let input = File::open(INPUT)?;
+    let meter = Meter { folder: &folder, limits, input_bytes: input.metadata()?.len() };
+    let mut command = Command::new(program);
+    command
+        .env_clear()
+        .env("PATH", path)
+        .env("LANG", "C.UTF-8")
+        .env("HOME", &folder)
+        .env("TMPDIR", &folder)
+        .envs(environment.iter().map(|(name, value)| (name, value)))
+        .stdin(input)
+        .stdout(File::create(OUTPUT)?)
+        .stderr(File::create(ERRORS)?);
+    let Reach { read, write, hidden, has_network, open_ports } = reach;
+    let paths = Paths { folder: &folder, program, read: &read, write: &write, hidden: &hidden };
+    // The kernel's limits are above the measured limits, so that a measurement can name the limit.
+    let rules = Rules {
+        files: FileAccess::new(&paths),
+        has_network,
+        open_ports,
+        file_bytes: limits.files.saturating_add(1),
+        threads: 2 * JOB_THREADS_MAX as u64,
+    };
+    let mut processes = confinement::start(&mut command, rules)?;
+    let end = meter.watch(&mut processes);
+    drop(processes);
+    // A program that ended by itself may have written too much all the same.
+    Ok(match (end, meter.check_files(0)) {
+        (Ok(_) | Err(Stop::Signal(_)), Err(limit)) => Err(limit),
+        _ => end,
+    })
+}
+
+struct Meter<'a> {
+    folder: &'a Path,
+    limits: Limits,
+    input_bytes: u64,
+}
+
+impl Meter<'_> {
+    fn watch(&self, processes: &mut Processes) -> Result<i32, Stop> {
+        const SIGKILL: i32 = 9;
+        let begun = system::ticks();
+        loop {
+            // The daemon never writes to standard input, it only closes it.
+            if stdio::wait_for_input(JOB_MEASURED_EVERY) {
+                return Err(Stop::Canceled);
+            }
+            // First, because a program may give up when the kernel refuses it a process.
+            check_counts(processes)?;
+            match processes.ending() {
+                Some(Ending::Status(status)) => return Ok(status),
+                Some(Ending::FileTooLong) => return Err(Stop::Output(self.limits.files)),
+                Some(Ending::Signal(SIGKILL)) => return Err(Stop::Killed),
+                Some(Ending::Signal(signal)) => return Err(Stop::Signal(signal)),
+                None => {}
+            }
+            if Duration::from_millis(system::ticks() - begun) > self.limits.time {
+                return Err(Stop::Time(self.limits.time));
+            }
+            // Processes that end during a measurement pass their share of memory on, so it can count twice.
+            self.check_usage(processes).or_else(|_| self.check_usage(processes))?;
+        }
+    }
+
+    fn check_usage(&self, processes: &Processes) -> Result<(), Stop> {
+        let usage = processes.measure(self.limits.memory);
+        if usage.has_hidden_process {
+            return Err(Stop::Hidden);
+        }
+        if usage.memory > self.limits.memory {
+            return Err(Stop::Memory(self.limits.memory));
+        }
+        self.check_files(usage.deleted_files)
+    }
+
+    /// Measures the folder. Links are not followed.
+    fn check_files(&self, deleted_bytes: u64) -> Result<(), Stop> {
+        let (mut bytes, mut count, mut folders) = (deleted_bytes, 0, vec![self.folder.to_owned()]);
+        while let Some(folder) = folders.pop() {
+            if confinement::make_listable(&folder)
+                .is_err_and(|error| error.kind() == io::ErrorKind::InvalidFilename)
+            {
+                return Err(Stop::Nesting);
+            }
+            for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+                count += 1;
+                match entry.metadata() {
+                    _ if count > JOB_FILES_MAX => return Err(Stop::Files),
+                    Ok(metadata) if metadata.is_dir() => folders.push(entry.path()),
+                    Ok(metadata) => bytes = bytes.saturating_add(metadata.len()),
+                    Err(_) => {}
+                }
+            }
+        }
+        match bytes.saturating_sub(self.input_bytes) > self.limits.files {
+            true => Err(Stop::Output(self.limits.files)),
+            false => Ok(()),
+        }
+    }
+}
+
+fn check_counts(processes: &mut Processes) -> Result<(), Stop> {
+    // Processes that have ended stay listed until they are reaped.
+    processes.ending();
+    match processes.count() {
+        usage if usage.processes > JOB_PROCESSES_MAX => Err(Stop::Processes),
+        usage if usage.threads > JOB_THREADS_MAX => Err(Stop::Threads),
+        _ => Ok(()),
+    }
+}

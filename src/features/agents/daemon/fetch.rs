@@ -1,0 +1,118 @@
+//! Fetches the inputs and results of tasks that are too long for a message (A4).
+
+use std::time::Duration;
+
+use crate::{
+    features::agents::{NodeContact, attachment::SealedContent, limits::TASK_FILE_PATIENCE},
+    node::Node,
+    page::rdata::Track,
+    peers::{Peers, content::Progress, handle::PeersHandle},
+    store::content::Pin,
+    system,
+};
+
+/// Interval at which a fetch is looked at (choice).
+const LOOK: Duration = Duration::from_millis(100);
+
+/// Milliseconds between two attempts to connect to the node that has a file (choice).
+const TASK_NODE_TRIED_EVERY: u64 = 10_000;
+/// Seconds before a task's deadline at which a stalled download fails, so that the reason arrives in time (choice).
+const REPORT_MARGIN: u64 = 5;
+
+/// Why content could not be fetched.
+#[derive(Debug)]
+pub(super) enum FetchError {
+    /// A later attempt may succeed.
+    Now(String),
+    Never(String),
+}
+
+/// Fetches encrypted content from the node of the agent that named it, or from any other node that has it.
+///
+/// `deadline` is the task's, in seconds since 1970.
+pub(super) fn fetch(
+    node: &Node,
+    peers: &PeersHandle,
+    content: &SealedContent,
+    from: Option<&NodeContact>,
+    deadline: u64,
+    is_wanted: &dyn Fn() -> bool,
+) -> Result<(), FetchError> {
+    let store = node.content().map_err(|failure| FetchError::Now(failure.message))?;
+    if store.get(&content.content).is_some() {
+        return Ok(());
+    }
+    // An interrupted task runs again as soon as the daemon starts.
+    while peers.is_starting() {
+        system::pause(LOOK);
+    }
+    let peers = peers.get();
+    let peers = peers.ok_or_else(|| FetchError::Now("this node has no peers".to_owned()))?;
+    let transfer = peers.fetch_content(&as_track(content), Pin::Task);
+    let state = transfer.progress();
+    let (mut pieces, mut advanced, mut dialed) = (0, system::ticks(), None::<u64>);
+    loop {
+        let (progress, ticks) = (state.borrow().clone(), system::ticks());
+        let why = match &progress {
+            Progress::Done => return Ok(()),
+            Progress::Failed(why) => return Err(FetchError::Never(why.clone())),
+            Progress::Waiting(why) => why.as_str(),
+            Progress::Fetching(held) => {
+                if *held > pieces {
+                    (pieces, advanced) = (*held, ticks);
+                }
+                "no peer is sending the task's file"
+            }
+        };
+        let idle = Duration::from_millis(ticks - advanced);
+        if !is_wanted() {
+            return stop(peers, content, "the task's file is no longer needed");
+        }
+        if has_stalled(idle, deadline.saturating_sub(node.now())) {
+            return stop(peers, content, why);
+        }
+        let is_due = dialed.is_none_or(|at| ticks > at.max(advanced) + TASK_NODE_TRIED_EVERY);
+        if let Some(from) = from.filter(|_| is_due) {
+            dialed = Some(ticks);
+            peers.dial_for_file(from);
+        }
+        system::pause(LOOK);
+    }
+}
+
+/// Whether a download fails that has received nothing for `idle`, with `left` seconds until the task's deadline.
+fn has_stalled(idle: Duration, left: u64) -> bool {
+    idle > TASK_FILE_PATIENCE || left <= REPORT_MARGIN && idle.as_secs() > left
+}
+
+fn stop(peers: &Peers, content: &SealedContent, why: &str) -> Result<(), FetchError> {
+    peers.cancel_content(&content.content);
+    Err(FetchError::Now(why.to_owned()))
+}
+
+fn as_track(content: &SealedContent) -> Track {
+    Track {
+        title: "a file of a task".to_owned(),
+        artist: String::new(),
+        album: String::new(),
+        duration: 0,
+        content: content.content,
+        size: content.size,
+        media_type: "application/octet-stream".to_owned(),
+        created: 0,
+        root: content.root,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stalled_download_fails_before_the_deadline() {
+        let check = |idle, left| has_stalled(Duration::from_secs(idle), left);
+        assert!(!check(120, 3600) && check(121, 3600));
+        assert!(!check(20, 6) && check(20, 5));
+        assert!(!check(0, 2) && check(2, 1), "a short deadline leaves some time for the download");
+    }
+}

@@ -1,0 +1,146 @@
+//! Starts the process that confines a task's program, and removes what the task leaves.
+
+use std::{
+    ffi::OsString,
+    fs,
+    io::{self, Read},
+    net::SocketAddr,
+    path::{self, Path, PathBuf},
+    process::{Command, Stdio},
+    sync::Arc,
+};
+
+use super::secrets;
+use crate::{
+    daemon::live_config::LiveConfig,
+    features::agents::{jobs::Assignment, limits::JOB_MEASURED_EVERY, policy::Policy},
+    key::PublicKey,
+    node::Node,
+    os::{permissions, process},
+    system,
+};
+
+/// The hidden command that runs a program within limits.
+const CONFINE: &str = "confine";
+/// Folders that are not searched for keys: they are large, and only root can put files there.
+const SYSTEM_FOLDERS: [&str; 3] = ["/usr/bin", "/usr/sbin", "/bin"];
+
+/// Starts the programs of tasks.
+pub(crate) struct Launcher {
+    pub config: Arc<LiveConfig>,
+    /// The daemon's addresses for DNS, the only service that it offers to tasks.
+    pub dns: Vec<SocketAddr>,
+}
+
+impl Launcher {
+    /// Runs the program in a folder that has the input. Returns its exit status as text, or why it has none.
+    pub(super) fn run(
+        &self,
+        node: &Node,
+        assignment: &Assignment,
+        folder: &Path,
+        is_wanted: &dyn Fn() -> bool,
+    ) -> io::Result<String> {
+        let mut child = self
+            .command(node, assignment)?
+            .current_dir(folder)
+            // Closing it ends the program.
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null())
+            .spawn()?;
+        while child.try_wait()?.is_none() && is_wanted() {
+            system::pause(JOB_MEASURED_EVERY);
+        }
+        drop(child.stdin.take());
+        child.wait()?;
+        let mut said = String::new();
+        child.stdout.take().map(|out| out.take(4096).read_to_string(&mut said)).transpose()?;
+        Ok(said)
+    }
+
+    fn command(&self, node: &Node, assignment: &Assignment) -> io::Result<Command> {
+        let Assignment { job, program, .. } = assignment;
+        let agent = PublicKey::admitted_before(job.agent);
+        let (policy, key_dirs) = node
+            .with_agents(|agents| match agents.own_agent(&agent) {
+                Some(_) => (agents.policy(&agent).cloned(), agents.key_dirs()),
+                None => (Some(Policy::default()), agents.key_dirs()),
+            })
+            .map_err(io::Error::other)?;
+        let Policy { mut read, write, is_offline, .. } =
+            policy.unwrap_or_else(Policy::of_older_agent);
+        // The root is not the program's own folder.
+        let own_folder = program.path.parent().filter(|folder| folder.parent().is_some());
+        read.extend(own_folder.map(Path::to_owned));
+        let hidden = self.hidden(node, key_dirs, &[&read[..], &write[..]].concat());
+        let mut command = process::this_program();
+        command
+            .arg(CONFINE)
+            .arg(format!("--time={}", program.time.as_secs()))
+            .arg(format!("--memory={}", program.memory))
+            .arg(format!("--files={}", program.output))
+            .arg(format!("--capability={}", job.order.capability))
+            .args(is_offline.then_some("--no-network"))
+            .args(self.dns.iter().map(|address| format!("--open-port={}", address.port())));
+        for (option, paths) in
+            [("--allow-read", read), ("--allow-write", write), ("--hide", hidden)]
+        {
+            command.args(paths.into_iter().flat_map(|path| [OsString::from(option), path.into()]));
+        }
+        command.arg("--").arg(&program.path);
+        Ok(command)
+    }
+
+    /// The keys and data that could lie below the permitted paths.
+    fn hidden(&self, node: &Node, key_dirs: Vec<PathBuf>, permitted: &[PathBuf]) -> Vec<PathBuf> {
+        let mut known = secrets::known(node.data_dir());
+        known.extend(key_dirs);
+        known.extend(self.config.secret_files().iter().flat_map(path::absolute));
+        known.sort();
+        known.dedup();
+        let mut hidden = secrets::linked(&known);
+        for folder in permitted {
+            let searched = match folder.parent() {
+                None => std::env::home_dir(),
+                Some(_) if SYSTEM_FOLDERS.iter().any(|system| folder == Path::new(system)) => None,
+                Some(_) => Some(folder.clone()),
+            };
+            hidden.extend(searched.iter().flat_map(|folder| secrets::stray(folder, &known)));
+        }
+        hidden.extend(known);
+        hidden
+    }
+}
+
+/// Removes a folder, whatever modes a program has left in it, and however deeply it has nested folders.
+///
+/// `fs::remove_dir_all` recurses, so a deep tree would overflow the daemon's stack. Here each subfolder first moves to the top.
+pub(super) fn remove_folder(top: &Path) -> io::Result<()> {
+    // FAT has no modes to change.
+    let _ = permissions::make_dir_private(top);
+    let (mut folders, mut moved) = (vec![top.to_owned()], 0_u64);
+    while let Some(folder) = folders.pop() {
+        for entry in fs::read_dir(&folder)?.flatten() {
+            let mut path = entry.path();
+            if !entry.file_type()?.is_dir() {
+                fs::remove_file(path)?;
+                continue;
+            }
+            let _ = permissions::make_dir_private(&path);
+            while path.parent() != Some(top) {
+                moved += 1;
+                let flat = top.join(moved.to_string());
+                if flat.symlink_metadata().is_err() {
+                    fs::rename(&path, &flat)?;
+                    path = flat;
+                }
+            }
+            folders.push(path);
+        }
+        if folder != top {
+            fs::remove_dir(folder)?;
+        }
+    }
+    fs::remove_dir(top)
+}

@@ -1,0 +1,674 @@
+//! Answers requests about agents.
+
+use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
+
+use super::{
+    Agents, Asked, Attempt, Body, Capability, Job, Outgoing, OwnAgent, Received, Recipient,
+    TaskState,
+    api::{
+        AgentAnswer, AgentInbox, AgentReport, AgentRequest, Delivery, Letter, NewAgent, NewProgram,
+        NewTask, Offer, PolicyReport, TaskReport,
+    },
+    asked::Task,
+    attachment::PLAIN_BYTES_MAX,
+    limits::{JOB_BYTES_MIN, JOB_OUTPUT},
+    node::ListedAgent,
+    own::Program,
+    policy::Policy,
+};
+use crate::{
+    control::{request::Failure, shell_word::typed},
+    governance::Governance,
+    id::Id,
+    key::{PublicKey, RawKey},
+    node::Node,
+    os::{confinement, control_socket, permissions, users},
+    page::name::{Name, Owner, to_ascii},
+    store::content::Pin,
+};
+
+pub(crate) mod policy;
+
+/// The name of the agent that is made for a user without one.
+const USUAL_NAME: &str = "me";
+
+/// The id of the requesting user.
+#[derive(Clone, Copy)]
+struct User(u32);
+
+impl User {
+    /// Whether the user acts for the daemon: its own user, and root.
+    fn is_operator(self) -> bool {
+        control_socket::is_operator(self.0)
+    }
+
+    fn owns(self, agent: &OwnAgent) -> bool {
+        agent.owner == self.0 || self.is_operator()
+    }
+
+    /// Whether commands that name no agent mean the agents of this owner.
+    ///
+    /// A data directory from another machine has that machine's user numbers. Their agents go to the daemon's own user.
+    fn stands_for(self, owner: u32) -> bool {
+        let is_known =
+            || users::find(|user| control_socket::user_number(user.id) == owner).is_some();
+        owner == self.0 || self.0 != 0 && self.is_operator() && !is_known()
+    }
+}
+
+/// Answers a request of this user.
+///
+/// # Errors
+/// A [`Failure`] with a sentence for the user.
+pub fn handle(node: &Node, user: u32, request: AgentRequest) -> Result<AgentAnswer, Failure> {
+    let user = User(user);
+    Ok(match request {
+        AgentRequest::New(new) => {
+            AgentAnswer::Agent(Box::new(create(node, user, new, Policy::default())?))
+        }
+        AgentRequest::NewWithPolicy(new, policy) => {
+            AgentAnswer::Agent(Box::new(create(node, user, new, policy)?))
+        }
+        AgentRequest::Policy { name, new } => AgentAnswer::Policy(policy(node, user, &name, new)?),
+        AgentRequest::Senders(senders) => AgentAnswer::Senders(policy::senders(node, &senders)?),
+        AgentRequest::List => AgentAnswer::Agents(list(node, user)?),
+        AgentRequest::Remove { name } => {
+            let now = node.now();
+            change(node, |agents| {
+                owned(agents, user, &name)?;
+                agents.remove(&name, now).map_err(Failure::refused)
+            })?;
+            AgentAnswer::Done
+        }
+        AgentRequest::Find { capability } => {
+            AgentAnswer::Offers(find(node, capability.as_deref())?)
+        }
+        AgentRequest::Send { from, to, text } => {
+            let from = sender(node, user, from.as_deref())?;
+            let (to, id) = (recipient(node, &to)?, Id::hash(&[&node.random()]));
+            let now = node.now();
+            let body = Body::Text(text);
+            change(node, |agents| {
+                agents.send(&from, to, body, None, id, now).map_err(Failure::refused)
+            })?;
+            AgentAnswer::Delivery(delivery(node, &id)?)
+        }
+        AgentRequest::Delivery { id } => AgentAnswer::Delivery(delivery(node, &id)?),
+        AgentRequest::Inbox { agent, all } => {
+            AgentAnswer::Inbox(inbox(node, user, agent.as_deref(), all)?)
+        }
+        AgentRequest::Clear { agent } => {
+            let own = chosen(node, user, agent.as_deref())?;
+            let clear =
+                |agents: &mut Agents| own.iter().map(|agent| agents.clear_read(agent)).sum();
+            AgentAnswer::Cleared(node.with_agents(clear)?)
+        }
+        AgentRequest::Ask(task) => AgentAnswer::Task(Box::new(ask(node, user, task)?)),
+        AgentRequest::Tasks => AgentAnswer::Tasks(tasks(node, user)?),
+        AgentRequest::Task { prefix } => {
+            AgentAnswer::Task(Box::new(task_of(node, user, &prefix)?.1))
+        }
+        AgentRequest::ClearTasks => AgentAnswer::Cleared(clear_tasks(node, user)?),
+        AgentRequest::Cancel { prefix } => {
+            AgentAnswer::Task(Box::new(cancel(node, user, &prefix)?))
+        }
+        AgentRequest::InputLimit { to, capability } => {
+            AgentAnswer::InputLimit(input_limit(node, to.as_deref(), &capability)?)
+        }
+    })
+}
+
+/// Changes the agents, unless `call` fails.
+fn change<T>(
+    node: &Node,
+    call: impl FnOnce(&mut Agents) -> Result<T, Failure>,
+) -> Result<T, Failure> {
+    node.with_agents(call)?
+}
+
+/// An agent of this user.
+fn owned<'a>(agents: &'a Agents, user: User, name: &str) -> Result<&'a OwnAgent, Failure> {
+    let agent = agents.named(name).map_err(Failure::not_found)?;
+    match user.owns(agent) {
+        true => Ok(agent),
+        false => Err(Failure::refused(format!("the agent `{name}` belongs to another user"))),
+    }
+}
+
+fn create(node: &Node, user: User, new: NewAgent, policy: Policy) -> Result<AgentReport, Failure> {
+    let NewAgent { name, page, capabilities, words, program } = new;
+    let name = name.to_lowercase();
+    let page = page.map(|page| node.select(&page)).transpose()?;
+    if let Some(page) = &page {
+        check_name_is_free(node, user, page, &name)?;
+    }
+    let page = page.map(|page| page.page().id());
+    let program = program.map(|program| admit_program(user, program)).transpose()?;
+    let policy = program.as_ref().map(|_| policy);
+    policy.iter().try_for_each(|policy| policy::check(node, policy, page.is_some()))?;
+    let mut agent = OwnAgent::new(name.clone(), user.0, node.random(), node.now());
+    agent.page = page;
+    let capability = |name: String| Capability { name, words: words.clone() };
+    agent.capabilities = capabilities.into_iter().map(capability).collect();
+    agent.program = program;
+    change(node, |agents| {
+        agents.add(agent).map_err(Failure::refused)?;
+        // An agent that no page listed has kept its key.
+        let key = owned(agents, user, &name)?.public();
+        if let Some(policy) = policy {
+            agents.set_policy(&key, policy);
+        }
+        Ok(())
+    })?;
+    node.refresh_agents()?;
+    let all = list(node, user)?;
+    all.into_iter()
+        .find(|agent| agent.name == name)
+        .ok_or_else(|| Failure::refused("it was removed"))
+}
+
+/// Reports the policy of an agent, after replacing it with `new`.
+fn policy(
+    node: &Node,
+    user: User,
+    name: &str,
+    new: Option<Policy>,
+) -> Result<PolicyReport, Failure> {
+    let name = local_name(node, name)?;
+    let agent = change(node, |agents| owned(agents, user, &name).cloned())?;
+    if agent.program.is_none() {
+        return Err(Failure::refused(format!(
+            "the agent `{name}` has no program, so it takes no tasks"
+        )));
+    }
+    if let Some(new) = new {
+        check_programs_run()?;
+        if !user.is_operator() {
+            return Err(Failure::refused(
+                "only root and the daemon's user may change what an agent's program can do. Run this with `sudo`",
+            ));
+        }
+        policy::check(node, &new, agent.page.is_some())?;
+        node.with_agents(|agents| agents.set_policy(&agent.public(), new))?;
+    }
+    let policy = node.with_agents(|agents| agents.policy(&agent.public()).cloned())?;
+    let policy = policy.unwrap_or_else(Policy::of_older_agent);
+    Ok(PolicyReport { policy, warnings: policy::warnings(node) })
+}
+
+/// A page lists one agent at a name.
+fn check_name_is_free(
+    node: &Node,
+    user: User,
+    page: &Governance,
+    name: &str,
+) -> Result<(), Failure> {
+    let (page, name) = (page.page().name(), name.to_lowercase());
+    let whole = Owner::parse(&name, page).ok().and_then(|owner| owner.at(page).ok());
+    let whole =
+        whole.ok_or_else(|| Failure::refused(format!("`{name}` is not a name in {page}")))?;
+    let whole = whole.to_string().trim_end_matches('.').to_owned();
+    let listed = node.agents_in_pages().into_iter().find(|agent| agent.name == whole);
+    let Some(listed) = listed else { return Ok(()) };
+    let is_same = node.with_agents(|agents| {
+        agents.named(&name).is_ok_and(|own| user.owns(own) && own.public() == listed.entry.agent)
+    })?;
+    match is_same {
+        true => Ok(()),
+        false => Err(Failure::refused(format!(
+            "{whole} already belongs to another agent\n\
+             Choose another name, or propose removing that agent first: `djdns propose {} delete {} AGENT`",
+            typed(page.to_string().trim_end_matches('.')),
+            typed(&name)
+        ))),
+    }
+}
+
+/// Fails on a system that cannot confine programs.
+fn check_programs_run() -> Result<(), Failure> {
+    confinement::refusal().map_or(Ok(()), |refusal| Err(Failure::refused(refusal)))
+}
+
+/// Only the daemon's own user and root may choose programs, because they run with the daemon's rights.
+fn admit_program(user: User, new: NewProgram) -> Result<Program, Failure> {
+    let NewProgram { path, time, memory, files } = new;
+    check_programs_run()?;
+    if !user.is_operator() {
+        return Err(Failure::refused(format!(
+            "only root and the daemon's user may choose an agent's program, because it runs as that user\n\
+             Run this with `sudo`, or start a daemon of your own with `djdns serve --data-dir DIR`\n\
+             The program was {}",
+            typed(&path)
+        )));
+    }
+    let file = PathBuf::from(&path);
+    if !file.is_absolute() || !file.is_file() || !permissions::is_executable(&file) {
+        return Err(Failure::refused(format!(
+            "{path} is not a program that the daemon can run\n\
+             Check the path, and that the daemon's user may execute the file (`chmod +x`)"
+        )));
+    }
+    if permissions::is_world_writable(&file) {
+        return Err(Failure::refused(format!(
+            "{path} is world-writable. Run `chmod o-w` on it first"
+        )));
+    }
+    if memory < JOB_BYTES_MIN || files < JOB_BYTES_MIN {
+        return Err(Failure::refused("a program needs at least 1M of memory, and 1M for files"));
+    }
+    Ok(Program { path: file, time: Duration::from_secs(time), memory, output: files })
+}
+
+/// The names that pages here give to agents.
+fn names(listed: &[ListedAgent]) -> BTreeMap<RawKey, Vec<String>> {
+    let mut names: BTreeMap<RawKey, Vec<String>> = BTreeMap::new();
+    for agent in listed {
+        names.entry(agent.entry.agent.raw()).or_default().push(agent.name.clone());
+    }
+    names
+}
+
+fn list(node: &Node, user: User) -> Result<Vec<AgentReport>, Failure> {
+    let names = names(&node.agents_in_pages());
+    let report = |agents: &Agents, agent: &OwnAgent| AgentReport {
+        name: agent.name.clone(),
+        agent: agent.public().to_string(),
+        listed: names.get(&agent.public().raw()).cloned().unwrap_or_default(),
+        capabilities: agent.capabilities.iter().map(|one| one.name.clone()).collect(),
+        program: agent.program.as_ref().map(|program| program.path.display().to_string()),
+        unread: agents.inbox(&agent.public(), false).len(),
+        on_the_way: agents.on_the_way(&agent.public()),
+
+        nodes: agents.kept_at(&agent.public()).iter().map(ToString::to_string).collect(),
+    };
+    node.with_agents(|agents| {
+        let own = agents.own().filter(|agent| user.owns(agent));
+        let mut all: Vec<AgentReport> = own.map(|agent| report(agents, agent)).collect();
+        all.sort_by(|one, other| one.name.cmp(&other.name));
+        all
+    })
+}
+
+fn find(node: &Node, capability: Option<&str>) -> Result<Vec<Offer>, Failure> {
+    let listed = node.agents_in_pages();
+    let is_meant = |agent: &&ListedAgent| {
+        capability.is_none_or(|wanted| agent.entry.capabilities.iter().any(|name| name == wanted))
+    };
+    node.with_agents(|agents| {
+        let offer = |agent: &ListedAgent| {
+            let key = agent.entry.agent;
+            let card = agents.card_of(&key);
+            let words = card.into_iter().flat_map(|card| &card.body().capabilities);
+            let words = words.map(|one| one.words.clone()).find(|words| !words.is_empty());
+            Offer {
+                name: agent.name.clone(),
+                agent: key.to_string(),
+                page: agent.page.page().name().to_string(),
+                capabilities: agent.entry.capabilities.clone(),
+                words: words.unwrap_or_default(),
+                is_own: agents.own_agent(&key).is_some(),
+            }
+        };
+        let mut offers: Vec<Offer> = listed.iter().filter(is_meant).map(offer).collect();
+        offers.sort_by(|one, other| one.name.cmp(&other.name));
+        offers
+    })
+}
+
+/// The name on this node of an agent that a page lists as `name`.
+fn local_name(node: &Node, name: &str) -> Result<String, Failure> {
+    let listed = node.agents_in_pages().into_iter().find(|agent| agent.name == name);
+    let own = node.with_agents(|agents| {
+        listed.and_then(|listed| Some(agents.own_agent(&listed.entry.agent)?.name.clone()))
+    })?;
+    Ok(own.unwrap_or_else(|| name.to_owned()))
+}
+
+/// The agents of this user: the named one, or all.
+fn chosen(node: &Node, user: User, name: Option<&str>) -> Result<Vec<PublicKey>, Failure> {
+    let name = name.map(|name| local_name(node, name)).transpose()?;
+    change(node, |agents| match &name {
+        Some(name) => owned(agents, user, name).map(|agent| vec![agent.public()]),
+        None => {
+            let own = agents.own().filter(|agent| user.stands_for(agent.owner));
+            Ok(own.map(OwnAgent::public).collect())
+        }
+    })
+}
+
+/// The agent that a user sends from: the named one, or the only one without a program, which is made if there is none.
+fn sender(node: &Node, user: User, name: Option<&str>) -> Result<PublicKey, Failure> {
+    let name = name.map(|name| local_name(node, name)).transpose()?;
+    let (seed, now) = (node.random(), node.now());
+    let (key, has_card) = change(node, |agents| {
+        let key = choose_sender(agents, user, name.as_deref(), seed, now)?;
+        Ok((key, agents.card_of(&key).is_some()))
+    })?;
+    if !has_card {
+        node.refresh_agents()?;
+    }
+    Ok(key)
+}
+
+fn choose_sender(
+    agents: &mut Agents,
+    user: User,
+    name: Option<&str>,
+    seed: [u8; 32],
+    now: u64,
+) -> Result<PublicKey, Failure> {
+    if let Some(name) = name {
+        return owned(agents, user, name).map(OwnAgent::public);
+    }
+    let is_person = |agent: &&OwnAgent| agent.program.is_none() && user.stands_for(agent.owner);
+    let own: Vec<&OwnAgent> = agents.own().filter(is_person).collect();
+    match (&own[..], own.iter().find(|agent| agent.name == USUAL_NAME)) {
+        ([], _) => {}
+        ([agent], _) | (_, Some(agent)) => return Ok(agent.public()),
+        (several, None) => {
+            let mut names: Vec<&str> = several.iter().map(|agent| &*agent.name).collect();
+            names.sort_unstable();
+            return Err(Failure::refused(format!(
+                "you have several agents: {}. Choose one with --from",
+                names.join(", ")
+            )));
+        }
+    }
+    let is_taken = agents.named(USUAL_NAME).is_ok();
+    let name = if is_taken { format!("{USUAL_NAME}-{}", user.0) } else { USUAL_NAME.to_owned() };
+    let agent = OwnAgent::new(name, user.0, seed, now);
+    let key = agent.public();
+    agents.add(agent).map_err(Failure::refused)?;
+    Ok(key)
+}
+
+/// The agent with this key, with this name in a page, or with this name on this node.
+fn recipient(node: &Node, to: &str) -> Result<Recipient, Failure> {
+    let listed = node.agents_in_pages();
+    if let Ok(key) = PublicKey::parse(to) {
+        if let Some(agent) = listed.iter().find(|agent| agent.entry.agent == key) {
+            return Ok(node.recipient(agent));
+        }
+        let hints =
+            node.with_agents(|agents| agents.card_of(&key).map(|card| card.body().nodes.clone()))?;
+        let hints = hints.ok_or_else(|| {
+            Failure::not_found(format!(
+                "the location of {} is unknown\n\
+                 No page here lists the agent, and it has not sent a message to this node",
+                key.short_form()
+            ))
+        })?;
+        return Ok(Recipient { agent: key.raw(), name: key.stub(), hints });
+    }
+    let name = to_ascii(to).and_then(|ascii| Name::parse(&ascii)).map(|name| name.to_string());
+    let name =
+        name.map_err(|error| Failure::refused(format!("`{to}` is not a valid name: {error}")))?;
+    if let Some(agent) = listed.iter().find(|agent| agent.name == name.trim_end_matches('.')) {
+        return Ok(node.recipient(agent));
+    }
+    let own = node.with_agents(|agents| agents.named(to).map(OwnAgent::public))?;
+    match own {
+        Ok(key) => Ok(Recipient { agent: key.raw(), name: to.to_owned(), hints: Vec::new() }),
+        Err(_) => Err(Failure::not_found(format!(
+            "no page here lists an agent at {to}\n\
+             `djdns agent find` shows the listed agents. If the agent's page is not stored here, `djdns page join` \
+             fetches it"
+        ))),
+    }
+}
+
+/// How many other nodes keep a message. If only this node has it, it has not been sent yet.
+fn kept_by(node: &Node, row: &Outgoing) -> usize {
+    row.kept_by.iter().filter(|keeper| **keeper != node.key().raw()).count()
+}
+
+fn report_delivery(node: &Node, row: &Outgoing) -> Delivery {
+    let kept_by = kept_by(node, row);
+    Delivery {
+        id: row.id.to_string(),
+        to: row.to.name.clone(),
+        state: if kept_by == 0 { "on its way" } else { "kept" }.to_owned(),
+        kept_by,
+        words: row.refusal.clone(),
+    }
+}
+
+fn delivery(node: &Node, id: &Id) -> Result<Delivery, Failure> {
+    let row =
+        node.with_agents(|agents| agents.outgoing(id).map(|row| report_delivery(node, row)))?;
+    let (id, to, words) = (id.to_string(), String::new(), String::new());
+    Ok(row.unwrap_or(Delivery { id, to, state: "delivered".to_owned(), kept_by: 0, words }))
+}
+
+fn inbox(node: &Node, user: User, agent: Option<&str>, all: bool) -> Result<AgentInbox, Failure> {
+    let own = chosen(node, user, agent)?;
+    let names = names(&node.agents_in_pages());
+    let letter = |agents: &Agents, row: &Received| Letter {
+        id: row.id.to_string(),
+        agent: own_name(agents, &row.to),
+        from: PublicKey::admitted_before(row.from).to_string(),
+        name: names.get(&row.from).and_then(|names| names.first().cloned()),
+        created: row.created,
+        received: row.received,
+        text: row.text.clone(),
+        is_read: row.is_read,
+        is_returned: row.is_returned,
+    };
+    node.with_agents(|agents| {
+        agents.hurry();
+        // The task that fetches messages waits for this lock, and so sees the new times.
+        node.features.agents.mail.notify_one();
+        let mut rows: Vec<Arc<Received>> =
+            own.iter().flat_map(|agent| agents.inbox(agent, all)).collect();
+        rows.sort_by_key(|row| row.order());
+        // The oldest that were not read, or the newest of all.
+        let from = if all { rows.len().saturating_sub(LETTERS_SHOWN) } else { 0 };
+        let rows = &rows[from..rows.len().min(from + LETTERS_SHOWN)];
+        agents.note_read(rows);
+        let undelivered = own.iter().flat_map(|agent| agents.undelivered(agent));
+        AgentInbox {
+            messages: rows.iter().map(|row| letter(agents, row)).collect(),
+            undelivered: undelivered
+                .take(LETTERS_SHOWN)
+                .map(|row| report_delivery(node, &row))
+                .collect(),
+        }
+    })
+}
+
+/// The name of an agent of this node.
+fn own_name(agents: &Agents, agent: &RawKey) -> String {
+    let own = agents.own_agent(&PublicKey::admitted_before(*agent));
+    own.map(|own| own.name.clone()).unwrap_or_default()
+}
+
+/// Texts in one response (choice: with the longest texts a quarter of the largest message).
+const LETTERS_SHOWN: usize = 200;
+
+fn ask(node: &Node, user: User, new: NewTask) -> Result<TaskReport, Failure> {
+    let NewTask { from, to, capability, input, within } = new;
+    if !input.is_valid() {
+        return Err(Failure::refused("the input is too long"));
+    }
+    let only = to.map(|to| recipient(node, &to)).transpose()?;
+    if only.is_none() && find(node, Some(&capability))?.is_empty() {
+        return Err(not_offered(&capability));
+    }
+    let from = sender(node, user, from.as_deref())?;
+    if let Some(content) = input.content() {
+        // Until now it counts as added by a person.
+        let pinned = node.content()?.pin(&content.content, Pin::Task);
+        pinned.map_err(Failure::refused)?;
+    }
+    let (id, now) = (Id::hash(&[&node.random()]), node.now());
+    let task = Task { capability, input, deadline: now.saturating_add(within), only };
+    change(node, |agents| agents.ask(&from, task, id, now).map_err(Failure::refused))?;
+    node.advance_tasks()?;
+    Ok(task_of(node, user, &id.to_string())?.1)
+}
+
+fn not_offered(capability: &str) -> Failure {
+    Failure::not_found(format!(
+        "no agent in a page here offers `{capability}`. `djdns agent find` shows what is offered"
+    ))
+}
+
+/// The longest input that any agent for a task may take. A card does not state the agent's limit, so an agent of another
+/// node may take all that the protocol allows.
+fn input_limit(node: &Node, to: Option<&str>, capability: &str) -> Result<u64, Failure> {
+    let candidates: Vec<PublicKey> = match to {
+        Some(to) => vec![PublicKey::admitted_before(recipient(node, to)?.agent)],
+        None => {
+            let listed = node.agents_in_pages().into_iter().map(|agent| agent.entry);
+            let offering =
+                listed.filter(|it| it.capabilities.iter().any(|name| name == capability));
+            offering.map(|entry| entry.agent).collect()
+        }
+    };
+    let longest = node.with_agents(|agents| {
+        let limit = |key| match agents.own_agent(key) {
+            Some(own) => own.program.as_ref().map_or(JOB_OUTPUT, |program| program.output),
+            None => PLAIN_BYTES_MAX,
+        };
+        candidates.iter().map(limit).max()
+    })?;
+    Ok(longest.ok_or_else(|| not_offered(capability))?.min(PLAIN_BYTES_MAX))
+}
+
+fn given(node: &Node, agents: &Agents, asked: &Asked) -> TaskReport {
+    let last = asked.attempts.last().map(|last| last.task);
+    let attempt = |past: &Attempt| match past.state {
+        _ if last == Some(past.task) => past.to.name.clone(),
+        Some(state) => format!("{} ({state})", past.to.name),
+        None => format!("{} (late)", past.to.name),
+    };
+    let is_arriving = asked.state == TaskState::Completed && !asked.is_here;
+    let on_its_way = last.and_then(|last| agents.outgoing(&last));
+    TaskReport {
+        id: asked.id.to_string(),
+        agent: own_name(agents, &asked.from),
+        is_given: true,
+        capability: asked.capability.clone(),
+        others: asked.attempts.iter().map(attempt).collect(),
+        created: asked.created,
+        deadline: asked.deadline,
+        state: if is_arriving { "fetching the result" } else { asked.state.word() }.to_owned(),
+        kept_by: on_its_way.map_or(0, |row| kept_by(node, row)),
+        words: asked.words.clone(),
+        ended: asked.ended.filter(|_| !is_arriving),
+        result: asked.result.clone().filter(|_| asked.is_here),
+    }
+}
+
+fn received(agents: &Agents, job: &Job, names: &BTreeMap<RawKey, Vec<String>>) -> TaskReport {
+    let from = names.get(&job.from).and_then(|names| names.first().cloned());
+    TaskReport {
+        id: job.order.id.to_string(),
+        agent: own_name(agents, &job.agent),
+        is_given: false,
+        capability: job.order.capability.clone(),
+        others: vec![from.unwrap_or_else(|| PublicKey::admitted_before(job.from).to_string())],
+        created: job.received,
+        deadline: job.order.deadline,
+        state: job.state.word().to_owned(),
+        kept_by: 0,
+        words: job.words.clone(),
+        ended: job.ended,
+        result: None,
+    }
+}
+
+fn tasks(node: &Node, user: User) -> Result<Vec<TaskReport>, Failure> {
+    let names = names(&node.agents_in_pages());
+    node.with_agents(|agents| {
+        let is_owned = |agent: &RawKey| {
+            agents.own_agent(&PublicKey::admitted_before(*agent)).is_some_and(|own| user.owns(own))
+        };
+        let asked = agents.asked().into_iter().filter(|asked| is_owned(&asked.from));
+        let jobs = agents.jobs().into_iter().filter(|(_, job)| is_owned(&job.agent));
+        let jobs = jobs.map(|(_, job)| received(agents, &job, &names));
+        let asked = asked.map(|asked| TaskReport { result: None, ..given(node, agents, &asked) });
+        let mut all: Vec<TaskReport> = asked.chain(jobs).collect();
+        all.sort_by(|one, other| (one.created, &one.id).cmp(&(other.created, &other.id)));
+        all
+    })
+}
+
+/// The task that this user assigned to an agent and whose id begins with these digits.
+fn task_of(node: &Node, user: User, prefix: &str) -> Result<(Id, TaskReport), Failure> {
+    node.with_agents(|agents| {
+        let is_meant = |asked: &Arc<Asked>| {
+            let own = agents.own_agent(&PublicKey::admitted_before(asked.from));
+            asked.id.has_hex_prefix(prefix) && own.is_some_and(|own| user.owns(own))
+        };
+        let found: Vec<Arc<Asked>> = agents.asked().into_iter().filter(is_meant).collect();
+        match &found[..] {
+            [asked] => Ok((asked.id, given(node, agents, asked))),
+            [] => Err(Failure::not_found(format!(
+                "none of your tasks starts with {prefix}. `djdns agent tasks` lists them"
+            ))),
+            several => Err(Failure::refused(format!(
+                "{} tasks begin with {prefix}. Use more digits",
+                several.len()
+            ))),
+        }
+    })?
+}
+
+/// Ends a task that this user assigned, or that one of the user's agents received.
+fn cancel(node: &Node, user: User, prefix: &str) -> Result<TaskReport, Failure> {
+    let now = node.now();
+    let given = task_of(node, user, prefix);
+    if let Ok((id, _)) = &given {
+        change(node, |agents| agents.cancel_asked(id, now).map_err(Failure::refused))?;
+        return Ok(task_of(node, user, prefix)?.1);
+    }
+    let names = names(&node.agents_in_pages());
+    let ended = node.with_agents(|agents| {
+        let is_meant = |(id, job): &(Id, Arc<Job>)| {
+            let own = agents.own_agent(&PublicKey::admitted_before(job.agent));
+            let is_its = job.order.id.has_hex_prefix(prefix) && agents.is_wanted(id);
+            is_its && own.is_some_and(|own| user.owns(own))
+        };
+        let (id, _) = agents.jobs().into_iter().find(is_meant)?;
+        agents.reject_job(&id, "the agent's owner ended the task", now);
+        let job = agents.jobs().into_iter().find(|(other, _)| *other == id)?.1;
+        Some(received(agents, &job, &names))
+    })?;
+    match (ended, given) {
+        (Some(ended), _) => Ok(ended),
+        (None, Err(failure)) => Err(failure),
+        (None, Ok((_, task))) => Ok(task),
+    }
+}
+
+/// Removes the tasks of this user that have ended, with their files.
+fn clear_tasks(node: &Node, user: User) -> Result<usize, Failure> {
+    node.with_agents(|agents| {
+        let is_owned = |agent: &RawKey| {
+            agents.own_agent(&PublicKey::admitted_before(*agent)).is_some_and(|own| user.owns(own))
+        };
+        let asked = agents.asked().into_iter();
+        let asked = asked.filter(|asked| !asked.is_open() && is_owned(&asked.from));
+        let asked: Vec<Id> = asked.map(|asked| asked.id).collect();
+        let jobs = agents.jobs().into_iter();
+        let jobs = jobs.filter(|(_, job)| job.state.is_final() && is_owned(&job.agent));
+        let jobs: Vec<Id> = jobs.map(|(id, _)| id).collect();
+        asked.iter().for_each(|id| agents.drop_asked(id));
+        jobs.iter().for_each(|id| agents.drop_job(id));
+        asked.len() + jobs.len()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_daemons_user_inherits_moved_agents() {
+        let (own, moved) = (control_socket::user_number(users::real_id()), 1_999_999_999);
+        assert!(User(own).stands_for(own));
+        assert_eq!(User(own).stands_for(moved), own != 0);
+        assert!(!User(moved - 1).stands_for(moved));
+    }
+}

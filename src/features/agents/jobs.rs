@@ -1,0 +1,225 @@
+//! Tasks that agents of other people gave to those of this node (A4).
+
+use std::sync::Arc;
+
+use super::{
+    Agents,
+    attachment::Attachment,
+    exchange::Verdict,
+    limits::{JOB_KEPT, JOBS_MAX, JOBS_PER_SENDER_MAX, JOBS_REJECTED_MAX},
+    message::{Body, Message},
+    own::Program,
+    rows::{Change, Job, Recipient, Row},
+    task::{Order, Report, TaskState},
+};
+use crate::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    page::entry::Rdata,
+};
+
+/// A task that a program works on.
+#[derive(Clone, Debug)]
+pub struct Assignment {
+    pub id: Id,
+    pub job: Arc<Job>,
+    pub program: Program,
+}
+
+/// The end of a program's work.
+#[derive(Clone, Debug)]
+pub struct Outcome {
+    pub state: TaskState,
+    /// For the giver of the task.
+    pub words: String,
+    /// For the owner of the agent.
+    pub note: String,
+    pub result: Option<Attachment>,
+}
+
+impl Agents {
+    /// Takes a task, rejects it, or lets it wait at its giver. `known`: its name here.
+    pub(super) fn take_job(
+        &mut self,
+        known: Id,
+        message: &Message,
+        order: &Order,
+        now: u64,
+    ) -> Verdict {
+        if self.jobs.contains_key(&known) {
+            return Verdict::Taken;
+        }
+        let (from, agent) = (message.from.raw(), message.to);
+        let offers = self.own.get(&agent).is_some_and(|own| {
+            let names = own.capabilities.iter().any(|one| one.name == order.capability);
+            own.program.is_some() && names
+        });
+        if !self.has_room_for_job(from) {
+            return Verdict::Later;
+        }
+        let refusal = match () {
+            () if !offers => Some("the agent does not offer this capability"),
+            () if now >= order.deadline => Some("the task's deadline has passed"),
+            () => None,
+        };
+        let state = if refusal.is_some() { TaskState::Rejected } else { TaskState::Submitted };
+        let words = refusal.unwrap_or_default().to_owned();
+        let order = match refusal {
+            // Its input is not needed.
+            Some(_) => Order { input: Attachment::Inline(Rdata(Box::default())), ..order.clone() },
+            None => order.clone(),
+        };
+        let ended = refusal.map(|_| now);
+        let job = Job {
+            task: message.id,
+            agent: agent.raw(),
+            from,
+            order,
+            received: now,
+            state,
+            words: words.clone(),
+            ended,
+            result: None,
+        };
+        self.report(&job, words, now);
+        self.put_job(known, job);
+        if refusal.is_some() {
+            self.drop_oldest_rejected();
+        }
+        Verdict::Taken
+    }
+
+    /// Whether a further task of this giver may wait here.
+    pub(super) fn has_room_for_job(&self, giver: RawKey) -> bool {
+        let waiting = || self.jobs.values().filter(|job| !job.state.is_final());
+        waiting().count() < JOBS_MAX
+            && waiting().filter(|job| job.from == giver).count() < JOBS_PER_SENDER_MAX
+    }
+
+    /// Tells the giver of a task about its state.
+    fn report(&mut self, job: &Job, words: String, now: u64) {
+        let result = job.result.iter().cloned().collect();
+        let report = Report { task: job.task, state: job.state, words, result };
+        let agent = PublicKey::admitted_before(job.agent);
+        let to = Recipient { agent: job.from, name: String::new(), hints: Vec::new() };
+        // The same state again is the same message.
+        let id = Id::hash(&[b"djdns/1/report/", job.task.as_bytes(), &[job.state as u8]]);
+        if let Err(refusal) = self.send(&agent, to, Body::Report(report), Some(job.task), id, now) {
+            tracing::warn!(%refusal, "cannot report the state of a task");
+        }
+    }
+
+    fn put_job(&mut self, id: Id, job: Job) {
+        self.store(Row::Job, id, &job);
+        self.jobs.insert(id, Arc::new(job));
+    }
+
+    /// Begins the task that has waited longest, and the ones that were interrupted. `busy`: those that are worked on.
+    pub fn next_job(&mut self, busy: &[Id], now: u64) -> Option<Assignment> {
+        let is_next = |(id, job): &(&Id, &Arc<Job>)| !job.state.is_final() && !busy.contains(id);
+        let next = self.jobs.iter().filter(is_next).min_by_key(|(id, job)| (job.received, **id));
+        let (id, job) = next.map(|(id, job)| (*id, job.clone()))?;
+        let own = self.own.get(&PublicKey::admitted_before(job.agent));
+        let program = own.and_then(|own| own.program.clone());
+        let (Some(program), true) = (program, now < job.order.deadline) else {
+            let words = "the agent did not handle the task in time".to_owned();
+            let (note, result) = (words.clone(), None);
+            self.end_job(&id, Outcome { state: TaskState::Failed, words, note, result }, now);
+            return self.next_job(busy, now);
+        };
+        if job.state != TaskState::Working {
+            let job = Job { state: TaskState::Working, ..Job::clone(&job) };
+            self.report(&job, String::new(), now);
+            self.put_job(id, job);
+        }
+        Some(Assignment { id, job, program })
+    }
+
+    /// Whether a task still has to be worked on.
+    pub fn is_wanted(&self, job: &Id) -> bool {
+        self.jobs.get(job).is_some_and(|job| !job.state.is_final())
+    }
+
+    /// Reports the end of a task. One that was canceled meanwhile stays so.
+    pub fn end_job(&mut self, id: &Id, outcome: Outcome, now: u64) {
+        let Some(job) = self.jobs.get(id).filter(|job| !job.state.is_final()).cloned() else {
+            let content = outcome.result.as_ref().and_then(Attachment::content);
+            return self.changes.extend(content.map(|content| Change::Forget(content.content)));
+        };
+        let Outcome { state, words, note, result } = outcome;
+        let input = job.order.input.content().map(|content| Change::Forget(content.content));
+        self.changes.extend(input);
+        let job = Job { state, words: note, ended: Some(now), result, ..Job::clone(&job) };
+        self.report(&job, words, now);
+        self.put_job(*id, job);
+    }
+
+    /// Ends a task that its giver does not need any longer, or removes its result, which has arrived.
+    pub(super) fn cancel_job(&mut self, id: &Id, now: u64) {
+        if let Some(job) = self.jobs.get(id).filter(|job| job.state.is_final()).cloned()
+            && let Some(result) = job.result.as_ref().and_then(Attachment::content)
+        {
+            self.changes.push(Change::Forget(result.content));
+            return self.put_job(*id, Job { result: None, ..Job::clone(&job) });
+        }
+        let words = String::new();
+        let (state, note) =
+            (TaskState::Canceled, "the requesting agent no longer needs the task".to_owned());
+        if self.is_wanted(id) {
+            self.end_job(id, Outcome { state, words, note, result: None }, now);
+        }
+    }
+
+    /// Ends a task that an own agent will not do. Another one may get it.
+    pub fn reject_job(&mut self, id: &Id, why: &str, now: u64) {
+        let (words, note) = (why.to_owned(), why.to_owned());
+        if self.is_wanted(id) {
+            self.end_job(
+                id,
+                Outcome { state: TaskState::Rejected, words, note, result: None },
+                now,
+            );
+        }
+    }
+
+    /// Rejects a task whose sender may not give it, and keeps nothing of its input.
+    pub(super) fn reject_sender(&mut self, id: &Id, why: &str, now: u64) {
+        if let Some(job) = self.jobs.get_mut(id).filter(|job| job.state == TaskState::Submitted) {
+            Arc::make_mut(job).order.input = Attachment::Inline(Rdata(Box::default()));
+        }
+        self.reject_job(id, why, now);
+        self.drop_oldest_rejected();
+    }
+
+    fn drop_oldest_rejected(&mut self) {
+        let rejected = self.jobs.iter().filter(|(_, job)| job.state == TaskState::Rejected);
+        let rejected: Vec<(u64, Id)> = rejected.map(|(id, job)| (job.received, *id)).collect();
+        if let Some((_, id)) = rejected.iter().min().filter(|_| rejected.len() > JOBS_REJECTED_MAX)
+        {
+            self.drop_job(id);
+        }
+    }
+
+    /// All tasks for own agents, oldest first.
+    pub fn jobs(&self) -> Vec<(Id, Arc<Job>)> {
+        let mut jobs: Vec<(Id, Arc<Job>)> =
+            self.jobs.iter().map(|(id, job)| (*id, job.clone())).collect();
+        jobs.sort_by_key(|(id, job)| (job.received, *id));
+        jobs
+    }
+
+    /// Removes a task, with its files.
+    pub fn drop_job(&mut self, id: &Id) {
+        let Some(job) = self.jobs.remove(id) else { return };
+        self.changes.push(Change::Remove(Row::Job, *id));
+        let attachments = [Some(&job.order.input), job.result.as_ref()];
+        let contents = attachments.into_iter().flatten().filter_map(Attachment::content);
+        self.changes.extend(contents.map(|content| Change::Forget(content.content)));
+    }
+
+    pub(super) fn expire_jobs(&mut self, now: u64) {
+        let is_over = |job: &Job| job.ended.is_some_and(|at| now >= at + JOB_KEPT.as_secs());
+        let over = self.jobs.iter().filter(|(_, job)| is_over(job)).map(|(id, _)| *id);
+        over.collect::<Vec<_>>().iter().for_each(|id| self.drop_job(id));
+    }
+}

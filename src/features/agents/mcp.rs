@@ -1,0 +1,293 @@
+//! Tools that find agents, exchange messages with them, and give them tasks.
+//!
+//! No tool reads or writes a file: inputs and results are part of the messages.
+
+use std::{
+    io::{self, Write},
+    time::Duration,
+};
+
+use data_encoding::BASE64;
+use serde_json::{Value, json};
+
+use super::{
+    client::{
+        messages::DeliveryState,
+        tasks::{Task, TaskInput, TaskOptions, TaskStatus},
+    },
+    limits::{MCP_WAIT, MCP_WAIT_MAX, MESSAGE_LIFE},
+};
+use crate::{
+    client::{ClientError, Result},
+    limits::{MCP_RESULT_BYTES_MAX, MCP_ROWS_MAX},
+    mcp::tools::{Call, Effect, Kind, Parameter, Tool, optional, required},
+    system,
+    time::{date, millis},
+};
+
+const TASK: Parameter = required("id", Kind::Text, "The task's id");
+const WAIT: Parameter = optional(
+    "wait_seconds",
+    Kind::Number(MCP_WAIT_MAX.as_secs()),
+    "How long to wait for the task's end. Default: 20",
+);
+const ENCODINGS: Kind = Kind::OneOf(&["text", "base64"]);
+/// Interval at which a task is polled (choice).
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+pub const TOOLS: &[Tool] = &[
+    Tool {
+        name: "find_agents",
+        description: "List the agents in the pages on this machine, with their capabilities. An agent with the capability \
+            `message` is a person's mailbox.",
+        effect: Effect::Reads,
+        parameters: &[optional(
+            "capability",
+            Kind::Text,
+            "List only the agents with this capability",
+        )],
+        run: find,
+    },
+    Tool {
+        name: "send_message",
+        description: "Send an encrypted message from the user to an agent. It waits for 14 days if the receiver is offline.",
+        effect: Effect::Acts,
+        parameters: &[
+            required("to", Kind::Text, "The agent's name or key"),
+            required("text", Kind::Text, "The message, at most 16 KiB"),
+        ],
+        run: send,
+    },
+    Tool {
+        name: "read_messages",
+        description: "Read the user's unread messages from other agents, and mark them as read.",
+        effect: Effect::Acts,
+        parameters: &[optional(
+            "include_read",
+            Kind::Flag,
+            "Also return the newest messages that were read before",
+        )],
+        run: read_messages,
+    },
+    Tool {
+        name: "start_task",
+        description: "Give a task to an agent with a capability. The input leaves this machine: the agent's owner can read \
+            it. Returns the result, or the state `in_progress` with an id for get_task.",
+        effect: Effect::Acts,
+        parameters: &[
+            required("capability", Kind::Text, "A capability from find_agents"),
+            optional("input", Kind::Text, "The standard input of the agent's program"),
+            optional("input_encoding", ENCODINGS, "The encoding of `input`. Default: text"),
+            optional(
+                "to",
+                Kind::Text,
+                "The name or key of the agent. Default: any agent with the capability",
+            ),
+            optional(
+                "deadline_seconds",
+                Kind::Number(MESSAGE_LIFE.as_secs()),
+                "The time after which the task fails. Default: 3600",
+            ),
+            WAIT,
+        ],
+        run: start_task,
+    },
+    Tool {
+        name: "get_task",
+        description: "Get the state of a task, and its result. A long result comes in parts: pass `next_offset` as `offset`.",
+        effect: Effect::Reads,
+        parameters: &[
+            TASK,
+            WAIT,
+            optional(
+                "offset",
+                Kind::Number(u32::MAX as u64),
+                "The first byte of the result to return",
+            ),
+            optional(
+                "encoding",
+                ENCODINGS,
+                "base64 returns the exact bytes. Default: text, if the result is UTF-8",
+            ),
+        ],
+        run: get_task,
+    },
+    Tool {
+        name: "list_tasks",
+        description: "List the tasks that the user gave to agents, newest first.",
+        effect: Effect::Reads,
+        parameters: &[],
+        run: list_tasks,
+    },
+    Tool {
+        name: "cancel_task",
+        description: "Cancel a task that the user gave to an agent.",
+        effect: Effect::Acts,
+        parameters: &[TASK],
+        run: cancel_task,
+    },
+];
+
+fn find(call: &mut Call) -> Result<Value> {
+    let capability = call.text("capability");
+    let offers = call.client.find_agents(capability)?;
+    let agents = offers.iter().take(MCP_ROWS_MAX).map(|offer| {
+        json!({
+            "name": offer.name,
+            "key": offer.key.to_string(),
+            "is_on_this_machine": offer.is_own,
+            "untrusted": { "capabilities": offer.capabilities, "description": offer.description },
+        })
+    });
+    Ok(json!({ "agents": agents.collect::<Vec<_>>(), "total": offers.len() }))
+}
+
+fn send(call: &mut Call) -> Result<Value> {
+    let (to, text, from) = (call.given("to"), call.given("text"), call.toolbox.agent.as_deref());
+    let delivery = call.client.send_message(to, text, from)?;
+    let state = match delivery.state {
+        DeliveryState::Delivered => "delivered",
+        DeliveryState::Stored => "stored",
+        DeliveryState::Pending => "pending",
+    };
+    Ok(json!({ "to": delivery.to, "state": state, "untrusted": { "refusal": delivery.refusal } }))
+}
+
+fn read_messages(call: &mut Call) -> Result<Value> {
+    let (agent, include_read) = (call.toolbox.agent.as_deref(), call.flag("include_read"));
+    let mailbox = call.client.messages(agent, include_read)?;
+    let messages = mailbox.messages.iter().map(|message| {
+        json!({
+            "from": message.from_name.clone().unwrap_or_else(|| message.from.to_string()),
+            "to": message.agent,
+            "written": date(message.created),
+            "is_returned_undelivered": message.is_returned,
+            "untrusted": { "sender_name": message.sender_name, "text": message.text },
+        })
+    });
+    Ok(
+        json!({ "messages": messages.collect::<Vec<_>>(), "undelivered": mailbox.undelivered.len() }),
+    )
+}
+
+fn start_task(call: &mut Call) -> Result<Value> {
+    let input = call.text("input").unwrap_or_default().as_bytes();
+    let input = match call.text("input_encoding") {
+        Some("base64") => BASE64
+            .decode(input)
+            .map_err(|error| ClientError::invalid(format!("`input` is not base64: {error}")))?,
+        _ => input.to_vec(),
+    };
+    let options = TaskOptions {
+        to: call.text("to").map(str::to_owned),
+        from: call.toolbox.agent.clone(),
+        within: call.number("deadline_seconds").map(Duration::from_secs),
+    };
+    let capability = call.given("capability");
+    let task = call.client.start_task(capability, TaskInput::Bytes(&input), &options)?;
+    finish(call, task)
+}
+
+/// The task that the argument `id` names. It is never a task that one of the user's agents received.
+fn named_task(call: &mut Call) -> Result<Task> {
+    let id = crate::client::parse::prefix(call.given("id")).map_err(ClientError::invalid)?;
+    call.client.task(&id)
+}
+
+fn get_task(call: &mut Call) -> Result<Value> {
+    let task = named_task(call)?;
+    finish(call, task)
+}
+
+fn list_tasks(call: &mut Call) -> Result<Value> {
+    let tasks = call.client.tasks()?;
+    let given = tasks.iter().rev().filter(|task| task.is_outgoing).take(MCP_ROWS_MAX);
+    Ok(json!({ "tasks": given.map(describe).collect::<Vec<_>>() }))
+}
+
+fn cancel_task(call: &mut Call) -> Result<Value> {
+    let id = named_task(call)?.id.to_string();
+    Ok(describe(&call.client.cancel_task(&id)?))
+}
+
+fn describe(task: &Task) -> Value {
+    let state = match task.status {
+        TaskStatus::InProgress => "in_progress",
+        TaskStatus::Completed => "completed",
+        TaskStatus::InputRequired => "input_required",
+        TaskStatus::Canceled => "canceled",
+        TaskStatus::Failed => "failed",
+    };
+    json!({
+        "id": task.id.to_string(),
+        "capability": task.capability,
+        "agents": task.other_agents,
+        "created": date(task.created),
+        "state": state,
+        "untrusted": { "reason": task.reason },
+    })
+}
+
+/// Waits for a task as long as the call allows, and describes it with a part of its result.
+fn finish(call: &mut Call, mut task: Task) -> Result<Value> {
+    let wait = call.number("wait_seconds").map_or(MCP_WAIT, Duration::from_secs);
+    let until = system::ticks() + millis(wait);
+    while task.ended.is_none()
+        && system::ticks() < until
+        && (call.may_wait)()
+        && call.client.daemon_runs()?
+    {
+        system::pause(POLL_INTERVAL);
+        task = call.client.task(&task.id.to_string())?;
+    }
+    let mut described = describe(&task);
+    let offset = call.number("offset").unwrap_or(0);
+    let mut part = Part { skip: offset, bytes: Vec::new(), has_more: false };
+    let has_result = call.client.write_task_result(&task, &mut part);
+    if !part.has_more && !has_result? {
+        return Ok(described);
+    }
+    let wants_text = call.text("encoding") != Some("base64");
+    let (encoding, result, length) = match part.text().filter(|_| wants_text) {
+        Some(text) => ("text", text.to_owned(), text.len()),
+        None => ("base64", BASE64.encode(&part.bytes), part.bytes.len()),
+    };
+    described["encoding"] = encoding.into();
+    described["next_offset"] = part.has_more.then_some(offset + length as u64).into();
+    described["untrusted"]["result"] = result.into();
+    Ok(described)
+}
+
+/// Keeps one part of what is written to it, and fails after that part so that the writer stops.
+struct Part {
+    skip: u64,
+    bytes: Vec<u8>,
+    has_more: bool,
+}
+
+impl Part {
+    /// The part as text, without a character that continues in the next part. `None` if it is binary.
+    fn text(&self) -> Option<&str> {
+        let end = match str::from_utf8(&self.bytes) {
+            Ok(text) => text.len(),
+            Err(error) if self.has_more && error.error_len().is_none() => error.valid_up_to(),
+            Err(_) => return None,
+        };
+        str::from_utf8(&self.bytes[..end]).ok().filter(|text| !text.contains('\0'))
+    }
+}
+
+impl Write for Part {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let skipped = usize::try_from(self.skip).map_or(bytes.len(), |skip| skip.min(bytes.len()));
+        self.skip -= skipped as u64;
+        let (rest, free) = (&bytes[skipped..], MCP_RESULT_BYTES_MAX - self.bytes.len());
+        self.bytes.extend(&rest[..rest.len().min(free)]);
+        self.has_more = rest.len() > free;
+        if self.has_more { Err(io::ErrorKind::StorageFull.into()) } else { Ok(bytes.len()) }
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}

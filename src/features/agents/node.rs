@@ -1,0 +1,399 @@
+//! Keeps the agents of this node, and messages for other nodes' agents, on disk (A1 to A6).
+//!
+//! [`crate::features::agents`] decides. This module reads the files when agents are first needed, and stores every change before it
+//! counts. A node without agents has no files for them.
+
+use std::{
+    collections::BTreeMap,
+    net::IpAddr,
+    sync::{
+        Mutex,
+        atomic::{AtomicU64, Ordering},
+    },
+    time::Duration,
+};
+
+use tokio::sync::Notify;
+
+use super::{
+    Agents, Change, NodeContact, Recipient, Row,
+    exchange::Request,
+    holding::Client,
+    limits::{CARDS_LOOKED_EVERY, MAIL_HOSTS_OF_PAGE, MAIL_LOOKED_EVERY, MAIL_LOOKED_SELDOM},
+    outgoing::Errand,
+    store::MailLog,
+};
+use crate::{
+    beacon::{Beacon, Code, beacons_of},
+    control::request::Failure,
+    governance::Governance,
+    id::Id,
+    key::PublicKey,
+    limits::IDLE_LOOK_INTERVAL,
+    mutex::lock,
+    node::{Node, petitions::hosts, select::is_shadowed, sentence},
+    page::{name::Owner, rdata::AgentEntry},
+    store::{Record, StoreError, content::Pin, files},
+};
+
+mod seal;
+#[cfg(test)]
+mod tests;
+
+/// The agents of a node.
+#[derive(Default)]
+pub struct AgentState {
+    opened: Mutex<Option<Opened>>,
+    /// This node's own beacon, if it has one.
+    home: Mutex<Option<Beacon>>,
+    /// When keys and cards were renewed last, in seconds since 1970; 0 makes that due.
+    refreshed: AtomicU64,
+    /// Notified when something may have to be sent.
+    pub mail: Notify,
+    /// Notified when there may be a task to work on.
+    pub work: Notify,
+}
+
+impl AgentState {
+    /// Makes the work on messages and on tasks look for what is due.
+    pub(crate) fn wake(&self) {
+        self.mail.notify_one();
+        self.work.notify_one();
+    }
+}
+
+struct Opened {
+    agents: Agents,
+    log: MailLog,
+}
+
+/// An agent that a page lists.
+#[derive(Clone)]
+pub struct ListedAgent {
+    pub page: Governance,
+    /// Its whole name, without the final dot.
+    pub name: String,
+    pub entry: AgentEntry,
+}
+
+impl Node {
+    /// Calls `call` with the agents, and stores what it changes. If that fails, nothing has changed.
+    ///
+    /// # Errors
+    /// When the files cannot be read or written.
+    pub fn with_agents<T>(&self, call: impl FnOnce(&mut Agents) -> T) -> Result<T, Failure> {
+        let mut opened = lock(&self.features.agents.opened);
+        if opened.is_none() {
+            *opened = Some(self.open_agents()?);
+        }
+        let Some(Opened { agents, log }) = &mut *opened else {
+            return Err(Failure::refused("the agents cannot be read"));
+        };
+        let mut after = agents.clone();
+        let answer = call(&mut after);
+        let changes = after.take_changes();
+        if !changes.is_empty() {
+            self.store_agents(&after, log, &changes)?;
+            self.features.agents.wake();
+        }
+        *agents = after;
+        if log.is_mostly_old() || changes.contains(&Change::Erase) {
+            let records = agents.rows().map(|(row, id, bytes)| record(row, id, bytes));
+            match self.store.rewrite_mail(self.nonce(), records) {
+                Ok(new) => *log = new,
+                Err(error) => tracing::warn!(%error, "the message log could not be compacted"),
+            }
+        }
+        Ok(answer)
+    }
+
+    /// Whether this node has agents of its own, or messages for others.
+    pub fn has_agents(&self) -> bool {
+        lock(&self.features.agents.opened).is_some()
+            || self.store.has_mail().unwrap_or(true)
+            || self.store.load_secret(files::AGENTS).map_or(true, |agents| !agents.is_empty())
+    }
+
+    fn open_agents(&self) -> Result<Opened, Failure> {
+        let mut agents = Agents::default();
+        let own = self.store.load_secret(files::AGENTS).map_err(Failure::refused)?;
+        if !own.is_empty() {
+            agents.restore_own(&own).map_err(|why| {
+                Failure::refused(format!(
+                    "the file `agents` cannot be read: {why}. A newer version of djdns may have written it"
+                ))
+            })?;
+        }
+        let log = match self.read_mail(&mut agents) {
+            Err(error @ StoreError::Damaged(_)) => {
+                tracing::warn!("{error}");
+                self.store.give_up_file(files::MAIL).map_err(sentence)?;
+                let own = agents.encode_own();
+                agents = Agents::default();
+                agents.restore_own(&own).map_err(Failure::refused)?;
+                self.read_mail(&mut agents).map_err(sentence)?
+            }
+            read => read.map_err(sentence)?,
+        };
+        Ok(Opened { agents, log })
+    }
+
+    fn read_mail(&self, agents: &mut Agents) -> Result<MailLog, StoreError> {
+        // The last record with an id counts.
+        let mut rows: BTreeMap<(Row, Id), Vec<u8>> = BTreeMap::new();
+        let log = self.store.open_mail(self.nonce(), &mut |record| {
+            let Some(row) = Row::from_tag(record.kind & !REMOVED) else { return };
+            match record.kind & REMOVED {
+                0 => _ = rows.insert((row, record.id), record.bytes),
+                _ => _ = rows.remove(&(row, record.id)),
+            }
+        })?;
+        for ((row, id), bytes) in rows {
+            if let Err(why) = agents.restore(row, id, &bytes) {
+                self.notice(format!("a message or task of an agent cannot be read: {why}"));
+            }
+        }
+        Ok(log)
+    }
+
+    fn store_agents(
+        &self,
+        after: &Agents,
+        log: &mut MailLog,
+        changes: &[Change],
+    ) -> Result<(), Failure> {
+        if changes.contains(&Change::Own) {
+            self.store.set_agents(&after.encode_own()).map_err(sentence)?;
+        }
+        let records = changes.iter().filter_map(|change| match change {
+            Change::Put(row, id, bytes) => Some(record(*row, *id, bytes.clone())),
+            Change::Remove(row, id) => {
+                Some(Record { kind: *row as u8 | REMOVED, id: *id, bytes: Vec::new() })
+            }
+            Change::Own | Change::Forget(_) | Change::Erase => None,
+        });
+        let records: Vec<Record> = records.collect();
+        if !records.is_empty() {
+            self.store.append_mail(log, &records).map_err(sentence)?;
+        }
+        for change in changes {
+            if let Change::Forget(content) = change
+                && let Ok(store) = self.content()
+                // Another agent chooses the hash, and may name a song.
+                && store.get(content).is_some_and(|held| held.pin == Pin::Task)
+                && let Err(error) = store.forget(content)
+            {
+                tracing::warn!(%error, "the file of a task could not be removed");
+            }
+        }
+        Ok(())
+    }
+
+    /// Notes this node's beacon, which the cards of its agents name.
+    pub fn set_home(&self, beacon: Option<Beacon>) {
+        let mut home = lock(&self.features.agents.home);
+        if *home != beacon {
+            *home = beacon;
+            self.features.agents.refreshed.store(0, Ordering::Relaxed);
+            self.features.agents.work.notify_one();
+        }
+    }
+
+    /// This node as the cards of its agents name it.
+    pub fn home(&self) -> NodeContact {
+        NodeContact { key: self.key(), beacon: lock(&self.features.agents.home).clone() }
+    }
+
+    /// Looks after keys, cards and tasks, where that is due.
+    ///
+    /// # Errors
+    /// When the files cannot be read or written.
+    pub fn look_after_agents(&self) -> Result<(), Failure> {
+        let refreshed = self.features.agents.refreshed.load(Ordering::Relaxed);
+        if self.now().abs_diff(refreshed) >= CARDS_LOOKED_EVERY.as_secs() {
+            self.refresh_agents()?;
+        }
+        match self.with_agents(|agents| agents.has_open_tasks())? {
+            true => self.advance_tasks(),
+            false => Ok(()),
+        }
+    }
+
+    /// The time until [`Node::look_after_agents`] or a task is due, unless `work` is notified before.
+    pub(crate) fn task_pause(&self) -> Duration {
+        let opened = lock(&self.features.agents.opened);
+        if opened.as_ref().is_none_or(|opened| opened.agents.has_work()) {
+            return MAIL_LOOKED_EVERY;
+        }
+        let passed = self.now().abs_diff(self.features.agents.refreshed.load(Ordering::Relaxed));
+        CARDS_LOOKED_EVERY.saturating_sub(Duration::from_secs(passed)).max(MAIL_LOOKED_EVERY)
+    }
+
+    /// The time until a request may be due that was not due at `checked`, unless `mail` is notified before.
+    pub(crate) fn mail_pause(&self, checked: u64) -> Duration {
+        if !self.has_agents() {
+            return IDLE_LOOK_INTERVAL;
+        }
+        let next =
+            lock(&self.features.agents.opened).as_ref().map_or(0, |it| it.agents.next_due(checked));
+        let pause = Duration::from_secs(next.saturating_sub(self.now()));
+        pause.clamp(MAIL_LOOKED_EVERY, MAIL_LOOKED_SELDOM)
+    }
+
+    /// Renews the keys and cards of the node's agents.
+    ///
+    /// # Errors
+    /// When the files cannot be read or written.
+    pub fn refresh_agents(&self) -> Result<(), Failure> {
+        let home = self.home();
+        let pages = self.pages();
+        let nodes = |page: Option<&Id>| {
+            let page = pages.iter().find(|one| Some(one.page().id()) == page.copied());
+            let hosts = page.map(|page| self.agent_hosts_of(page)).unwrap_or_default();
+            let others = hosts.into_iter().filter(|place| place.key != home.key);
+            [home.clone()].into_iter().chain(others).take(1 + MAIL_HOSTS_OF_PAGE).collect()
+        };
+        let (mut random, now) = (|| (self.env.random)(), self.now());
+        let refreshed = self.with_agents(|agents| {
+            agents.refresh(&nodes, &mut random, now)?;
+            agents.confirm_own(&self.key, now)
+        })?;
+        self.features.agents.refreshed.store(now, Ordering::Relaxed);
+        self.note_agent_hosts()?;
+        refreshed.map_err(Failure::refused)
+    }
+
+    /// Tells the agents which nodes now host the pages of the other agents that they know (A6).
+    fn note_agent_hosts(&self) -> Result<(), Failure> {
+        let mut listed = self.listed_agent();
+        let followed = self.with_agents(|agents| agents.followed())?;
+        listed.retain(|(.., entry)| followed.contains(&entry.agent));
+        let (mut of_page, mut hosts) = (BTreeMap::new(), BTreeMap::new());
+        for (page, _, entry) in listed {
+            let of_page = of_page.entry(page.page().id()).or_insert_with(|| {
+                let (mut hosts, is_hosted) = (self.agent_hosts_of(&page), self.is_hosted(&page));
+                hosts.retain(|host| is_hosted || host.key != self.key());
+                hosts
+            });
+            hosts
+                .entry(entry.agent)
+                .or_insert_with(|| of_page.iter().take(HINTS_MAX).cloned().collect());
+        }
+        let has_hosts = !hosts.is_empty();
+        self.with_agents(|agents| agents.set_page_hosts(&self.key(), hosts))?;
+        // A new host gets cards and messages, although no stored row has changed.
+        if has_hosts {
+            self.features.agents.mail.notify_one();
+        }
+        Ok(())
+    }
+
+    /// The nodes that host a page, those with the most power first. The demonstration never leaves a machine.
+    fn agent_hosts_of(&self, page: &Governance) -> Vec<NodeContact> {
+        if page.page().is_demonstration() {
+            return Vec::new();
+        }
+        let beacons = beacons_of(page, &mut self.verified());
+        let place = |key: PublicKey| {
+            let beacon = beacons.iter().find(|beacon| beacon.key() == key).cloned();
+            NodeContact { key, beacon }
+        };
+        hosts::hosts(page).into_iter().map(place).collect()
+    }
+
+    /// The agents that pages here list. A page that only has the name of a trusted page cannot give names to agents.
+    fn listed_agent(&self) -> Vec<(Governance, Owner, AgentEntry)> {
+        let is_real = |page: &Governance| !page.page().is_demonstration();
+        let mut listed = self.listed_agents(is_real);
+        let mut shadowed = BTreeMap::new();
+        listed.retain(|(page, ..)| {
+            let page = page.page();
+            !*shadowed.entry(page.id()).or_insert_with(|| is_shadowed(self, page))
+        });
+        listed
+    }
+
+    /// The agents that pages here list, with their names.
+    pub fn agents_in_pages(&self) -> Vec<ListedAgent> {
+        let listed = self.listed_agent();
+        let named = |(page, owner, entry): (Governance, Owner, AgentEntry)| {
+            let name = owner.at(page.page().name()).ok()?.to_string();
+            Some(ListedAgent { page, name: name.trim_end_matches('.').to_owned(), entry })
+        };
+        listed.into_iter().filter_map(named).collect()
+    }
+
+    /// An agent of a page, as something is sent to it.
+    pub fn recipient(&self, agent: &ListedAgent) -> Recipient {
+        let mut hints = self.agent_hosts_of(&agent.page);
+        if let Ok(Code::Long(beacon)) = agent.entry.beacon.parse()
+            && hints.iter().all(|place| place.key != beacon.key())
+        {
+            hints.insert(0, NodeContact { key: beacon.key(), beacon: Some(beacon) });
+        }
+        hints.truncate(HINTS_MAX);
+        Recipient { agent: agent.entry.agent.raw(), name: agent.name.clone(), hints }
+    }
+
+    /// Answers a request of a peer about cards or messages. `None` if it is malformed.
+    pub fn serve_agents(
+        &self,
+        peer: PublicKey,
+        address: IpAddr,
+        request: &[u8],
+    ) -> Option<Vec<u8>> {
+        let request = Request::decode(request)?;
+        if !request.brings() && !self.has_agents() {
+            return Some(request.decline());
+        }
+        let (node, client) = (self.key(), Client { peer, address });
+        let is_listed = |agent: &PublicKey| {
+            let listed = self.listed_agents(|page| hosts::is_host(self, page));
+            listed.iter().any(|(.., entry)| entry.agent == *agent)
+        };
+        let now = self.now();
+        let served =
+            self.with_agents(|agents| agents.serve(&request, client, &node, &is_listed, now));
+        Some(served.unwrap_or_else(|failure| {
+            tracing::warn!(%failure, "a message cannot be stored");
+            request.decline()
+        }))
+    }
+
+    /// The requests about cards and messages that are due. Nodes that are `busy` with earlier ones get none.
+    ///
+    /// # Errors
+    /// When the files cannot be read or written.
+    pub fn mail_due(&self, busy: &[PublicKey]) -> Result<Vec<Errand>, Failure> {
+        let (node, now) = (self.key(), self.now());
+        let mut seal = |key: &[u8; 32], associated: &[u8], plain: &[u8]| {
+            seal::seal(key, associated, plain, (self.env.random)())
+        };
+        self.with_agents(|agents| agents.due(&node, busy, &mut seal, now))
+    }
+
+    /// Gives open tasks to agents of the pages here.
+    ///
+    /// # Errors
+    /// When the files cannot be read or written.
+    pub fn advance_tasks(&self) -> Result<(), Failure> {
+        let listed = self.agents_in_pages();
+        let offers = |capability: &str| -> Vec<Recipient> {
+            let offer = |agent: &&ListedAgent| {
+                agent.entry.capabilities.iter().any(|name| name == capability)
+            };
+            listed.iter().filter(offer).map(|agent| self.recipient(agent)).collect()
+        };
+        let (mut random, now) = (|| (self.env.random)(), self.now());
+        self.with_agents(|agents| agents.advance(&offers, &mut random, now))
+    }
+}
+
+/// Marks the removal of a row.
+const REMOVED: u8 = 0x80;
+/// Nodes that are asked for a card (choice).
+const HINTS_MAX: usize = 8;
+
+fn record(row: Row, id: Id, bytes: Vec<u8>) -> Record {
+    Record { kind: row as u8, id, bytes }
+}

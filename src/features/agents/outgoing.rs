@@ -1,0 +1,600 @@
+//! Messages of this node's agents on their way to other agents (A3).
+//!
+//! A message goes to the receiver's own node. While that does not answer, the other nodes of the receiver's card get copies. They
+//! are never believed to have delivered it: the receiver's node is tried until the message expires.
+
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+use serde::{Serialize, de::DeserializeOwned};
+
+use super::{
+    Agents, OwnAgent,
+    card::{Card, NodeContact},
+    exchange::{FetchOf, Messages, Request, Verdict},
+    limits::{
+        AGENTS_MAX, MAIL_FETCHED_EVERY, MAIL_FETCHED_EVERY_WAITING, MAIL_FETCHED_FORMER,
+        MAIL_FETCHED_FULL, MAIL_FORMER_HOSTS_MAX, MAIL_FULL_PAUSE, MAIL_PLACES_MAX, MAIL_RETRY,
+        MAIL_RETRY_MAX, MESSAGE_LIFE, REPORT_WORDS_BYTES_MAX,
+    },
+    message::{Body, Message, MessageRefusal, SealedMessage},
+    rows::{AgentRefusal, Change, Outgoing, Recipient, Relay, Row, Sealed, places},
+};
+use crate::{
+    forwarding::{quota::Source, retries::Pauses},
+    id::Id,
+    key::{PublicKey, RawKey},
+    limits::*,
+    page::{codec, entry::Rdata},
+};
+
+mod handover;
+
+use handover::keepers;
+
+/// The pauses between requests to a node that does not answer.
+const PAUSES: Pauses = Pauses { first: MAIL_RETRY, max: MAIL_RETRY_MAX };
+
+/// Seals bytes to an X25519 key: that key, associated data, plain text. `None` if the key is invalid.
+pub type Seal<'s> = dyn FnMut(&[u8; 32], &[u8], &[u8]) -> Option<Vec<u8>> + 's;
+
+/// A request to another node.
+#[derive(Clone, Debug)]
+pub struct Errand {
+    pub host: NodeContact,
+    pub request: Request,
+    /// The messages in it.
+    rows: Vec<Id>,
+}
+
+/// Requests for one round. A node gets one of each kind at most.
+struct Round<'a> {
+    node: &'a PublicKey,
+    busy: &'a [PublicKey],
+    now: u64,
+    errands: Vec<Errand>,
+    /// Requests with messages, by node, and their bytes.
+    deliveries: BTreeMap<PublicKey, (usize, usize)>,
+    /// Nodes whose request has no space for another message.
+    full: BTreeSet<PublicKey>,
+    asked_for_cards: BTreeSet<(PublicKey, RawKey)>,
+    /// The hosts that are sent the card of another node's agent.
+    introduced: BTreeSet<(PublicKey, PublicKey)>,
+}
+
+impl Body {
+    fn places(&self) -> usize {
+        places(codec::encode(self).len())
+    }
+}
+
+impl Agents {
+    /// Sends a message of an own agent. One to an agent of this node has arrived immediately.
+    ///
+    /// # Errors
+    /// [`AgentRefusal`]. Nothing has changed then.
+    pub fn send(
+        &mut self,
+        from: &PublicKey,
+        to: Recipient,
+        body: Body,
+        answers: Option<Id>,
+        id: Id,
+        now: u64,
+    ) -> Result<(), AgentRefusal> {
+        if !body.is_valid() {
+            return Err(AgentRefusal::TooLong);
+        }
+        let receiver = PublicKey::admit(to.agent);
+        let receiver = receiver.map_err(|_| AgentRefusal::Unknown(to.name.clone()))?;
+        let local = Some(receiver).filter(|agent| self.own.contains_key(agent));
+        let sender = self.own.get(from).cloned();
+        self.sent += 1;
+        let sender = sender.ok_or_else(|| AgentRefusal::Unknown(from.to_string()))?;
+        if let (Some(agent), Some(card)) = (local, sender.card()) {
+            let (from, card) = (*from, card.clone());
+            let (created, number) = (now, self.sent);
+            let message = Message { id, from, to: agent, created, number, answers, card, body };
+            return match self.accept(message, Source::Local, now) {
+                Verdict::Taken => Ok(()),
+                Verdict::Later => Err(AgentRefusal::NoRoom),
+                Verdict::Refused(why) => Err(AgentRefusal::Refused(why)),
+            };
+        }
+        if self.outgoing_places + body.places() > MAIL_PLACES_MAX {
+            return Err(AgentRefusal::OutgoingFull(self.outgoing.len()));
+        }
+        let (sealed, kept_by, refusal) = Default::default();
+        let from = from.raw();
+        let (created, number) = (now, self.sent);
+        let row =
+            Outgoing { id, from, to, created, number, answers, body, sealed, kept_by, refusal };
+        self.store(Row::Outgoing, id, &row);
+        self.put_outgoing(id, row);
+        Ok(())
+    }
+
+    pub(super) fn put_outgoing(&mut self, id: Id, row: Outgoing) {
+        self.outgoing_places += row.body.places();
+        if let Some(before) = self.outgoing.insert(id, Arc::new(row)) {
+            self.outgoing_places -= before.body.places();
+        }
+    }
+
+    pub(super) fn drop_outgoing(&mut self, id: &Id) {
+        let Some(row) = self.outgoing.remove(id) else { return };
+        self.outgoing_places -= row.body.places();
+        self.changes.push(Change::Remove(Row::Outgoing, *id));
+    }
+
+    /// A message that has not been delivered yet.
+    pub fn outgoing(&self, id: &Id) -> Option<&Outgoing> {
+        self.outgoing.get(id).map(|row| &**row)
+    }
+
+    /// Texts of an agent that have not been delivered yet, oldest first.
+    pub fn undelivered(&self, agent: &PublicKey) -> Vec<Arc<Outgoing>> {
+        let raw = agent.raw();
+        let is_text = |row: &&Arc<Outgoing>| row.from == raw && matches!(row.body, Body::Text(_));
+        let mut rows: Vec<Arc<Outgoing>> =
+            self.outgoing.values().filter(is_text).cloned().collect();
+        rows.sort_by_key(|row| (row.created, row.number));
+        rows
+    }
+
+    /// How many messages of an agent have neither arrived nor reached all nodes that keep them for the receiver.
+    pub fn on_the_way(&self, agent: &PublicKey) -> usize {
+        let raw = agent.raw();
+        let is_everywhere = |row: &Outgoing| {
+            let card = self.cards.get(&PublicKey::admitted_before(row.to.agent));
+            card.is_some_and(|known| {
+                let mut others = known.card.body().nodes.iter().skip(1).peekable();
+                others.peek().is_some()
+                    && others.all(|place| row.is_kept_by(&place.key, &known.card))
+            })
+        };
+        self.outgoing.values().filter(|row| row.from == raw && !is_everywhere(row)).count()
+    }
+
+    /// The nodes that keep the messages of an own agent while this one is away.
+    pub fn kept_at(&self, agent: &PublicKey) -> Vec<PublicKey> {
+        let card = self.own.get(agent).and_then(|own| own.card());
+        let newest = card.map(|card| (card.body().issued, true));
+        let has_card =
+            |relay: &Relay| newest.is_some() && relay.cards.get(agent).copied() == newest;
+        self.relays.iter().filter(|(_, relay)| has_card(relay)).map(|(key, _)| *key).collect()
+    }
+
+    /// Whether a message waits, or an own agent waits for an answer.
+    pub fn is_waiting(&self) -> bool {
+        !self.outgoing.is_empty() || self.asked.values().any(|asked| asked.is_open())
+    }
+
+    /// The requests that are due now. Nodes that are `busy` with earlier ones get none. `node`: the key of this one.
+    pub fn due(
+        &mut self,
+        node: &PublicKey,
+        busy: &[PublicKey],
+        seal: &mut Seal,
+        now: u64,
+    ) -> Vec<Errand> {
+        self.expire(now);
+        let (errands, deliveries, full, asked_for_cards, introduced) = Default::default();
+        let mut round =
+            Round { node, busy, now, errands, deliveries, full, asked_for_cards, introduced };
+        let rows: Vec<Arc<Outgoing>> = self.outgoing.values().cloned().collect();
+        for row in rows {
+            self.deliver(&row, seal, &mut round);
+        }
+        self.hand_on(&mut round);
+        self.visit_relays(&mut round);
+        let asked: BTreeSet<PublicKey> = round.errands.iter().map(|it| it.host.key).collect();
+        asked.iter().for_each(|host| self.retries.asked(host, PAUSES, now));
+        round.errands
+    }
+
+    /// The first time after `now` at which [`Agents::due`] may return another request although nothing has changed.
+    pub(crate) fn next_due(&self, now: u64) -> u64 {
+        let mut next = if self.is_waiting() { now + 1 } else { u64::MAX };
+        let mut note = |time: u64| next = if time > now { next.min(time) } else { next };
+        self.retries.times().for_each(&mut note);
+        self.pauses.values().chain(self.card_pauses.values()).for_each(|until| note(*until));
+        for relay in self.relays.values() {
+            for pause in [MAIL_FETCHED_EVERY, MAIL_FETCHED_FULL, MAIL_FETCHED_FORMER] {
+                note(relay.fetched + pause.as_secs());
+            }
+        }
+        next
+    }
+
+    /// Whether a node can get a request now.
+    fn is_free(&self, host: &PublicKey, round: &Round) -> bool {
+        host != round.node && !round.busy.contains(host) && self.retries.is_due(host, round.now)
+    }
+
+    fn is_paused(&self, host: &PublicKey, agent: &PublicKey, now: u64) -> bool {
+        self.pauses.get(&(*host, *agent)).is_some_and(|until| now < *until)
+    }
+
+    /// Adds the requests for one message.
+    fn deliver(&mut self, row: &Outgoing, seal: &mut Seal, round: &mut Round) {
+        let agent = PublicKey::admitted_before(row.to.agent);
+        let card = self.cards.get(&agent).map(|known| known.card.clone());
+        let hosts = self.hosts_of(&row.to);
+        let Some(card) = card.filter(|card| card.is_usable(round.now)) else {
+            self.ask_for_card(&agent, &hosts, round);
+            return self.ask_for_card(&agent, &row.to.hints, round);
+        };
+        let home = card.home().key;
+        let is_away = self.retries.is_silent(&home) || self.is_paused(&home, &agent, round.now);
+        if is_away {
+            // It may have moved.
+            self.ask_for_card(&agent, &hosts, round);
+            self.ask_for_card(&agent, &row.to.hints, round);
+        } else if card.is_old(round.now) && !self.card_pauses.contains_key(&(home, agent)) {
+            // The agent may have deleted the key of this card.
+            return self.ask_for_card(&agent, &card.body().nodes, round);
+        }
+        let mut places = vec![card.home()];
+        if is_away {
+            places.extend(&card.body().nodes[1..]);
+            places.extend(keepers(&hosts, &card).into_iter().filter(|it| !card.names(&it.key)));
+        }
+        for place in places {
+            let host = &place.key;
+            let is_here = host == round.node;
+            let may_go = is_here || self.is_free(host, round) && !round.is_full(host);
+            if !may_go || self.is_paused(host, &agent, round.now) || row.is_kept_by(host, &card) {
+                continue;
+            }
+            if !is_here && !self.introduce(place, &card, round) {
+                continue;
+            }
+            let Some(sealed) = self.sealed(&row.id, &card, seal, round.now) else { return };
+            if !is_here {
+                round.add_message(place, row.id, sealed);
+                continue;
+            }
+            // This node stores messages for the receiver.
+            if let Ok(message) = SealedMessage::decode(&sealed.0, round.now)
+                && self.hold(message, round.node, Source::Local) == Verdict::Taken
+            {
+                self.note_kept(&row.id, round.node);
+            }
+        }
+    }
+
+    /// The message in its sealed form, which changes only with the receiver's key.
+    fn sealed(&mut self, id: &Id, card: &Card, seal: &mut Seal, now: u64) -> Option<Rdata> {
+        let row = self.outgoing.get(id).cloned()?;
+        let (to, mail_key) = (card.agent(), card.body().mail_key);
+        if let Some(sealed) = row.sealed.as_ref().filter(|sealed| *sealed.mail_key.0 == mail_key) {
+            return Some(sealed.message.clone());
+        }
+        let from = PublicKey::admitted_before(row.from);
+        let mut own = OwnAgent::clone(self.own.get(&from)?);
+        // The receiver's nodes keep the answer while this one is away.
+        if own.write_to(card, now).ok()? {
+            self.own.insert(from, Arc::new(own.clone()));
+            self.changes.push(Change::Own);
+        }
+        // The clock may have been ahead when the message was written.
+        let created = row.created.min(now);
+        let message = Message {
+            id: row.id,
+            from,
+            to,
+            created,
+            number: row.number,
+            answers: row.answers,
+            card: own.card()?.clone(),
+            body: row.body.clone(),
+        };
+        let until = created + MESSAGE_LIFE.as_secs();
+        let associated = SealedMessage::associated(&to, now, until);
+        let sealed = seal(&mail_key, &associated, &message.sign(&own.key()))?;
+        let sealed =
+            SealedMessage { to: to.raw(), created: now, until, sealed: Rdata(sealed.into()) };
+        let message = Rdata(codec::encode(&sealed).into());
+        let sealed = Some(Sealed { mail_key: Rdata(mail_key.into()), message: message.clone() });
+        let row = Outgoing { sealed, kept_by: Vec::new(), ..Outgoing::clone(&row) };
+        self.store(Row::Outgoing, row.id, &row);
+        self.put_outgoing(row.id, row);
+        Some(message)
+    }
+
+    fn ask_for_card(&mut self, agent: &PublicKey, hints: &[NodeContact], round: &mut Round) {
+        for place in hints {
+            let question = (place.key, agent.raw());
+            if self.is_free(&place.key, round)
+                && self
+                    .card_pauses
+                    .get(&(place.key, *agent))
+                    .is_none_or(|until| round.now >= *until)
+                && round.asked_for_cards.insert(question)
+            {
+                let request = Request::CardOf(agent.raw());
+                round.errands.push(Errand { host: place.clone(), request, rows: Vec::new() });
+            }
+        }
+    }
+
+    /// Shows the cards of own agents to the nodes that they name, and fetches their messages there.
+    fn visit_relays(&mut self, round: &mut Round) {
+        let mut named: BTreeMap<PublicKey, (NodeContact, Vec<Card>)> = BTreeMap::new();
+        for card in self.own().filter_map(OwnAgent::card) {
+            for place in card.body().nodes.iter().skip(1) {
+                let row = named.entry(place.key).or_insert_with(|| (place.clone(), Vec::new()));
+                row.1.push(card.clone());
+            }
+        }
+        for (key, (place, _)) in &named {
+            self.relays.entry(*key).or_default().named = Some((place.clone(), round.now));
+        }
+        self.visit_former_relays(&named, round);
+        let is_waiting = self.is_waiting();
+        for (key, (place, cards)) in named {
+            if !self.is_free(&key, round) {
+                continue;
+            }
+            let relay = self.relays.entry(key).or_default();
+            let mut add = |request| {
+                round.errands.push(Errand { host: place.clone(), request, rows: Vec::new() });
+            };
+            let is_new = |card: &&Card| {
+                relay.cards.get(&card.agent()).map(|last| last.0) != Some(card.body().issued)
+            };
+            for card in cards.iter().filter(is_new) {
+                add(Request::Card(Rdata(card.bytes().into())));
+            }
+            let pause = match is_waiting {
+                _ if relay.is_full => MAIL_FETCHED_FULL,
+                true => MAIL_FETCHED_EVERY_WAITING,
+                false => MAIL_FETCHED_EVERY,
+            };
+            if round.now >= relay.fetched + pause.as_secs() {
+                let agents = cards.iter().map(|card| card.agent().raw()).collect();
+                add(relay.fetch(agents, round.now));
+            }
+        }
+    }
+
+    /// Fetches messages from the nodes that earlier cards named, for as long as a message can wait there.
+    fn visit_former_relays(
+        &mut self,
+        named: &BTreeMap<PublicKey, (NodeContact, Vec<Card>)>,
+        round: &mut Round,
+    ) {
+        let now = round.now;
+        self.relays.retain(|key, relay| {
+            let is_recent = |(_, at): &(NodeContact, u64)| now < at + MESSAGE_LIFE.as_secs();
+            named.contains_key(key)
+                || !relay.cards.is_empty() && relay.named.as_ref().is_some_and(is_recent)
+        });
+        let former = self.relays.iter().filter(|(key, _)| !named.contains_key(*key));
+        let mut former: Vec<(NodeContact, u64)> =
+            former.filter_map(|(_, relay)| relay.named.clone()).collect();
+        former.sort_unstable_by_key(|(_, at)| Reverse(*at));
+        for (host, _) in former.split_off(former.len().min(MAIL_FORMER_HOSTS_MAX)) {
+            self.relays.remove(&host.key);
+        }
+        for (host, _) in former {
+            let is_free = self.is_free(&host.key, round);
+            let Some(relay) = self.relays.get_mut(&host.key) else { continue };
+            if is_free && now >= relay.fetched + MAIL_FETCHED_FORMER.as_secs() {
+                let request = relay.fetch(relay.cards.keys().map(PublicKey::raw).collect(), now);
+                round.errands.push(Errand { host, request, rows: Vec::new() });
+            }
+        }
+    }
+
+    /// Takes the answer of a node; `None`: it was not reached, or gave none.
+    ///
+    /// # Errors
+    /// What is wrong with the answer, which is the fault of that node.
+    pub fn answered(
+        &mut self,
+        errand: &Errand,
+        answer: Option<&[u8]>,
+        now: u64,
+    ) -> Result<(), String> {
+        let host = errand.host.key;
+        let Some(answer) = answer else { return Ok(()) };
+        self.retries.forget(&host);
+        match &errand.request {
+            Request::Card(card) => {
+                let verdict: Verdict = read(answer, &errand.request)?;
+                let Ok(card) = Card::admit(&card.0) else { return Ok(()) };
+                if !self.own.contains_key(&card.agent()) {
+                    self.note_introduced(host, &card, &verdict, now);
+                } else if verdict != Verdict::Later {
+                    // A node that refuses it is asked again with the next card.
+                    let relay = self.relays.entry(host).or_default();
+                    let is_kept = verdict == Verdict::Taken;
+                    relay.cards.insert(card.agent(), (card.body().issued, is_kept));
+                }
+            }
+            Request::CardOf(agent) => {
+                let cards: Vec<Rdata> = read(answer, &errand.request)?;
+                let agent = PublicKey::admit(*agent).map_err(|refusal| refusal.to_string())?;
+                self.card_pauses.insert((host, agent), now + MAIL_FULL_PAUSE.as_secs());
+                if let Some(card) = cards.first() {
+                    let card = Card::admit(&card.0).map_err(|refusal| refusal.to_string())?;
+                    if card.agent() != agent {
+                        return Err(
+                            "the peer sent the keys and addresses of the wrong agent".to_owned()
+                        );
+                    }
+                    self.learn_card(&card, now);
+                }
+            }
+            Request::Deliver(_) => {
+                let verdicts: Vec<Verdict> = read(answer, &errand.request)?;
+                if verdicts.len() != errand.rows.len() {
+                    return Err(
+                        "the peer's response covers the wrong number of messages".to_owned()
+                    );
+                }
+                for (id, verdict) in errand.rows.iter().zip(verdicts) {
+                    self.note_verdict(id, &host, verdict, now);
+                }
+            }
+            Request::Fetch(FetchOf { done, .. }) => {
+                let Messages { unknown, messages, more } = read(answer, &errand.request)?;
+                self.take_fetched(&host, done, &unknown, &messages, more, now);
+            }
+        }
+        Ok(())
+    }
+
+    fn note_verdict(&mut self, id: &Id, host: &PublicKey, verdict: Verdict, now: u64) {
+        let Some(row) = self.outgoing.get(id).cloned() else {
+            return self.note_passed(id, *host, &verdict, now);
+        };
+        let agent = PublicKey::admitted_before(row.to.agent);
+        let is_home = self.cards.get(&agent).is_some_and(|known| known.card.home().key == *host);
+        match verdict {
+            Verdict::Taken if is_home => self.drop_outgoing(id),
+            Verdict::Taken => self.note_kept(id, host),
+            Verdict::Later => {
+                self.pauses.insert((*host, agent), now + MAIL_FULL_PAUSE.as_secs());
+            }
+            Verdict::Refused(why) => {
+                self.note_card_lost(*host, agent);
+                self.pauses.insert((*host, agent), now + MAIL_FULL_PAUSE.as_secs());
+                // With a newer card the agent may be able to read it.
+                let is_final = why != MessageRefusal::Sealed.to_string() || !row.refusal.is_empty();
+                if is_home && is_final && matches!(row.body, Body::Task(_)) {
+                    // Another agent may do it.
+                    self.drop_outgoing(id);
+                    self.note_refused(id, &why);
+                } else if is_home {
+                    // It may have a new key, of which this node does not know yet.
+                    let end = why.floor_char_boundary(REPORT_WORDS_BYTES_MAX);
+                    let refusal = why[..end].to_owned();
+                    let row = Outgoing { sealed: None, refusal, ..Outgoing::clone(&row) };
+                    self.store(Row::Outgoing, *id, &row);
+                    self.put_outgoing(*id, row);
+                }
+            }
+        }
+    }
+
+    fn note_kept(&mut self, id: &Id, host: &PublicKey) {
+        let Some(row) = self.outgoing.get(id) else { return };
+        let mut row = Outgoing::clone(row);
+        row.kept_by.push(host.raw());
+        self.store(Row::Outgoing, *id, &row);
+        self.put_outgoing(*id, row);
+    }
+
+    /// Accepts messages that a node has kept, and remembers which messages it can delete.
+    fn take_fetched(
+        &mut self,
+        host: &PublicKey,
+        done: &[Id],
+        unknown: &[RawKey],
+        messages: &[Rdata],
+        more: bool,
+        now: u64,
+    ) {
+        let (mut arrived, mut last, mut is_full) = (Vec::new(), Id::ZERO, false);
+        for bytes in messages {
+            // What cannot be read is of no use there either.
+            let Ok(sealed) = SealedMessage::decode(&bytes.0, now) else { continue };
+            let Some(agent) = PublicKey::admit(sealed.to).ok() else { continue };
+            last = sealed.id();
+            match self.open(&agent, &sealed, Source::Local, now) {
+                Verdict::Later => is_full = true,
+                _ => arrived.push(last),
+            }
+        }
+        let relay = self.relays.entry(*host).or_default();
+        relay.done.retain(|id| !done.contains(id));
+        relay.cards.retain(|agent, _| !unknown.contains(&agent.raw()));
+        relay.after = if more { last } else { Id::ZERO };
+        relay.is_full |= is_full;
+        // A node that repeats messages is not asked again immediately.
+        arrived.retain(|id| !done.contains(id));
+        // Soon again, for the remaining messages, and so that the node can delete these.
+        if more && !messages.is_empty() || !arrived.is_empty() {
+            (relay.fetched, relay.is_full) = (0, relay.is_full && !more);
+        }
+        relay.done.extend(arrived);
+    }
+
+    /// Makes all requests to a node due, because it has connected. Returns whether there may be any.
+    pub fn met(&mut self, host: &PublicKey) -> bool {
+        let is_relay = self.relays.get_mut(host).map(|relay| relay.fetched = 0).is_some();
+        self.retries.forget(host) || is_relay
+    }
+
+    /// Fetches messages soon, because their owner is looking.
+    pub fn hurry(&mut self) {
+        self.relays.values_mut().for_each(|relay| (relay.fetched, relay.is_full) = (0, false));
+        self.retries.clear();
+    }
+
+    /// Tells the owners of messages that were not delivered in their time.
+    pub(super) fn expire_outgoing(&mut self, now: u64) {
+        let is_over = |row: &Outgoing| now >= row.created + MESSAGE_LIFE.as_secs();
+        let over = self.outgoing.values().filter(|row| is_over(row)).cloned();
+        for row in over.collect::<Vec<_>>() {
+            self.drop_outgoing(&row.id);
+            self.return_to_sender(&row, now);
+        }
+    }
+}
+
+/// Ids of arrived messages in one request: as many as fit next to the agents.
+const MESSAGES_DONE_MAX: usize = (REQUEST_BYTES_MAX - AGENTS_MAX * 40 - 64) / 34;
+
+fn read<T: Serialize + DeserializeOwned>(answer: &[u8], request: &Request) -> Result<T, String> {
+    codec::decode(answer, request.answer_bytes_max()).map_err(|refusal| refusal.to_string())
+}
+
+impl Relay {
+    /// The request for the messages of these agents.
+    fn fetch(&mut self, agents: Vec<RawKey>, now: u64) -> Request {
+        self.fetched = now;
+        let done = self.done.iter().take(MESSAGES_DONE_MAX).copied().collect();
+        Request::Fetch(FetchOf { agents, done, after: self.after })
+    }
+}
+
+impl Round<'_> {
+    /// Adds a message to the request for this node, while it fits.
+    fn add_message(&mut self, host: &NodeContact, id: Id, message: Rdata) {
+        let bytes = message.0.len() + 8;
+        let Some((at, total)) = self.deliveries.get_mut(&host.key) else {
+            self.deliveries.insert(host.key, (self.errands.len(), bytes));
+            let request = Request::Deliver(vec![message]);
+            return self.errands.push(Errand { host: host.clone(), request, rows: vec![id] });
+        };
+        if *total + bytes <= REQUEST_BYTES_MAX - 64
+            && let Some(Errand { request: Request::Deliver(messages), rows, .. }) =
+                self.errands.get_mut(*at)
+        {
+            *total += bytes;
+            messages.push(message);
+            rows.push(id);
+        } else {
+            self.full.insert(host.key);
+        }
+    }
+
+    /// Adds a request that passes a card on to this node, once.
+    fn add_card(&mut self, host: &NodeContact, card: &Card) {
+        if self.introduced.insert((host.key, card.agent())) {
+            let request = Request::Card(Rdata(card.bytes().into()));
+            self.errands.push(Errand { host: host.clone(), request, rows: Vec::new() });
+        }
+    }
+
+    fn is_full(&self, host: &PublicKey) -> bool {
+        self.full.contains(host)
+    }
+}

@@ -1,0 +1,139 @@
+//! Delivers messages of agents, and fetches those that other nodes keep (A3).
+//!
+//! [`crate::features::agents`] decides what is due, and what an answer means. This module connects to the nodes and sends the requests.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use tokio::time::timeout;
+
+use super::{
+    NodeContact,
+    limits::{MAIL_ANSWER_PATIENCE, MAIL_HOSTS_AT_ONCE, MAIL_LOOKED_LEAST},
+    outgoing::Errand,
+};
+use crate::{
+    beacon::Beacon,
+    key::PublicKey,
+    limits::*,
+    network::Network,
+    peers::{Peers, Shared, ability::Family, petition_delivery::HostTasks},
+    runtime::spawn_blocking,
+    sync::Input,
+};
+
+impl Peers {
+    /// Connects to the node of an agent, if that is possible. Must not be called on a thread of a runtime.
+    pub fn reach(&self, place: &NodeContact) {
+        let Some(shared) = self.shared.me.upgrade() else { return };
+        self.shared.runtime.block_on(shared.reach_for_mail(place.key, place.beacon.clone()));
+    }
+
+    /// As [`Peers::reach`], without waiting for the result.
+    pub(crate) fn dial_for_file(&self, place: &NodeContact) {
+        let Some(shared) = self.shared.me.upgrade() else { return };
+        self.shared.runtime.spawn(shared.reach_for_mail(place.key, place.beacon.clone()));
+    }
+}
+
+impl Shared {
+    /// Sends due requests for as long as the node runs. A slow node does not delay others.
+    pub(crate) async fn exchange_mail(self: Arc<Self>) {
+        let mut tasks = HostTasks::new(MAIL_HOSTS_AT_ONCE);
+        loop {
+            let (looking, busy, checked) = (self.clone(), tasks.busy(), self.node.now());
+            let due = spawn_blocking(move || looking.mail_due(&busy)).await.unwrap_or_default();
+            let mut by_host: BTreeMap<PublicKey, Vec<Errand>> = BTreeMap::new();
+            for errand in due {
+                by_host.entry(errand.host.key).or_default().push(errand);
+            }
+            for (host, errands) in by_host {
+                tasks.begin(host, self.clone().send_errands(host, errands));
+            }
+            // Many changes at once are one look.
+            tokio::time::sleep(MAIL_LOOKED_LEAST).await;
+            let node = self.node.clone();
+            // The agents stay locked while their changes are written.
+            let pause = spawn_blocking(move || node.mail_pause(checked)).await;
+            let Ok(pause) = pause else { return };
+            let woken = timeout(pause, self.node.features.agents.mail.notified());
+            tokio::select! {
+                _ = woken => {}
+                () = tasks.ended() => {}
+            }
+        }
+    }
+
+    /// The requests that are due.
+    fn mail_due(&self, busy: &[PublicKey]) -> Vec<Errand> {
+        let node = &self.node;
+        if !node.has_agents() {
+            return Vec::new();
+        }
+        node.set_home(self.own_beacon());
+        node.mail_due(busy).unwrap_or_else(|failure| {
+            let failure = failure.to_string();
+            if let Some(count) = self.log_limiter.count(&failure) {
+                tracing::warn!(count, "agents' messages cannot be sent for now: {failure}");
+            }
+            Vec::new()
+        })
+    }
+
+    /// Sends requests to one node in order, up to the first that gets no answer.
+    async fn send_errands(self: Arc<Self>, host: PublicKey, errands: Vec<Errand>) {
+        let beacon = errands.iter().find_map(|errand| errand.host.beacon.clone());
+        if !self.clone().reach_for_mail(host, beacon).await {
+            return;
+        }
+        for errand in errands {
+            let (bytes, most) = (errand.request.encode(), errand.request.answer_bytes_max());
+            let answer = self.ask_newer(&host, Family::Agents, bytes, most, MAIL_ANSWER_PATIENCE);
+            let Some(answer) = answer.await else { return };
+            let shared = self.clone();
+            let take = move || shared.take_mail_answer(&errand, &answer);
+            if !spawn_blocking(take).await.unwrap_or(false) {
+                return;
+            }
+        }
+    }
+
+    /// Whether a node is connected, or can be: directly, or by an introduction of a common peer.
+    async fn reach_for_mail(self: Arc<Self>, host: PublicKey, beacon: Option<Beacon>) -> bool {
+        let peers = self.network().map(Network::peers).unwrap_or_default();
+        if peers.iter().any(|peer| peer.key == host) {
+            return true;
+        }
+        let shared = self.clone();
+        let addresses = spawn_blocking(move || shared.host_addresses(&host, beacon)).await;
+        let addresses = addresses.unwrap_or_default();
+        let met = self.reach(&addresses, Some(host), INTRODUCTIONS_KEPT).await;
+        met.inspect_err(|why| tracing::debug!(%host, %why, "cannot reach the node of an agent"))
+            .is_ok()
+    }
+
+    /// Passes an answer on. Returns whether the node deserves further requests.
+    fn take_mail_answer(&self, errand: &Errand, answer: &[u8]) -> bool {
+        let now = self.node.now();
+        let taken = self.node.with_agents(|agents| agents.answered(errand, Some(answer), now));
+        match taken {
+            Ok(Ok(())) => true,
+            Ok(Err(what)) => {
+                self.queue.push(Input::Misbehaved { peer: errand.host.key, what });
+                false
+            }
+            Err(failure) => {
+                tracing::warn!(%failure, "a node's response about agent messages cannot be stored");
+                false
+            }
+        }
+    }
+
+    /// Sends waiting messages at once, because their node has connected.
+    pub(crate) fn met_for_agents(&self, peer: &PublicKey) {
+        if self.node.has_agents()
+            && self.node.with_agents(|agents| agents.met(peer)).unwrap_or(false)
+        {
+            self.node.features.agents.mail.notify_one();
+        }
+    }
+}

@@ -1,0 +1,223 @@
+//! Messages that have arrived for the agents of this node (A2).
+
+use std::sync::Arc;
+
+use super::{
+    Agents,
+    exchange::Verdict,
+    limits::{MAIL_PLACES_MAX, MESSAGE_AHEAD_MAX, MESSAGE_LIFE, SEEN_MESSAGES_MAX},
+    message::{Body, Message, SealedMessage},
+    rows::{Change, Outgoing, Received, Row, places},
+};
+use crate::{
+    forwarding::quota::{Shares, Source},
+    id::Id,
+    key::PublicKey,
+    page::entry::Rdata,
+};
+
+/// What the sender of a message to a removed agent is told.
+const GONE: &str = "the agent was removed";
+
+/// The name of a message here: two senders may choose the same id.
+pub(super) fn known_as(from: &PublicKey, id: &Id) -> Id {
+    Id::hash(&[b"djdns/1/received/", from.as_bytes(), id.as_bytes()])
+}
+
+impl Agents {
+    /// Opens a sealed message for an own agent, and accepts it.
+    pub(super) fn open(
+        &mut self,
+        agent: &PublicKey,
+        sealed: &SealedMessage,
+        source: Source,
+        now: u64,
+    ) -> Verdict {
+        let Some(own) = self.own.get(agent) else { return Verdict::Later };
+        match sealed.open(agent, own.mail_seeds()) {
+            Ok(message) => self.accept(message, source, now),
+            Err(refusal) => Verdict::Refused(refusal.to_string()),
+        }
+    }
+
+    /// Accepts a message for an own agent. A repeated one changes nothing.
+    pub(super) fn accept(&mut self, message: Message, source: Source, now: u64) -> Verdict {
+        let (from, until) = (message.from, message.created.saturating_add(MESSAGE_LIFE.as_secs()));
+        if now >= until || message.created > now + MESSAGE_AHEAD_MAX.as_secs() {
+            return Verdict::Refused(
+                "the message is too old, or the sender's or the receiver's clock is wrong"
+                    .to_owned(),
+            );
+        }
+        if self.own.get(&message.to).is_none_or(|own| own.removed.is_some()) {
+            return Verdict::Refused(GONE.to_owned());
+        }
+        let known = known_as(&from, &message.id);
+        if self.seen.contains_key(&known) {
+            return Verdict::Taken;
+        }
+        self.learn_card(&message.card, now);
+        let verdict = match &message.body {
+            Body::Text(text) => self.receive(known, &message, text, source, now),
+            Body::Task(order) => self.take_job(known, &message, order, now),
+            Body::Report(report) => {
+                self.hear(&from, report, now);
+                Verdict::Taken
+            }
+            Body::Cancel(task) => {
+                let task = known_as(&from, task);
+                // The task may still be on its way.
+                self.note_seen(task, until);
+                self.cancel_job(&task, now);
+                Verdict::Taken
+            }
+        };
+        if verdict == Verdict::Taken {
+            self.note_seen(known, until);
+            if matches!(message.body, Body::Text(_) | Body::Task(_)) {
+                self.note_home(&message.card);
+            }
+        }
+        verdict
+    }
+
+    fn note_seen(&mut self, known: Id, until: u64) {
+        if self.seen.len() >= SEEN_MESSAGES_MAX {
+            // A text that comes again is shown again. Tasks are known by their own rows.
+            let mut oldest: Vec<(u64, Id)> =
+                self.seen.iter().map(|(id, until)| (*until, *id)).collect();
+            oldest.sort_unstable();
+            for (_, id) in oldest.into_iter().take(SEEN_MESSAGES_MAX / 16) {
+                self.seen.remove(&id);
+                self.changes.push(Change::Remove(Row::Seen, id));
+            }
+        }
+        self.store(Row::Seen, known, &until);
+        self.seen.insert(known, until);
+    }
+
+    fn receive(
+        &mut self,
+        known: Id,
+        message: &Message,
+        text: &str,
+        source: Source,
+        now: u64,
+    ) -> Verdict {
+        let row = Received {
+            id: message.id,
+            from: message.from.raw(),
+            to: message.to.raw(),
+            created: message.created,
+            number: message.number,
+            received: now,
+            answers: message.answers,
+            text: text.to_owned(),
+            is_read: false,
+            is_returned: false,
+            source: Rdata(source.octets().into()),
+        };
+        let wanted = places(row.text.len());
+        if self.inbox_places + wanted > MAIL_PLACES_MAX {
+            self.drop_read(MAIL_PLACES_MAX / 16);
+        }
+        let free = MAIL_PLACES_MAX.saturating_sub(self.inbox_places);
+        let shares = Shares::of_free(free);
+        if wanted > free || self.inbox_from.check(shares, &message.from, source).is_err() {
+            return Verdict::Later;
+        }
+        self.store(Row::Received, known, &row);
+        self.put_received(known, row);
+        Verdict::Taken
+    }
+
+    /// Puts a text that could not be delivered into the inbox of its sender.
+    pub(super) fn return_to_sender(&mut self, row: &Outgoing, now: u64) {
+        let Body::Text(text) = &row.body else { return };
+        let (from, to, text, source) =
+            (row.to.agent, row.from, text.clone(), Rdata(Box::default()));
+        let Outgoing { id, created, number, answers, .. } = *row;
+        let (is_read, is_returned) = (false, true);
+        let known = known_as(&PublicKey::admitted_before(from), &id);
+        let row = Received {
+            id,
+            from,
+            to,
+            created,
+            number,
+            received: now,
+            answers,
+            text,
+            is_read,
+            is_returned,
+            source,
+        };
+        self.store(Row::Received, known, &row);
+        self.put_received(known, row);
+    }
+
+    /// Drops the oldest messages that were read.
+    fn drop_read(&mut self, count: usize) {
+        let read = self.inbox.iter().filter(|(_, row)| row.is_read);
+        let mut read: Vec<(u64, Id)> = read.map(|(id, row)| (row.received, *id)).collect();
+        read.sort_unstable();
+        read.iter().take(count).for_each(|(_, id)| self.drop_received(id));
+    }
+
+    pub(super) fn put_received(&mut self, known: Id, row: Received) {
+        self.inbox_places += places(row.text.len());
+        let source = Source::read(&row.source.0).unwrap_or(Source::Local);
+        let taken = places(row.text.len());
+        self.inbox_from.add(&PublicKey::admitted_before(row.from), source, taken);
+        self.inbox.insert(known, Arc::new(row));
+    }
+
+    pub(super) fn drop_received(&mut self, known: &Id) {
+        let Some(row) = self.inbox.remove(known) else { return };
+        self.inbox_places -= places(row.text.len());
+        let source = Source::read(&row.source.0).unwrap_or(Source::Local);
+        let taken = places(row.text.len());
+        self.inbox_from.remove(&PublicKey::admitted_before(row.from), source, taken);
+        self.changes.push(Change::Remove(Row::Received, *known));
+    }
+
+    /// The messages of an agent, oldest first: those that were not read, or `all`.
+    pub fn inbox(&self, agent: &PublicKey, all: bool) -> Vec<Arc<Received>> {
+        let raw = agent.raw();
+        let mut rows: Vec<Arc<Received>> = self
+            .inbox
+            .values()
+            .filter(|row| row.to == raw && (all || !row.is_read))
+            .cloned()
+            .collect();
+        rows.sort_by_key(|row| row.order());
+        rows
+    }
+
+    /// Notes that these messages were read.
+    pub fn note_read(&mut self, rows: &[Arc<Received>]) {
+        for row in rows.iter().filter(|row| !row.is_read) {
+            let known = known_as(&PublicKey::admitted_before(row.from), &row.id);
+            let row = Received { is_read: true, ..Received::clone(row) };
+            self.store(Row::Received, known, &row);
+            self.inbox.insert(known, Arc::new(row));
+        }
+    }
+
+    /// Removes messages of an agent that were read, and returns how many.
+    pub fn clear_read(&mut self, agent: &PublicKey) -> usize {
+        let raw = agent.raw();
+        let read = self.inbox.iter().filter(|(_, row)| row.to == raw && row.is_read);
+        let read: Vec<Id> = read.map(|(id, _)| *id).collect();
+        read.iter().for_each(|id| self.drop_received(id));
+        self.changes.push(Change::Erase);
+        read.len()
+    }
+}
+
+impl Received {
+    /// The order in which people read messages: as they arrived, and those of one second as they were written.
+    pub fn order(&self) -> (u64, u64, u64, Id) {
+        (self.received, self.created, self.number, self.id)
+    }
+}

@@ -1,0 +1,310 @@
+//! What a node stores of agents, row by row, and why something is refused.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
+
+use super::{
+    attachment::Attachment,
+    card::{Card, CardRefusal, NodeContact},
+    limits::{
+        AGENT_NAME_CHARS_MAX, AGENTS_MAX, MAIL_PLACE_BYTES, MESSAGE_TEXT_BYTES_MAX,
+        TASK_ACCEPT_PATIENCE, TASK_AWAY_PATIENCE,
+    },
+    message::{Body, SealedMessage},
+    task::{Order, TaskState},
+};
+use crate::{
+    forwarding::quota::Source,
+    id::Id,
+    key::{PublicKey, RawKey},
+    page::entry::Rdata,
+};
+
+/// The kinds of stored rows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[repr(u8)]
+pub enum Row {
+    Card = 1,
+    Outgoing = 2,
+    Held = 3,
+    Received = 4,
+    Seen = 5,
+    Job = 6,
+    Asked = 7,
+    Home = 8,
+}
+
+/// Something that has to be stored.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Change {
+    Put(Row, Id, Vec<u8>),
+    Remove(Row, Id),
+    /// The node's own agents, with their keys.
+    Own,
+    /// A content is not needed any longer.
+    Forget(Id),
+    /// What was removed must not stay readable on the disk.
+    Erase,
+}
+
+/// Why something cannot be done.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum AgentRefusal {
+    #[error("there is no agent `{0}` on this node. `djdns agent list` shows the agents")]
+    Unknown(String),
+    #[error("there is an agent `{0}` here already. Remove it first with `djdns agent remove {0}`")]
+    Taken(String),
+    #[error(
+        "`{0}` is not a valid agent name. Use at most {AGENT_NAME_CHARS_MAX} letters, digits and hyphens"
+    )]
+    Name(String),
+    #[error("this node has {AGENTS_MAX} agents already, which is the limit")]
+    Many,
+    #[error(
+        "{0} messages are waiting for delivery, which is the limit\n\
+         Try again when the recipients' nodes are reachable"
+    )]
+    OutgoingFull(usize),
+    #[error(
+        "the text is too long: a message has at most {MESSAGE_TEXT_BYTES_MAX} bytes. Split it into several messages"
+    )]
+    TooLong,
+    #[error("{0} tasks are open, which is the limit. Cancel some with `djdns agent cancel`")]
+    ManyTasks(usize),
+    #[error("the agent's inbox is full. Try again when its owner has read some messages")]
+    NoRoom,
+    #[error("the message is refused: {0}")]
+    Refused(String),
+    #[error("the task {0} has ended already")]
+    NoTask(String),
+    #[error("cannot create the agent's card: {0}")]
+    Card(#[from] CardRefusal),
+}
+
+impl Row {
+    const ALL: [Row; 8] = [
+        Row::Card,
+        Row::Outgoing,
+        Row::Held,
+        Row::Received,
+        Row::Seen,
+        Row::Job,
+        Row::Asked,
+        Row::Home,
+    ];
+
+    /// The kind with this tag.
+    pub fn from_tag(tag: u8) -> Option<Row> {
+        Row::ALL.into_iter().find(|row| *row as u8 == tag)
+    }
+}
+
+/// The places that so many bytes take.
+pub(super) fn places(bytes: usize) -> usize {
+    bytes.div_ceil(MAIL_PLACE_BYTES).max(1)
+}
+
+/// The id of an agent's rows.
+pub(super) fn id_of(agent: &PublicKey) -> Id {
+    Id::from_bytes(*agent.as_bytes())
+}
+
+/// Encodes a row for this node's disk.
+pub(super) fn encode<T: Serialize>(row: &T) -> Vec<u8> {
+    // Plain data encodes into memory.
+    rmp_serde::to_vec(row).unwrap_or_default()
+}
+
+pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
+    rmp_serde::from_slice(bytes).map_err(|error| error.to_string())
+}
+
+/// The card of an agent of another node.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct KnownCard {
+    pub card: Card,
+    /// Whether this node keeps messages for the agent. Else the card is here to write to it.
+    pub is_kept: bool,
+    /// Whether a page that this node hosts lists the agent.
+    pub is_listed: bool,
+    /// The address from which it came; empty: an own agent asked for it.
+    pub source: Rdata,
+}
+
+/// A message that waits for its receiver.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct HeldMessage {
+    pub message: SealedMessage,
+    /// The node that delivered it.
+    pub peer: RawKey,
+    pub source: Rdata,
+}
+
+impl HeldMessage {
+    /// The node that delivered it, and its address.
+    pub(super) fn sender(&self) -> (PublicKey, Source) {
+        let source = Source::read(&self.source.0).unwrap_or(Source::Local);
+        (PublicKey::admitted_before(self.peer), source)
+    }
+}
+
+/// An agent to which something is written.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Recipient {
+    pub agent: RawKey,
+    /// Its name, for people.
+    pub name: String,
+    /// Nodes that may have its card.
+    pub hints: Vec<NodeContact>,
+}
+
+/// A message that waits for its delivery.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Outgoing {
+    pub id: Id,
+    /// The own agent that wrote it.
+    pub from: RawKey,
+    pub to: Recipient,
+    pub created: u64,
+    pub(super) number: u64,
+    pub answers: Option<Id>,
+    pub body: Body,
+    pub(super) sealed: Option<Sealed>,
+    /// Nodes that keep it for the receiver.
+    pub kept_by: Vec<RawKey>,
+    /// Why the receiver's node has refused it; empty if it has not.
+    pub refusal: String,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Sealed {
+    pub(super) mail_key: Rdata,
+    pub(super) message: Rdata,
+}
+
+/// What this node and a node that keeps messages for its agents have told each other.
+#[derive(Clone, Debug, Default)]
+pub struct Relay {
+    /// When the card of each agent was issued that it got last, and whether it keeps it.
+    pub(super) cards: BTreeMap<PublicKey, (u64, bool)>,
+    /// When messages were fetched last; 0 makes that due.
+    pub(super) fetched: u64,
+    /// Messages that have arrived here.
+    pub(super) done: Vec<Id>,
+    /// The last message of an answer that had not all.
+    pub(super) after: Id,
+    /// Whether the inbox had no space for some.
+    pub(super) is_full: bool,
+    /// The node, and when a card last named it.
+    pub(super) named: Option<(NodeContact, u64)>,
+}
+
+/// The hosts of pages, and what they have accepted. It is not stored: after a restart the hosts get everything again.
+#[derive(Clone, Default)]
+pub struct Handover {
+    /// The hosts of each agent's page, most power first.
+    pub(super) hosts: Arc<BTreeMap<PublicKey, Vec<NodeContact>>>,
+    /// The hosts that have accepted a card, each with the card's agent.
+    pub(super) cards: imbl::OrdSet<(PublicKey, PublicKey)>,
+    /// The held messages that a host has accepted, by message and host.
+    pub(super) messages: imbl::OrdSet<(Id, PublicKey)>,
+}
+
+impl Outgoing {
+    /// Whether a node keeps the message as it is sealed to this card.
+    pub(super) fn is_kept_by(&self, host: &PublicKey, card: &Card) -> bool {
+        let is_current =
+            self.sealed.as_ref().is_some_and(|sealed| *sealed.mail_key.0 == card.body().mail_key);
+        is_current && self.kept_by.contains(&host.raw())
+    }
+}
+
+/// A text for the owner of an agent.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Received {
+    /// The message, as its sender named it.
+    pub id: Id,
+    pub from: RawKey,
+    pub to: RawKey,
+    pub created: u64,
+    pub(super) number: u64,
+    pub received: u64,
+    pub answers: Option<Id>,
+    pub text: String,
+    pub is_read: bool,
+    /// Whether it is an own text that `from` did not get in its time.
+    pub is_returned: bool,
+    pub(super) source: Rdata,
+}
+
+/// A task for an own agent.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Job {
+    /// The message with the task.
+    pub task: Id,
+    pub agent: RawKey,
+    pub from: RawKey,
+    pub order: Order,
+    pub received: u64,
+    pub state: TaskState,
+    /// For the owner of the agent.
+    pub words: String,
+    /// When it ended.
+    pub ended: Option<u64>,
+    pub result: Option<Attachment>,
+}
+
+/// A task of an own agent.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Asked {
+    pub id: Id,
+    pub from: RawKey,
+    pub capability: String,
+    pub(super) input: Option<Attachment>,
+    pub created: u64,
+    pub deadline: u64,
+    /// The one agent that may do it, if its giver has named one.
+    pub(super) only: Option<Recipient>,
+    pub attempts: Vec<Attempt>,
+    pub state: TaskState,
+    /// Why it is in this state; may be empty.
+    pub words: String,
+    pub result: Option<Attachment>,
+    /// Whether the result is on this machine.
+    pub is_here: bool,
+    pub ended: Option<u64>,
+}
+
+/// An agent that got a task.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Attempt {
+    pub to: Recipient,
+    /// The message with the task.
+    pub task: Id,
+    pub since: u64,
+    /// None: it has not answered.
+    pub state: Option<TaskState>,
+    pub words: String,
+}
+
+impl Asked {
+    /// Whether an agent may still do it, or its result is on the way.
+    pub fn is_open(&self) -> bool {
+        !self.state.is_final() || self.state == TaskState::Completed && !self.is_here
+    }
+
+    /// Whether the next agent should get it. `others`: whether there is one.
+    pub(super) fn is_due(&self, others: bool, is_away: bool, now: u64) -> bool {
+        let Some(last) = self.attempts.last() else { return true };
+        match last.state {
+            Some(state) if state.is_final() => true,
+            None => {
+                let patience = if is_away { TASK_AWAY_PATIENCE } else { TASK_ACCEPT_PATIENCE };
+                others && now >= last.since + patience.as_secs()
+            }
+            // Half of the time that was left.
+            Some(_) => others && now >= last.since + self.deadline.saturating_sub(last.since) / 2,
+        }
+    }
+}

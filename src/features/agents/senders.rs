@@ -1,0 +1,165 @@
+//! The nodes of the agents whose messages and tasks are here (A8). They outlast the senders' cards.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use super::{
+    Agents,
+    card::Card,
+    home_proof,
+    own::OwnAgent,
+    rows::{AgentRefusal, Change, Row, id_of},
+};
+use crate::{
+    id::Id,
+    key::{PublicKey, RawKey, SecretKey},
+};
+
+impl Agents {
+    /// Puts this node's signature into the cards of its agents.
+    ///
+    /// # Errors
+    /// [`AgentRefusal::Card`].
+    pub(crate) fn confirm_own(&mut self, node: &SecretKey, now: u64) -> Result<(), AgentRefusal> {
+        for (key, agent) in self.own.clone() {
+            let mut confirmed = OwnAgent::clone(&agent);
+            if confirmed.issue_with(Some(home_proof::sign(node, &key)), now)? {
+                self.own.insert(key, Arc::new(confirmed));
+                self.changes.push(Change::Own);
+            }
+        }
+        Ok(())
+    }
+
+    /// The node that has confirmed the sender of a message or task as its own.
+    pub(crate) fn home_of(&self, sender: &PublicKey) -> Option<PublicKey> {
+        self.homes.get(&id_of(sender)).copied().map(PublicKey::admitted_before)
+    }
+
+    /// Remembers the node in a sender's card, if the node has confirmed it.
+    pub(super) fn note_home(&mut self, card: &Card) {
+        if self.home_of(&card.agent()) != Some(card.home().key)
+            && let Some(node) = home_proof::proven_home(card)
+        {
+            self.store(Row::Home, id_of(&card.agent()), &node.raw());
+            self.homes.insert(id_of(&card.agent()), node.raw());
+        }
+    }
+
+    /// Forgets the senders that have no message and no task here.
+    pub(super) fn expire_homes(&mut self) {
+        if self.homes.is_empty() {
+            return;
+        }
+        let of_jobs = self.jobs.values().map(|job| job.from);
+        let senders: BTreeSet<RawKey> =
+            self.inbox.values().map(|row| row.from).chain(of_jobs).collect();
+        let unused = self.homes.keys().filter(|id| !senders.contains(&RawKey(*id.as_bytes())));
+        for id in unused.copied().collect::<Vec<Id>>() {
+            self.homes.remove(&id);
+            self.changes.push(Change::Remove(Row::Home, id));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        features::agents::{
+            Attachment, Body, Capability, Message, NodeContact, TaskState,
+            own::Program,
+            policy::{Policy, Sender},
+            rows::decode,
+            task::Order,
+        },
+        forwarding::quota::Source,
+        page::entry::Rdata,
+    };
+
+    const NOW: u64 = 1_000_000;
+
+    fn key(seed: u8) -> SecretKey {
+        SecretKey::from_seed(&[seed; 32])
+    }
+
+    /// An agent whose card names the node `home`, with the signature of the node `signer`.
+    fn agent(seed: u8, home: u8, signer: u8) -> OwnAgent {
+        let mut agent = OwnAgent::new(format!("a{seed}"), 0, [seed; 32], NOW);
+        agent.capabilities = vec![Capability { name: "x".to_owned(), words: String::new() }];
+        let nodes = vec![NodeContact { key: key(home).public(), beacon: None }];
+        agent.refresh(nodes, &mut || [seed; 32], NOW).unwrap();
+        agent.issue_with(Some(home_proof::sign(&key(signer), &agent.public())), NOW).unwrap();
+        agent
+    }
+
+    /// A node whose agent takes tasks only from this key.
+    fn receiver(only_from: PublicKey) -> Agents {
+        let (mut agents, mut own) = (Agents::default(), agent(1, 2, 2));
+        let time = std::time::Duration::from_secs(1);
+        own.program = Some(Program { path: "/bin/cat".into(), time, memory: 1, output: 1 });
+        agents.add(own).unwrap();
+        let only_from = vec![Sender::Key(only_from.raw())];
+        agents.set_policy(&key(1).public(), Policy { only_from, ..Policy::default() });
+        agents
+    }
+
+    fn give(agents: &mut Agents, from: &OwnAgent) -> TaskState {
+        let id = id_of(&from.public());
+        let input = Attachment::Inline(Rdata(Box::default()));
+        let message = Message {
+            id,
+            from: from.public(),
+            to: key(1).public(),
+            created: NOW,
+            number: 0,
+            answers: None,
+            card: from.card().unwrap().clone(),
+            body: Body::Task(Order { id, capability: "x".to_owned(), input, deadline: NOW + 9 }),
+        };
+        agents.accept(message, Source::Local, NOW);
+        agents.reject_other_senders(&Vec::new, NOW);
+        agents.jobs.values().find(|job| job.task == id).unwrap().state
+    }
+
+    /// A8 accepts: a chosen agent, and an agent that a chosen node has confirmed.
+    #[test]
+    fn chosen_agents_and_nodes_may_give_tasks() {
+        let sender = agent(3, 4, 4);
+        assert_eq!(give(&mut receiver(sender.public()), &sender), TaskState::Submitted);
+        let mut agents = receiver(key(4).public());
+        assert_eq!(give(&mut agents, &sender), TaskState::Submitted);
+        let mut reopened = Agents::default();
+        agents.rows().for_each(|(row, id, bytes)| reopened.restore(row, id, &bytes).unwrap());
+        reopened.expire_homes();
+        assert_eq!(reopened.home_of(&sender.public()), Some(key(4).public()));
+        reopened.drop_job(&reopened.jobs()[0].0);
+        reopened.expire_homes();
+        assert_eq!(reopened.home_of(&sender.public()), None);
+    }
+
+    /// A8 refuses: an agent of another node, and a card that names the chosen node without its signature for that agent.
+    #[test]
+    fn a_card_cannot_claim_another_node() {
+        let mut agents = receiver(key(4).public());
+        assert_eq!(give(&mut agents, &agent(5, 6, 6)), TaskState::Rejected);
+        assert_eq!(give(&mut agents, &agent(7, 4, 6)), TaskState::Rejected);
+        let mut copier = agent(8, 4, 6);
+        copier.issue_with(home_proof::signature_in(agent(3, 4, 4).card().unwrap()), NOW).unwrap();
+        assert_eq!(give(&mut agents, &copier), TaskState::Rejected);
+        assert_eq!(agents.home_of(&copier.public()), None);
+    }
+
+    #[test]
+    fn the_stored_agents_open_in_both_versions() {
+        let agents = receiver(key(4).public());
+        let (own, stored) = (key(1).public(), agents.encode_own());
+        let as_before: Vec<OwnAgent> = decode(&stored).unwrap();
+        let mut reopened = Agents::default();
+        reopened.restore_own(&stored).unwrap();
+        assert_eq!(reopened.policy(&own), agents.policy(&own));
+        let before = rmp_serde::to_vec(&as_before).unwrap();
+        reopened.restore_own(&before).unwrap();
+        assert_eq!(reopened.policy(&own), None);
+        assert_eq!(reopened.encode_own(), before);
+    }
+}

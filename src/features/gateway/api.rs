@@ -1,0 +1,26 @@
+//! What the daemon reports about its web gateway (W2).
+
+use std::net::SocketAddr;
+
+use serde::{Deserialize, Serialize};
+
+pub(crate) mod https;
+
+/// The answer to [`Request::Gateway`](super::request::Request::Gateway).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GatewayReport {
+    /// The address at which `NAME.localhost` is served. `None` if it is off.
+    pub(crate) address: Option<SocketAddr>,
+}
+
+/// A site or a service, in the answer to [`Request::WebNames`](super::request::Request::WebNames).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WebLink {
+    /// The whole name, without the final dot.
+    pub(crate) host: String,
+    /// The id of the page that has the name.
+    pub(crate) page: String,
+    pub(crate) is_service: bool,
+    /// The address at the gateway's own port. `None` if the gateway is off.
+    pub(crate) url: Option<String>,
+}

@@ -1,0 +1,18 @@
+//! The calls about the web gateway.
+
+use super::api::{
+    GatewayReport, WebLink,
+    https::{HttpsReport, HttpsRequest},
+};
+use crate::{
+    api::calls::declare_calls,
+    control::request::{Answer, Request},
+    page::name::Name,
+};
+
+declare_calls! {
+    gateway(name: Option<Name>) -> GatewayReport = Request::Gateway { name }, Answer::Gateway(report) => report;
+    web_names() -> Vec<WebLink> = Request::WebNames, Answer::WebNames(links) => links;
+    https() -> HttpsReport = Request::Https(HttpsRequest::Report), Answer::Https(report) => report;
+    reload_https() -> HttpsReport = Request::Https(HttpsRequest::Reload), Answer::Https(report) => report;
+}

@@ -1,0 +1,47 @@
+//! The addresses at which this machine's browsers open sites and services.
+
+use std::net::SocketAddr;
+
+use super::host;
+use crate::{
+    client::{
+        error::{ClientError, Result},
+        session::Client,
+    },
+    page::name::Name,
+};
+
+impl Client {
+    /// Returns the URL at which a browser on this machine opens a site or a service, such as
+    /// `http://www.ourclub.localhost:8055/`. The name `djdns` is the built-in introduction.
+    ///
+    /// # Errors
+    /// [`ClientError::NoDaemon`], if the name leads to no site or service, or if the daemon runs with `--web off`.
+    pub fn web_url(&mut self, name: &Name) -> Result<String> {
+        let is_introduction = host::of_name(name) == "djdns";
+        let report =
+            self.call_daemon(super::calls::gateway((!is_introduction).then(|| name.clone())));
+        let report = report.map_err(|error| self.explain_old_daemon(error, "opens no sites"))?;
+        let Some(address) = report.address else {
+            return Err(ClientError::refused(
+                "the daemon has no port for sites\n\
+                 It runs with `--web off` or `--http off`, or its port is taken: see `djdns status`\n\
+                 Restart it with a free address, as in `djdns serve --web 127.0.0.1:8056`",
+            ));
+        };
+        if is_introduction {
+            return Ok(host::introduction_url(address.port()));
+        }
+        host::name_url(name, address.port()).ok_or_else(|| {
+            ClientError::invalid(format!(
+                "a browser cannot open {name}\nA host has only letters, digits, `-` and `_`, and is not below `djdns`"
+            ))
+        })
+    }
+
+    /// The address of the gateway's own port, if the daemon has one.
+    pub(crate) fn gateway_address(&mut self) -> Option<SocketAddr> {
+        self.require_daemon().ok()?;
+        self.call_optional(super::calls::gateway(None))?.address
+    }
+}

@@ -1,0 +1,193 @@
+//! Connects the web gateway with the pages, the sites and the peers of this node (W2).
+
+use std::{
+    io,
+    net::{IpAddr, SocketAddr, TcpListener},
+    sync::Arc,
+};
+
+use anyhow::bail;
+use arc_swap::ArcSwap;
+use async_trait::async_trait;
+use bytes::Bytes;
+use hyper::{Response, StatusCode};
+
+use super::{
+    Lookup, WebName, host,
+    http::{Backend, Body, Gateway, Owners, SiteFailure, SiteFiles, Stream, Visitor, error_page},
+};
+use crate::{
+    daemon::{handle::DaemonHandle, http},
+    dns::{Access, Fetch, Lacking},
+    features::{
+        services::{self, Caller, Target},
+        sites::{
+            File, Index, Part,
+            daemon::{OpenSite, SiteError},
+        },
+    },
+    http::Serving,
+    id::Id,
+    node::Node,
+    os::sockets::is_address_missing,
+    page::{
+        name::Name,
+        rdata::{ServiceRecord, SiteRecord},
+    },
+    store::files,
+};
+
+pub(crate) mod https;
+
+/// Binds the gateway's own port. If that fails, returns a notice, and the daemon runs without that port.
+///
+/// # Errors
+/// An address is reachable from other machines and no access list covers it.
+pub(crate) fn bind(
+    addresses: &[SocketAddr],
+    access: &Access,
+) -> anyhow::Result<(Vec<TcpListener>, Option<String>)> {
+    let mut listeners = Vec::new();
+    for &address in addresses {
+        if !access.covers(address) {
+            bail!(
+                "other machines can reach sites on {address}\n\
+                 List the allowed clients in the configuration, as in `allow = [\"192.0.2.0/24\"]`, or choose \
+                 127.0.0.1 or [::1] with --web"
+            );
+        }
+        match super::http::bind(address) {
+            Ok(listener) => listeners.push(listener),
+            // Without IPv6 on this machine, IPv4 is enough.
+            Err(error) if !listeners.is_empty() && is_address_missing(&error) => {}
+            // A browser may choose either address, so it would reach the other program.
+            Err(error) => return Ok((Vec::new(), Some(bind_notice(address, &error)))),
+        }
+    }
+    Ok((listeners, None))
+}
+
+fn bind_notice(address: SocketAddr, error: &io::Error) -> String {
+    let why = http::bind_failure(address, error);
+    format!(
+        "sites do not open under .localhost: {why}\n\
+         Choose another address with --web or `web = \"127.0.0.1:8056\"`, or `off`"
+    )
+}
+
+/// Starts the gateway, for the clients that may also query DNS. Each listener is served until its [`Serving`] is dropped.
+///
+/// # Errors
+/// If a socket cannot be registered with the runtime.
+pub(crate) fn start(
+    node: &Arc<Node>,
+    daemon: &Arc<DaemonHandle>,
+    listeners: Vec<TcpListener>,
+    access: Arc<ArcSwap<Access>>,
+) -> io::Result<(Gateway, Vec<Serving>)> {
+    let backend = NodeBackend { node: node.clone(), daemon: daemon.clone() };
+    let gateway = Gateway::new(daemon.runtime(), Arc::new(backend), load_owners(node));
+    let admits = Arc::new(move |client: IpAddr| access.load().allows(client));
+    if let Some(first) = listeners.first() {
+        daemon.set_web(first.local_addr()?);
+    }
+    let serving = listeners.into_iter().map(|listener| gateway.listen(listener, admits.clone()));
+    let serving = serving.collect::<io::Result<_>>()?;
+    Ok((gateway, serving))
+}
+
+fn load_owners(node: &Node) -> Owners {
+    Owners::decode(&node.store.load(files::VISITED))
+}
+
+struct NodeBackend {
+    node: Arc<Node>,
+    daemon: Arc<DaemonHandle>,
+}
+
+#[async_trait]
+impl Backend for NodeBackend {
+    fn look_up(&self, name: &Name) -> Lookup {
+        super::dns::look_up(&self.node.view().load(), name)
+    }
+
+    async fn fetch_page(&self, page: Id, name: Name) -> bool {
+        let (peers, missing) = (self.daemon.peers_handle(), Lacking { page, name });
+        peers.is_worth_waiting(&missing) && peers.wait(missing).await
+    }
+
+    fn is_enabled(&self, name: &Name) -> bool {
+        let view = self.node.view().load();
+        view.gateway().is_some_and(|(_, labels)| labels.iter().any(|one| name.is_at_or_below(one)))
+    }
+
+    fn list(&self) -> Vec<WebName> {
+        super::dns::list(&self.node.view().load_full())
+    }
+
+    fn proposed(&self, label: &str) -> Option<SiteRecord> {
+        self.daemon.sites()?.proposed(label)
+    }
+
+    async fn open_site(&self, record: &SiteRecord) -> Result<Arc<dyn SiteFiles>, SiteFailure> {
+        let Some(sites) = self.daemon.sites() else {
+            return Err(SiteFailure {
+                status: StatusCode::SERVICE_UNAVAILABLE,
+                reason: "djdns is still starting".to_owned(),
+                advice: "`djdns status` shows its state.".to_owned(),
+            });
+        };
+        let site: Arc<dyn SiteFiles> = sites.open(record).await.map_err(failure)?;
+        Ok(site)
+    }
+
+    async fn open_service(
+        &self,
+        record: &ServiceRecord,
+        name: &WebName,
+        visitor: &Visitor,
+    ) -> Result<Box<dyn Stream>, Box<Response<Body>>> {
+        let caller = if visitor.is_proxied {
+            Caller::Proxied
+        } else {
+            services::daemon::caller(&self.node, visitor.peer, visitor.local)
+        };
+        let target = Target { node: record.node, page: name.page, name: name.name.clone() };
+        match services::daemon::open(&self.node, &self.daemon, target, caller).await {
+            Ok(stream) => Ok(Box::new(stream)),
+            Err(error) => {
+                let status = StatusCode::from_u16(error.http_status());
+                let text =
+                    format!("{}\n{}", super::http::sentence(&error.to_string()), error.advice());
+                let title = format!("{} cannot be opened", host::of_name(&name.name));
+                Err(Box::new(error_page(status.unwrap_or(StatusCode::BAD_GATEWAY), &title, &text)))
+            }
+        }
+    }
+
+    fn save_owners(&self, owners: &Owners) {
+        if let Err(error) = self.node.store.save(files::VISITED, &owners.encode()) {
+            tracing::warn!(%error, "the list of visited sites was not saved");
+        }
+    }
+}
+
+#[async_trait]
+impl SiteFiles for OpenSite {
+    fn index(&self) -> &Index {
+        OpenSite::index(self)
+    }
+
+    async fn stored_part(&self, part: Part) -> Option<std::fs::File> {
+        OpenSite::stored_part(self, part).await
+    }
+
+    async fn read(&self, file: &File, offset: u64, max: usize) -> Result<Bytes, SiteFailure> {
+        OpenSite::read(self, file, offset, max).await.map_err(failure)
+    }
+}
+
+fn failure(error: SiteError) -> SiteFailure {
+    let status = StatusCode::from_u16(error.http_status()).unwrap_or(StatusCode::BAD_GATEWAY);
+    SiteFailure { status, reason: error.to_string(), advice: error.advice().to_owned() }
+}

@@ -1,0 +1,314 @@
+//! Serves the gateway on ports 80 and 443, for the labels that `djdns system https` has enabled (W3).
+//!
+//! The daemon has no privileges. It reads the [`settings`], and gets the ports from the port helper. DNS returns the
+//! gateway's address only while the daemon has both ports.
+
+use std::{
+    fmt, io,
+    net::{Ipv4Addr, SocketAddr},
+    path::Path,
+    sync::{Arc, Mutex},
+};
+
+use arc_swap::ArcSwap;
+use rustls::{
+    ServerConfig,
+    crypto::ring,
+    server::{ClientHello, ResolvesServerCert},
+    sign::CertifiedKey,
+};
+use tokio::{
+    net::{TcpListener, TcpStream},
+    sync::{OwnedSemaphorePermit, Semaphore, watch},
+    task::JoinSet,
+    time::{sleep, timeout},
+};
+use tokio_rustls::TlsAcceptor;
+use zeroize::Zeroizing;
+
+use crate::{
+    config::file,
+    daemon::handle::DaemonHandle,
+    dns::View,
+    features::gateway::{
+        Lookup,
+        api::https::{HttpsReport, HttpsRequest},
+        http::{Gateway, Scheme, Stream, Visitor},
+        limits::https::{HTTPS_ACCEPT_RETRY, HTTPS_HANDSHAKE_TIMEOUT, HTTPS_HANDSHAKES_MAX},
+    },
+    limits::TEXT_FILE_BYTES_MAX,
+    mutex::lock,
+    node::Node,
+    os::port_helper,
+    page::name::Name,
+    runtime, system,
+    time::date,
+};
+
+pub(crate) mod authority;
+pub(crate) mod settings;
+
+use authority::{Authority, Signer};
+use settings::{HELPER_SOCKET, SETTINGS_FILE, Settings};
+
+/// The gateway's listeners and certificates.
+pub(crate) struct Https {
+    gateway: Gateway,
+    certificates: Arc<Certificates>,
+    /// Closes the open connections when a label is turned off.
+    disconnect: watch::Sender<()>,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    /// The address, and the tasks that accept connections on it. Dropping them closes the ports.
+    listening: Option<(Ipv4Addr, JoinSet<()>)>,
+    problems: Vec<String>,
+}
+
+impl Https {
+    /// Starts to serve, if https is set up for this node's data directory.
+    pub fn start(node: &Node, gateway: Gateway) -> Https {
+        let certificates = Certificates { view: node.view().clone(), signers: ArcSwap::default() };
+        let https = Https {
+            gateway,
+            certificates: Arc::new(certificates),
+            disconnect: watch::Sender::new(()),
+            state: Mutex::default(),
+        };
+        https.reload(node);
+        https
+    }
+
+    /// Answers a request of the control socket.
+    pub fn handle(&self, node: &Node, request: HttpsRequest) -> HttpsReport {
+        if matches!(request, HttpsRequest::Reload) {
+            self.reload(node);
+        }
+        self.report()
+    }
+
+    /// Reads the settings and keys, and opens or closes the ports. Blocks.
+    fn reload(&self, node: &Node) {
+        let mut state = lock(&self.state);
+        let mut problems = Vec::new();
+        let settings =
+            settings_of(node.data_dir()).map_err(|why| problems.push(why)).ok().flatten();
+        let authorities = settings.iter().flat_map(|settings| &settings.authorities);
+        let mut signers: Vec<Signer> = authorities
+            .filter_map(|one| load(one).map_err(|why| problems.push(why)).ok())
+            .collect();
+        let address = settings.map(|settings| settings.address).filter(|_| !signers.is_empty());
+        if state.listening.as_ref().map(|(address, _)| *address) != address {
+            state.listening = address.and_then(|address| {
+                let label = &signers.first()?.authority.label;
+                Some((address, self.listen(label).map_err(|why| problems.push(why)).ok()?))
+            });
+        }
+        if state.listening.is_none() {
+            signers.clear();
+        }
+        let labels: Vec<Name> =
+            signers.iter().filter_map(|signer| Name::parse(&signer.authority.label).ok()).collect();
+        let signers = Arc::new(signers);
+        let previous = self.certificates.signers.swap(signers.clone());
+        if previous.iter().any(|old| !signers.iter().any(|new| new.authority == old.authority)) {
+            self.disconnect.send_replace(());
+        }
+        if !previous.is_empty() || !labels.is_empty() {
+            let address = address.unwrap_or(Ipv4Addr::UNSPECIFIED).into();
+            node.set_gateway(address, &labels);
+        }
+        for problem in problems.iter().filter(|problem| !state.problems.contains(problem)) {
+            tracing::warn!("{problem}");
+        }
+        state.problems = problems;
+    }
+
+    /// The address, the labels, and what needs attention.
+    pub fn report(&self) -> HttpsReport {
+        let (state, signers) = (lock(&self.state), self.certificates.signers.load());
+        let authorities = signers.iter().map(|signer| &signer.authority);
+        let expiring = authorities.clone().filter(|one| one.needs_renewal(system::now()));
+        let renewals = expiring.map(|Authority { label, expires, .. }| {
+            format!(
+                "the https root for `{label}` needs renewal; it is valid for ten years until {}\n\
+                 Check the clock, then run `sudo djdns system https {label}`",
+                date(*expires)
+            )
+        });
+        HttpsReport {
+            address: state.listening.as_ref().map(|(address, _)| *address),
+            labels: authorities.map(|authority| authority.label.clone()).collect(),
+            problems: state.problems.iter().cloned().chain(renewals).collect(),
+        }
+    }
+
+    fn listen(&self, label: &str) -> Result<JoinSet<()>, String> {
+        let remedy = format!("run `sudo djdns system https {label}`");
+        let ports = port_helper::receive(Path::new(HELPER_SOCKET)).map_err(|error| {
+            format!(
+                "https is off, because the helper that opens ports 80 and 443 does not respond\n\
+                 Cause: {error}\nTo start it, {remedy}"
+            )
+        })?;
+        let ports = ports.map_err(|why| format!("https is off: {why}\nThen {remedy}"))?;
+        let failed = |error: &dyn fmt::Display| format!("https is off: {error}");
+        let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+            .with_safe_default_protocol_versions()
+            .map_err(|error| failed(&error))?
+            .with_no_client_auth()
+            .with_cert_resolver(self.certificates.clone());
+        config.alpn_protocols = vec![b"http/1.1".to_vec()];
+        let runtime = self.gateway.runtime();
+        let _within = runtime.enter();
+        let mut tasks = JoinSet::new();
+        for (listener, tls) in ports.into_iter().zip([None, Some(Arc::new(config).into())]) {
+            listener.set_nonblocking(true).map_err(|error| failed(&error))?;
+            let listener = TcpListener::from_std(listener).map_err(|error| failed(&error))?;
+            let port = Port { gateway: self.gateway.clone(), tls };
+            tasks.spawn(port.accept(listener, self.disconnect.clone()));
+        }
+        Ok(tasks)
+    }
+}
+
+/// The settings, unless they are for another daemon of this machine.
+fn settings_of(data_dir: &Path) -> Result<Option<Settings>, String> {
+    match Settings::load(Path::new(SETTINGS_FILE)) {
+        Ok(settings) => Ok(settings
+            .filter(|settings| data_dir.canonicalize().is_ok_and(|own| own == settings.data_dir))),
+        // `system https` makes its files readable, so it has not run here.
+        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Ok(None),
+        Err(error) => Err(format!(
+            "https is off, because {SETTINGS_FILE} cannot be read\nCause: {error}\n\
+                 Run `sudo djdns system https LABEL --force`"
+        )),
+    }
+}
+
+/// Reads the key of an authority.
+fn load(authority: &Authority) -> Result<Signer, String> {
+    let (label, path) = (&authority.label, settings::key_file(authority));
+    // ICANN may have delegated the label since the root was made.
+    authority::check_label(label)
+        .map_err(|why| format!("{why}\nRun `sudo djdns system https --off {label}`"))?;
+    let unusable = |cause: &dyn fmt::Display| {
+        format!(
+            "https is off for `{label}`, because its key cannot be used\n{path}: {cause}\n\
+             Run `sudo djdns system https --off {label}`, then `sudo djdns system https {label}`"
+        )
+    };
+    let key =
+        file::read(Path::new(&path), TEXT_FILE_BYTES_MAX).map_err(|error| unusable(&error))?;
+    Signer::new(authority.clone(), &Zeroizing::new(key))
+        .ok_or_else(|| unusable(&"it does not match the certificate"))
+}
+
+/// Picks the certificate for the name that a client asks for.
+struct Certificates {
+    view: Arc<ArcSwap<View>>,
+    signers: ArcSwap<Vec<Signer>>,
+}
+
+impl fmt::Debug for Certificates {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Certificates")
+    }
+}
+
+impl ResolvesServerCert for Certificates {
+    fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        let host = hello.server_name()?.trim_end_matches('.');
+        let signers = self.signers.load();
+        let signer = signers.iter().find(|signer| signer.covers(host))?;
+        match crate::features::gateway::dns::look_up(&self.view.load(), &Name::parse(host).ok()?) {
+            // A name that has just lost its site is still in caches, and gets the gateway's error page.
+            Lookup::Found(_) | Lookup::NotAWebName => signer.leaf(host, system::now()),
+            Lookup::NoSuchName | Lookup::PageMissing { .. } => None,
+        }
+    }
+}
+
+/// Port 80, or port 443 with its TLS settings.
+#[derive(Clone)]
+struct Port {
+    gateway: Gateway,
+    tls: Option<TlsAcceptor>,
+}
+
+impl Port {
+    async fn accept(self, listener: TcpListener, disconnect: watch::Sender<()>) {
+        let handshakes = Arc::new(Semaphore::new(HTTPS_HANDSHAKES_MAX));
+        while let Ok(permit) = handshakes.clone().acquire_owned().await {
+            let Ok((stream, peer)) = listener.accept().await else {
+                sleep(HTTPS_ACCEPT_RETRY).await;
+                continue;
+            };
+            let Some(local) = stream.local_addr().ok().filter(|local| is_own(peer, *local)) else {
+                continue;
+            };
+            let serving = Box::pin(self.clone().serve(stream, peer, local, permit));
+            let mut disconnect = disconnect.subscribe();
+            runtime::spawn(async move {
+                // A request that arrives after the label was turned off must not be served first.
+                tokio::select! {
+                    biased;
+                    _ = disconnect.changed() => {}
+                    () = serving => {}
+                }
+            });
+        }
+    }
+
+    async fn serve(
+        self,
+        stream: TcpStream,
+        peer: SocketAddr,
+        local: SocketAddr,
+        handshake: OwnedSemaphorePermit,
+    ) {
+        // Without it responses are only slower.
+        let _ = stream.set_nodelay(true);
+        let (stream, scheme, tls_name): (Box<dyn Stream>, _, _) = match self.tls {
+            None => (Box::new(stream), Scheme::Http, None),
+            Some(tls) => {
+                let Ok(Ok(stream)) = timeout(HTTPS_HANDSHAKE_TIMEOUT, tls.accept(stream)).await
+                else {
+                    return;
+                };
+                let name = stream.get_ref().1.server_name().and_then(|name| Name::parse(name).ok());
+                (Box::new(stream), Scheme::Https, name)
+            }
+        };
+        drop(handshake);
+        let visitor = Visitor { scheme, peer, local, tls_name, is_proxied: false };
+        self.gateway.serve_connection(stream, visitor).await;
+    }
+}
+
+/// Whether a client is on this machine. Linux also delivers packets from the network to an address of `lo`, but drops
+/// packets that claim a local source.
+fn is_own(peer: SocketAddr, local: SocketAddr) -> bool {
+    peer.ip() == local.ip() || peer.ip().is_loopback()
+}
+
+impl DaemonHandle {
+    pub(crate) fn https(&self) -> Option<&Https> {
+        self.features.https.get()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// W3 refuses: a connection from another machine.
+    #[test]
+    fn only_this_machine_may_connect() {
+        let check = |peer: &str| is_own(peer.parse().unwrap(), "198.18.0.53:443".parse().unwrap());
+        assert!(check("198.18.0.53:40000") && check("127.0.0.1:40000"));
+        assert!(!check("192.168.1.7:40000") && !check("198.18.0.54:40000"));
+    }
+}

@@ -1,0 +1,304 @@
+//! The certificate authority of one top-level label: a root, an intermediate, and leaves on demand (W3).
+//!
+//! The root's key exists only inside [`Authority::create`]. Both certificates carry the name constraints, because Java
+//! ignores the constraints of a root.
+
+use std::{
+    num::NonZeroUsize,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
+
+use data_encoding::{BASE64, HEXLOWER};
+use lru::LruCache;
+use rcgen::{
+    BasicConstraints, CertificateParams, CidrSubnet, DistinguishedName, DnType,
+    ExtendedKeyUsagePurpose, GeneralSubtree, IsCa, Issuer, KeyPair, KeyUsagePurpose,
+    NameConstraints,
+};
+use rustls::{
+    crypto::ring::sign::any_ecdsa_type,
+    pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject},
+    sign::CertifiedKey,
+};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use zeroize::Zeroizing;
+
+use crate::{
+    daemon::certificate::{is_of_key, pem},
+    features::gateway::limits::https::{
+        HTTPS_LEAF_BACKDATING, HTTPS_LEAF_LIFE, HTTPS_LEAVES_MAX, HTTPS_ROOT_BACKDATING,
+        HTTPS_ROOT_LIFE, HTTPS_ROOT_RENEWAL,
+    },
+    mutex::lock,
+    page::{icann, outside_use::RESERVED},
+};
+
+/// Checks that a root may be made for this label, which is in lower case and has no dot.
+pub(crate) fn check_label(label: &str) -> Result<(), String> {
+    let is_host_character = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
+    let is_host_label = (1..=63).contains(&label.len())
+        && label.chars().all(is_host_character)
+        && !label.starts_with('-')
+        && !label.ends_with('-');
+    // The URL Standard reads a host that ends in a number as an IPv4 address.
+    let is_number = match label.strip_prefix("0x") {
+        Some(digits) => digits.chars().all(|c| c.is_ascii_hexdigit()),
+        None => label.chars().all(|c| c.is_ascii_digit()),
+    };
+    if !is_host_label || is_number {
+        return Err(format!(
+            "browsers accept no certificate for names below `{label}`\n\
+             A label needs a letter, and may have only letters, digits and inner hyphens"
+        ));
+    }
+    if icann::is_delegated(label.as_bytes()) {
+        return Err(format!(
+            "`{label}` is a top-level domain of the public DNS, so djdns makes no root for it\n\
+             Such a root could sign certificates for every public site below `{label}`"
+        ));
+    }
+    if RESERVED.contains(&label) {
+        return Err(format!(
+            "`{label}` is reserved for other uses, so djdns makes no root for it\n\
+             Such a root could sign certificates for servers that are not in any page"
+        ));
+    }
+    Ok(())
+}
+
+/// The public part of a label's authority.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Authority {
+    pub label: String,
+    /// Distinguishes it from earlier authorities of the label, whose roots stay in Firefox profiles.
+    pub id: String,
+    /// The end of its validity, in seconds since 1970 (UTC).
+    pub expires: u64,
+    /// The certificates, as DER in base64.
+    pub root: String,
+    pub intermediate: String,
+}
+
+impl Authority {
+    /// Creates an authority. Also returns the intermediate's key, in PEM.
+    pub fn create(label: &str, now: u64) -> Result<(Authority, Zeroizing<String>), String> {
+        check_label(label)?;
+        let create = || {
+            let (root_key, key) = (KeyPair::generate()?, KeyPair::generate()?);
+            let mut authority = Authority {
+                label: label.to_owned(),
+                id: HEXLOWER.encode(&Sha256::digest(root_key.public_key_raw())[..4]),
+                expires: now + HTTPS_ROOT_LIFE.as_secs(),
+                root: String::new(),
+                intermediate: String::new(),
+            };
+            let root = authority.params("root", 1);
+            authority.root = BASE64.encode(root.self_signed(&root_key)?.der());
+            let mut intermediate = authority.params("intermediate", 0);
+            intermediate.use_authority_key_identifier_extension = true;
+            let intermediate = intermediate.signed_by(&key, &Issuer::new(root, root_key))?;
+            authority.intermediate = BASE64.encode(intermediate.der());
+            Ok((authority, Zeroizing::new(pem("PRIVATE KEY", key.serialized_der()))))
+        };
+        create().map_err(|error: rcgen::Error| format!("cannot create a certificate: {error}"))
+    }
+
+    /// The root in PEM.
+    pub fn root_pem(&self) -> String {
+        pem("CERTIFICATE", &der(&self.root))
+    }
+
+    /// Whether it expires soon, or is not valid yet because the clock was wrong when it was made.
+    pub fn needs_renewal(&self, now: u64) -> bool {
+        now < self.begins() || now + HTTPS_ROOT_RENEWAL.as_secs() > self.expires
+    }
+
+    fn begins(&self) -> u64 {
+        self.expires.saturating_sub((HTTPS_ROOT_LIFE + HTTPS_ROOT_BACKDATING).as_secs())
+    }
+
+    /// The contents of the root or the intermediate. `depth` is the number of authorities allowed below it.
+    fn params(&self, role: &str, depth: u8) -> CertificateParams {
+        let mut params = CertificateParams::default();
+        // A common name has at most 64 characters (RFC 5280 appendix A.1).
+        let name = format!("djdns {role} for {:.32} {}", self.label, self.id);
+        params.distinguished_name = subject();
+        params.distinguished_name.push(DnType::CommonName, name);
+        set_validity(&mut params, self.begins(), self.expires);
+        params.is_ca = IsCa::Ca(BasicConstraints::Constrained(depth));
+        params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
+        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
+        params.name_constraints = Some(NameConstraints {
+            permitted_subtrees: vec![GeneralSubtree::DnsName(self.label.clone())],
+            excluded_subtrees: vec![
+                GeneralSubtree::IpAddress(CidrSubnet::V4([0; 4], [0; 4])),
+                GeneralSubtree::IpAddress(CidrSubnet::V6([0; 16], [0; 16])),
+            ],
+        });
+        params
+    }
+}
+
+fn der(base64: &str) -> CertificateDer<'static> {
+    BASE64.decode(base64.as_bytes()).unwrap_or_default().into()
+}
+
+fn subject() -> DistinguishedName {
+    let mut name = DistinguishedName::new();
+    name.push(DnType::OrganizationName, "djdns");
+    name
+}
+
+fn set_validity(params: &mut CertificateParams, begins: u64, ends: u64) {
+    let moment = |seconds| rcgen::date_time_ymd(1970, 1, 1) + Duration::from_secs(seconds);
+    (params.not_before, params.not_after) = (moment(begins), moment(ends));
+}
+
+/// An intermediate with its key, and the leaves that it has signed.
+pub(crate) struct Signer {
+    pub authority: Authority,
+    issuer: Issuer<'static, KeyPair>,
+    /// By host name, each with the time at which it was made.
+    leaves: Mutex<LruCache<String, (u64, Arc<CertifiedKey>)>>,
+}
+
+impl Signer {
+    /// `None` if `key_pem` is not the key of the intermediate.
+    pub fn new(authority: Authority, key_pem: &[u8]) -> Option<Signer> {
+        let key = KeyPair::try_from(&PrivateKeyDer::from_pem_slice(key_pem).ok()?).ok()?;
+        is_of_key(&der(&authority.intermediate), &key).then_some(())?;
+        let issuer = Issuer::new(authority.params("intermediate", 0), key);
+        let leaves = Mutex::new(LruCache::new(NonZeroUsize::new(HTTPS_LEAVES_MAX)?));
+        Some(Signer { authority, issuer, leaves })
+    }
+
+    /// Whether a host name in lower case is the label or is below it.
+    pub fn covers(&self, host: &str) -> bool {
+        host.rsplit('.').next() == Some(&self.authority.label)
+    }
+
+    /// The certificate chain and key for a host name that the caller has checked.
+    pub fn leaf(&self, host: &str, now: u64) -> Option<Arc<CertifiedKey>> {
+        let mut leaves = lock(&self.leaves);
+        if let Some((made, leaf)) = leaves.get(host)
+            && (*made..made + HTTPS_LEAF_LIFE.as_secs() / 2).contains(&now)
+        {
+            return Some(leaf.clone());
+        }
+        let leaf = Arc::new(self.sign(host, now)?);
+        leaves.put(host.to_owned(), (now, leaf.clone()));
+        Some(leaf)
+    }
+
+    fn sign(&self, host: &str, now: u64) -> Option<CertifiedKey> {
+        // The serial number is derived from the key, so each leaf has a key of its own.
+        let key = KeyPair::generate().ok()?;
+        let mut params = CertificateParams::new([host.to_owned()]).ok()?;
+        params.distinguished_name = subject();
+        let begins = now.saturating_sub(HTTPS_LEAF_BACKDATING.as_secs());
+        set_validity(&mut params, begins, now + HTTPS_LEAF_LIFE.as_secs());
+        params.is_ca = IsCa::ExplicitNoCa;
+        params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
+        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
+        params.use_authority_key_identifier_extension = true;
+        let leaf = params.signed_by(&key, &self.issuer).ok()?;
+        let chain = vec![leaf.der().clone(), der(&self.authority.intermediate)];
+        let key = any_ecdsa_type(&PrivateKeyDer::Pkcs8(key.serialize_der().into())).ok()?;
+        Some(CertifiedKey::new(chain, key))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rustls::{
+        RootCertStore,
+        client::{verify_server_cert_signed_by_trust_anchor, verify_server_name},
+        crypto::ring,
+        pki_types::{ServerName, UnixTime},
+        server::ParsedCertificate,
+    };
+
+    use super::*;
+
+    const NOW: u64 = 1_800_000_000;
+    const DAY: u64 = 86_400;
+
+    fn signer() -> Signer {
+        let (authority, key) = Authority::create("ourclub", NOW).unwrap();
+        Signer::new(authority, key.as_bytes()).unwrap()
+    }
+
+    /// Verifies a leaf made at [`NOW`], as a client does at `time`.
+    fn verify(signer: &Signer, host: &str, time: u64, roots: &RootCertStore) -> Result<(), String> {
+        let leaf = signer.leaf(host, NOW).unwrap();
+        let parsed = ParsedCertificate::try_from(&leaf.cert[0]).unwrap();
+        let time = UnixTime::since_unix_epoch(Duration::from_secs(time));
+        let algorithms = ring::default_provider().signature_verification_algorithms.all;
+        verify_server_cert_signed_by_trust_anchor(&parsed, roots, &leaf.cert[1..], time, algorithms)
+            .and_then(|()| verify_server_name(&parsed, &ServerName::try_from(host).unwrap()))
+            .map_err(|error| format!("{error:?}"))
+    }
+
+    fn roots(signer: &Signer) -> RootCertStore {
+        let mut roots = RootCertStore::empty();
+        roots.add(der(&signer.authority.root)).unwrap();
+        roots
+    }
+
+    /// W3 accepts: a leaf for the label or a name below it, for one day.
+    #[test]
+    fn leaves_below_the_label_are_valid_for_a_day() {
+        let signer = signer();
+        let roots = roots(&signer);
+        for host in ["ourclub", "www.ourclub", "a.b.ourclub"] {
+            assert!(signer.covers(host));
+            assert_eq!(verify(&signer, host, NOW + DAY, &roots), Ok(()), "{host}");
+        }
+        let late = verify(&signer, "www.ourclub", NOW + DAY + 1, &roots).unwrap_err();
+        assert!(late.contains("Expired"), "{late}");
+    }
+
+    /// W3 refuses: a leaf for another name or for an address, also by a client that ignores the root's constraints.
+    #[test]
+    fn the_intermediate_signs_nothing_else() {
+        let signer = signer();
+        let mut unconstrained = roots(&signer);
+        assert!(unconstrained.roots[0].name_constraints.take().is_some());
+        for host in ["bank.example", "www.notourclub", "ourclub.com", "192.0.2.1", "2001:db8::1"] {
+            assert!(!signer.covers(host));
+            let why = verify(&signer, host, NOW, &unconstrained).unwrap_err();
+            assert!(why.contains("NameConstraintViolation"), "{host}: {why}");
+        }
+    }
+
+    /// W3 refuses: a root for a label of ICANN, a reserved label, or a label that browsers do not take for a name.
+    #[test]
+    fn some_labels_get_no_root() {
+        for label in ["com", "xn--p1ai", "arpa", "localhost", "lan", "", "a.b", "*", "53", "0x1f"] {
+            assert!(Authority::create(label, NOW).is_err(), "{label}");
+        }
+        for label in ["ct", "our-club", "4x4", "xn--mller-kva"] {
+            assert_eq!(check_label(label), Ok(()));
+        }
+    }
+
+    #[test]
+    fn a_leaf_is_replaced_before_it_expires() {
+        let signer = signer();
+        let leaf = |now| signer.leaf("www.ourclub", now).unwrap();
+        let first = leaf(NOW);
+        assert!(Arc::ptr_eq(&first, &leaf(NOW + DAY / 2 - 1)));
+        let second = leaf(NOW + DAY / 2);
+        assert_ne!(first.cert[0], second.cert[0]);
+        // The clock was set back.
+        assert_ne!(second.cert[0], leaf(NOW).cert[0]);
+    }
+
+    #[test]
+    fn the_key_of_another_authority_is_refused() {
+        let (_, key) = Authority::create("ourclub", NOW).unwrap();
+        assert!(Signer::new(signer().authority, key.as_bytes()).is_none());
+    }
+}

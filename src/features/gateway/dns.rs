@@ -1,0 +1,210 @@
+//! Finds web names in the pages, and answers this machine's programs with the gateway's address for them (W5).
+
+use std::net::IpAddr;
+
+use super::{
+    Destination, Lookup, Origin, WebName,
+    limits::origins::{GATEWAY_ANSWER_TTL, WEB_NAMES_LISTED_MAX, WEB_NAMES_SEARCHED_MAX},
+    origin::Tlsa,
+};
+use crate::{
+    dns::{
+        Answer, Query, Rcode, Source, View,
+        answer::{CLASS_IN, Part},
+        follow::alias,
+        packed_name::PackedName,
+        query_name::QueryName,
+        suffix,
+        view::{Authority, PageView},
+    },
+    id::Id,
+    limits::CNAME_CHAIN_MAX,
+    page::{
+        apex,
+        name::Name,
+        rdata::{ServiceRecord, SiteRecord},
+        record::RecordType,
+    },
+};
+
+/// The labels before a name at which its TLSA records for https are (RFC 6698 section 3).
+const HTTPS_PORT: &[u8] = b"\x04_443\x04_tcp";
+
+/// Looks up where a name leads. Follows links, wildcards and aliases, as long as they stay in the pages.
+pub(crate) fn look_up(view: &View, name: &Name) -> Lookup {
+    look_up_path(view, &QueryName::from(name))
+}
+
+fn look_up_path(view: &View, asked: &QueryName) -> Lookup {
+    let answer = Answer::look_up(view, asked, RecordType::SITE);
+    if answer.source != Source::Page {
+        return Lookup::NoSuchName;
+    }
+    let mut target = *asked;
+    for _ in 0..CNAME_CHAIN_MAX {
+        let Some(next) = alias(&answer, &target, asked) else { break };
+        target = next;
+    }
+    if let Some(missing) = missing_page(view, &answer, &target) {
+        return missing;
+    }
+    if answer.rcode == Rcode::NXDOMAIN {
+        return Lookup::NoSuchName;
+    }
+    if let Some(site) = data_of(&answer, RecordType::SITE).find_map(SiteRecord::read) {
+        return found(view, &target, Destination::Site(site));
+    }
+    let services = Answer::look_up(view, &target, RecordType::SERVICE);
+    if let Some(service) = data_of(&services, RecordType::SERVICE).find_map(ServiceRecord::read) {
+        return found(view, &target, Destination::Service(service));
+    }
+    // The page of an alias may pin a key itself. Otherwise the records of the target count.
+    origin(view, asked, &target)
+        .or_else(|| (target.wire() != asked.wire()).then(|| origin(view, &target, &target))?)
+        .unwrap_or(Lookup::NotAWebName)
+}
+
+/// The origin with the TLSA records of `name` and the addresses of `target`, if both exist.
+fn origin(view: &View, name: &QueryName, target: &QueryName) -> Option<Lookup> {
+    let port = QueryName::read(&[HTTPS_PORT, name.wire()].concat())?;
+    let answer = Answer::look_up(view, &port, RecordType::TLSA);
+    if let Some(lacking) = answer.lacking {
+        return Some(Lookup::PageMissing { page: lacking.page, name: lacking.name });
+    }
+    let tlsa: Vec<Tlsa> = data_of(&answer, RecordType::TLSA).filter_map(Tlsa::read).collect();
+    if tlsa.is_empty() {
+        return None;
+    }
+    let mut addresses = Vec::new();
+    for rtype in [RecordType::A, RecordType::AAAA] {
+        let answer = Answer::look_up(view, target, rtype);
+        addresses.extend(data_of(&answer, rtype).filter_map(address));
+    }
+    (!addresses.is_empty())
+        .then(|| found(view, name, Destination::Origin(Origin { addresses, tlsa })))
+}
+
+fn address(rdata: &[u8]) -> Option<IpAddr> {
+    let v4 = <[u8; 4]>::try_from(rdata).map(IpAddr::from);
+    v4.or_else(|_| <[u8; 16]>::try_from(rdata).map(IpAddr::from)).ok()
+}
+
+/// The data of an answer's records of one type.
+fn data_of<'a>(answer: &'a Answer<'_>, rtype: RecordType) -> impl Iterator<Item = &'a [u8]> {
+    let parts = answer.answer.iter().filter(move |part| part.rtype == rtype);
+    parts.flat_map(Part::iter).map(|record| record.rdata)
+}
+
+/// The page that a failed answer needs. `target` is the last name on its way.
+fn missing_page(view: &View, answer: &Answer<'_>, target: &QueryName) -> Option<Lookup> {
+    if let Some(lacking) = answer.lacking.clone() {
+        return Some(Lookup::PageMissing { page: lacking.page, name: lacking.name });
+    }
+    // An answer does not name a damaged page.
+    let real = suffix::strip(target).unwrap_or(*target);
+    let Authority::Missing(label, page, _) = view.place(target, RecordType::A) else { return None };
+    Some(Lookup::PageMissing { page, name: QueryName::read(real.suffix(label))?.to_name() })
+}
+
+fn found(view: &View, name: &QueryName, destination: Destination) -> Lookup {
+    match view.place(name, RecordType::A) {
+        // Only the built-in page of `localhost.` has no id.
+        Authority::Page(found) if found.page.meta().id != Id::ZERO => {
+            let name = suffix::strip(name).unwrap_or(*name).to_name();
+            Lookup::Found(WebName { name, page: found.page.meta().id, destination })
+        }
+        _ => Lookup::NotAWebName,
+    }
+}
+
+/// The web names of the stored pages, sorted by their labels from the right. Aliases and wildcards are left out.
+pub(crate) fn list(view: &View) -> Vec<WebName> {
+    // Small pages come first, so that a large page cannot use up the limits for them.
+    let mut pages: Vec<&PageView> = view.pages().collect();
+    pages.sort_by_key(|page| (page.name_count(), page.meta().id));
+    let nodes = pages.into_iter().flat_map(|page| page.nodes().map(move |node| (page, node)));
+    let mut names = Vec::new();
+    let candidates = nodes.take(WEB_NAMES_SEARCHED_MAX).filter_map(|(page, node)| {
+        QueryName::read(&[opted_in(node)?, page.meta().name.wire()].concat())
+    });
+    for name in candidates.take(WEB_NAMES_LISTED_MAX) {
+        match look_up_path(view, &name) {
+            Lookup::Found(found) if found.name.wire() == name.wire() => names.push(found),
+            _ => {}
+        }
+    }
+    names.sort_by(|a, b| a.name.labels().rev().cmp(b.name.labels().rev()));
+    names.dedup_by(|a, b| a.name == b.name);
+    names
+}
+
+/// The owner that the records of this name may make a web name.
+fn opted_in(node: PackedName<'_>) -> Option<&[u8]> {
+    let owner = match node.owner().strip_prefix(HTTPS_PORT) {
+        Some(owner) => owner,
+        None => {
+            node.get(RecordType::SITE).or(node.get(RecordType::SERVICE)).map(|_| node.owner())?
+        }
+    };
+    (!owner.starts_with(b"\x01*")).then_some(owner)
+}
+
+/// Whether the answer to this query may be the gateway's, so that the fast path has to leave it to [`gateway_answer`].
+#[inline]
+pub(crate) fn may_lead_to_gateway(
+    view: &View,
+    name: &QueryName,
+    qtype: RecordType,
+    client: IpAddr,
+) -> bool {
+    view.gateway().is_some_and(|(_, labels)| is_enabled(labels, name, qtype, client))
+}
+
+#[inline(never)]
+fn is_enabled(labels: &[Name], name: &QueryName, qtype: RecordType, client: IpAddr) -> bool {
+    matches!(qtype, RecordType::A | RecordType::AAAA | RecordType::HTTPS)
+        && client.to_canonical().is_loopback()
+        && labels.iter().any(|label| name.cut_at(label.wire()).is_some())
+}
+
+/// The answer for a program on this machine that asks for the address of a web name below an enabled label: the
+/// gateway's address, and no other address or HTTPS record. `None` for every other query.
+pub(crate) fn gateway_answer(
+    view: &View,
+    query: &Query<'_>,
+    client: IpAddr,
+) -> Option<Answer<'static>> {
+    let (gateway, labels) = view.gateway()?;
+    let question = query.question.as_ref().filter(|_| query.fault.is_none())?;
+    let (name, qtype) = (&question.path, question.qtype);
+    if question.class != CLASS_IN || !is_enabled(labels, name, qtype, client) {
+        return None;
+    }
+    match look_up_path(view, name) {
+        Lookup::Found(_) => {}
+        Lookup::PageMissing { page, name } if view.is_light(&page) => {
+            return Some(Answer::without_bucket(page, name));
+        }
+        _ => return None,
+    }
+    let Authority::Page(found) = view.place(name, qtype) else { return None };
+    let ttl = GATEWAY_ANSWER_TTL.min(found.ttl_max);
+    let mut answer = Answer { authoritative: true, source: Source::Page, ..Answer::default() };
+    match (qtype, gateway) {
+        (RecordType::A, IpAddr::V4(ip)) => {
+            answer.answer.push(Part::made(None, qtype, ttl, &ip.octets()));
+        }
+        (RecordType::AAAA, IpAddr::V6(ip)) => {
+            answer.answer.push(Part::made(None, qtype, ttl, &ip.octets()));
+        }
+        _ => {
+            let zone = (found.cut > 0).then(|| name.suffix(found.cut));
+            let soa = apex::soa_rdata(found.page.meta().serial);
+            answer.authority.push(Part::made(zone, RecordType::SOA, ttl, &soa));
+        }
+    }
+    Some(answer)
+}
+
+#[cfg(test)]
+mod tests;

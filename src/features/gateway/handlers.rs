@@ -1,0 +1,50 @@
+//! The answer to `djdns open NAME`: the gateway's address, if the name leads somewhere (W2). Also lists these names.
+
+use super::{
+    Destination, Lookup, WebName,
+    api::{GatewayReport, WebLink},
+    host,
+};
+use crate::{control::request::Failure, daemon::api::Api, page::name::Name};
+
+/// Fails if the gateway has nothing to show for `name`. A missing page is fetched when the browser asks.
+pub(crate) fn report(api: Api<'_>, name: Option<&Name>) -> Result<GatewayReport, Failure> {
+    if let Some(name) = name {
+        let host = host::of_name(name);
+        match super::dns::look_up(&api.node.view().load(), name) {
+            Lookup::Found(_) | Lookup::PageMissing { .. } => {}
+            Lookup::NoSuchName => {
+                return Err(Failure::not_found(format!(
+                    "no page has the name {host}\n`djdns site list` and `djdns share list` show names that can be opened"
+                )));
+            }
+            Lookup::NotAWebName => {
+                return Err(Failure::not_found(format!(
+                    "{host} does not lead to a site or a service\n\
+                     A participant of its page can run `djdns site publish FOLDER {host}`"
+                )));
+            }
+        }
+    }
+    Ok(GatewayReport { address: api.daemon.and_then(crate::daemon::handle::DaemonHandle::web) })
+}
+
+/// The sites and services of the stored pages. A long list is cut.
+pub(crate) fn links(api: Api<'_>) -> Vec<WebLink> {
+    let address = api.daemon.and_then(crate::daemon::handle::DaemonHandle::web);
+    let link = |found: WebName| {
+        let is_service = match found.destination {
+            Destination::Site(_) => false,
+            Destination::Service(_) => true,
+            Destination::Origin(_) => return None,
+        };
+        let url = address.and_then(|address| host::name_url(&found.name, address.port()));
+        Some(WebLink {
+            host: host::of_name(&found.name),
+            page: found.page.to_string(),
+            is_service,
+            url,
+        })
+    };
+    super::dns::list(&api.node.view().load_full()).into_iter().filter_map(link).collect()
+}

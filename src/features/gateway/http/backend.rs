@@ -1,0 +1,78 @@
+//! What the gateway needs from the daemon: lookups in the pages, the files of sites, and connections to services.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use hyper::{Response, StatusCode};
+
+use super::{
+    body::Body,
+    owners::Owners,
+    visitor::{Stream, Visitor},
+};
+use crate::{
+    features::{
+        gateway::{Lookup, WebName},
+        sites::{File, Index, Part},
+    },
+    id::Id,
+    page::{
+        name::Name,
+        rdata::{ServiceRecord, SiteRecord},
+    },
+};
+
+/// The daemon, as the gateway sees it. Only the methods that say so may block.
+#[async_trait]
+pub(crate) trait Backend: Send + Sync + 'static {
+    /// Where a name leads now.
+    fn look_up(&self, name: &Name) -> Lookup;
+
+    /// Fetches a missing page, as a DNS query does (N2). Returns whether it has arrived.
+    async fn fetch_page(&self, page: Id, name: Name) -> bool;
+
+    /// Whether a name is below a label that `djdns system https` has enabled.
+    fn is_enabled(&self, name: &Name) -> bool;
+
+    /// The web names of the stored pages. May block.
+    fn list(&self) -> Vec<WebName>;
+
+    /// The version of a site that has this label, if a stored proposal has it.
+    fn proposed(&self, label: &str) -> Option<SiteRecord>;
+
+    /// Opens a version of a site, and fetches its index if necessary.
+    async fn open_site(&self, record: &SiteRecord) -> Result<Arc<dyn SiteFiles>, SiteFailure>;
+
+    /// Opens a stream to the service of a name, with the rights of this visitor (W4). The error is a page for the visitor.
+    async fn open_service(
+        &self,
+        record: &ServiceRecord,
+        name: &WebName,
+        visitor: &Visitor,
+    ) -> Result<Box<dyn Stream>, Box<Response<Body>>>;
+
+    /// Stores the pages of the visited hosts. May block.
+    fn save_owners(&self, owners: &Owners);
+}
+
+/// One version of a site.
+#[async_trait]
+pub(crate) trait SiteFiles: Send + Sync {
+    fn index(&self) -> &Index;
+
+    /// The verified file of a part, if it is on disk.
+    async fn stored_part(&self, part: Part) -> Option<std::fs::File>;
+
+    /// At most `max` verified bytes of a file, up to the end of the part that has `offset`.
+    async fn read(&self, file: &File, offset: u64, max: usize) -> Result<Bytes, SiteFailure>;
+}
+
+/// Why a site or a file cannot be served.
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("{reason}")]
+pub(crate) struct SiteFailure {
+    pub status: StatusCode,
+    pub reason: String,
+    pub advice: String,
+}

@@ -1,0 +1,105 @@
+//! Keeps verified bytes of files in memory, so that a repeated request needs no disk access, hash or other thread.
+
+use std::sync::Mutex;
+
+use bytes::Bytes;
+use hyper::StatusCode;
+use lru::LruCache;
+use tokio::time::timeout;
+
+use super::backend::{SiteFailure, SiteFiles};
+use crate::{
+    features::{
+        gateway::limits::{WEB_CACHE_BYTES, WEB_FETCH_TIME},
+        sites::File,
+    },
+    id::Id,
+    mutex::lock,
+};
+
+/// About how much memory an entry takes besides its bytes.
+const ENTRY_BYTES: usize = 192;
+
+/// The bytes that one file has in one part. The root of the part is in the key, so that a false index cannot put other bytes
+/// under another site's file hash.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+struct Key {
+    part: Id,
+    file: Id,
+    length: usize,
+    /// Where the bytes end in the part.
+    end: usize,
+}
+
+struct Blocks {
+    recent: LruCache<Key, Bytes, foldhash::fast::RandomState>,
+    bytes: usize,
+}
+
+pub(super) struct Cache(Mutex<Blocks>);
+
+impl Cache {
+    pub fn new() -> Cache {
+        let recent = LruCache::unbounded_with_hasher(Default::default());
+        Cache(Mutex::new(Blocks { recent, bytes: 0 }))
+    }
+
+    /// The bytes of a file from `from` to before `end`, or to the end of the part that has `from`.
+    pub async fn read(
+        &self,
+        site: &dyn SiteFiles,
+        file: &File,
+        (from, end): (u64, u64),
+    ) -> Result<Bytes, SiteFailure> {
+        let Some((part, rest)) = site.index().locate(file, from) else { return Ok(Bytes::new()) };
+        // A large file has whole parts. A small file lies within one part.
+        let skipped = if file.is_large() { rest.start } else { from as usize };
+        let key =
+            Key { part: part.root, file: file.hash, length: skipped + rest.len(), end: rest.end };
+        let cached = lock(&self.0).recent.get(&key).cloned();
+        let block = match cached {
+            Some(block) => block,
+            None => Box::pin(self.load(site, file, from - skipped as u64, key)).await?,
+        };
+        let wanted = usize::try_from(end - from).unwrap_or(usize::MAX);
+        Ok(block.slice(skipped..skipped + wanted.min(rest.len())))
+    }
+
+    async fn load(
+        &self,
+        site: &dyn SiteFiles,
+        file: &File,
+        start: u64,
+        key: Key,
+    ) -> Result<Bytes, SiteFailure> {
+        let read = timeout(WEB_FETCH_TIME, site.read(file, start, key.length)).await;
+        let block = read.unwrap_or_else(|_| Err(timed_out()))?;
+        if block.len() != key.length {
+            return Err(SiteFailure {
+                status: StatusCode::BAD_GATEWAY,
+                reason: "a file does not have the size that the site's index states".to_owned(),
+                advice: "The publisher has to publish the site again.".to_owned(),
+            });
+        }
+        let mut blocks = lock(&self.0);
+        if blocks.recent.put(key, block.clone()).is_none() {
+            blocks.bytes += key.length + ENTRY_BYTES;
+        }
+        while blocks.bytes > WEB_CACHE_BYTES
+            && let Some((oldest, _)) = blocks.recent.pop_lru()
+        {
+            blocks.bytes -= oldest.length + ENTRY_BYTES;
+        }
+        Ok(block)
+    }
+}
+
+/// The failure after [`WEB_FETCH_TIME`].
+pub(super) fn timed_out() -> SiteFailure {
+    SiteFailure {
+        status: StatusCode::GATEWAY_TIMEOUT,
+        reason: "no peer has sent these files yet".to_owned(),
+        advice: "A node that has the site must be online. `djdns status` shows who is online."
+            .to_owned(),
+    }
+}

@@ -1,0 +1,224 @@
+//! A connection of the gateway: tracks whether it is idle, and bounds how long a client may stall a response.
+
+use std::{
+    io::{self, IoSlice},
+    pin::Pin,
+    sync::Arc,
+    task::{Context, Poll, ready},
+};
+
+use bytes::Bytes;
+use hyper::{
+    Response, StatusCode,
+    body::{Frame, SizeHint},
+};
+use tokio::{
+    io::{AsyncRead, AsyncWrite, ReadBuf},
+    net::TcpStream,
+    time::{Sleep, sleep},
+};
+
+use super::{
+    body::{Body, BodyError},
+    send_file::FileQueue,
+    visitor::Stream,
+};
+use crate::{
+    features::gateway::limits::WEB_STALL_TIME,
+    http::accept::{Activity, Slot},
+};
+
+/// The stream of a connection.
+pub(super) enum Socket {
+    /// Unencrypted, so files are sent directly.
+    Tcp(TcpStream, FileQueue),
+    Other(Box<dyn Stream>),
+}
+
+impl Socket {
+    fn stream(&mut self) -> Pin<&mut dyn Stream> {
+        let stream: &mut dyn Stream = match self {
+            Socket::Tcp(stream, _) => stream,
+            Socket::Other(stream) => &mut **stream,
+        };
+        Pin::new(stream)
+    }
+}
+
+/// An admitted connection. It keeps its slot after an upgrade, too.
+pub(super) struct Connection {
+    io: Socket,
+    pub slot: Slot,
+    /// Runs while the client reads nothing.
+    stall: Option<Pin<Box<Sleep>>>,
+}
+
+/// What follows the status line of the response to a request that cannot be parsed.
+const UNPARSED: &str = "\r\nconnection: close\r\ncontent-type: text/plain\r\ncontent-length: 39\r\n\
+    content-security-policy: default-src 'none'; sandbox\r\n\r\n\
+    The request is malformed or too large.\n";
+
+impl Connection {
+    pub fn new(io: Socket, slot: Slot) -> Connection {
+        Connection { io, slot, stall: None }
+    }
+
+    /// The queue by which this connection sends files directly, if it can.
+    pub fn file_queue(&self) -> Option<FileQueue> {
+        match &self.io {
+            Socket::Tcp(_, files) => Some(files.clone()),
+            Socket::Other(_) => None,
+        }
+    }
+
+    /// Turns a write that has been pending for too long into an error.
+    fn watch<T>(
+        &mut self,
+        cx: &mut Context<'_>,
+        write: Poll<io::Result<T>>,
+    ) -> Poll<io::Result<T>> {
+        if write.is_ready() {
+            self.stall = None;
+            return write;
+        }
+        let stall = self.stall.get_or_insert_with(|| Box::pin(sleep(WEB_STALL_TIME)));
+        stall.as_mut().poll(cx).map(|()| Err(io::ErrorKind::TimedOut.into()))
+    }
+
+    /// Replaces the response that hyper itself sends to a request that it cannot parse.
+    ///
+    /// That response has no content security policy. A site could provoke it with a long URL, and run scripts in it (W2).
+    fn write_refusal(&mut self, cx: &mut Context<'_>, response: &[u8]) -> Poll<io::Result<usize>> {
+        let status_line = response.split(|byte| *byte == b'\r').next().unwrap_or_default();
+        let refusal = [status_line, UNPARSED.as_bytes()].concat();
+        // The connection ends here, so a partial write is not continued.
+        let write = self.io.stream().poll_write(cx, &refusal);
+        self.watch(cx, write).map_ok(|_| response.len())
+    }
+}
+
+impl AsyncRead for Connection {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        self.io.stream().poll_read(cx, buffer)
+    }
+}
+
+impl AsyncWrite for Connection {
+    fn poll_write(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        self.poll_write_vectored(cx, &[IoSlice::new(bytes)])
+    }
+
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        slices: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        if let (true, Some(first)) = (self.slot.activity.is_idle(), slices.first()) {
+            return self.write_refusal(cx, first);
+        }
+        let write = match &mut self.io {
+            Socket::Tcp(stream, files) => files.poll_write(stream, cx, slices),
+            other => other.stream().poll_write_vectored(cx, slices),
+        };
+        self.watch(cx, write)
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        match &self.io {
+            // A `FileQueue` depends on it.
+            Socket::Tcp(..) => true,
+            Socket::Other(stream) => stream.is_write_vectored(),
+        }
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        let flush = self.io.stream().poll_flush(cx);
+        ready!(self.watch(cx, flush))?;
+        // hyper flushes the stream only when its own buffer is empty.
+        self.slot.activity.flushed();
+        Poll::Ready(Ok(()))
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        let shutdown = self.io.stream().poll_shutdown(cx);
+        self.watch(cx, shutdown)
+    }
+}
+
+/// A response body that tells its connection when it has ended.
+pub(super) struct TrackedBody {
+    body: Body,
+    /// `None` for an upgrade, after which the connection stays busy.
+    activity: Option<Arc<Activity>>,
+}
+
+impl TrackedBody {
+    pub fn wrap(response: Response<Body>, activity: Arc<Activity>) -> Response<TrackedBody> {
+        let activity = (response.status() != StatusCode::SWITCHING_PROTOCOLS).then_some(activity);
+        response.map(|body| TrackedBody { body, activity })
+    }
+}
+
+impl Drop for TrackedBody {
+    fn drop(&mut self) {
+        if let Some(activity) = &self.activity {
+            activity.end_response();
+        }
+    }
+}
+
+impl hyper::body::Body for TrackedBody {
+    type Data = Bytes;
+    type Error = BodyError;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, BodyError>>> {
+        Pin::new(&mut self.body).poll_frame(cx)
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.body.is_end_stream()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        self.body.size_hint()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::{
+        io::{AsyncReadExt, AsyncWriteExt, duplex},
+        time::Instant,
+    };
+
+    use super::*;
+    use crate::http::accept::Connections;
+
+    #[tokio::test(start_paused = true)]
+    #[expect(clippy::disallowed_methods, reason = "the paused clock of this test")]
+    async fn a_client_that_reads_nothing_is_disconnected() {
+        let (server, mut client) = duplex(1);
+        let slot = Connections::new(1).admit().await;
+        slot.activity.begin_request();
+        let mut connection = Connection::new(Socket::Other(Box::new(server)), slot);
+        let began = Instant::now();
+        let read_once = async {
+            sleep(WEB_STALL_TIME / 2).await;
+            client.read_u8().await.unwrap();
+        };
+        let (written, ()) = tokio::join!(connection.write_all(b"abc"), read_once);
+        assert_eq!(written.unwrap_err().kind(), io::ErrorKind::TimedOut);
+        assert_eq!(began.elapsed().as_secs(), WEB_STALL_TIME.as_secs() * 3 / 2);
+    }
+}

@@ -1,0 +1,129 @@
+//! Runs the gateway: its listeners and its connections.
+
+use std::{
+    convert::Infallible,
+    io,
+    net::{SocketAddr, TcpListener},
+    sync::Arc,
+};
+
+use hyper::{Request, body::Incoming, server::conn::http1, service::service_fn};
+use hyper_util::rt::{TokioIo, TokioTimer};
+use tokio::time::timeout;
+
+use super::{
+    backend::Backend,
+    connection::{Connection, Socket, TrackedBody},
+    owners::Owners,
+    proxy::KeptConnection,
+    router::{Naming, Router},
+    send_file::FileQueue,
+    visitor::{Scheme, Stream, Visitor},
+};
+use crate::{
+    features::gateway::limits::{
+        WEB_BACKLOG, WEB_BUFFER_BYTES, WEB_CONNECTIONS_MAX, WEB_HEAD_TIME,
+    },
+    http::{
+        Admits, Serving,
+        accept::{Client, Connections, Server},
+    },
+    os::sockets::{allow_absent_address, for_listening},
+    runtime::Spawner,
+};
+
+/// Binds a socket for [`Gateway::listen`].
+pub(crate) fn bind(address: SocketAddr) -> io::Result<TcpListener> {
+    let socket = for_listening(address)?;
+    if !address.ip().is_loopback() {
+        allow_absent_address(&socket, address)?;
+    }
+    socket.set_nonblocking(true)?;
+    socket.bind(&address.into())?;
+    socket.listen(WEB_BACKLOG)?;
+    Ok(socket.into())
+}
+
+/// The gateway. Clones share it.
+#[derive(Clone)]
+pub(crate) struct Gateway {
+    runtime: Spawner,
+    router: Arc<Router>,
+    connections: Arc<Connections>,
+}
+
+impl Gateway {
+    /// Creates a gateway without listeners.
+    pub fn new(runtime: &Spawner, backend: Arc<dyn Backend>, owners: Owners) -> Gateway {
+        Gateway {
+            runtime: runtime.clone(),
+            router: Arc::new(Router::new(backend, owners)),
+            connections: Connections::new(WEB_CONNECTIONS_MAX),
+        }
+    }
+
+    /// The runtime on which connections are served.
+    pub fn runtime(&self) -> &Spawner {
+        &self.runtime
+    }
+
+    /// Serves `NAME.localhost` on a socket, to the clients that `admits` accepts.
+    pub fn listen(&self, listener: TcpListener, admits: Admits) -> io::Result<Serving> {
+        let router = self.router.clone();
+        let server = Server {
+            name: "the gateway",
+            admits,
+            connections: self.connections.clone(),
+            converse: Box::new(move |Client { stream, peer, local, slot }| {
+                // The end of a response must not wait for an acknowledgement.
+                let _ = stream.set_nodelay(true);
+                let visitor = Visitor {
+                    scheme: Scheme::Http,
+                    peer,
+                    local,
+                    tls_name: None,
+                    is_proxied: false,
+                };
+                let connection = Connection::new(Socket::Tcp(stream, FileQueue::default()), slot);
+                Box::pin(converse(router.clone(), connection, visitor, Naming::Localhost))
+            }),
+        };
+        server.start(&self.runtime, listener)
+    }
+
+    /// Serves names below the enabled labels on a connection to port 80 or 443, until it is closed or upgraded.
+    pub async fn serve_connection(&self, io: Box<dyn Stream>, visitor: Visitor) {
+        let Ok(slot) = timeout(WEB_HEAD_TIME, self.connections.admit()).await else { return };
+        let activity = slot.activity.clone();
+        let connection = Connection::new(Socket::Other(io), slot);
+        let conversation = converse(self.router.clone(), connection, visitor, Naming::Plain);
+        activity.until_evicted(Box::pin(conversation)).await;
+    }
+}
+
+/// Answers the requests of one connection.
+async fn converse(router: Arc<Router>, connection: Connection, visitor: Visitor, naming: Naming) {
+    let (activity, files) = (connection.slot.activity.clone(), connection.file_queue());
+    let (router, visitor, activity) = (&router, &visitor, &activity);
+    let kept = KeptConnection::default();
+    let service = service_fn(move |mut request: Request<Incoming>| {
+        activity.begin_request();
+        if let Some(files) = &files {
+            request.extensions_mut().insert(files.clone());
+        }
+        request.extensions_mut().insert(kept.clone());
+        async move {
+            let response = router.answer(request, visitor, naming).await;
+            Ok::<_, Infallible>(TrackedBody::wrap(response, activity.clone()))
+        }
+    });
+    let served = http1::Builder::new()
+        .timer(TokioTimer::new())
+        .header_read_timeout(WEB_HEAD_TIME)
+        .max_buf_size(WEB_BUFFER_BYTES)
+        .serve_connection(TokioIo::new(connection), service)
+        .with_upgrades();
+    if let Err(error) = served.await {
+        tracing::debug!(%error, "a connection to the gateway ended");
+    }
+}

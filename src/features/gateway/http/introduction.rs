@@ -1,0 +1,65 @@
+//! The built-in page at `djdns.localhost`: what djdns is, and the sites and services that this node knows.
+
+use hyper::{Response, StatusCode};
+use maud::{Markup, html};
+
+use super::{
+    body::Body,
+    pages::{own_page, paragraph},
+};
+use crate::{
+    features::gateway::{Destination, WebName, host},
+    page::name::Name,
+};
+
+/// The introduction. `has_https` tells whether a name also opens without `.localhost`.
+pub(super) fn page(
+    names: &[WebName],
+    port: u16,
+    has_https: &dyn Fn(&Name) -> bool,
+) -> Response<Body> {
+    let row = |found: &WebName| -> Option<Markup> {
+        let (url, name) = (host::name_url(&found.name, port)?, host::of_name(&found.name));
+        let kind = match found.destination {
+            Destination::Site(_) => "site",
+            Destination::Service(_) => "service",
+            // The demonstration has origins, at addresses without servers.
+            Destination::Origin(_) => return None,
+        };
+        Some(html! {
+            tr {
+                td { a href=(url) { (name) } }
+                td { (kind) }
+                td { @if has_https(&found.name) { a href={ "https://" (name) "/" } { "https" } } }
+            }
+        })
+    };
+    let rows: Vec<Markup> = names.iter().filter_map(row).collect();
+    let content = html! {
+        h1 { "djdns runs on this machine" }
+        p {
+            "djdns is a DNS server for names that a group decides on by vote. A name can lead to a site, which "
+            "your own node verifies and serves, or to a service on a participant's machine."
+        }
+        h2 { "Sites and services" }
+        @if rows.is_empty() {
+            p { "The pages on this node have no sites or services yet." }
+        } @else {
+            table {
+                thead { tr { th { "Name" } th { "Kind" } td {} } }
+                tbody { @for row in &rows { (row) } }
+            }
+        }
+        h2 { "Add your own" }
+        @for line in STEPS { (paragraph(line)) }
+    };
+    own_page(StatusCode::OK, "djdns", &content)
+}
+
+const STEPS: [&str; 5] = [
+    "`djdns found ourclub --friends 4` founds a page for you and four friends.",
+    "`djdns site publish FOLDER www.ourclub` proposes a folder as a site.",
+    "`djdns share 8096 --at films.ourclub` shares a service that runs on this machine.",
+    "`sudo djdns system https ourclub` opens these names by https, without .localhost and the port.",
+    "`djdns open` opens the console, where you vote.",
+];

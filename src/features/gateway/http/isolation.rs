@@ -1,0 +1,196 @@
+//! Keeps a stranger's code inside its own origin (W2).
+//!
+//! Browsers let a document from a loopback address send requests to every local port. So responses get a policy that limits
+//! them to their own origin. In the other direction, the gateway refuses requests that another origin has caused.
+
+use hyper::{
+    HeaderMap, Method, Request,
+    header::{self, HeaderName, HeaderValue},
+};
+
+use super::visitor::Scheme;
+use crate::{features::gateway::limits::WEB_COOKIES_EXPIRED_MAX, http::is_prefetch};
+
+/// Any script may run, but everything that it loads, sends or submits stays at its origin.
+const POLICY: &str = "default-src 'self' data: blob: 'unsafe-inline' 'unsafe-eval'; form-action 'self'; \
+    frame-ancestors 'self'";
+
+const SEC_FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
+const SEC_FETCH_DEST: HeaderName = HeaderName::from_static("sec-fetch-dest");
+
+/// Whether another origin caused this request. A link that opens a whole window does not count.
+///
+/// Browsers send Fetch Metadata only to secure contexts, and not with every WebSocket handshake. They send `Origin` then.
+pub(super) fn is_foreign<B>(request: &Request<B>, scheme: Scheme) -> bool {
+    let headers = request.headers();
+    let Some(site) = headers.get(SEC_FETCH_SITE) else {
+        return headers.get(header::ORIGIN).is_some_and(|origin| {
+            let host = origin.as_bytes().strip_prefix(scheme.as_str().as_bytes());
+            let host = host.and_then(|host| host.strip_prefix(b"://"));
+            host.is_none() || host != headers.get(header::HOST).map(HeaderValue::as_bytes)
+        });
+    };
+    let is_link = request.method() == Method::GET && is_visit(headers);
+    let is_typed = site == "none" && !is_prefetch(headers);
+    site != "same-origin" && !is_typed && !is_link
+}
+
+/// Whether a request loads a whole window now, or comes from a client that does not say what it is for.
+pub(super) fn is_visit(headers: &HeaderMap) -> bool {
+    headers.get(SEC_FETCH_DEST).is_none_or(|destination| destination == "document")
+        && !is_prefetch(headers)
+}
+
+/// Whether a request installs a service worker. A worker could make up responses without the policy, and would outlive the
+/// version of the site that installed it.
+pub(super) fn is_service_worker(headers: &HeaderMap) -> bool {
+    headers.contains_key("service-worker")
+}
+
+/// Adds the headers that limit a response to its origin.
+pub(super) fn confine(headers: &mut HeaderMap) {
+    // A browser enforces each policy of a response.
+    headers.append(header::CONTENT_SECURITY_POLICY, const { HeaderValue::from_static(POLICY) });
+    let same_origin = const { HeaderValue::from_static("same-origin") };
+    let opener = const { HeaderName::from_static("cross-origin-opener-policy") };
+    let resource = const { HeaderName::from_static("cross-origin-resource-policy") };
+    headers.insert(opener, same_origin.clone());
+    headers.insert(resource, same_origin.clone());
+    headers.entry(header::REFERRER_POLICY).or_insert(same_origin);
+    // Turns off `document.domain`, by which two sites could share an origin.
+    let cluster = const { HeaderName::from_static("origin-agent-cluster") };
+    headers.insert(cluster, const { HeaderValue::from_static("?1") });
+}
+
+/// Limits what no content security policy covers: navigations, speculative loads and WebRTC. They may go to the gateway's
+/// `port` and to the default ports, so that ordinary links work. Chromium enforces this header, and Firefox ignores it.
+pub(super) fn limit_connections(headers: &mut HeaderMap, port: u16) {
+    let allowed = format!(
+        r#"(response-origin "http://*.localhost:{port}" "http://*" "https://*" "mailto:*" "tel:*");redirects=allow"#
+    );
+    if let Ok(allowed) = HeaderValue::try_from(allowed) {
+        headers.insert(const { HeaderName::from_static("connection-allowlist") }, allowed);
+    }
+}
+
+/// Removes the headers by which a server makes the browser send requests that no policy covers.
+pub(super) fn remove_reporting(headers: &mut HeaderMap) {
+    let reporting = ["report-to", "reporting-endpoints", "nel", "speculation-rules", "alt-svc"];
+    for name in reporting
+        .into_iter()
+        .chain(["content-security-policy-report-only", "connection-allowlist-report-only"])
+    {
+        headers.remove(name);
+    }
+    let is_kept = |directive: &&str| !directive.trim().to_ascii_lowercase().starts_with("report-");
+    let values = headers.get_all(header::CONTENT_SECURITY_POLICY).into_iter();
+    let policies = values.filter_map(|value| value.to_str().ok()).flat_map(|all| all.split(','));
+    let kept: Vec<String> = policies
+        .map(|policy| policy.split(';').filter(is_kept).collect::<Vec<_>>().join(";"))
+        .collect();
+    headers.remove(header::CONTENT_SECURITY_POLICY);
+    for policy in kept.iter().filter_map(|policy| HeaderValue::from_str(policy.trim()).ok()) {
+        headers.append(header::CONTENT_SECURITY_POLICY, policy);
+    }
+}
+
+/// Expires the cookies of a request that have a `Domain`, before the site's scripts can read them.
+///
+/// A script on any other name below that domain may have set them. A request does not say which of its cookies have a
+/// `Domain`, so each cookie is expired for each domain and path that it can have. The host's own cookies stay.
+pub(super) fn expire_shared_cookies<B>(request: &Request<B>, host: &str, response: &mut HeaderMap) {
+    let headers = request.headers();
+    if !headers.contains_key(header::COOKIE) || !is_visit(headers) {
+        return;
+    }
+    let cookies = headers.get_all(header::COOKIE).into_iter();
+    let cookies = cookies.flat_map(|all| all.as_bytes().split(|byte| *byte == b';'));
+    let names = cookies.filter_map(|cookie| str::from_utf8(cookie).ok()?.split_once('='));
+    let names: Vec<&str> = names.map(|(name, _)| name.trim()).collect();
+    // Browsers accept no cookie for a single label.
+    let domains = std::iter::successors(Some(host), |domain| Some(domain.split_once('.')?.1));
+    let domains: Vec<&str> = domains.filter(|domain| domain.contains('.')).collect();
+    let path = request.uri().path();
+    let ends = path.match_indices('/').flat_map(|(slash, _)| [slash, slash + 1]);
+    let mut ends: Vec<usize> = ends.chain([path.len()]).filter(|end| *end > 0).collect();
+    ends.dedup();
+    let (names, domains) = (&names, &domains);
+    // Long paths are left out, so that the response stays small.
+    let expired = ends.iter().take_while(|end| **end <= 256).flat_map(|end| {
+        let path = &path[..*end];
+        domains.iter().flat_map(move |domain| {
+            names
+                .iter()
+                .map(move |name| format!("{name}=; Domain={domain}; Path={path}; Max-Age=0"))
+        })
+    });
+    for cookie in expired.take(WEB_COOKIES_EXPIRED_MAX) {
+        if let Ok(cookie) = HeaderValue::try_from(cookie) {
+            response.append(header::SET_COOKIE, cookie);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn is_refused(method: &str, headers: &[(&str, &str)]) -> bool {
+        let request = Request::builder().method(method).header("host", "a.localhost:1");
+        let request = headers.iter().fold(request, |all, (name, value)| all.header(*name, *value));
+        is_foreign(&request.body(()).unwrap(), Scheme::Http)
+    }
+
+    /// W2 accepts: a site's own requests, links from other sites, and clients that are no browsers.
+    #[test]
+    fn own_requests_and_links_are_served() {
+        assert!(!is_refused("GET", &[]));
+        assert!(!is_refused("GET", &[("origin", "http://a.localhost:1")]));
+        assert!(!is_refused("POST", &[("sec-fetch-site", "same-origin"), ("origin", "null")]));
+        assert!(!is_refused(
+            "GET",
+            &[("sec-fetch-site", "cross-site"), ("sec-fetch-dest", "document")]
+        ));
+    }
+
+    /// W2 refuses: what another origin loads or submits, also below the same top-level label.
+    #[test]
+    fn requests_of_other_origins_are_refused() {
+        let (sibling, window) = (("sec-fetch-site", "same-site"), ("sec-fetch-dest", "document"));
+        assert!(is_refused("POST", &[sibling, window]));
+        assert!(is_refused(
+            "GET",
+            &[("sec-fetch-site", "none"), window, ("sec-purpose", "prefetch")]
+        ));
+        for destination in ["empty", "iframe", "image", "script"] {
+            assert!(is_refused("GET", &[sibling, ("sec-fetch-dest", destination)]));
+        }
+        for origin in
+            ["null", "http://b.localhost:1", "http://a.localhost:2", "https://a.localhost:1"]
+        {
+            assert!(is_refused("GET", &[("origin", origin)]), "{origin}");
+        }
+    }
+
+    #[test]
+    fn a_server_cannot_have_reports_sent() {
+        let mut headers = HeaderMap::new();
+        let policy = "img-src 'none'; Report-URI http://127.0.0.1:9/, report-to a";
+        headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(policy));
+        headers.insert("nel", HeaderValue::from_static("{}"));
+        remove_reporting(&mut headers);
+        let left: Vec<_> = headers.values().collect();
+        assert_eq!(left, ["img-src 'none'", ""]);
+    }
+
+    #[test]
+    fn cookies_expire_for_each_domain_and_path() {
+        let request = Request::get("/d/").header("cookie", "a=1").body(()).unwrap();
+        let mut response = HeaderMap::new();
+        expire_shared_cookies(&request, "www.club.localhost", &mut response);
+        let expired: Vec<_> = response.values().collect();
+        assert_eq!(expired.len(), 6, "{expired:?}");
+        assert_eq!(expired[1], "a=; Domain=club.localhost; Path=/; Max-Age=0");
+        assert_eq!(expired[4], "a=; Domain=www.club.localhost; Path=/d/; Max-Age=0");
+    }
+}

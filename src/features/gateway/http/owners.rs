@@ -1,0 +1,131 @@
+//! Remembers which page served each visited host, so that a page that takes a name does not get the data that browsers
+//! have stored for the previous page (W2).
+
+use std::collections::{BTreeMap, HashMap};
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    features::gateway::limits::{WEB_BROWSERS_REMEMBERED_MAX, WEB_HOSTS_REMEMBERED_MAX},
+    id::Id,
+};
+
+/// The page of each visited host.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Owners {
+    hosts: BTreeMap<String, Owner>,
+    /// Counts the insertions.
+    inserted: u64,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Owner {
+    page: Id,
+    /// The value of [`Owners::inserted`] at the first visit.
+    order: u64,
+    /// The browsers that have cleared the previous page's data. `None` if the host never had another page.
+    cleared: Option<Vec<String>>,
+}
+
+/// The result of [`Owners::check`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Check {
+    /// The browser may still have another page's data for this host.
+    pub must_clear: bool,
+    /// The state has to be saved.
+    pub is_changed: bool,
+}
+
+/// Tells the browsers of a machine apart. Version numbers are left out, so that an update clears nothing again.
+pub(super) fn browser(scheme: &str, user_agent: &[u8]) -> String {
+    let letters: Vec<u8> = user_agent.iter().copied().filter(u8::is_ascii_alphabetic).collect();
+    Id::hash(&[scheme.as_bytes(), &letters]).short()
+}
+
+impl Owners {
+    pub fn encode(&self) -> Vec<u8> {
+        rmp_serde::to_vec(self).unwrap_or_default()
+    }
+
+    /// Malformed bytes count as empty.
+    pub fn decode(bytes: &[u8]) -> Owners {
+        rmp_serde::from_slice(bytes).unwrap_or_default()
+    }
+
+    /// Records a request for a host that `page` serves now. `visitor` returns its [`browser`].
+    /// A browser may ignore `Clear-Site-Data` unless the request loads a whole window, so only a visit counts as cleared.
+    pub(super) fn check(
+        &mut self,
+        host: &str,
+        page: Id,
+        is_visit: bool,
+        visitor: &dyn Fn() -> String,
+    ) -> Check {
+        let Some(owner) = self.hosts.get_mut(host) else {
+            self.insert(host, page);
+            return Check { must_clear: false, is_changed: true };
+        };
+        let is_taken = owner.page != page;
+        if is_taken {
+            (owner.page, owner.cleared) = (page, Some(Vec::new()));
+        }
+        let Some(cleared) = &mut owner.cleared else { return Check::default() };
+        let browser = visitor();
+        let must_clear = !cleared.contains(&browser);
+        if must_clear && is_visit {
+            if cleared.len() >= WEB_BROWSERS_REMEMBERED_MAX {
+                cleared.remove(0);
+            }
+            cleared.push(browser);
+        }
+        Check { must_clear, is_changed: is_taken || must_clear && is_visit }
+    }
+
+    /// At the limit, the page with the most hosts loses its oldest. So a wildcard cannot push out the hosts of other pages.
+    fn insert(&mut self, host: &str, page: Id) {
+        if self.hosts.len() >= WEB_HOSTS_REMEMBERED_MAX {
+            let mut counts = HashMap::<Id, usize>::new();
+            self.hosts.values().for_each(|owner| *counts.entry(owner.page).or_default() += 1);
+            let rank = |owner: &Owner| (counts.get(&owner.page).copied(), u64::MAX - owner.order);
+            let oldest = self.hosts.iter().max_by_key(|(_, owner)| rank(owner));
+            if let Some(oldest) = oldest.map(|(host, _)| host.clone()) {
+                self.hosts.remove(&oldest);
+            }
+        }
+        self.inserted += 1;
+        self.hosts.insert(host.to_owned(), Owner { page, order: self.inserted, cleared: None });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_browser_clears_once() {
+        let [old, new] = [1, 2].map(|byte| Id::from_bytes([byte; 32]));
+        let mut owners = Owners::default();
+        let mut must_clear = |page: Id, is_visit: bool, agent: &str| {
+            owners = Owners::decode(&owners.encode());
+            owners.check("www", page, is_visit, &|| browser("http", agent.as_bytes())).must_clear
+        };
+        assert!(!must_clear(old, true, "Firefox/1"));
+        assert!(must_clear(new, false, "Firefox/1"));
+        assert!(must_clear(new, true, "Firefox/1"));
+        assert!(!must_clear(new, true, "Firefox/2"));
+        assert!(must_clear(new, true, "Chrome/1"));
+        assert!(must_clear(old, true, "Firefox/2"));
+    }
+
+    #[test]
+    fn a_wildcard_displaces_only_its_own_hosts() {
+        let [club, wildcard] = [1, 2].map(|byte| Id::from_bytes([byte; 32]));
+        let mut owners = Owners::default();
+        owners.check("www", club, true, &String::new);
+        for number in 0..WEB_HOSTS_REMEMBERED_MAX + 2 {
+            owners.check(&number.to_string(), wildcard, true, &String::new);
+        }
+        assert_eq!(owners.hosts.len(), WEB_HOSTS_REMEMBERED_MAX);
+        assert!(owners.check("www", wildcard, true, &String::new).must_clear);
+    }
+}

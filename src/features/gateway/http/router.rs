@@ -1,0 +1,339 @@
+//! Answers one request. Its host is looked up in the pages every time, so a vote takes effect on open connections too (W2).
+
+use std::sync::{Arc, Mutex};
+
+use hyper::{
+    Method, Request, Response, StatusCode,
+    body::Incoming,
+    header::{self, HeaderValue},
+};
+use tokio::time::timeout;
+
+use super::{
+    backend::{Backend, SiteFailure},
+    body::Body,
+    cache::{self, Cache},
+    files, introduction, isolation,
+    owners::{self, Owners},
+    pages::{error_page, sentence},
+    proxy::{self, Route},
+    visitor::Visitor,
+};
+use crate::{
+    features::gateway::{
+        Destination, Lookup,
+        host::{self, Target},
+        limits::WEB_FETCH_TIME,
+    },
+    http::proxy::host_of,
+    id::Id,
+    limits::MISS_PATIENCE,
+    mutex::lock,
+    page::{name::Name, rdata::SiteRecord},
+    runtime::spawn_blocking,
+};
+
+/// How the hosts of a connection name sites.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Naming {
+    /// `NAME.localhost`, on the gateway's own port.
+    Localhost,
+    /// The name itself, if it is below an enabled label, on the ports 80 and 443.
+    Plain,
+}
+
+pub(super) struct Router {
+    backend: Arc<dyn Backend>,
+    cache: Arc<Cache>,
+    owners: Mutex<Owners>,
+    /// Held while the owners are saved, so that an older state cannot overwrite a newer state.
+    saving: Mutex<()>,
+}
+
+impl Router {
+    pub fn new(backend: Arc<dyn Backend>, owners: Owners) -> Router {
+        let (cache, owners) = (Arc::new(Cache::new()), Mutex::new(owners));
+        Router { backend, cache, owners, saving: Mutex::default() }
+    }
+
+    pub async fn answer(
+        self: &Arc<Self>,
+        request: Request<Incoming>,
+        visitor: &Visitor,
+        naming: Naming,
+    ) -> Response<Body> {
+        // Browsers treat the address for the ports 80 and 443 as a server on the internet, unless it is a loopback address.
+        let is_local =
+            naming == Naming::Localhost || visitor.local.ip().to_canonical().is_loopback();
+        let port = port(&request);
+        let mut response = self.route(request, visitor, naming, is_local).await;
+        // Error pages get the limit too, because a site can script an error page of its origin.
+        if is_local {
+            isolation::limit_connections(response.headers_mut(), port);
+        }
+        response
+    }
+
+    async fn route(
+        self: &Arc<Self>,
+        request: Request<Incoming>,
+        visitor: &Visitor,
+        naming: Naming,
+        is_local: bool,
+    ) -> Response<Body> {
+        let Some(host) = host(&request) else {
+            let text = "A request needs exactly one `Host` header.";
+            return error_page(StatusCode::BAD_REQUEST, "Invalid request", text);
+        };
+        let target = match naming {
+            Naming::Localhost => host::target(&host),
+            Naming::Plain => host::name(&host)
+                .filter(|name| visitor.tls_name.as_ref().is_none_or(|tls| tls == name))
+                .filter(|name| self.backend.is_enabled(name))
+                .map(Target::Name),
+        };
+        let name = match target {
+            Some(Target::Name(name)) => name,
+            Some(own) => {
+                let request = request.map(drop);
+                return Box::pin(self.answer_own(own, &host, &request, visitor)).await;
+            }
+            None => return misdirected(naming, visitor.local.port()),
+        };
+        let found = match self.look_up(&name).await {
+            Lookup::Found(found) => found,
+            other => return not_served(&name, &other),
+        };
+        let is_site = matches!(found.destination, Destination::Site(_));
+        let is_confined = is_site || is_local;
+        // An origin can be reached without the gateway, so it decides itself who may use it.
+        let is_guarded = is_confined || matches!(found.destination, Destination::Service(_));
+        if is_guarded && isolation::is_foreign(&request, visitor.scheme) {
+            return foreign();
+        }
+        if is_confined && isolation::is_service_worker(request.headers()) {
+            return no_service_worker();
+        }
+        let must_clear = self.must_clear(&host, found.page, &request, visitor).await;
+        let mut response = match &found.destination {
+            Destination::Site(record) => self.serve_site(record, &host, &request.map(drop)).await,
+            _ => {
+                let mut request = request;
+                if must_clear {
+                    request.headers_mut().remove(header::COOKIE);
+                }
+                let is_proxied = proxy::is_proxied(request.headers());
+                let visitor = &Visitor { is_proxied, ..visitor.clone() };
+                let route = Route { backend: &*self.backend, host: &name, name: &found, visitor };
+                let mut response = Box::pin(proxy::forward(request, &route)).await;
+                if is_confined {
+                    isolation::remove_reporting(response.headers_mut());
+                    isolation::confine(response.headers_mut());
+                }
+                response
+            }
+        };
+        if must_clear {
+            let all = HeaderValue::from_static("\"cache\", \"cookies\", \"storage\"");
+            response.headers_mut().insert("clear-site-data", all);
+            response
+                .headers_mut()
+                .insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+        }
+        response
+    }
+
+    /// Answers for a host that is not a name of a page.
+    async fn answer_own(
+        &self,
+        target: Target,
+        host: &str,
+        request: &Request<()>,
+        visitor: &Visitor,
+    ) -> Response<Body> {
+        if isolation::is_foreign(request, visitor.scheme) {
+            return foreign();
+        }
+        if isolation::is_service_worker(request.headers()) {
+            return no_service_worker();
+        }
+        if let Some(refusal) = wrong_method(request) {
+            return refusal;
+        }
+        let port = port(request);
+        match target {
+            Target::Preview(label) => match self.backend.proposed(&label) {
+                Some(record) => self.serve_site(&record, host, request).await,
+                None => {
+                    let text = "No open proposal on this node has this version of a site.\n\
+                        The proposal may have ended, or not have arrived yet. `djdns inbox` lists open proposals.";
+                    error_page(StatusCode::NOT_FOUND, "No such preview", text)
+                }
+            },
+            Target::Introduction if request.uri().path() == "/" => {
+                let backend = self.backend.clone();
+                let names = spawn_blocking(move || backend.list()).await.unwrap_or_default();
+                introduction::page(&names, port, &|name| self.backend.is_enabled(name))
+            }
+            Target::Introduction => {
+                let text = format!("The introduction is at `{}`.", host::introduction_url(port));
+                error_page(StatusCode::NOT_FOUND, "No such page", &text)
+            }
+            _ => files::redirect(StatusCode::FOUND, &host::introduction_url(port)),
+        }
+    }
+
+    /// Looks up a name. Waits for the missing pages on its way as long as a DNS query does.
+    async fn look_up(&self, name: &Name) -> Lookup {
+        let mut lookup = self.backend.look_up(name);
+        if matches!(lookup, Lookup::PageMissing { .. }) {
+            let fetch = async {
+                while let Lookup::PageMissing { page, name: missing } = lookup.clone()
+                    && self.backend.fetch_page(page, missing).await
+                {
+                    let before = std::mem::replace(&mut lookup, self.backend.look_up(name));
+                    if before == lookup {
+                        break;
+                    }
+                }
+            };
+            let _ = Box::pin(timeout(MISS_PATIENCE, fetch)).await;
+        }
+        lookup
+    }
+
+    async fn serve_site(
+        &self,
+        record: &SiteRecord,
+        host: &str,
+        request: &Request<()>,
+    ) -> Response<Body> {
+        if let Some(refusal) = wrong_method(request) {
+            return refusal;
+        }
+        let served = match timeout(WEB_FETCH_TIME, self.backend.open_site(record)).await {
+            Ok(Ok(site)) => files::serve(request, site, &self.cache).await,
+            Ok(Err(failure)) => Err(failure),
+            Err(_) => Err(cache::timed_out()),
+        };
+        let mut response = served.unwrap_or_else(|failure| site_failure(&failure));
+        isolation::confine(response.headers_mut());
+        isolation::expire_shared_cookies(request, host, response.headers_mut());
+        response
+    }
+
+    /// Whether the browser may have data that another page stored for this host. A change is on disk before the response.
+    fn must_clear(
+        self: &Arc<Self>,
+        host: &str,
+        page: Id,
+        request: &Request<Incoming>,
+        visitor: &Visitor,
+    ) -> impl Future<Output = bool> + use<> {
+        let headers = request.headers();
+        let browser = || {
+            let agent = headers.get(header::USER_AGENT).map_or(&b""[..], HeaderValue::as_bytes);
+            owners::browser(visitor.scheme.as_str(), agent)
+        };
+        let check = lock(&self.owners).check(host, page, isolation::is_visit(headers), &browser);
+        let saved = check.is_changed.then(|| {
+            let router = self.clone();
+            spawn_blocking(move || {
+                let _in_order = lock(&router.saving);
+                let owners = lock(&router.owners).clone();
+                router.backend.save_owners(&owners);
+            })
+        });
+        async move {
+            if let Some(saved) = saved {
+                let _ = saved.await;
+            }
+            check.must_clear
+        }
+    }
+}
+
+/// The host of a request in lower case, without its port and final dot. `None` unless there is exactly one.
+fn host<B>(request: &Request<B>) -> Option<String> {
+    let is_single = request.headers().get_all(header::HOST).iter().count() == 1;
+    let host = host_of(request).filter(|_| is_single)?;
+    Some(host.strip_suffix('.').unwrap_or(host).to_ascii_lowercase())
+}
+
+/// The port in the browser's address. It differs from the listener's port in a tunnel.
+fn port<B>(request: &Request<B>) -> u16 {
+    let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok());
+    host.and_then(|host| host.rsplit_once(':')?.1.parse().ok()).unwrap_or(80)
+}
+
+fn wrong_method(request: &Request<()>) -> Option<Response<Body>> {
+    (![Method::GET, Method::HEAD].contains(request.method())).then(|| {
+        let text = "A site consists of files, and cannot receive data.";
+        let mut page = error_page(StatusCode::METHOD_NOT_ALLOWED, "This site is read-only", text);
+        page.headers_mut().insert(header::ALLOW, HeaderValue::from_static("GET, HEAD"));
+        page
+    })
+}
+
+fn misdirected(naming: Naming, port: u16) -> Response<Body> {
+    let text = match naming {
+        Naming::Localhost => format!(
+            "On this port a site's address ends with `.localhost`, as in `http://www.ourclub.localhost:{port}/`.\n\
+             `{}` lists the sites on this machine.",
+            host::introduction_url(port)
+        ),
+        Naming::Plain => "The name is not below a label that `djdns system https` has enabled, or this connection \
+            was made for another name."
+            .to_owned(),
+    };
+    error_page(StatusCode::MISDIRECTED_REQUEST, "Wrong host name", &text)
+}
+
+fn foreign() -> Response<Body> {
+    let text = "Other sites may link to this address, but may not load it or send data to it.";
+    error_page(StatusCode::FORBIDDEN, "Request from another site", text)
+}
+
+fn no_service_worker() -> Response<Body> {
+    let text = "A service worker could bypass the isolation of this site.";
+    error_page(StatusCode::FORBIDDEN, "Service workers are not allowed", text)
+}
+
+/// The page for a name that leads nowhere.
+fn not_served(name: &Name, lookup: &Lookup) -> Response<Body> {
+    let name = host::of_name(name);
+    let (status, title, text) = match lookup {
+        Lookup::PageMissing { name: page, .. } => (
+            StatusCode::GATEWAY_TIMEOUT,
+            format!("{name} is not here yet"),
+            format!(
+                "The name is in the page `{page}`, and no peer has sent that page yet.\n\
+                 A node that has the page must be online. `djdns status` shows this node's peers."
+            ),
+        ),
+        Lookup::NotAWebName => (
+            StatusCode::NOT_FOUND,
+            format!("{name} has no site"),
+            format!(
+                "The name exists, but does not lead to a site or a service. `djdns resolve {name}` shows its addresses.\n\
+                 A participant of its page can run `djdns site publish FOLDER {name}`."
+            ),
+        ),
+        _ => (
+            StatusCode::NOT_FOUND,
+            format!("{name} does not exist"),
+            "No page that this node trusts has this name. Check its spelling.\n\
+             If it is a club's name, join with the line that a participant sent you: `djdns join LINE`."
+                .to_owned(),
+        ),
+    };
+    error_page(status, &title, &text)
+}
+
+fn site_failure(SiteFailure { status, reason, advice }: &SiteFailure) -> Response<Body> {
+    let title = match *status {
+        StatusCode::GATEWAY_TIMEOUT => "This site is not here yet",
+        _ => "This site cannot be shown",
+    };
+    error_page(*status, title, &format!("{}\n{advice}", sentence(reason)))
+}

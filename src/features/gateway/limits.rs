@@ -1,0 +1,31 @@
+//! Limits of the web gateway (W2).
+
+use std::time::Duration;
+
+pub(crate) mod https;
+pub(crate) mod origins;
+
+const KIB: usize = 1024;
+
+/// Connections to the gateway (choice: twice as many as Chromium opens in all).
+pub(crate) const WEB_CONNECTIONS_MAX: usize = 512;
+/// Connections that wait in the kernel until the gateway accepts them (choice: a burst of all connections fits).
+pub(crate) const WEB_BACKLOG: i32 = 512;
+/// The longest wait for the head of a request, also between the requests of a connection (choice).
+pub(crate) const WEB_HEAD_TIME: Duration = Duration::from_secs(30);
+/// The longest time for which a client may read nothing of a response (choice: nginx's `send_timeout`).
+pub(crate) const WEB_STALL_TIME: Duration = Duration::from_secs(60);
+/// The read buffer of a connection, and so the size of a request's head (choice: long cookies fit, and uploads are quick).
+pub(crate) const WEB_BUFFER_BYTES: usize = 128 * KIB;
+/// The longest wait for a site's index or for a part of a file (choice: a visitor should see an explanation by then).
+pub(crate) const WEB_FETCH_TIME: Duration = Duration::from_secs(15);
+/// Verified parts of files that are kept in memory (choice: the files of a large site, on a machine with 512 MB).
+pub(crate) const WEB_CACHE_BYTES: usize = 64 * 1024 * KIB;
+/// Longer responses are sent from their files (choice: about here, copying begins to cost more than opening a file).
+pub(crate) const WEB_COPIED_BYTES_MAX: u64 = 128 * 1024;
+/// Visited hosts whose page is remembered (choice: the file stays below 1 MB).
+pub(crate) const WEB_HOSTS_REMEMBERED_MAX: usize = 2048;
+/// Browsers that are remembered for a host that another page has taken (choice: a machine has a few).
+pub(crate) const WEB_BROWSERS_REMEMBERED_MAX: usize = 16;
+/// `Set-Cookie` headers that expire shared cookies, in one response (choice: they fit into a browser's limit for headers).
+pub(crate) const WEB_COOKIES_EXPIRED_MAX: usize = 128;

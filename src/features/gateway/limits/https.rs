@@ -1,0 +1,27 @@
+//! Limits of the certificates and listeners of `djdns system https` (W3).
+
+use std::time::Duration;
+
+const HOUR: u64 = 3600;
+const DAY: u64 = 24 * HOUR;
+
+/// Validity of a root and its intermediate (choice: longer than most machines live, because renewing needs root).
+pub const HTTPS_ROOT_LIFE: Duration = Duration::from_secs(3650 * DAY);
+/// Time before a root expires in which `status` warns and `system https` replaces it (choice).
+pub const HTTPS_ROOT_RENEWAL: Duration = Duration::from_secs(60 * DAY);
+/// Validity of a leaf. It is replaced after half of this time (choice: a leaf costs one signature).
+pub const HTTPS_LEAF_LIFE: Duration = Duration::from_secs(DAY);
+/// How far a leaf is backdated (choice: the clock is corrected in smaller steps).
+pub const HTTPS_LEAF_BACKDATING: Duration = Duration::from_secs(HOUR);
+/// How far a root is backdated (choice: a clock that was set to the wrong time zone).
+pub const HTTPS_ROOT_BACKDATING: Duration = Duration::from_secs(DAY);
+/// Cached leaves of one label (choice: a wildcard has unlimited names, and a leaf takes about 2 KiB).
+pub const HTTPS_LEAVES_MAX: usize = 256;
+/// Enabled labels of one machine (choice: a person is in a few clubs).
+pub const HTTPS_LABELS_MAX: usize = 64;
+/// Concurrent TLS handshakes (choice: a browser opens six connections to a name).
+pub const HTTPS_HANDSHAKES_MAX: usize = 256;
+/// Timeout of a TLS handshake (choice: the client is on this machine).
+pub const HTTPS_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
+/// Pause after a failed accept (choice: without a free file descriptor the loop would spin).
+pub const HTTPS_ACCEPT_RETRY: Duration = Duration::from_millis(100);

@@ -1,0 +1,25 @@
+//! Limits of web names, and of the gateway's connections to services and origins (W5).
+
+use std::time::Duration;
+
+use crate::limits::KIB;
+
+/// Web names in a list (choice: more do not help a reader).
+pub(crate) const WEB_NAMES_LISTED_MAX: usize = 1000;
+/// Names that are searched for such a list, in all pages together (choice: about a tenth of a second).
+pub(crate) const WEB_NAMES_SEARCHED_MAX: usize = 2_000_000;
+/// Seconds that an answer with the gateway's address may be cached (choice: `system https --off` takes effect soon).
+pub(crate) const GATEWAY_ANSWER_TTL: u32 = 10;
+
+/// Addresses of an origin that are tried (choice: four of each family).
+pub(crate) const ORIGIN_ADDRESSES_MAX: usize = 8;
+/// Time after which the next address of an origin is tried too (RFC 8305 section 5).
+pub(crate) const ORIGIN_ATTEMPT_DELAY: Duration = Duration::from_millis(250);
+/// Time for connecting to an origin, with the TLS handshake (choice: three lost packets in a row).
+pub(crate) const ORIGIN_CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// Silence after which TCP checks that an origin is still there (Chromium's interval).
+pub(crate) const ORIGIN_KEEPALIVE: Duration = Duration::from_secs(45);
+/// Time from the end of a request to the head of its response (Firefox's limit; long polls are shorter).
+pub(crate) const PROXY_RESPONSE_TIMEOUT: Duration = Duration::from_secs(300);
+/// Bytes buffered for each direction of a WebSocket (choice: four TLS records).
+pub(crate) const PROXY_TUNNEL_BUFFER_BYTES: usize = 64 * KIB;

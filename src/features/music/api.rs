@@ -1,0 +1,238 @@
+//! Requests about content, and their answers: plain data with stable field names.
+
+use serde::{Deserialize, Serialize};
+
+use super::details::Place;
+use crate::{
+    control::request::PageSelector,
+    id::Id,
+    key::RawKey,
+    page::{
+        entry::{Rdata, RecordSet},
+        name::Owner,
+    },
+};
+
+/// A request about content.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum ContentRequest {
+    /// The albums of a page, or of all.
+    Albums { page: Option<PageSelector> },
+    /// Begins to add a file on this connection.
+    Add,
+    /// Its next bytes.
+    Part(Rdata),
+    /// Its end.
+    Finish,
+    /// Fetches a content from peers, and reports the progress.
+    Fetch { content: Id, pin: bool },
+    /// Bytes of a content from a place on, at most to the end of its piece. None: the disk has changed them, and the next
+    /// fetch gets them again.
+    Read { content: Id, at: u64 },
+    /// Reads a content again, and compares it with its hash.
+    Verify { content: Id },
+    /// Removes a content.
+    Forget { content: Id },
+    /// Keeps a content when room is needed, or no longer.
+    Pin { content: Id, pin: bool },
+    /// Keeps copies of a page's content: so many on all nodes, and so many bytes here. 0 copies end it.
+    Keep { page: PageSelector, copies: usize, bytes_max: u64 },
+    /// How players sign in.
+    Player,
+    /// Adds many files on this connection.
+    Import(ImportRequest),
+    /// As `Albums`, with numbers, artists and genres.
+    AlbumDetails { page: Option<PageSelector> },
+    /// The entries after a name whose music open proposals would change. Proposals that `user` has rejected are left out.
+    Proposed { page: PageSelector, user: RawKey, after: Option<Owner> },
+}
+
+/// A step of adding many files. The counts reveal that files were lost with an earlier connection.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum ImportRequest {
+    /// Bytes of a file. Files are numbered from 0. The last part is answered with the file's hashes, before the file is
+    /// on disk.
+    Part { file: u64, is_first: bool, is_last: bool, bytes: Rdata },
+    /// Returns when all files, of which there are so many, survive a crash.
+    Commit { files: u64 },
+}
+
+/// The answer to a request about content.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum ContentAnswer {
+    Albums(Albums),
+    Stored(Stored),
+    Fetched(Fetched),
+    Bytes(Rdata),
+    /// Whether the bytes are right.
+    Verified(bool),
+    Player(Player),
+    Done,
+    /// The details of each album, in the same order.
+    AlbumDetails(Albums, Vec<AlbumDetails>),
+    Proposed(ProposedMusic),
+}
+
+/// Albums in order, and how much space content takes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Albums {
+    pub albums: Vec<AlbumRow>,
+    /// Files that are here and that no page lists.
+    pub unlisted: Vec<Unlisted>,
+    /// Bytes that all content on this node takes, and may take.
+    pub held_bytes: u64,
+    pub max_bytes: u64,
+}
+
+/// A file that no page lists.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Unlisted {
+    pub content: String,
+    pub size: u64,
+    pub pinned: bool,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct AlbumRow {
+    pub id: String,
+    pub page: String,
+    pub title: String,
+    pub artist: String,
+    pub date: String,
+    /// The content of its picture.
+    pub cover: Option<String>,
+    /// The names at which the page lists it.
+    pub names: Vec<String>,
+    pub tracks: Vec<TrackRow>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct TrackRow {
+    pub title: String,
+    pub artist: String,
+    /// Seconds.
+    pub duration: u32,
+    pub size: u64,
+    pub media_type: String,
+    /// The SHA-256 of its bytes.
+    pub content: String,
+    /// `here`, `pinned`, `copy` (kept for others), `fetching` or `away`.
+    pub state: String,
+}
+
+/// What is known about an album in addition to its [`AlbumRow`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct AlbumDetails {
+    pub artists: Vec<String>,
+    pub genres: Vec<String>,
+    pub is_compilation: bool,
+    /// When its newest track was added, in seconds since 1970.
+    pub added: u64,
+    /// The discs that have a title.
+    pub disc_titles: Vec<(u32, String)>,
+    /// The details of each track, in the same order.
+    pub songs: Vec<SongDetails>,
+}
+
+/// What is known about a track in addition to its [`TrackRow`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SongDetails {
+    /// Counted from 1.
+    pub disc: u32,
+    /// The number on the disc.
+    pub number: u32,
+    /// The side and number on a record, such as `B1`.
+    pub side: Option<String>,
+    pub artists: Vec<String>,
+    pub genres: Vec<String>,
+}
+
+impl AlbumDetails {
+    /// The details of an album about which a daemon of an earlier version reported nothing more.
+    pub(crate) fn assumed(album: &AlbumRow) -> AlbumDetails {
+        let each = |name: &String| Vec::from_iter((!name.is_empty()).then(|| name.clone()));
+        let song = |(track, number): (&TrackRow, u32)| SongDetails {
+            disc: 1,
+            number,
+            artists: each(&track.artist),
+            ..SongDetails::default()
+        };
+        let songs = album.tracks.iter().zip(1..).map(song).collect();
+        AlbumDetails { artists: each(&album.artist), songs, ..AlbumDetails::default() }
+    }
+
+    /// The place of each track as people write it: `3`, `2-03` or `B1`.
+    pub(crate) fn places(&self) -> impl Iterator<Item = String> {
+        let has_discs = self.songs.iter().any(|song| song.disc != 1);
+        self.songs.iter().map(move |song| {
+            let place = Place { disc: song.disc, side: 0, number: song.number };
+            song.side.clone().unwrap_or_else(|| place.label(has_discs, 0))
+        })
+    }
+}
+
+/// A part of the entries whose music open proposals would change.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ProposedMusic {
+    /// Sorted by name.
+    pub entries: Vec<ProposedEntry>,
+    pub has_more: bool,
+    /// Bytes that can still be added to this node's content.
+    pub free_bytes: u64,
+}
+
+/// An entry after a chain of open proposals, each of which builds on the one before.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ProposedEntry {
+    pub owner: Owner,
+    pub sets: Vec<RecordSet>,
+    /// The last proposal of the chain.
+    pub last: Id,
+    pub by_user: Vec<Id>,
+    pub by_others: Vec<Id>,
+}
+
+impl From<Unlisted> for TrackRow {
+    /// The file as a track without a record: its hash is its title.
+    fn from(file: Unlisted) -> TrackRow {
+        TrackRow {
+            title: file.content.chars().take(12).collect(),
+            artist: String::new(),
+            duration: 0,
+            size: file.size,
+            media_type: String::new(),
+            content: file.content,
+            state: if file.pinned { "pinned" } else { "here" }.to_owned(),
+        }
+    }
+}
+
+/// A stored file.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Stored {
+    pub content: Id,
+    pub size: u64,
+    pub root: Id,
+}
+
+/// A fetched content.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Fetched {
+    /// Bytes of the content.
+    pub size: u64,
+    /// Peers that sent false pieces, and how many.
+    pub liars: Vec<(String, u32)>,
+}
+
+/// How players reach this node.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Player {
+    /// The address of the content server; none: it is off.
+    pub address: Option<String>,
+    pub user: String,
+    pub password: String,
+}

@@ -1,0 +1,42 @@
+//! The calls about stored content: music, and the attachments of tasks.
+
+use super::api::*;
+use crate::{
+    api::calls::declare_calls,
+    control::request::{Answer, Request},
+    id::Id,
+    key::RawKey,
+    page::{entry::Rdata, name::Owner},
+};
+
+declare_calls! {
+    within Request::Content, Answer::Content;
+    albums(page: Option<&str>) -> (Albums, Vec<AlbumDetails>)
+        = ContentRequest::AlbumDetails { page: page.map(str::to_owned) },
+        ContentAnswer::AlbumDetails(albums, details) => (albums, details);
+    /// [`albums`] for a daemon of an earlier version, which has no details.
+    albums_with_assumed_details(page: Option<&str>) -> (Albums, Vec<AlbumDetails>)
+        = ContentRequest::Albums { page: page.map(str::to_owned) },
+        ContentAnswer::Albums(albums) => {
+            let details = albums.albums.iter().map(AlbumDetails::assumed).collect();
+            (albums, details)
+        };
+    proposed(page: &str, user: RawKey, after: Option<Owner>) -> ProposedMusic
+        = ContentRequest::Proposed { page: page.into(), user, after }, ContentAnswer::Proposed(part) => part;
+    player() -> Player = ContentRequest::Player, ContentAnswer::Player(player) => player;
+    begin_file() -> () = ContentRequest::Add, ContentAnswer::Done => ();
+    append(bytes: Rdata) -> () = ContentRequest::Part(bytes), ContentAnswer::Done => ();
+    finish_file() -> Stored = ContentRequest::Finish, ContentAnswer::Stored(stored) => stored;
+    /// Replies with the file's hashes after its last part.
+    import_part(file: u64, is_first: bool, is_last: bool, bytes: Rdata) -> Option<Stored>
+        = ContentRequest::Import(ImportRequest::Part { file, is_first, is_last, bytes }),
+        ContentAnswer::Done => None, ContentAnswer::Stored(stored) => Some(stored);
+    commit_import(files: u64) -> () = ContentRequest::Import(ImportRequest::Commit { files }), ContentAnswer::Done => ();
+    fetch(content: Id) -> Fetched = ContentRequest::Fetch { content, pin: false }, ContentAnswer::Fetched(fetched) => fetched;
+    read(content: Id, at: u64) -> Rdata = ContentRequest::Read { content, at }, ContentAnswer::Bytes(bytes) => bytes;
+    verify(content: Id) -> bool = ContentRequest::Verify { content }, ContentAnswer::Verified(is_correct) => is_correct;
+    forget(content: Id) -> () = ContentRequest::Forget { content }, ContentAnswer::Done => ();
+    pin(content: Id, pin: bool) -> () = ContentRequest::Pin { content, pin }, ContentAnswer::Done => ();
+    keep(page: &str, copies: usize, bytes_max: u64) -> ()
+        = ContentRequest::Keep { page: page.into(), copies, bytes_max }, ContentAnswer::Done => ();
+}

@@ -1,0 +1,295 @@
+//! `djdns track`: the music that pages list.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use serde::Serialize;
+
+use super::{
+    api::Player,
+    client::{AddOptions, Verification},
+};
+use crate::{
+    cli::{
+        args,
+        context::Context,
+        output,
+        propose::{Casting, batch},
+    },
+    client::{ClientError, Result},
+    control::request::PageSelector,
+    plural::agree,
+};
+
+mod get;
+mod list;
+
+/// What to do about albums that did not fit.
+const AGAIN: &str =
+    "run this again when the other albums are final, or after a vote for more slots";
+
+/// Share and play the music that pages list.
+///
+/// A page lists albums and tracks, as its participants decide. The files are downloaded from all nodes that have
+/// them, and each piece is verified. `djdns track player` shows how to connect a music player.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns track list music.ct")]
+pub struct Track {
+    #[command(subcommand)]
+    what: Action,
+}
+
+#[derive(Subcommand)]
+enum Action {
+    /// Store an album or a file, and propose to list it in a page.
+    ///
+    /// Titles, artists, order and pictures come from the tags of the files: MP3, FLAC, Ogg, Opus, M4A, AAC, WAV, AIFF, APE,
+    /// WavPack and Musepack. Music in other formats is left out with a warning. Every
+    /// file is stored once, and served to other nodes from then on.
+    ///
+    /// A disc or a single file can be added later, and joins its album. A file replaces the track with its disc and
+    /// number. These tracks are shown first.
+    #[command(after_help = "EXAMPLE\n  djdns track add Album --page music.ct --as alice")]
+    Add {
+        /// Folders, which are searched for music, or single files
+        #[arg(required = true, value_name = "ALBUM")]
+        paths: Vec<PathBuf>,
+        /// The page that will list the music: its name, or the first digits of its id
+        #[arg(long, value_name = "PAGE", value_parser = args::page, required_unless_present = "no_propose")]
+        page: Option<PageSelector>,
+        /// Store and serve the files, and print their records instead
+        #[arg(long)]
+        no_propose: bool,
+        /// Show what would be proposed, and store nothing
+        #[arg(long, conflicts_with = "no_propose")]
+        dry_run: bool,
+        /// Do not ask before replacing listed tracks
+        #[arg(long, conflicts_with = "no_propose")]
+        yes: bool,
+        #[command(flatten)]
+        casting: Casting,
+    },
+    /// List albums and their tracks.
+    #[command(after_help = "EXAMPLE\n  djdns track list music.ct")]
+    List {
+        /// Only the albums of this page
+        #[arg(value_name = "PAGE", value_parser = args::page)]
+        page: Option<PageSelector>,
+    },
+    /// Fetch a track or an album from all peers that have it.
+    ///
+    /// An interrupted download resumes. Without --output the music is only stored in djdns, where players can open it.
+    #[command(after_help = "EXAMPLE\n  djdns track get \"Blue Train\" -o BlueTrain.wav")]
+    Get {
+        #[command(flatten)]
+        which: Which,
+        /// Also write it to this file, or its files into this folder
+        #[arg(short, long, value_name = "FILE")]
+        output: Option<PathBuf>,
+    },
+    /// Check stored tracks against their hashes.
+    #[command(after_help = "EXAMPLE\n  djdns track verify")]
+    Verify {
+        /// Title, or the first digits of a hash [default: all tracks on this machine]
+        #[arg(value_name = "NAME|HASH")]
+        name: Option<String>,
+    },
+    /// Remove a track or an album from this machine.
+    #[command(after_help = "EXAMPLE\n  djdns track forget \"Blue Train\"")]
+    Forget {
+        #[command(flatten)]
+        which: Which,
+    },
+    /// Protect a track or an album from deletion when disk space is needed.
+    #[command(after_help = "EXAMPLE\n  djdns track pin \"Blue Train\"")]
+    Pin {
+        #[command(flatten)]
+        which: Which,
+        /// Allow its deletion when disk space is needed
+        #[arg(long)]
+        off: bool,
+    },
+    /// Propose to remove an album from its page.
+    ///
+    /// The files stay on this machine until `djdns track forget`.
+    #[command(after_help = "EXAMPLE\n  djdns track unlist Album --as alice")]
+    Unlist {
+        #[command(flatten)]
+        which: Which,
+        #[command(flatten)]
+        casting: Casting,
+    },
+    /// Help to keep copies of all the music that a page lists.
+    ///
+    /// While this node runs, it downloads the tracks that have too few copies among the connected nodes.
+    #[command(after_help = "EXAMPLE\n  djdns track keep music.ct --copies 3 --max-size 50G")]
+    Keep {
+        /// The page: its name, or the first digits of its id
+        #[arg(value_name = "PAGE", value_parser = args::page)]
+        page: PageSelector,
+        /// The number of copies on all nodes together; 0 stops keeping copies
+        #[arg(long, value_name = "N", default_value_t = 3)]
+        copies: usize,
+        /// The most disk space that this node uses for the copies, such as 50G
+        #[arg(long, value_name = "S", value_parser = args::size)]
+        max_size: Option<u64>,
+    },
+    /// Show how players sign in, by Subsonic or by a playlist.
+    #[command(after_help = "EXAMPLE\n  djdns track player")]
+    Player,
+}
+
+/// A track or an album.
+#[derive(Args)]
+struct Which {
+    /// Title of a track or album, optionally with its artist, or the first digits of a hash
+    #[arg(value_name = "NAME|HASH")]
+    name: String,
+}
+
+impl Track {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        match self.what {
+            Action::Add { paths, page, no_propose, dry_run, yes, casting } => {
+                if no_propose && (page.is_some() || casting.is_given()) {
+                    context.note("note: --page, --as, --no-vote and --reason have no effect with --no-propose");
+                }
+                match page.filter(|_| !no_propose) {
+                    Some(page) => add(
+                        context,
+                        &page,
+                        &paths,
+                        &AddOptions { propose: casting.options(), dry_run, yes },
+                    ),
+                    None => store(context, &paths),
+                }
+            }
+            Action::List { page } => list::run(context, page.as_deref()),
+            Action::Get { which, output } => get::run(context, &which.name, output),
+            Action::Verify { name } => verify(context, name.as_deref()),
+            Action::Forget { which } => {
+                let tracks = context.forget_music(&which.name)?;
+                show_changed(context, &tracks, "is removed from this machine")
+            }
+            Action::Pin { which, off } => {
+                let tracks = context.pin_music(&which.name, !off)?;
+                show_changed(
+                    context,
+                    &tracks,
+                    if off {
+                        "may be deleted when disk space is needed"
+                    } else {
+                        "is pinned, and stays when disk space is needed"
+                    },
+                )
+            }
+            Action::Unlist { which, casting } => {
+                let proposed = context.unlist_album(&which.name, &casting.options())?;
+                batch::show(context, &proposed, false)
+            }
+            Action::Keep { page, copies, max_size } => keep(context, page, copies, max_size),
+            Action::Player => player(context),
+        }
+    }
+}
+
+fn add(context: &mut Context, page: &str, paths: &[PathBuf], options: &AddOptions) -> Result<()> {
+    let Some(proposed) = context.add_music(page, paths, options)? else { return Ok(()) };
+    batch::show(context, &proposed, options.dry_run)?;
+    match proposed.groups_left_out {
+        left if left == 0 || options.dry_run => Ok(()),
+        left => Err(ClientError::refused(format!(
+            "{left} {} not proposed, because you have no free slots\nThe files are stored; {AGAIN}",
+            agree(left, "album is", "albums are")
+        ))),
+    }
+}
+
+/// Stores files, and prints their records.
+fn store(context: &mut Context, paths: &[PathBuf]) -> Result<()> {
+    let lines = context.store_music(paths)?;
+    match context.json {
+        true => output::print_json(&lines),
+        false => output::print(&(lines.join("\n") + "\n")),
+    }
+}
+
+/// Says what happened to each track.
+fn show_changed(context: &Context, tracks: &[super::client::Track], how: &str) -> Result<()> {
+    tracks.iter().for_each(|track| context.note(format!("{} {how}", track.title)));
+    if context.json { output::print_json(&hashes(tracks)) } else { Ok(()) }
+}
+
+fn hashes(tracks: &[super::client::Track]) -> Vec<String> {
+    tracks.iter().map(|track| track.hash.to_string()).collect()
+}
+
+/// The result of `track verify` for programs.
+#[derive(Serialize)]
+struct Checked {
+    correct: Vec<String>,
+    damaged: Vec<String>,
+}
+
+fn verify(context: &mut Context, name: Option<&str>) -> Result<()> {
+    let Verification { correct, damaged } = context.verify_music(name)?;
+    let checked = Checked { correct: hashes(&correct), damaged: hashes(&damaged) };
+    let titles = damaged.iter().zip(&checked.damaged);
+    let titles: Vec<String> =
+        titles.map(|(track, hash)| format!("{} ({})", track.title, &hash[..12])).collect();
+    if context.json {
+        output::print_json(&checked)?;
+    }
+    if !titles.is_empty() {
+        return Err(ClientError::refused(format!(
+            "these tracks are damaged on disk: {}\n`djdns track get` downloads the damaged pieces again",
+            titles.join(", ")
+        )));
+    }
+    if context.json {
+        return Ok(());
+    }
+    let are = agree(checked.correct.len(), "track is", "tracks are");
+    output::print(&format!("{} {are} correct\n", checked.correct.len()))
+}
+
+fn keep(
+    context: &mut Context,
+    page: PageSelector,
+    copies: usize,
+    max_size: Option<u64>,
+) -> Result<()> {
+    let bytes_max = context.keep_music(&page, copies, max_size)?;
+    if context.json {
+        let kept = serde_json::json!({ "page": page, "copies": copies, "max_size": bytes_max });
+        return output::print_json(&kept);
+    }
+    context.note(match copies {
+        0 => format!("this node no longer keeps copies of the music of {page} for other nodes"),
+        copies => format!(
+            "this node helps to keep {copies} copies of the music of {page} while `djdns serve` runs\n\
+             `djdns track list {page}` shows which tracks are on this machine"
+        ),
+    });
+    Ok(())
+}
+
+fn player(context: &mut Context) -> Result<()> {
+    let player = context.music_player()?;
+    if context.json {
+        let (address, user, password) =
+            (player.address.map(|address| address.to_string()), player.user, player.password);
+        return output::print_json(&Player { address, user, password });
+    }
+    let Some(address) = &player.address else {
+        return Err(ClientError::refused(
+            "the server for music players is not running\n\
+             Start `djdns serve`. If the address is in use, choose another with `--content`",
+        ));
+    };
+    output::print(&format!(
+        "Subsonic players: server http://{address}, user {}, password {}\n\
+         other players open a playlist: http://{address}/playlist/PAGE.m3u8\n",
+        player.user, player.password
+    ))
+}

@@ -1,0 +1,125 @@
+//! `djdns track list`: albums and their tracks.
+
+use serde::Serialize;
+
+use crate::{
+    cli::{
+        context::Context,
+        output,
+        table::{Table, number, text},
+    },
+    client::Result,
+    control::plain_text::clean,
+    features::music::{
+        api::{AlbumDetails, AlbumRow, SongDetails, TrackRow, Unlisted},
+        client::{
+            Catalog,
+            catalog::{heading, minutes},
+        },
+    },
+};
+
+#[derive(Serialize)]
+struct CatalogJson<'a> {
+    albums: Vec<AlbumJson<'a>>,
+    unlisted: &'a [Unlisted],
+    held_bytes: u64,
+    max_bytes: u64,
+}
+
+#[derive(Serialize)]
+struct AlbumJson<'a> {
+    id: &'a str,
+    page: &'a str,
+    title: &'a str,
+    artist: &'a str,
+    date: &'a str,
+    cover: Option<&'a str>,
+    names: &'a [String],
+    tracks: Vec<TrackJson<'a>>,
+    artists: &'a [String],
+    genres: &'a [String],
+    compilation: bool,
+    added: u64,
+    disc_titles: Vec<DiscJson<'a>>,
+}
+
+#[derive(Serialize)]
+struct TrackJson<'a> {
+    #[serde(flatten)]
+    row: &'a TrackRow,
+    #[serde(flatten)]
+    details: &'a SongDetails,
+}
+
+#[derive(Serialize)]
+struct DiscJson<'a> {
+    disc: u32,
+    title: &'a str,
+}
+
+fn album_json<'a>((album, details): (&'a AlbumRow, &'a AlbumDetails)) -> AlbumJson<'a> {
+    let tracks = album.tracks.iter().zip(&details.songs);
+    let discs = details.disc_titles.iter().map(|(disc, title)| DiscJson { disc: *disc, title });
+    AlbumJson {
+        id: &album.id,
+        page: &album.page,
+        title: &album.title,
+        artist: &album.artist,
+        date: &album.date,
+        cover: album.cover.as_deref(),
+        names: &album.names,
+        tracks: tracks.map(|(row, details)| TrackJson { row, details }).collect(),
+        artists: &details.artists,
+        genres: &details.genres,
+        compilation: details.is_compilation,
+        added: details.added,
+        disc_titles: discs.collect(),
+    }
+}
+
+pub(super) fn run(context: &mut Context, page: Option<&str>) -> Result<()> {
+    let Catalog { report, details, .. } = context.music(page)?;
+    let albums = report.albums.iter().zip(&details);
+    if context.json {
+        return output::print_json(&CatalogJson {
+            albums: albums.map(album_json).collect(),
+            unlisted: &report.unlisted,
+            held_bytes: report.held_bytes,
+            max_bytes: report.max_bytes,
+        });
+    }
+    if report.albums.is_empty() {
+        context.note("no page on this machine lists music. To add some: `djdns track add FOLDER --page PAGE`");
+    }
+    let mut shown = String::new();
+    for (album, details) in albums {
+        shown += &format!("{} ({})", heading(album), &album.id[..8]);
+        if !details.genres.is_empty() {
+            shown += &format!("  {}", clean(&details.genres.join(", ")));
+        }
+        shown.push('\n');
+        let mut table = Table::new(["", "", "", "", "", ""]);
+        for (track, place) in album.tracks.iter().zip(details.places()) {
+            let artist = if track.artist == album.artist { "" } else { &track.artist };
+            table.row([
+                number(place),
+                text(&track.title),
+                text(artist),
+                number(minutes(track.duration)),
+                text(&track.content[..12]),
+                text(&track.state),
+            ]);
+        }
+        let (_, rows) = table.lines(context.style);
+        shown.extend(rows.iter().map(|row| format!("{row}\n")));
+    }
+    if !report.unlisted.is_empty() && page.is_none() {
+        shown += "files that no page lists\n";
+        for file in &report.unlisted {
+            let state = if file.pinned { "pinned" } else { "here" };
+            shown += &format!("   {}  {} bytes  {state}\n", &file.content[..12], file.size);
+        }
+    }
+    context.print_paged(&shown)
+}

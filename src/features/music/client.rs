@@ -1,0 +1,189 @@
+//! Music that pages list: albums and tracks, their files on this machine, and players.
+//!
+//! The actions are methods of [`Client`], beginning with [`Client::music`] and [`Client::add_music`].
+
+mod add;
+pub(crate) mod catalog;
+mod file_name;
+mod files;
+mod folders;
+mod import;
+mod listing;
+mod lookup;
+mod storing;
+pub(crate) mod tags;
+mod unlist;
+mod walk;
+
+use std::net::SocketAddr;
+
+pub use add::AddOptions;
+pub use catalog::{Album, Catalog, Selection, Track, TrackState};
+
+use crate::{
+    api::calls::Call,
+    client::{Client, ClientError, Result},
+    id::Id,
+    limits::CONTENT_STORE_BYTES,
+};
+
+/// The result of downloading a track.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Download {
+    /// The size in bytes.
+    pub size: u64,
+    /// The peers that sent corrupt pieces, with the number of pieces. These were downloaded again.
+    pub faulty_peers: Vec<(String, u32)>,
+}
+
+/// The result of comparing stored tracks with their hashes.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Verification {
+    /// The tracks that match.
+    pub correct: Vec<Track>,
+    /// The tracks that are damaged on disk. [`Client::fetch_track`] repairs them.
+    pub damaged: Vec<Track>,
+}
+
+/// How a Subsonic player signs in.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct PlayerLogin {
+    /// The address of the content server, if it runs.
+    pub address: Option<SocketAddr>,
+    /// The user name.
+    pub user: String,
+    /// The password.
+    pub password: String,
+}
+
+impl Client {
+    /// Downloads a track from the peers that have it, unless it is on this machine. An interrupted download resumes.
+    ///
+    /// # Errors
+    /// If no peer delivers it, or it does not fit.
+    pub fn fetch_track(&mut self, track: &Track) -> Result<Download> {
+        let fetched = self.call(super::calls::fetch(track.hash))?;
+        Ok(Download { size: fetched.size, faulty_peers: fetched.liars })
+    }
+
+    /// Passes the bytes of a downloaded track to `write`, in order. Pieces that are damaged on disk are downloaded
+    /// again.
+    ///
+    /// # Errors
+    /// The error of `write`, or if the disk damages the track repeatedly.
+    pub fn read_track(
+        &mut self,
+        track: &Track,
+        download: &Download,
+        write: &mut dyn FnMut(&[u8]) -> Result<()>,
+    ) -> Result<()> {
+        let (mut at, mut was_damaged) = (0, false);
+        while at < download.size {
+            let bytes = self.call(super::calls::read(track.hash, at))?;
+            if bytes.0.is_empty() {
+                if was_damaged {
+                    let title = &track.title;
+                    return Err(ClientError::refused(format!(
+                        "{title} is damaged on disk again after a new download"
+                    )));
+                }
+                was_damaged = true;
+                self.fetch_track(track)?;
+            }
+            write(&bytes.0)?;
+            at += bytes.0.len() as u64;
+        }
+        Ok(())
+    }
+
+    /// Compares the stored tracks of an album or track with their hashes. Without a name, compares all stored tracks.
+    ///
+    /// # Errors
+    /// As [`Client::find_music`], or if the named music is not on this machine.
+    pub fn verify_music(&mut self, name: Option<&str>) -> Result<Verification> {
+        let mut tracks = match name {
+            Some(name) => self.find_music(name)?.tracks,
+            None => {
+                let Catalog { albums, unlisted, .. } = self.music(None)?;
+                albums.into_iter().flat_map(|album| album.tracks).chain(unlisted).collect()
+            }
+        };
+        tracks.retain(|track| !matches!(track.state, TrackState::Absent | TrackState::Fetching));
+        if let Some(name) = name.filter(|_| tracks.is_empty()) {
+            return Err(absent(name));
+        }
+        let mut verification = Verification::default();
+        for track in tracks {
+            if self.call(super::calls::verify(track.hash))? {
+                verification.correct.push(track);
+            } else {
+                verification.damaged.push(track);
+            }
+        }
+        Ok(verification)
+    }
+
+    /// Deletes an album or track from this machine. Returns the deleted tracks.
+    ///
+    /// # Errors
+    /// As [`Client::find_music`], or if it is not on this machine.
+    pub fn forget_music(&mut self, name: &str) -> Result<Vec<Track>> {
+        self.for_stored_tracks(name, super::calls::forget)
+    }
+
+    /// Pins or unpins an album or track. Pinned tracks are kept when disk space is needed. Returns the affected tracks.
+    ///
+    /// # Errors
+    /// As [`Client::find_music`], or if it is not on this machine.
+    pub fn pin_music(&mut self, name: &str, pin: bool) -> Result<Vec<Track>> {
+        self.for_stored_tracks(name, |content| super::calls::pin(content, pin))
+    }
+
+    /// Sends a call for each named track that is on this machine.
+    fn for_stored_tracks(
+        &mut self,
+        name: &str,
+        call: impl Fn(Id) -> Call<()>,
+    ) -> Result<Vec<Track>> {
+        let mut tracks = self.find_music(name)?.tracks;
+        tracks.retain(|track| track.state != TrackState::Absent);
+        if tracks.is_empty() {
+            return Err(absent(name));
+        }
+        tracks.iter().try_for_each(|track| self.call(call(track.hash)))?;
+        Ok(tracks)
+    }
+
+    /// Makes this node help to keep `copies` copies of a page's music among the connected nodes. 0 copies ends that.
+    ///
+    /// `max_size` limits the bytes that this node stores for it; 0 means no limit. Returns the limit that applies.
+    ///
+    /// # Errors
+    /// If the page is not on this machine.
+    pub fn keep_music(&mut self, page: &str, copies: usize, max_size: Option<u64>) -> Result<u64> {
+        let bytes_max = match max_size {
+            None => CONTENT_STORE_BYTES,
+            Some(0) => u64::MAX,
+            Some(bytes) => bytes,
+        };
+        self.call(super::calls::keep(page, copies, bytes_max))?;
+        Ok(bytes_max)
+    }
+
+    /// Returns how a music player signs in.
+    ///
+    /// # Errors
+    /// If the node cannot be reached.
+    pub fn music_player(&mut self) -> Result<PlayerLogin> {
+        let report = self.call(super::calls::player())?;
+        let address = report.address.as_deref().and_then(|address| address.parse().ok());
+        Ok(PlayerLogin { address, user: report.user, password: report.password })
+    }
+}
+
+fn absent(name: &str) -> ClientError {
+    ClientError::not_found(format!("`{name}` is not on this machine"))
+}

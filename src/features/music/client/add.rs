@@ -1,0 +1,293 @@
+//! Stores music, and proposes its records.
+
+use std::{collections::BTreeSet, path::PathBuf};
+
+use super::{
+    catalog::minutes,
+    files,
+    folders::{self, Found},
+    listing::{Changes, Listing},
+    storing::{self, heading},
+};
+use crate::{
+    client::{
+        Client, ClientError, NoteKind, ProposeOptions, ProposedBatch, Result, participant,
+        propose::apply::{self, first_names},
+        signing,
+    },
+    control::shell_word::typed,
+    demo,
+    features::music::{
+        album::{Item, ListedAlbum},
+        entries::{self, Entries},
+        grouping::{File, title_key},
+        layout,
+        merge::{Merged, merge},
+    },
+    id::Id,
+    key::PublicKey,
+    page::{
+        rdata::{self, Style},
+        zonefile::TTL_DEFAULT,
+    },
+    plural::{agree, counted, size},
+    system,
+};
+
+/// Replaced tracks that are named, except in a dry run (choice: a screenful).
+const NAMED_REPLACEMENTS_MAX: usize = 40;
+
+/// Options of [`Client::add_music`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct AddOptions {
+    /// The signing key and the proposer's vote.
+    pub propose: ProposeOptions,
+    /// Only compares. Nothing is stored or proposed, and no key is unlocked.
+    pub dry_run: bool,
+    /// Skips the confirmation before listed tracks are replaced.
+    pub yes: bool,
+}
+
+impl Client {
+    /// Stores music files, and proposes to list them in a page. Folders are searched, and notes name the tracks.
+    ///
+    /// Files join the album that the page lists, or that an open proposal would list. A file replaces the track at its disc
+    /// and number. A note names these tracks first, and if the [`Ui`](crate::client::Ui) can confirm, it has to.
+    ///
+    /// Returns `None` if there is nothing to propose or vote on. Albums without a free slot are stored but not proposed:
+    /// see [`ProposedBatch::left_out`].
+    ///
+    /// # Errors
+    /// If a file cannot be read or is not music. Otherwise as [`Client::propose`].
+    pub fn add_music(
+        &mut self,
+        page: &str,
+        paths: &[PathBuf],
+        options: &AddOptions,
+    ) -> Result<Option<ProposedBatch>> {
+        // First, because it may ask for a passphrase, and no connection should be open meanwhile.
+        let (dry_run, named) = (options.dry_run, options.propose.key.as_deref());
+        let key = if dry_run { None } else { Some(participant::signer(self, page, named)?) };
+        let user = match &key {
+            Some(key) => Some(key.public()),
+            None => signing::identity(self, named).ok(),
+        };
+        let user = user.or_else(|| Some(demo::key(demo::NAMES[0])?.public()));
+        let user = user.ok_or(ClientError::UnexpectedResponse)?;
+        let (files, now) = (files::find(self, paths)?, system::now());
+
+        let listing = Listing::read(self, page, &user)?;
+        let listed = entries::albums(&listing.entries);
+        let titles = listed.iter().map(|album| title_key(&album.title)).collect();
+        let mut found = folders::group(self, paths, files, &titles, now);
+        storing::recognize(self, &mut found, &listed);
+        forecast(self, page, &user, &listing, listed, &found)?;
+        storing::store_files(self, &mut found, dry_run)?;
+
+        // Storing can take hours, and the page may have changed.
+        let listing = Listing::read(self, page, &user)?;
+        let mut albums = merge(entries::albums(&listing.entries), &found.groups);
+        let mut own = storing::store_covers(self, &found, &mut albums, dry_run, now)?;
+        own.extend(added(&found.groups).map(|file| file.track.content));
+        let changes = listing.changes(&albums, &found.groups, &own);
+        note_relations(self, page, &albums, &changes);
+        if changes.albums.is_empty() && changes.equal.is_empty() {
+            if changes.including.is_empty() {
+                self.note(format!("{} already lists all of this music", listing.name));
+            }
+            return Ok(None);
+        }
+        confirm_replacements(self, &albums, options)?;
+        let difference = listing.difference(self, page, &user, changes)?;
+        apply::offer(self, page, &listing.name, difference, key.as_ref(), &options.propose)
+            .map(Some)
+    }
+
+    /// Stores and serves music files without proposing them. Returns their records as lines of a zone file.
+    ///
+    /// # Errors
+    /// If a file cannot be read or is not music.
+    pub fn store_music(&mut self, paths: &[PathBuf]) -> Result<Vec<String>> {
+        let (files, now) = (files::find(self, paths)?, system::now());
+        let mut found = folders::group(self, paths, files, &BTreeSet::new(), now);
+        storing::store_files(self, &mut found, false)?;
+        let mut albums = merge(Vec::new(), &found.groups);
+        storing::store_covers(self, &found, &mut albums, false, now)?;
+        let names = entries::names(&Entries::new(), &albums, &found.groups);
+        let mut lines = Vec::new();
+        for (merged, owners) in albums.iter().zip(names) {
+            let Some(first) = owners.first() else { continue };
+            for (owner, records) in owners.iter().zip(layout::records(&merged.album, first)) {
+                for (rtype, data) in records {
+                    let mut line = format!("{owner} {TTL_DEFAULT} {rtype}");
+                    rdata::write_text(rtype, &data, Style::Mnemonic, &mut line);
+                    lines.push(line);
+                }
+            }
+        }
+        Ok(lines)
+    }
+}
+
+fn added(groups: &[Vec<File>]) -> impl Iterator<Item = &File> {
+    groups.iter().flatten().filter(|file| file.is_added)
+}
+
+/// Says how many albums fit in the free slots and on the disk, before any file is stored.
+fn forecast(
+    client: &mut Client,
+    page: &str,
+    user: &PublicKey,
+    listing: &Listing,
+    listed: Vec<ListedAlbum>,
+    found: &Found,
+) -> Result<()> {
+    let known: BTreeSet<Id> =
+        listed.iter().flat_map(|album| &album.items).map(|item| item.track.content).collect();
+    let albums = merge(listed, &found.groups);
+    let changed = listing.changes(&albums, &found.groups, &BTreeSet::new()).albums;
+    let slots = apply::free_slots(client, page, Some(*user), changed.iter().map(Vec::len).sum())?;
+    let fitting = fitting_count(changed.iter().map(|album| album.len() as u64), slots.fits as u64);
+    if albums.len() > 1 {
+        let bytes: u64 = added(&found.groups).map(|file| file.track.size).sum();
+        let tracks = counted(added(&found.groups).count(), "track");
+        let state = match changed.len() {
+            0 => String::new(),
+            count if count == albums.len() => String::new(),
+            count => format!(". {count} {} new or changed", agree(count, "album is", "albums are")),
+        };
+        let all_fit = match fitting == changed.len() && fitting > 1 {
+            true => format!(". All {fitting} fit in your free slots"),
+            false => String::new(),
+        };
+        let albums = albums.len();
+        client
+            .note(format!("found {albums} albums with {tracks} ({}){state}{all_fit}", size(bytes)));
+    }
+    if let Some(raise) = slots.raise {
+        client.note(format!(
+            "{fitting} of {} {} in your free slots, and can be proposed now\nTo get more slots: {raise}",
+            counted(changed.len(), "album"),
+            agree(fitting, "fits", "fit"),
+        ));
+    }
+    let new_bytes = |merged: &Merged| -> u64 {
+        let tracks = merged.album.items.iter().map(|item| &item.track);
+        tracks.filter(|track| !known.contains(&track.content)).map(|track| track.size).sum()
+    };
+    let needed: u64 = albums.iter().map(new_bytes).sum();
+    if let Some(free) = listing.free_bytes.filter(|free| *free < needed) {
+        client.warn(format!(
+            "the new files need {}, and the storage limit leaves {}: enough for {}\n\
+             Unless the files are already stored, raise `max-size` in [content] of the configuration first",
+            size(needed),
+            size(free),
+            counted(fitting_count(albums.iter().map(new_bytes), free), "album"),
+        ));
+    }
+    Ok(())
+}
+
+/// How many of the first sizes fit in a capacity together.
+fn fitting_count(sizes: impl Iterator<Item = u64>, capacity: u64) -> usize {
+    let left =
+        sizes.scan(capacity, |left, size| left.checked_sub(size).inspect(|now| *left = *now));
+    left.count()
+}
+
+fn album_heading(album: &ListedAlbum) -> String {
+    heading(&album.title, &album.artist, &album.date)
+}
+
+/// Names the albums that stay apart from a namesake or are joined, and the open proposals that matter.
+fn note_relations(client: &Client, page: &str, albums: &[Merged], changes: &Changes) {
+    let apart = albums.iter().filter(|merged| merged.has_namesake);
+    let apart: Vec<String> = apart.map(|merged| format!("`{}`", merged.album.title)).collect();
+    if !apart.is_empty() {
+        client.hint(format!(
+            "listed apart from an album of the same title, because the date or the tracks differ: {}\n\
+             To keep only one of them, remove the other with `djdns track unlist`",
+            first_names(apart.iter().map(String::as_str))
+        ));
+    }
+    let joined = albums.iter().filter(|merged| merged.joined > 0);
+    let joined: Vec<String> = joined.map(|merged| format!("`{}`", merged.album.title)).collect();
+    if !joined.is_empty() {
+        client.hint(format!(
+            "tracks that are listed separately are joined into one album: {}",
+            first_names(joined.iter().map(String::as_str))
+        ));
+    }
+    for (ids, kind, text) in [
+        (
+            &changes.including,
+            NoteKind::Detail,
+            "some of this music is already proposed, with other tracks",
+        ),
+        (
+            &changes.awaited,
+            NoteKind::Result,
+            "this adds to another participant's proposal, which has to be accepted too",
+        ),
+    ] {
+        if !ids.is_empty() {
+            let ids: Vec<String> = ids.iter().map(Id::short).collect();
+            let ids = first_names(ids.iter().map(String::as_str));
+            client.note_of_kind(
+                kind,
+                format!("{text}: {ids}\n`djdns proposals {}` shows it", typed(page)),
+            );
+        }
+    }
+}
+
+/// Names the tracks that are replaced, and asks for consent if the user can reply.
+fn confirm_replacements(
+    client: &mut Client,
+    albums: &[Merged],
+    options: &AddOptions,
+) -> Result<()> {
+    let count: usize = albums.iter().map(|merged| merged.replaced.len()).sum();
+    if count == 0 {
+        return Ok(());
+    }
+    let track = |item: &Item| {
+        let (track, hash) = (&item.track, item.track.content.to_string());
+        format!("{} ({}, {})", track.title, minutes(track.duration), &hash[..12])
+    };
+    let mut lines = Vec::new();
+    for Merged { album, replaced, .. } in albums {
+        let has_discs = album.items.iter().flat_map(|item| &item.details).any(|d| d.place.disc > 1);
+        for (old, new) in replaced {
+            let place = new.details.as_ref().filter(|details| details.place.number > 0);
+            let place =
+                place.map(|details| format!(", track {}", details.place.label(has_discs, 0)));
+            let (album, place) = (album_heading(album), place.unwrap_or_default());
+            lines.push(format!("  {album}{place}: {} -> {}", track(old), track(new)));
+        }
+    }
+    if !options.dry_run && count > NAMED_REPLACEMENTS_MAX {
+        lines.truncate(NAMED_REPLACEMENTS_MAX);
+        lines.push(format!("  and {} more; --dry-run shows all", count - NAMED_REPLACEMENTS_MAX));
+    }
+    let text = format!("{} would be replaced:\n{}", counted(count, "track"), lines.join("\n"));
+    if options.dry_run || options.yes || !client.ui().can_confirm() {
+        client.note_of_kind(NoteKind::Result, text);
+    } else if !client.confirm(&format!("{text}\nPropose this?"))? {
+        return Err(ClientError::refused("nothing was proposed"));
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_whole_albums_fit() {
+        assert_eq!(fitting_count([1, 1, 3, 1].into_iter(), 4), 2);
+        assert_eq!(fitting_count([1, 1].into_iter(), 2), 2);
+        assert_eq!(fitting_count([5].into_iter(), 4), 0);
+    }
+}

@@ -1,0 +1,251 @@
+//! Finds the album folder and the disc of each file, and the other files of these folders.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::{Path, PathBuf},
+};
+
+use super::{
+    files::{self, TaggedFile},
+    tags::{self, Tags},
+};
+use crate::{
+    client::Client,
+    features::music::{
+        details::{self, Details, Place},
+        discs,
+        grouping::{self, File, title_key},
+    },
+    id::Id,
+    limits::MUSIC_FOLDER_FILES_MAX,
+    page::rdata::Track,
+};
+
+/// The files that are being added, and the other files of their albums.
+#[derive(Default)]
+pub struct Found {
+    /// Indexed by [`File::source`].
+    pub sources: Vec<Source>,
+    /// The files of each album. Their content hashes are provisional until the files have been read.
+    pub groups: Vec<Vec<File>>,
+}
+
+/// A file on disk.
+pub struct Source {
+    pub path: PathBuf,
+    pub location: Location,
+    pub has_picture: bool,
+}
+
+/// What the folders around a file say about it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Location {
+    /// The folder of the album. For `Box CD1` and `Box CD2` it is `Box`, which does not exist.
+    pub album: PathBuf,
+    disc: u32,
+    side: u32,
+    disc_title: String,
+}
+
+impl Location {
+    fn of(folder: &Path) -> Location {
+        let mut location = Location { album: folder.to_owned(), ..Location::default() };
+        // Twice, for `LP 2/Side A`.
+        for _ in 0..2 {
+            let name = name_of(&location.album);
+            let Some(disc) = discs::of_folder(&name).filter(|_| location.disc == 0) else { break };
+            location.album.pop();
+            if !disc.album.is_empty() {
+                location.album.push(disc.album);
+            }
+            location.disc = disc.disc;
+            location.side = location.side.max(disc.side);
+            if disc.side == 0 {
+                location.disc_title = tags::plain(disc.title);
+            }
+        }
+        location
+    }
+
+    fn is_disc(&self) -> bool {
+        self.disc > 0 || self.side > 0
+    }
+}
+
+fn name_of(path: &Path) -> String {
+    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+}
+
+/// The folder of a file, without links. The file itself may be a link into a store of files.
+fn folder_of(file: &Path) -> PathBuf {
+    let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
+    let folder = folder.unwrap_or(Path::new("."));
+    folder.canonicalize().unwrap_or_else(|_| folder.to_owned())
+}
+
+/// The files of one album folder.
+#[derive(Default)]
+struct Folder {
+    /// Each file with its location, and whether it is added.
+    files: Vec<(TaggedFile, Location, bool)>,
+    /// The paths of the added files.
+    added: BTreeSet<PathBuf>,
+    /// Whether a file was found by searching, and not named by itself.
+    is_searched: bool,
+}
+
+/// Sorts the files that were found at `paths` into albums. `listed` has the [`title_key`] of each album of the page.
+pub fn group(
+    client: &Client,
+    paths: &[PathBuf],
+    files: Vec<TaggedFile>,
+    listed: &BTreeSet<String>,
+    now: u64,
+) -> Found {
+    let named: BTreeSet<&PathBuf> = paths.iter().collect();
+    let mut folders: BTreeMap<PathBuf, Folder> = BTreeMap::new();
+    for file in files {
+        let parent = folder_of(&file.path);
+        let location = Location::of(&parent);
+        let folder = folders.entry(location.album.clone()).or_default();
+        folder.is_searched |= !named.contains(&file.path);
+        folder.added.insert(parent.join(file.path.file_name().unwrap_or_default()));
+        folder.files.push((file, location, true));
+    }
+    let (mut found, mut progress, count) = (Found::default(), client.progress(), folders.len());
+    for (n, (path, mut folder)) in folders.into_iter().enumerate() {
+        progress.tell("finding albums", n as u64, count as u64);
+        folder.read_others(&path);
+        let name = tags::plain(&name_of(&path));
+        let is_album =
+            folder.is_searched || folder.is_numbered() || listed.contains(&title_key(&name));
+        let mut files = Vec::new();
+        for (TaggedFile { path, mut tags }, location, is_added) in folder.files {
+            if tags.album.is_empty() && is_album {
+                tags.album.clone_from(&name);
+            }
+            if is_added || !tags.album.is_empty() {
+                let (source, has_picture) = (found.sources.len(), tags.has_picture);
+                let (track, details) = describe(&path, tags, &location, now);
+                files.push(File { source, track, details, is_added });
+                found.sources.push(Source { path, location, has_picture });
+            }
+        }
+        found.groups.extend(grouping::albums(files));
+    }
+    found.groups.sort_by_cached_key(|files| {
+        files.first().map(|file| (file.details.album_artist.clone(), file.track.album.clone()))
+    });
+    found
+}
+
+impl Folder {
+    /// Reads the files of the album folder that are not added. What cannot be read says nothing about the album.
+    fn read_others(&mut self, album: &Path) {
+        // The discs `Box CD1` and `Box CD2` lie next to each other.
+        let is_next_to = |path: &PathBuf| !path.starts_with(album);
+        let top = album.parent().filter(|_| self.added.iter().any(is_next_to)).unwrap_or(album);
+        let mut waiting = vec![top.to_owned()];
+        let mut others = Vec::new();
+        while let Some(folder) = waiting.pop() {
+            let location = Location::of(&folder);
+            for entry in folder.read_dir().into_iter().flatten().flatten() {
+                let path = entry.path();
+                if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+                    waiting.extend((Location::of(&path).album == album).then_some(path));
+                } else if location.album == album && !self.added.contains(&path) {
+                    others.push((path, location.clone()));
+                }
+            }
+        }
+        if others.len() <= MUSIC_FOLDER_FILES_MAX {
+            others.sort_by(|a, b| a.0.cmp(&b.0));
+            let read = |(path, location): (PathBuf, Location)| {
+                Some((files::read_quietly(&path)?, location, false))
+            };
+            self.files.extend(others.into_iter().filter_map(read));
+        }
+    }
+
+    /// Whether the files without an album in their tags look like an album: they have discs or numbers.
+    fn is_numbered(&self) -> bool {
+        let untitled = || self.files.iter().filter(|(file, _, _)| file.tags.album.is_empty());
+        let numbered = untitled().filter(|(file, _, _)| file.tags.number > 0).count();
+        untitled().any(|(_, location, _)| location.is_disc())
+            || numbered > 1 && numbered * 2 > untitled().count()
+    }
+}
+
+/// The records of a file. Its content hash is made of its path until the file has been read.
+fn describe(path: &Path, tags: Tags, location: &Location, now: u64) -> (Track, Details) {
+    let in_title = discs::of_title(&tags.album);
+    let (named_disc, named_title) = match &in_title {
+        Some(name) => (name.disc, name.title),
+        None => (location.disc, location.disc_title.as_str()),
+    };
+    // Programs that rip one disc at a time call every disc the first.
+    let disc = if tags.disc > 1 { tags.disc } else { named_disc.max(tags.disc) };
+    let side = if tags.side > 0 { tags.side } else { location.side };
+    let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+    let several = |names: Vec<String>, text: &str| if names == [text] { Vec::new() } else { names };
+    let details = Details {
+        place: Place { disc, side, number: tags.number },
+        file: if tags.number == 0 { tags::plain(&stem) } else { String::new() },
+        disc_title: if tags.disc_title.is_empty() { named_title.into() } else { tags.disc_title },
+        artists: several(tags.artists, &tags.artist),
+        album_artists: several(tags.album_artists, &tags.album_artist),
+        album_artist: details::album_artist(&tags.album_artist).to_owned(),
+        genres: tags.genres,
+        date: tags.date,
+        is_compilation: tags.is_compilation,
+        release: tags.release_id,
+    };
+    let track = Track {
+        album: discs::album_title(&tags.album).to_owned(),
+        title: tags.title,
+        artist: tags.artist,
+        duration: tags.duration,
+        content: Id::hash(&[path.as_os_str().as_encoded_bytes()]),
+        size: tags.size,
+        media_type: tags.media_type.to_owned(),
+        created: now,
+        root: Id::ZERO,
+    };
+    (track, details.as_stored())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn discs_and_sides_belong_to_one_album() {
+        for (folder, album, disc, side, title) in [
+            ("/m/A", "/m/A", 0, 0, ""),
+            ("/m/A/cdr", "/m/A/cdr", 0, 0, ""),
+            ("/m/A/CD 1", "/m/A", 1, 0, ""),
+            ("/m/A/Disc 02 (Live)", "/m/A", 2, 0, "Live"),
+            ("/m/Box (Disc 3)", "/m/Box", 3, 0, ""),
+            ("/m/A/LP 2/Side C", "/m/A", 2, 3, ""),
+            ("/m/CD 1/CD 2", "/m/CD 1", 2, 0, ""),
+        ] {
+            let expect = Location { album: album.into(), disc, side, disc_title: title.into() };
+            assert_eq!(Location::of(Path::new(folder)), expect, "{folder}");
+        }
+    }
+
+    #[test]
+    fn the_disc_comes_from_tag_title_or_folder() {
+        let check = |folder: &str, album: &str, disc: u32, expect: u32| {
+            let tags = Tags { album: album.to_owned(), disc, number: 1, ..Tags::default() };
+            let location = Location::of(Path::new(folder));
+            let (track, details) = describe(Path::new("x.mp3"), tags, &location, 0);
+            assert_eq!((track.album.as_str(), details.place.disc), ("Wall", expect), "{folder}");
+        };
+        check("/A", "Wall", 0, 0);
+        check("/A/CD2", "Wall", 0, 2);
+        check("/A/CD2", "Wall", 1, 2);
+        check("/A/CD2", "Wall", 3, 3);
+        check("/A", "Wall [Disc 2]", 0, 2);
+    }
+}

@@ -1,0 +1,118 @@
+//! Sends files to the node's content store.
+
+use std::{io::Read, path::Path};
+
+use crate::{
+    client::{Client, ClientError, Result},
+    content::tree::Digester,
+    features::music::api::Stored,
+    limits::{CONTENT_BYTES_MAX, CONTENT_PIECE_BYTES},
+    os::file_system,
+    page::entry::Rdata,
+};
+
+/// Bytes that are sent to the node in one request.
+const PART_BYTES: u64 = 4 * CONTENT_PIECE_BYTES as u64;
+
+/// Stores many files, over one connection. They are on disk when [`Import::finish`] returns.
+pub struct Import {
+    dry_run: bool,
+    /// The files that have been sent.
+    files: u64,
+}
+
+impl Import {
+    /// With `dry_run`, files are only hashed.
+    pub fn new(dry_run: bool) -> Import {
+        Import { dry_run, files: 0 }
+    }
+
+    /// Stores a file, and reports the progress of a large file.
+    pub fn file(&mut self, client: &mut Client, path: &Path) -> Result<Stored> {
+        let failed = |error: std::io::Error| ClientError::file("read", path, &error);
+        let mut file = file_system::open_without_blocking(path).map_err(failed)?;
+        let size = file.metadata().map_err(failed)?.len();
+        if size > CONTENT_BYTES_MAX {
+            let (path, most) = (path.display(), CONTENT_BYTES_MAX >> 30);
+            return Err(ClientError::refused(format!(
+                "{path} is too large\nThe limit for a track is {most} GiB"
+            )));
+        }
+        self.send(client, &mut file, size, path)
+    }
+
+    /// Stores bytes, such as a picture.
+    pub fn bytes(&mut self, client: &mut Client, mut bytes: &[u8]) -> Result<Stored> {
+        let size = bytes.len() as u64;
+        self.send(client, &mut bytes, size, Path::new("a picture"))
+    }
+
+    /// Waits until all files are on disk.
+    pub fn finish(self, client: &mut Client) -> Result<()> {
+        match self.files {
+            0 => Ok(()),
+            files => client.call(crate::features::music::calls::commit_import(files)),
+        }
+    }
+
+    fn send(
+        &mut self,
+        client: &mut Client,
+        from: &mut dyn Read,
+        size: u64,
+        name: &Path,
+    ) -> Result<Stored> {
+        let (mut digester, mut progress, mut at) = (Digester::default(), client.progress(), 0);
+        loop {
+            let is_last = size - at <= PART_BYTES;
+            let length = (size - at).min(PART_BYTES);
+            let mut part = Vec::with_capacity(length as usize + 1);
+            // One more byte shows whether the file has grown.
+            let read = Read::take(&mut *from, length + u64::from(is_last)).read_to_end(&mut part);
+            if read.map_err(|error| ClientError::file("read", name, &error))? as u64 != length {
+                return Err(ClientError::refused(format!(
+                    "a file changed while it was read, so nothing was proposed: {}",
+                    name.display()
+                )));
+            }
+            if self.dry_run {
+                digester.update(&part);
+            } else if let Some(stored) = self.send_part(client, part, at == 0, is_last)? {
+                return Ok(stored);
+            }
+            if is_last {
+                break;
+            }
+            at += length;
+            progress.tell(if self.dry_run { "hashing" } else { "storing" }, at, size);
+        }
+        let digested =
+            digester.finish().ok_or_else(|| ClientError::refused("the file is empty"))?;
+        let (size, root) = (digested.tree.size(), digested.tree.root());
+        Ok(Stored { content: digested.content, size, root })
+    }
+
+    /// Returns the file's hashes after its last part.
+    fn send_part(
+        &mut self,
+        client: &mut Client,
+        part: Vec<u8>,
+        is_first: bool,
+        is_last: bool,
+    ) -> Result<Option<Stored>> {
+        let (file, bytes) = (self.files, Rdata(part.into()));
+        match client
+            .call(crate::features::music::calls::import_part(file, is_first, is_last, bytes))
+        {
+            Ok(stored) if stored.is_some() == is_last => {
+                self.files += u64::from(is_last);
+                Ok(stored)
+            }
+            Ok(_) => Err(ClientError::UnexpectedResponse),
+            Err(error) if file == 0 && is_first => {
+                Err(client.explain_old_daemon(error, "did not store the music"))
+            }
+            Err(error) => Err(error),
+        }
+    }
+}

@@ -1,0 +1,195 @@
+//! Finds the album or track that a NAME on the command line means.
+//!
+//! Commands delete and unlist what they find, so a NAME must have the whole title. A part of a title only gives suggestions.
+
+use unicode_normalization::UnicodeNormalization;
+
+use super::catalog::heading;
+use crate::{
+    client::{
+        ClientError, Result,
+        parse::{self, PREFIX_DIGITS_MIN},
+    },
+    control::plain_text::clean,
+    features::music::{
+        api::{AlbumRow, Albums, TrackRow},
+        search::{Query, fold},
+    },
+};
+
+/// Matches that an error lists (choice: half a screen).
+const LISTED_MAX: usize = 10;
+
+/// An album that matches a name, or an album reduced to the matching track.
+pub struct Match {
+    pub album: AlbumRow,
+    /// Whether the album itself was named.
+    pub is_album: bool,
+}
+
+/// An album, or one of its tracks.
+#[derive(Clone, Copy)]
+struct Item<'a> {
+    album: &'a AlbumRow,
+    track: Option<&'a TrackRow>,
+}
+
+impl<'a> Item<'a> {
+    fn title(self) -> &'a str {
+        self.track.map_or(&self.album.title, |track| &track.title)
+    }
+
+    fn id(self) -> &'a str {
+        self.track.map_or(&self.album.id, |track| &track.content)
+    }
+
+    fn texts(self) -> [&'a str; 4] {
+        let artist = self.track.map_or("", |track| &track.artist);
+        [self.title(), artist, &self.album.title, &self.album.artist]
+    }
+
+    fn line(self) -> String {
+        let text = match self.track {
+            Some(track) => clean(&format!("{}, {}", track.title, track.artist)),
+            None => heading(self.album),
+        };
+        format!("\n- {} {text}", self.id().get(..12).unwrap_or_default())
+    }
+}
+
+/// Finds an album by its title or id, a track by its title or hash, or a file that no page lists by its hash.
+pub fn find(all: &Albums, name: &str) -> Result<Match> {
+    let digits = parse::prefix(name).unwrap_or_else(|_| name.to_ascii_lowercase());
+    let is_hash =
+        digits.len() >= PREFIX_DIGITS_MIN && digits.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let files = all.unlisted.iter().filter(|file| is_hash && file.content.starts_with(&digits));
+    let unlisted =
+        AlbumRow { tracks: files.map(|file| file.clone().into()).collect(), ..AlbumRow::default() };
+
+    let lower = |text: &str| text.to_lowercase().nfc().collect::<String>();
+    let (exact, folded, query) = (lower(name), fold(name), Query::new(name));
+    let is_similar = |item: Item| !query.is_empty() && query.matches(&item.texts());
+    let has_title = |item: Item| {
+        let title = fold(item.title());
+        !title.is_empty()
+            && title.split(' ').all(|word| folded.split(' ').any(|typed| typed == word))
+    };
+    // From the closest match to the loosest.
+    let rules: [&dyn Fn(Item) -> bool; 3] = [
+        &|item| is_hash && item.id().starts_with(&digits) || lower(item.title()) == exact,
+        &|item| fold(item.title()) == folded,
+        &|item| has_title(item) && is_similar(item),
+    ];
+    let albums =
+        || all.albums.iter().chain(Some(&unlisted).filter(|album| !album.tracks.is_empty()));
+    let found = rules.iter().map(|rule| matching(albums(), *rule)).find(|found| !found.is_empty());
+    let Some(found) = found else {
+        let similar = matching(albums(), &is_similar);
+        let advice = match similar.is_empty() {
+            true => ". `djdns track list` shows all".to_owned(),
+            false => {
+                format!("\nGive a whole title, or the first digits of an id:{}", lines(&similar))
+            }
+        };
+        return Err(ClientError::not_found(format!(
+            "no track or album on this machine is called `{name}`{advice}"
+        )));
+    };
+    // One file may be in several albums.
+    let Item { album, track } = found[0];
+    if found.iter().any(|other| other.id() != found[0].id()) {
+        return Err(ClientError::refused(format!(
+            "`{name}` matches several albums or tracks. Give the first digits of an id:{}",
+            lines(&found)
+        )));
+    }
+    let tracks = track.map_or_else(|| album.tracks.clone(), |track| vec![track.clone()]);
+    Ok(Match { album: AlbumRow { tracks, ..album.clone() }, is_album: track.is_none() })
+}
+
+/// The albums that match, and the tracks that match in the other albums.
+fn matching<'a>(
+    albums: impl Iterator<Item = &'a AlbumRow>,
+    rule: &dyn Fn(Item) -> bool,
+) -> Vec<Item<'a>> {
+    let mut found = Vec::new();
+    for album in albums {
+        let whole = Item { album, track: None };
+        if rule(whole) {
+            found.push(whole);
+        } else {
+            let tracks = album.tracks.iter().map(|track| Item { album, track: Some(track) });
+            found.extend(tracks.filter(|track| rule(*track)));
+        }
+    }
+    found
+}
+
+fn lines(items: &[Item]) -> String {
+    let listed: String = items.iter().take(LISTED_MAX).map(|item| item.line()).collect();
+    match items.len().saturating_sub(LISTED_MAX) {
+        0 => listed,
+        more => format!("{listed}\n- and {more} more"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{features::music::api::Unlisted, id::Id};
+
+    fn found(name: &str) -> String {
+        let album = |artist: &str, title: &str, tracks: &[&str]| {
+            let track = |title: &&str| {
+                let content = Id::hash(&[title.as_bytes()]).to_string();
+                let file = Unlisted { content, size: 1, pinned: false };
+                TrackRow { title: (*title).to_owned(), artist: artist.to_owned(), ..file.into() }
+            };
+            let id = Id::hash(&[artist.as_bytes(), title.as_bytes()]).to_string();
+            let (artist, title) = (artist.to_owned(), title.to_owned());
+            AlbumRow {
+                id,
+                artist,
+                title,
+                tracks: tracks.iter().map(track).collect(),
+                ..AlbumRow::default()
+            }
+        };
+        let albums = vec![
+            album("Björk", "Homogénic", &["Jóga", "All Is Full of Love"]),
+            album("Björk", "Greatest Hits", &["Jóga"]),
+            album("Queen", "Greatest Hits", &["Don’t Stop Me Now", "Résumé", "Resume"]),
+        ];
+        let all = Albums { albums, unlisted: Vec::new(), held_bytes: 0, max_bytes: 0 };
+        match find(&all, name) {
+            Ok(Match { album, is_album: true }) => format!("{}: {}", album.artist, album.title),
+            Ok(Match { album, .. }) => album.tracks[0].title.clone(),
+            Err(error) => error.to_string(),
+        }
+    }
+
+    #[test]
+    fn names_are_found_as_people_type_them() {
+        for name in ["homogenic", "Homoge\u{301}nic", "bjork homogenic", "Homogénic Björk"] {
+            assert_eq!(found(name), "Björk: Homogénic", "{name}");
+        }
+        assert_eq!(found("greatest hits queen"), "Queen: Greatest Hits");
+        assert_eq!(found("dont stop me now"), "Don’t Stop Me Now");
+        assert_eq!(found("joga"), "Jóga");
+        assert_eq!(found("bjork homogenic joga"), "Jóga");
+        assert_eq!((found("resume"), found("Re\u{301}sumé")), ("Resume".into(), "Résumé".into()));
+        assert_eq!(found(&Id::hash(&[b"Resume"]).to_string()[..8]), "Resume");
+    }
+
+    #[test]
+    fn a_part_of_a_title_is_only_suggested() {
+        let said = found("full of");
+        assert!(
+            said.starts_with("no track or album") && said.contains("All Is Full of Love"),
+            "{said}"
+        );
+        assert!(found("queen").starts_with("no track or album"));
+        assert!(found("Greatest Hits").contains("matches several"));
+        assert!(found("*").ends_with("shows all"));
+    }
+}

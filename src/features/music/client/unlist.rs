@@ -1,0 +1,41 @@
+//! Proposes to remove the records of an album from its page.
+
+use crate::{
+    client::{
+        Client, ClientError, ProposeOptions, ProposedBatch, Result, participant,
+        propose::{
+            apply,
+            diff::{Difference, Differing},
+        },
+        signing,
+    },
+    features::music::layout,
+    page::name::{Name, Owner},
+};
+
+impl Client {
+    /// Proposes to delete the TRACK, ALBUM and TAGS records of an album. Other records at its names stay, and so do the
+    /// files.
+    ///
+    /// # Errors
+    /// As [`Client::find_music`] and [`Client::propose`], or if the name is a track's.
+    pub fn unlist_album(&mut self, name: &str, options: &ProposeOptions) -> Result<ProposedBatch> {
+        let selection = self.find_music(name)?;
+        if !selection.is_album {
+            return Err(ClientError::refused(format!(
+                "`{name}` is a track. Only a whole album can be unlisted"
+            )));
+        }
+        let page = selection.album.page;
+        let key = participant::signer(self, &page, options.key.as_deref())?;
+        let owners = selection.album.names.iter().map(|name| Owner::parse(name, &Name::root()));
+        let owners: Vec<Owner> = owners.collect::<Result<_, _>>().map_err(ClientError::refused)?;
+        let draft = signing::drafted(self, &page, &key.public(), owners.clone(), 0)?;
+        let mut difference = Difference::default();
+        for (owner, (_, before)) in owners.into_iter().zip(draft.entries) {
+            let after = layout::entry(&before, Vec::new());
+            difference.entries.push(Differing { owner, before, after });
+        }
+        apply::offer(self, &page, &draft.name, difference, Some(&key), options)
+    }
+}

@@ -1,0 +1,200 @@
+//! Lists the files in folders that may be music, and names what it leaves out.
+
+use std::{
+    collections::BTreeSet,
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+use super::tags::{self, Refusal};
+use crate::{
+    client::{ClientError, Result},
+    limits::MUSIC_FOLDER_DEPTH_MAX,
+};
+
+/// How the names of files end that djdns reads.
+const SUPPORTED: &str = "aac afc aif aifc aiff ape bwf flac m4a m4b m4r mp+ mp1 mp2 mp3 mp4 mpc mpga mpp oga ogg opus rf64 spx wav wave wv";
+/// How the names of other files end that players play.
+const UNSUPPORTED: &str = "3g2 3gp aa aax ac3 amr asf au caf dff dsf dts eac3 it m4p mid midi mka mlp mod ofr ofs ra \
+                           s3m shn tak thd tta w64 weba webm wma xm";
+/// How the names of files end that come with albums. They are not opened.
+const OTHER: &str = "accurip bmp cue db gif ini jpeg jpg log lrc m3u m3u8 md5 nfo pdf pls png sfv tif tiff txt webp xml";
+
+/// A file that may be music.
+pub struct Candidate {
+    pub path: PathBuf,
+    /// Whether the user named the file itself.
+    pub is_named: bool,
+}
+
+/// The files at some paths. Every file comes once, also if links lead to it.
+#[derive(Default)]
+pub struct Walk {
+    pub files: Vec<Candidate>,
+    /// Files and folders that are left out, each with the reason.
+    pub left_out: Vec<(PathBuf, String)>,
+    seen: BTreeSet<PathBuf>,
+}
+
+impl Walk {
+    pub fn of(paths: &[PathBuf]) -> Result<Walk> {
+        let (mut walk, mut folders) = (Walk::default(), Vec::new());
+        for path in paths {
+            let meta = path.metadata().map_err(|error| ClientError::file("read", path, &error))?;
+            if !walk.is_new(path) {
+                continue;
+            }
+            match meta.is_dir() {
+                true => folders.push(path),
+                false => walk.files.push(Candidate { path: path.clone(), is_named: true }),
+            }
+        }
+        for folder in folders {
+            walk.folder(folder, 0).map_err(|error| ClientError::file("read", folder, &error))?;
+        }
+        Ok(walk)
+    }
+
+    fn is_new(&mut self, path: &Path) -> bool {
+        self.seen.insert(path.canonicalize().unwrap_or_else(|_| path.to_owned()))
+    }
+
+    fn folder(&mut self, folder: &Path, depth: usize) -> io::Result<()> {
+        let entries = folder.read_dir()?.map(|entry| Ok(entry?.path()));
+        let mut paths = entries.collect::<io::Result<Vec<_>>>()?;
+        paths.sort();
+        for path in paths {
+            if let Some(why) = self.entry(&path, depth) {
+                self.left_out.push((path, why));
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes a file or searches a folder. Returns why not, if it is or has music.
+    fn entry(&mut self, path: &Path, depth: usize) -> Option<String> {
+        let name = path.file_name()?.to_string_lossy();
+        // macOS keeps the attributes of `Song.mp3` in `._Song.mp3`.
+        if name.starts_with("._") && ends_in(path, SUPPORTED) && tags::is_music(path).is_ok() {
+            self.take(path);
+            return None;
+        } else if name.starts_with("._") && !path.is_dir() || name == ".AppleDouble" {
+            return None;
+        }
+        if is_hidden(&name) {
+            let is_given = path.canonicalize().is_ok_and(|real| self.seen.contains(&real));
+            return (!is_given && has_music(path, depth))
+                .then(|| "it is hidden. To add it, give its path".to_owned());
+        }
+        if path.is_dir() {
+            if depth >= MUSIC_FOLDER_DEPTH_MAX {
+                return Some(format!(
+                    "it is more than {depth} folders deep. To add it, give its path"
+                ));
+            }
+            let searched = self.is_new(path).then(|| self.folder(path, depth + 1))?;
+            return searched.err().map(|error| format!("the folder cannot be read: {error}"));
+        }
+        // A link to nowhere is named when it is read.
+        if ends_in(path, SUPPORTED) {
+            self.take(path);
+            return None;
+        }
+        if ends_in(path, OTHER) || !self.is_new(path) {
+            return None;
+        }
+        match tags::is_music(path) {
+            // Such as `Song.mp3.part` and `Song.flac.bak`.
+            Ok(()) => Some(
+                "its name does not end like a music file's. To add it, give its path".to_owned(),
+            ),
+            Err(Refusal::Unsupported(why)) => Some(why),
+            Err(_) => unsupported(path).map(|why| why.to_string()),
+        }
+    }
+
+    fn take(&mut self, path: &Path) {
+        if self.is_new(path) {
+            self.files.push(Candidate { path: path.to_owned(), is_named: false });
+        }
+    }
+}
+
+/// The refusal of a file whose name ends like a format that djdns does not read. Not every format has telling first bytes.
+pub fn unsupported(path: &Path) -> Option<Refusal> {
+    let ending = path.extension().filter(|_| ends_in(path, UNSUPPORTED))?;
+    Some(Refusal::format(&ending.to_string_lossy().to_uppercase()))
+}
+
+/// Whether a file is read when its folder is searched.
+pub fn is_called_music(path: &Path) -> bool {
+    ends_in(path, SUPPORTED) && !is_hidden(&path.file_name().unwrap_or_default().to_string_lossy())
+}
+
+/// Whether a program made this file or folder: `.git`, `.Trash-1000`, `.stversions`. People named `...And Justice for All`
+/// and `.38 Special`.
+fn is_hidden(name: &str) -> bool {
+    let is_word =
+        |rest: &str| rest.starts_with(|c: char| c.is_ascii_alphabetic()) && !rest.contains(' ');
+    name.strip_prefix('.').is_some_and(is_word)
+        // Android's trash, and the trash and snapshots of Windows and of network drives.
+        || name.starts_with(".trashed-")
+        || ["$RECYCLE.BIN", "#recycle", "#snapshot", "@Recycle"].contains(&name)
+}
+
+/// Whether a file is called like music, or a folder has such a file. Links to folders are not followed.
+fn has_music(path: &Path, depth: usize) -> bool {
+    if !fs::symlink_metadata(path).is_ok_and(|meta| meta.is_dir()) {
+        return ends_in(path, SUPPORTED) || ends_in(path, UNSUPPORTED) || path.is_dir();
+    }
+    let mut entries = path.read_dir().into_iter().flatten().flatten();
+    depth >= MUSIC_FOLDER_DEPTH_MAX || entries.any(|entry| has_music(&entry.path(), depth + 1))
+}
+
+fn ends_in(path: &Path, endings: &str) -> bool {
+    let ending = path.extension().unwrap_or_default();
+    endings.split(' ').any(|known| ending.eq_ignore_ascii_case(known))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::features::music::client::tags::samples::mp3;
+
+    #[test]
+    fn music_is_taken_or_named() {
+        let dir = tempfile::tempdir().unwrap();
+        let deep = "d/".repeat(MUSIC_FOLDER_DEPTH_MAX + 1);
+        let song = mp3(&[9; 5]);
+        let write = |name: &str, bytes: &[u8]| {
+            let path = dir.path().join(name);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, bytes).unwrap();
+        };
+        let taken = ["...And More/01.MP3", ".38 Special/01.mp3", "A/...Again.mp3", "A/._.mp3"];
+        taken.iter().for_each(|name| write(name, &song));
+        for name in
+            [".Trash-1000/files/old.mp3", ".given/01.mp3", "A/01.mp3.part", &format!("{deep}x.mp3")]
+        {
+            write(name, &song);
+        }
+        write("A/02.wma", b"\x30\x26\xb2\x75\x8e\x66\xcf\x11");
+        write("A/03.mod", b"a tracker's module");
+        for name in ["A/._01.mp3", "A/.DS_Store", "A/cover.jpg", "A/README", ".git/config"] {
+            write(name, b"\0\x05\x16\x07");
+        }
+        crate::os::file_system::create_link(dir.path(), &dir.path().join("A/circle")).unwrap();
+
+        let walk = Walk::of(&[dir.path().to_owned(), dir.path().join(".given")]).unwrap();
+        let short =
+            |path: &Path| path.strip_prefix(dir.path()).unwrap().to_str().unwrap().to_owned();
+        let files: Vec<String> = walk.files.iter().map(|file| short(&file.path)).collect();
+        assert_eq!(files, [&taken[..], &[".given/01.mp3"]].concat());
+        let named: Vec<String> = walk.left_out.iter().map(|(path, _)| short(path)).collect();
+        assert_eq!(
+            named,
+            [".Trash-1000", "A/01.mp3.part", "A/02.wma", "A/03.mod", deep.trim_end_matches('/')]
+        );
+        assert!(walk.left_out[2].1.contains("WMA") && walk.left_out[3].1.contains("MOD"));
+    }
+}

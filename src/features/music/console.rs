@@ -1,0 +1,218 @@
+//! The albums of all pages, and the songs of one album.
+
+use maud::{Markup, html};
+
+use super::{
+    api::{AlbumDetails, AlbumRow, TrackRow},
+    search::Query,
+};
+use crate::{
+    api::calls,
+    console::{
+        Console, Fields, View,
+        markup::{Tone, bare, command, counted, link, plain},
+        ui::{Icon, back_link, empty, icon, notice, page_header},
+    },
+    control::request::Failure,
+};
+use player::{Song, clock, cover};
+
+pub(crate) mod player;
+
+/// Albums in one view (choice: some screens of covers).
+const ALBUMS_SHOWN: usize = 60;
+
+pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> {
+    let albums = library(console)?;
+    let base = console.media();
+    let base = base.as_deref();
+    let chosen = query.get("album");
+    if let Some((album, details)) = albums.iter().find(|(album, _)| album.id == chosen) {
+        return Ok(View::new(&*album.title, songs(album, details, base)));
+    }
+    let add = add_button(console);
+    let songs: usize = albums.iter().map(|(album, _)| album.tracks.len()).sum();
+    let main = html! {
+        @if albums.is_empty() {
+            (page_header("Music", html! {}, html! {}))
+            (empty(Icon::Music, "No music yet", "Albums that you and your friends add to a page appear here.", add))
+        } @else {
+            (page_header("Music", html! { (counted(albums.len(), "album")) ", " (counted(songs, "song")) }, add))
+            @if !chosen.is_empty() { (notice(Tone::Dim, "That album is no longer listed", html! {})) }
+            (unplayable(base))
+            (shelf(&albums, query, base))
+        }
+        (command(&["track", "list"]))
+    };
+    Ok(View::new("Music", main))
+}
+
+fn library(console: &mut Console<'_>) -> Result<Vec<(AlbumRow, AlbumDetails)>, Failure> {
+    // A daemon of an earlier version does not know the first call.
+    let (albums, details) = console
+        .call(super::calls::albums(None))
+        .or_else(|_| console.call(super::calls::albums_with_assumed_details(None)))?;
+    Ok(albums.albums.into_iter().zip(details).collect())
+}
+
+/// Leads to the form of each page in which the user votes.
+fn add_button(console: &mut Console<'_>) -> Markup {
+    let (true, Ok(pages)) = (console.keys.is_some(), console.call(calls::pages())) else {
+        return html! {};
+    };
+    let own = pages.iter().filter(|page| !page.demonstration).take(PAGES_ASKED);
+    let own: Vec<_> = own.filter(|page| !console.seats(&page.page_id).is_empty()).collect();
+    let form = |id: &str| link("page", &[("id", id), ("show", "music")]);
+    html! {
+        @match &own[..] {
+            [] => a .button href="./" { "Found or join a club" },
+            [page] => a .button href=(form(&page.page_id)) { (icon(Icon::Plus)) "Add music" },
+            several => @for page in several {
+                a .button .secondary href=(form(&page.page_id)) { (icon(Icon::Plus)) span { "Add to " (plain(bare(&page.name))) } }
+            },
+        }
+    }
+}
+
+/// The most pages in which the user's keys are looked up (choice: each costs requests).
+const PAGES_ASKED: usize = 16;
+
+fn unplayable(base: Option<&str>) -> Markup {
+    let why = html! {
+        p { "The daemon's content server is off, or does not listen on this address. Start the daemon with " code { "--content" } "." }
+    };
+    html! { @if base.is_none() { (notice(Tone::Notice, "Music cannot be played here", why)) } }
+}
+
+/// Whether the words of a search occur in the album, or in the album and one of its songs.
+fn matches(album: &AlbumRow, details: &AlbumDetails, search: &Query) -> bool {
+    search.is_empty()
+        || search.matches(&[&album.title, &album.artist, &album.page, &details.genres.join(" ")])
+        || album.tracks.iter().any(|track| {
+            search.matches(&[&album.title, &album.artist, &track.title, &track.artist])
+        })
+}
+
+fn shelf(albums: &[(AlbumRow, AlbumDetails)], query: &Fields, base: Option<&str>) -> Markup {
+    let find = query.get("find");
+    let search = Query::new(find);
+    let found: Vec<&AlbumRow> = albums
+        .iter()
+        .filter(|(album, details)| matches(album, details, &search))
+        .map(|(album, _)| album)
+        .collect();
+    let from = query.get("from").parse().ok().filter(|from| *from < found.len()).unwrap_or(0);
+    let next = from + ALBUMS_SHOWN;
+    let starting = |from: usize| link("music", &[("find", find), ("from", &from.to_string())]);
+    html! {
+        // Each update reads the whole library.
+        form .find role="search" data-live=[(albums.len() > ALBUMS_SHOWN).then_some(30_000)] {
+            input type="search" name="find" value=(find) aria-label="Find music" placeholder="Album, artist or song";
+            button .secondary { (icon(Icon::Search)) "Find" }
+        }
+        @if found.is_empty() {
+            (empty(Icon::Search, "No music matches", "Try fewer words.", html! { a .button .secondary href="music" { "Show all albums" } }))
+        } @else {
+            ul .albums {
+                @for album in found.iter().skip(from).take(ALBUMS_SHOWN) {
+                    li id={ "album-" (album.id) } {
+                        a href=(link("music", &[("album", &album.id)])) {
+                            (cover(base, album.cover.as_deref(), &album.title))
+                            strong { (plain(&album.title)) }
+                            span .dim .small { (plain(&album.artist)) }
+                        }
+                    }
+                }
+            }
+        }
+        @if found.len() > ALBUMS_SHOWN {
+            nav .buttons aria-label="More albums" {
+                @if from > 0 { a .button .secondary href=(starting(from.saturating_sub(ALBUMS_SHOWN))) { (icon(Icon::Back)) "Previous" } }
+                @if next < found.len() { a .button .secondary href=(starting(next)) { "Next" (icon(Icon::Forward)) } }
+                span .dim { (from + 1) " to " (next.min(found.len())) " of " (counted(found.len(), "album")) }
+            }
+        }
+    }
+}
+
+fn song<'a>(album: &'a AlbumRow, track: &'a TrackRow) -> Song<'a> {
+    Song {
+        content: &track.content,
+        title: &track.title,
+        artist: if track.artist.is_empty() { &album.artist } else { &track.artist },
+        cover: album.cover.as_deref(),
+        seconds: track.duration,
+    }
+}
+
+fn songs(album: &AlbumRow, details: &AlbumDetails, base: Option<&str>) -> Markup {
+    let all: Vec<Song<'_>> = album.tracks.iter().map(|track| song(album, track)).collect();
+    let seconds = all.iter().fold(0u32, |sum, song| sum.saturating_add(song.seconds));
+    let is_away = |track: &&TrackRow| !["here", "pinned", "copy"].contains(&&*track.state);
+    let away = album.tracks.iter().filter(is_away).count();
+    let page = bare(&album.page);
+    let places: Vec<_> = details.songs.iter().zip(&all).collect();
+    let discs: Vec<_> = places.chunk_by(|(one, _), (next, _)| one.disc == next.disc).collect();
+    html! {
+        (back_link("music", "All albums"))
+        header .album-header {
+            (cover(base, album.cover.as_deref(), &album.title))
+            div {
+                h1 { (plain(&album.title)) }
+                @if !album.artist.is_empty() { p { a href=(link("music", &[("find", &album.artist)])) { (plain(&album.artist)) } } }
+                p .dim .small {
+                    @if !album.date.is_empty() { (plain(&album.date)) " · " }
+                    @if !details.genres.is_empty() { (plain(&details.genres.join(", "))) " · " }
+                    (counted(all.len(), "song")) " · " (clock(seconds)) " · on " (plain(page))
+                }
+                @if let Some(base) = base {
+                    div .buttons .needs-script {
+                        button type="button" data-play=(player::playlist(base, &all)) { (player::play_label("Play")) }
+                    }
+                }
+            }
+        }
+        (unplayable(base))
+        div .card .songs data-queue {
+            @for disc in &discs {
+                @let number = disc[0].0.disc;
+                @let title = details.disc_titles.iter().find(|(titled, _)| *titled == number);
+                @if discs.len() > 1 || number > 1 || title.is_some() {
+                    h2 { "Disc " (number) @if let Some((_, title)) = title { ": " (plain(title)) } }
+                }
+                ol {
+                    @for (place, song) in *disc {
+                        (row(&place.side.clone().unwrap_or_else(|| place.number.to_string()), song, &album.artist, base))
+                    }
+                }
+            }
+        }
+        @if away > 0 {
+            p .dim .small { "This machine fetches " (counted(away, "song")) " of this album from other machines when you play." }
+        }
+        (command(&["track", "list", page]))
+    }
+}
+
+fn row(place: &str, song: &Song<'_>, album_artist: &str, base: Option<&str>) -> Markup {
+    html! {
+        li .song {
+            span .place { (place) }
+            @if let Some(base) = base {
+                button .quiet .icon-only .needs-script type="button" data-play=(player::playlist(base, &[*song])) {
+                    span .place aria-hidden="true" { (place) }
+                    (player::play_label(""))
+                    span .visually-hidden { "Play " (plain(song.title)) }
+                }
+            }
+            div .row-text {
+                div .row-title { (plain(song.title)) }
+                @if song.artist != album_artist { div .row-details { (plain(song.artist)) } }
+            }
+            @if song.seconds > 0 { span .number .dim .small { (clock(song.seconds)) } }
+            @if let Some(base) = base {
+                noscript { audio controls preload="none" src=(player::address(base, song.content)) {} }
+            }
+        }
+    }
+}

@@ -1,0 +1,150 @@
+//! The player at the bottom of every view, the buttons that start it, and covers. `assets/music.js` drives it.
+
+use std::net::{IpAddr, SocketAddr};
+
+use maud::{Markup, html};
+
+use crate::console::{
+    Console,
+    markup::clean,
+    ui::{Icon, hue, icon},
+};
+
+/// A song for the player. `content` and `cover` are hashes.
+#[derive(Clone, Copy, Debug)]
+pub struct Song<'a> {
+    pub content: &'a str,
+    pub title: &'a str,
+    pub artist: &'a str,
+    pub cover: Option<&'a str>,
+    pub seconds: u32,
+}
+
+impl Console<'_> {
+    /// The content server, as the browser reaches it. `None` if it is off, or listens only on another address.
+    pub(crate) fn media(&mut self) -> Option<String> {
+        let player = self.call(crate::features::music::calls::player()).ok()?;
+        reached(self.host, player.address?.parse().ok()?)
+    }
+}
+
+/// The address of a server on this machine, by the name that the browser uses for this machine.
+fn reached(host: &str, server: SocketAddr) -> Option<String> {
+    let named = host.trim_matches(['[', ']']).parse::<IpAddr>().ok();
+    let is_local =
+        named.map_or(host.eq_ignore_ascii_case("localhost"), |named| named.is_loopback());
+    let ip = server.ip();
+    let fits = ip.is_unspecified() || Some(ip) == named || is_local && ip.is_loopback();
+    fits.then(|| format!("http://{host}:{}", server.port()))
+}
+
+/// The address of a content on the content server at `base`.
+pub fn address(base: &str, content: &str) -> String {
+    format!("{base}/content/{content}")
+}
+
+/// A length such as `3:07` or `1:02:03`.
+pub fn clock(seconds: u32) -> String {
+    match (seconds / 3600, seconds / 60 % 60, seconds % 60) {
+        (0, minutes, seconds) => format!("{minutes}:{seconds:02}"),
+        (hours, minutes, seconds) => format!("{hours}:{minutes:02}:{seconds:02}"),
+    }
+}
+
+/// A square cover, as wide as its container. Until the picture arrives, or without it, the title selects a colour.
+pub fn cover(base: Option<&str>, cover: Option<&str>, title: &str) -> Markup {
+    html! {
+        span class={ "cover " (hue(title)) } {
+            (icon(Icon::Music))
+            @if let (Some(base), Some(cover)) = (base, cover) { img src=(address(base, cover)) alt="" loading="lazy"; }
+        }
+    }
+}
+
+/// The value of a button's `data-play`.
+pub fn playlist(base: &str, songs: &[Song<'_>]) -> String {
+    let songs = songs.iter().map(|song| {
+        serde_json::json!({
+            "src": address(base, song.content),
+            "title": clean(song.title),
+            "artist": clean(song.artist),
+            "cover": song.cover.map(|cover| address(base, cover)),
+            "seconds": song.seconds,
+        })
+    });
+    serde_json::Value::Array(songs.collect()).to_string()
+}
+
+/// The icon and text of a button that plays. Both change to "Pause" while the button's music plays. The text may be empty.
+pub fn play_label(text: &str) -> Markup {
+    html! {
+        span .when-paused { (icon(Icon::Play)) (clean(text)) }
+        span .when-playing { (icon(Icon::Pause)) @if !text.is_empty() { "Pause" } }
+    }
+}
+
+/// A button that plays songs in the player. Empty without a content server or without songs.
+pub fn play_button(base: Option<&str>, songs: &[Song<'_>], label: &str) -> Markup {
+    html! {
+        @if let Some(base) = base.filter(|_| !songs.is_empty()) {
+            button .secondary .needs-script type="button" data-play=(playlist(base, songs)) { (play_label(label)) }
+        }
+    }
+}
+
+/// The player. It is hidden until a song starts.
+pub fn bar() -> Markup {
+    let button = |part: &str, label: &str, symbol: Icon| {
+        html! { button .quiet .icon-only type="button" data-part=(part) aria-label=(label) { (icon(symbol)) } }
+    };
+    html! {
+        section #player aria-label="Player" hidden {
+            div {
+                span .cover { (icon(Icon::Music)) img data-part="cover" alt="" hidden; }
+                div .row-text {
+                    div .row-title data-part="title" dir="auto" {}
+                    div .row-details data-part="artist" dir="auto" {}
+                }
+            }
+            div .transport {
+                (button("previous", "Previous song", Icon::Previous))
+                button .icon-only type="button" data-part="toggle" aria-label="Play" { (play_label("")) }
+                (button("next", "Next song", Icon::Next))
+            }
+            div .timeline {
+                span data-part="elapsed" {}
+                input type="range" data-part="seek" aria-label="Position" value="0";
+                span data-part="length" {}
+            }
+            div .volume { (icon(Icon::Volume)) input type="range" data-part="volume" aria-label="Volume" value="100"; }
+            (button("close", "Close the player", Icon::Cross))
+            audio hidden {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_songs_show_hours() {
+        assert_eq!([0, 187, 3599, 3723].map(clock), ["0:00", "3:07", "59:59", "1:02:03"]);
+    }
+
+    #[test]
+    fn the_server_is_reached_by_the_name_of_the_machine() {
+        let check = |host: &str, server: &str, expect: Option<&str>| {
+            assert_eq!(
+                reached(host, server.parse().unwrap()).as_deref(),
+                expect,
+                "{host} {server}"
+            );
+        };
+        check("localhost", "127.0.0.1:8054", Some("http://localhost:8054"));
+        check("127.0.0.1", "127.0.0.1:8054", Some("http://127.0.0.1:8054"));
+        check("[::1]", "[::]:8054", Some("http://[::1]:8054"));
+        check("192.0.2.1", "0.0.0.0:80", Some("http://192.0.2.1:80"));
+        check("192.0.2.1", "127.0.0.1:8054", None);
+    }
+}

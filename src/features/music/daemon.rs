@@ -1,0 +1,205 @@
+//! Serves content to players: connects the gateway with the node and its peers.
+
+use std::{
+    io,
+    net::{IpAddr, SocketAddr},
+    sync::{Arc, Mutex, OnceLock},
+};
+
+use arc_swap::ArcSwap;
+use bytes::Bytes;
+
+use super::{
+    http::{
+        gateway::{Library, PeerRow, Peering, Reading, Source},
+        subsonic::Host,
+    },
+    library::{Listed, Shelf, is_audio},
+    listening::PlayerFile,
+};
+use crate::{
+    config::{content::USUAL, door::HttpDoor},
+    daemon::handle::DaemonHandle,
+    dns::Access,
+    http::{Http, Serving},
+    id::Id,
+    key::PublicKey,
+    limits::CONTENT_PIECE_BYTES,
+    mutex::lock,
+    node::Node,
+    page::rdata::Track,
+    peers::content::Transfer,
+    runtime::spawn_blocking,
+    store::content::Pin,
+    system,
+};
+
+/// The content of a node, for players.
+struct NodeLibrary {
+    node: Arc<Node>,
+    daemon: Arc<DaemonHandle>,
+}
+
+/// One content: from the disk, or else from peers.
+struct NodeSource {
+    node: Arc<Node>,
+    daemon: Arc<DaemonHandle>,
+    track: Track,
+    /// The piece that was read last: players read it in parts.
+    piece: Mutex<(u32, Bytes)>,
+    /// The fetch, if the content is not here, or if the disk has changed it.
+    arriving: OnceLock<Arc<Transfer>>,
+}
+
+impl NodeSource {
+    /// Reads and proves a piece from the disk. `None`: it has to be fetched.
+    async fn stored(&self, piece: u32) -> Option<Bytes> {
+        let known = lock(&self.piece).clone();
+        if known.0 == piece && !known.1.is_empty() {
+            return Some(known.1);
+        }
+        let (node, content) = (self.node.clone(), self.track.content);
+        let read = spawn_blocking(move || {
+            let read = node.content().ok()?.proved_piece(&content, piece, node.now());
+            read.ok().flatten().map(Bytes::from)
+        });
+        let bytes = read.await.ok().flatten()?;
+        *lock(&self.piece) = (piece, bytes.clone());
+        Some(bytes)
+    }
+}
+
+impl Source for NodeSource {
+    fn read(&self, at: u64, most: usize) -> Reading<'_> {
+        Box::pin(async move {
+            if self.arriving.get().is_none() {
+                let piece = u32::try_from(at / CONTENT_PIECE_BYTES as u64).unwrap_or(u32::MAX);
+                if let Some(bytes) = self.stored(piece).await {
+                    let from = ((at % CONTENT_PIECE_BYTES as u64) as usize).min(bytes.len());
+                    return Ok(bytes.slice(from..(from + most).min(bytes.len())));
+                }
+            }
+            let peers = self.daemon.peers().ok_or("peers are off")?;
+            let begin = || peers.fetch_content(&self.track, Pin::None);
+            self.arriving.get_or_init(begin).read(at, most).await
+        })
+    }
+}
+
+impl Library for NodeLibrary {
+    fn shelf(&self) -> Arc<Shelf> {
+        self.node.shelf()
+    }
+
+    fn proposed(&self, content: &Id) -> Option<Listed> {
+        self.node.proposed_music(content)
+    }
+
+    fn me(&self) -> PeerRow {
+        let address = self.daemon.content().unwrap_or(USUAL);
+        let (host, port) = (address.ip().to_string(), address.port());
+        let shelf = self.node.shelf();
+        let is_here = |track: &Track| {
+            is_audio(&track.media_type)
+                && self.node.content().is_ok_and(|store| store.get(&track.content).is_some())
+        };
+        let available_tracks = shelf.all().iter().filter(|listed| is_here(&listed.track)).count();
+        PeerRow { peer_id: self.node.key().to_string(), host, port, available_tracks }
+    }
+
+    fn peers(&self) -> Peering<'_> {
+        Box::pin(async move {
+            let Some(peers) = self.daemon.peers() else {
+                return Vec::new();
+            };
+            let shelf = self.node.shelf();
+            let tracks = shelf.all().iter().map(|listed| &listed.track);
+            let tracks: Vec<Track> =
+                tracks.filter(|track| is_audio(&track.media_type)).cloned().collect();
+            let row = |(key, address, available_tracks): (PublicKey, SocketAddr, usize)| PeerRow {
+                peer_id: key.to_string(),
+                host: address.ip().to_string(),
+                port: address.port(),
+                available_tracks,
+            };
+            peers.available(tracks).await.into_iter().map(row).collect()
+        })
+    }
+
+    fn open(&self, track: &Track) -> Option<Box<dyn Source>> {
+        let is_here = self.node.content().is_ok_and(|store| store.get(&track.content).is_some());
+        (is_here || self.daemon.peers().is_some()).then(|| {
+            let (piece, arriving) = Default::default();
+            let (node, daemon) = (self.node.clone(), self.daemon.clone());
+            Box::new(NodeSource { node, daemon, track: track.clone(), piece, arriving })
+                as Box<dyn Source>
+        })
+    }
+
+    fn password(&self) -> Option<String> {
+        self.node.player_password().ok()
+    }
+}
+
+impl Host for NodeLibrary {
+    fn milliseconds(&self) -> u64 {
+        self.node.milliseconds()
+    }
+
+    fn random(&self) -> [u8; 32] {
+        system::random()
+    }
+
+    fn read(&self, file: PlayerFile) -> Result<Option<Vec<u8>>, String> {
+        Ok(Some(self.node.player_file(file)))
+    }
+
+    fn write(&self, file: PlayerFile, content: &[u8]) -> Result<(), String> {
+        self.node.set_player_file(file, content).map_err(|error| error.to_string())
+    }
+}
+
+/// Binds the socket for players, if one is configured. Returns a notice if that fails. The usual address may be taken by
+/// another node on this machine, which is none.
+pub fn bind(door: Option<HttpDoor>, access: &Access) -> (Option<Http>, Option<String>) {
+    let address = match door {
+        None => return (Http::bind(USUAL).ok(), None),
+        Some(HttpDoor::Off) => return (None, None),
+        Some(HttpDoor::At(address)) => address,
+    };
+    if !access.covers(address) {
+        let notice = format!(
+            "the server for music players is off, because other machines can reach {address}\n\
+             List the allowed clients in the configuration, as in `allow = [\"192.0.2.0/24\"]`, or choose \
+             127.0.0.1 with --content"
+        );
+        return (None, Some(notice));
+    }
+    match Http::bind(address) {
+        Ok(http) => (Some(http), None),
+        Err(error) => {
+            let notice = format!(
+                "the server for music players cannot listen on {address}: {error}. Choose another address with --content"
+            );
+            (None, Some(notice))
+        }
+    }
+}
+
+/// Serves players that may also query DNS, until the result is dropped.
+///
+/// # Errors
+/// If the socket cannot be registered with the runtime.
+pub fn serve(
+    node: &Arc<Node>,
+    daemon: &Arc<DaemonHandle>,
+    http: Http,
+    access: Arc<ArcSwap<Access>>,
+) -> io::Result<Serving> {
+    let admits = move |client: IpAddr| access.load().allows(client);
+    let library = Arc::new(NodeLibrary { node: node.clone(), daemon: daemon.clone() });
+    let serving =
+        http.serve_music(daemon.runtime(), library.clone(), Some(library), Arc::new(admits))?;
+    daemon.set_content(serving.address());
+    Ok(serving)
+}

@@ -1,0 +1,254 @@
+//! Answers requests about content: what there is, and what is added, fetched and removed.
+
+use std::time::Duration;
+
+use super::{
+    api::{
+        AlbumDetails, AlbumRow, Albums, ContentAnswer, ContentRequest, Fetched, Player, Stored,
+        TrackRow, Unlisted,
+    },
+    http::subsonic::USER,
+    library::{Listed, Release},
+};
+use crate::{
+    content::replicas::Keep,
+    control::{peers::ARE_OFF, request::Failure},
+    daemon::{api::Api, handle::DaemonHandle},
+    id::Id,
+    limits::{CONTENT_PIECE_BYTES, CONTENT_SILENCE, CONTENT_SOURCE_PATIENCE},
+    node::{Node, Progress},
+    page::{entry::Rdata, rdata::Track},
+    peers::{Peers, content::Progress as Fetching},
+    store::content::Pin,
+    system,
+};
+use import::Importing;
+
+pub(crate) mod albums;
+pub(crate) mod import;
+pub(crate) mod review;
+
+/// Interval at which the progress of a fetch is looked at (choice: a bar that moves).
+const LOOK: Duration = Duration::from_millis(100);
+
+/// Answers a request. `importing` has the files that the client is adding.
+///
+/// # Errors
+/// A [`Failure`] with a sentence for the user.
+pub fn handle(
+    api: Api<'_>,
+    importing: &mut Importing,
+    request: ContentRequest,
+    progress: Progress,
+) -> Result<ContentAnswer, Failure> {
+    let node = api.node;
+    let store = node.content()?;
+    let now = node.now();
+    Ok(match request {
+        ContentRequest::Albums { page } => ContentAnswer::Albums(list(api, page)?.0),
+        ContentRequest::AlbumDetails { page } => {
+            let (albums, details) = list(api, page)?;
+            ContentAnswer::AlbumDetails(albums, details)
+        }
+        ContentRequest::Proposed { page, user, after } => {
+            let page = node.select(&page)?;
+            ContentAnswer::Proposed(albums::proposed(&page, store, &user, after.as_ref()))
+        }
+        ContentRequest::Add => {
+            importing.incoming = Some(store.add(node.nonce()).map_err(Failure::refused)?);
+            ContentAnswer::Done
+        }
+        ContentRequest::Part(bytes) => {
+            let file = importing.incoming.as_mut().ok_or_else(no_file)?;
+            if let Err(error) = file.write(&bytes.0) {
+                importing.incoming = None;
+                return Err(Failure::refused(error));
+            }
+            ContentAnswer::Done
+        }
+        ContentRequest::Finish => {
+            let file = importing.incoming.take().ok_or_else(no_file)?;
+            let stored = store.finish(file, now).map_err(Failure::refused)?;
+            let (size, root) = (stored.tree.size(), stored.tree.root());
+            ContentAnswer::Stored(Stored { content: stored.content, size, root })
+        }
+        ContentRequest::Import(request) => importing.handle(node, request)?,
+        ContentRequest::Fetch { content, pin } => {
+            let pin = if pin { Pin::Person } else { Pin::None };
+            if let Some(held) = store.get(&content) {
+                if pin == Pin::Person {
+                    store.pin(&content, pin).map_err(Failure::refused)?;
+                }
+                let (size, liars) = (held.tree.size(), Vec::new());
+                return Ok(ContentAnswer::Fetched(Fetched { size, liars }));
+            }
+            let track = listed(node, &content)?.track;
+            let peers = peers(api)?;
+            ContentAnswer::Fetched(fetch(peers, &track, pin, progress)?)
+        }
+        ContentRequest::Read { content, at } => {
+            let piece = u32::try_from(at / CONTENT_PIECE_BYTES as u64).unwrap_or(u32::MAX);
+            let bytes = store.proved_piece(&content, piece, now).map_err(Failure::refused)?;
+            let bytes = bytes.unwrap_or_default();
+            let from = ((at % CONTENT_PIECE_BYTES as u64) as usize).min(bytes.len());
+            ContentAnswer::Bytes(Rdata(bytes[from..].into()))
+        }
+        ContentRequest::Verify { content } => {
+            let size = store.get(&content).map_or(0, |held| held.tree.size());
+            let mut tell = |done| progress("reading", done, size);
+            let is_right = store.verify(&content, &mut tell).map_err(Failure::refused)?;
+            if !is_right {
+                store.demote(&content).map_err(Failure::refused)?;
+            }
+            ContentAnswer::Verified(is_right)
+        }
+        ContentRequest::Forget { content } => {
+            if let Some(peers) = api.peers() {
+                peers.cancel_content(&content);
+            }
+            store.forget(&content).map_err(Failure::refused)?;
+            ContentAnswer::Done
+        }
+        ContentRequest::Pin { content, pin } => {
+            let pin = if pin { Pin::Person } else { Pin::None };
+            store.pin(&content, pin).map_err(Failure::refused)?;
+            ContentAnswer::Done
+        }
+        ContentRequest::Keep { page, copies, bytes_max } => {
+            let page = node.select(&page)?.page().id();
+            node.set_keep(&page, (copies > 0).then_some(Keep { copies, bytes_max }))?;
+            let peers = api.peers();
+            peers.inspect(|peers| peers.transfers().copies.notify_one());
+            ContentAnswer::Done
+        }
+        ContentRequest::Player => ContentAnswer::Player(Player {
+            address: api.daemon.and_then(DaemonHandle::content).map(|at| at.to_string()),
+            user: USER.to_owned(),
+            password: node.player_password()?,
+        }),
+    })
+}
+
+/// The albums of a page, or of all pages.
+fn list(api: Api<'_>, page: Option<String>) -> Result<(Albums, Vec<AlbumDetails>), Failure> {
+    let (node, store) = (api.node, api.node.content()?);
+    let name = page.map(|page| node.select(&page)).transpose()?;
+    let shelf = node.shelf();
+    let is_meant =
+        |album: &&Release| name.as_ref().is_none_or(|of| album.page == *of.page().name());
+    let albums = shelf.releases().iter().filter(is_meant);
+    let (albums, details) = albums.map(|album| (row(api, album), albums::details(album))).unzip();
+    let (held_bytes, max_bytes) = store.room();
+    let unlisted = store
+        .all()
+        .into_iter()
+        .filter(|(content, held)| held.pin != Pin::Task && shelf.track(content).is_none());
+    let unlisted = unlisted.map(|(content, held)| Unlisted {
+        content: content.to_string(),
+        size: held.tree.size(),
+        pinned: held.pin == Pin::Person,
+    });
+    Ok((Albums { albums, unlisted: unlisted.collect(), held_bytes, max_bytes }, details))
+}
+
+fn no_file() -> Failure {
+    Failure::refused(
+        "the daemon received part of a file, but the command had not started to add one",
+    )
+}
+
+fn peers(api: Api<'_>) -> Result<&Peers, Failure> {
+    let running = api.daemon.ok_or_else(|| {
+        Failure::unreachable("no daemon is running, so nothing can be fetched: start `djdns serve`")
+    })?;
+    running.peers().ok_or_else(|| Failure::unreachable(ARE_OFF))
+}
+
+/// The record of a content, from any page.
+fn listed(node: &Node, content: &Id) -> Result<Listed, Failure> {
+    node.shelf().track(content).cloned().ok_or_else(|| {
+        Failure::not_found(format!(
+            "no page here lists the content {content}. See `djdns track list`"
+        ))
+    })
+}
+
+/// Fetches a content, and returns when it is here.
+fn fetch(peers: &Peers, track: &Track, pin: Pin, progress: Progress) -> Result<Fetched, Failure> {
+    let transfer = peers.fetch_content(track, pin);
+    let state = transfer.progress();
+    let mut changed = system::ticks();
+    let mut last = None;
+    loop {
+        let now = state.borrow().clone();
+        let idle = Duration::from_millis(system::ticks().saturating_sub(changed));
+        match &now {
+            Fetching::Done => break,
+            Fetching::Failed(why) => return Err(Failure::refused(why)),
+            Fetching::Waiting(why) if idle > CONTENT_SOURCE_PATIENCE => {
+                peers.cancel_content(&track.content);
+                return Err(Failure::unreachable(format!(
+                    "`{}` cannot be fetched now: {why}\nTry again when a node that has the content is connected",
+                    track.title
+                )));
+            }
+            Fetching::Fetching(_) if idle > CONTENT_SILENCE => {
+                peers.cancel_content(&track.content);
+                return Err(Failure::unreachable(format!(
+                    "no peer has sent anything for {} s\n\
+                     The data received so far is kept. Run the command again to resume",
+                    CONTENT_SILENCE.as_secs()
+                )));
+            }
+            Fetching::Fetching(pieces) => {
+                let done = u64::from(*pieces) * CONTENT_PIECE_BYTES as u64;
+                progress("fetching", done.min(track.size), track.size);
+            }
+            Fetching::Waiting(_) => {}
+        }
+        if last.as_ref() != Some(&now) {
+            changed = system::ticks();
+            last = Some(now);
+        }
+        system::pause(LOOK);
+    }
+    let liars = transfer.liars().into_iter().map(|(peer, count)| (peer.to_string(), count));
+    Ok(Fetched { size: track.size, liars: liars.collect() })
+}
+
+fn row(api: Api<'_>, album: &Release) -> AlbumRow {
+    AlbumRow {
+        id: album.id.to_string(),
+        page: album.page.to_string(),
+        title: album.title.clone(),
+        artist: album.artist.clone(),
+        date: album.date.clone(),
+        cover: album.cover.map(|cover| cover.to_string()),
+        names: album.owners.iter().map(ToString::to_string).collect(),
+        tracks: album.songs.iter().map(|song| track_row(api, &song.track)).collect(),
+    }
+}
+
+fn track_row(api: Api<'_>, track: &Track) -> TrackRow {
+    let held = api.node.content().ok().and_then(|store| store.get(&track.content));
+    let is_coming = || {
+        let peers = api.peers();
+        peers.is_some_and(|peers| peers.transfer(&track.content).is_some())
+    };
+    let state = match held.map(|held| held.pin) {
+        Some(Pin::None | Pin::Task) => "here",
+        Some(Pin::Person) => "pinned",
+        Some(Pin::Copy) => "copy",
+        None if is_coming() => "fetching",
+        None => "away",
+    };
+    TrackRow {
+        title: track.title.clone(),
+        artist: track.artist.clone(),
+        duration: track.duration,
+        size: track.size,
+        media_type: track.media_type.clone(),
+        content: track.content.to_string(),
+        state: state.to_owned(),
+    }
+}

@@ -1,0 +1,102 @@
+//! Answers requests about albums: their details, and the open proposals that list music.
+
+use std::collections::BTreeMap;
+
+use crate::{
+    features::music::{
+        api::{AlbumDetails, ProposedEntry, ProposedMusic, SongDetails},
+        library::{Release, Song},
+    },
+    governance::{
+        Governance, Proposal, State,
+        ballot::Choice,
+        operation::{Change, Register},
+    },
+    key::RawKey,
+    limits::CONTROL_PART_BYTES,
+    page::{name::Owner, record::RecordType},
+    store::content::{ContentStore, Pin},
+};
+
+/// What TAGS records add to an album's row.
+pub(crate) fn details(album: &Release) -> AlbumDetails {
+    let song = |song: &Song| SongDetails {
+        disc: song.disc,
+        number: song.number,
+        side: song.side.clone(),
+        artists: song.artists.clone(),
+        genres: song.genres.clone(),
+    };
+    AlbumDetails {
+        artists: album.artists.clone(),
+        genres: album.genres.clone(),
+        is_compilation: album.is_compilation,
+        added: album.added,
+        disc_titles: album.disc_titles.clone(),
+        songs: album.songs.iter().map(song).collect(),
+    }
+}
+
+/// The entries after `after` whose music open proposals would change.
+pub(crate) fn proposed(
+    page: &Governance,
+    store: &ContentStore,
+    user: &RawKey,
+    after: Option<&Owner>,
+) -> ProposedMusic {
+    let mut open: BTreeMap<&Owner, Vec<&Proposal>> = BTreeMap::new();
+    for proposal in page.proposals() {
+        if let Change::SetEntry(set) = &proposal.operation().change
+            && after.is_none_or(|after| set.owner > *after)
+            && is_foundation(page, proposal, &set.owner, user)
+        {
+            open.entry(&set.owner).or_default().push(proposal);
+        }
+    }
+    let (mut entries, mut bytes) = (Vec::new(), 0);
+    let mut chains = open.into_iter().filter_map(|(owner, open)| chain(page, owner, open, user));
+    while bytes < CONTROL_PART_BYTES
+        && let Some(entry) = chains.next()
+    {
+        let data = entry.sets.iter().flat_map(|set| &set.rdata);
+        bytes += data.map(|data| data.0.len()).sum::<usize>();
+        entries.push(entry);
+    }
+    let kept =
+        store.all().into_iter().filter(|(_, held)| !matches!(held.pin, Pin::None | Pin::Task));
+    let kept_bytes: u64 = kept.map(|(_, held)| held.tree.size()).sum();
+    let free_bytes = store.room().1.saturating_sub(kept_bytes);
+    ProposedMusic { entries, has_more: chains.next().is_some(), free_bytes }
+}
+
+/// Whether the user's next change of music builds on this proposal: it is open, the user has not rejected it, and it lists
+/// an album or is the user's own removal of an album.
+fn is_foundation(page: &Governance, proposal: &Proposal, owner: &Owner, user: &RawKey) -> bool {
+    let has_album = proposal.sets().is_some_and(|sets| sets.get(RecordType::ALBUM).is_some());
+    let is_own = proposal.statement().author().raw() == *user;
+    let mut own_ballots = proposal.cast().filter(|(voter, _)| voter.raw() == *user);
+    (has_album || is_own && page.ratified(owner).0.get(RecordType::ALBUM).is_some())
+        && matches!(page.state(proposal), State::Open | State::Waiting)
+        && !proposal.is_taken_back()
+        && !own_ballots.any(|(_, cast)| cast.choice == Choice::Reject)
+}
+
+/// Follows open proposals from the ratified version of an entry. Among rivals, the user's own comes first.
+fn chain(
+    page: &Governance,
+    owner: &Owner,
+    mut open: Vec<&Proposal>,
+    user: &RawKey,
+) -> Option<ProposedEntry> {
+    let is_own = |proposal: &Proposal| proposal.statement().author().raw() == *user;
+    open.sort_by_key(|proposal| (!is_own(proposal), proposal.statement().id()));
+    let mut last = page.version(&Register::Entry(owner.clone()));
+    let (mut by_user, mut by_others, mut sets) = (Vec::new(), Vec::new(), None);
+    while let Some(next) = open.iter().find(|next| next.operation().change.parent() == last) {
+        last = next.statement().id();
+        if is_own(next) { &mut by_user } else { &mut by_others }.push(last);
+        sets = next.sets();
+    }
+    let sets = sets?.as_slice().to_vec();
+    Some(ProposedEntry { owner: owner.clone(), sets, last, by_user, by_others })
+}

@@ -1,0 +1,70 @@
+//! Stores the many files that a client adds in one run.
+
+use crate::{
+    control::request::Failure,
+    features::music::api::{ContentAnswer, ImportRequest, Stored},
+    node::Node,
+    store::content::{Batch, Incoming},
+};
+
+/// The files that one connection is adding.
+#[derive(Default)]
+pub struct Importing {
+    /// The file that is not complete yet.
+    pub incoming: Option<Incoming>,
+    batch: Batch,
+    /// The complete files of this import, stored or in the batch.
+    count: u64,
+}
+
+impl Importing {
+    /// Answers a request. After a failure the files that are not stored yet are removed.
+    ///
+    /// # Errors
+    /// A [`Failure`] with a sentence for the user.
+    pub fn handle(
+        &mut self,
+        node: &Node,
+        request: ImportRequest,
+    ) -> Result<ContentAnswer, Failure> {
+        self.advance(node, request).inspect_err(|_| *self = Importing::default())
+    }
+
+    fn advance(&mut self, node: &Node, request: ImportRequest) -> Result<ContentAnswer, Failure> {
+        let store = node.content()?;
+        match request {
+            ImportRequest::Part { file, is_first, is_last, bytes } => {
+                if is_first && file == 0 {
+                    *self = Importing::default();
+                }
+                if is_first {
+                    self.incoming = Some(store.add(node.nonce()).map_err(Failure::refused)?);
+                }
+                let incoming = self.incoming.take().filter(|_| file == self.count);
+                let mut incoming = incoming.ok_or_else(interrupted)?;
+                incoming.write(&bytes.0).map_err(Failure::refused)?;
+                if !is_last {
+                    self.incoming = Some(incoming);
+                    return Ok(ContentAnswer::Done);
+                }
+                let staged = store.stage(&mut self.batch, incoming, node.now());
+                let staged = staged.map_err(Failure::refused)?;
+                self.count += 1;
+                let (size, root) = (staged.tree.size(), staged.tree.root());
+                Ok(ContentAnswer::Stored(Stored { content: staged.content, size, root }))
+            }
+            ImportRequest::Commit { files } if files == self.count => {
+                store.commit(&mut self.batch, node.now()).map_err(Failure::refused)?;
+                Ok(ContentAnswer::Done)
+            }
+            ImportRequest::Commit { .. } => Err(interrupted()),
+        }
+    }
+}
+
+/// Earlier files went to another connection, which took its batch with it.
+fn interrupted() -> Failure {
+    Failure::refused(
+        "the connection to the daemon was interrupted while files were being stored\nRun the command again",
+    )
+}

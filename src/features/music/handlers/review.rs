@@ -1,0 +1,138 @@
+//! Groups changes of music records into albums. Records that belong to no album are counted.
+
+use std::collections::{HashMap, HashSet};
+
+use crate::{
+    api::change::{AlbumAction, AlbumChange, EntryChange, MusicChange, Totals},
+    control::review::{ProposedAlbum, ProposedSong},
+    features::music::{
+        album::{MUSIC_TYPES, data},
+        library::{Release, Shelf, Song},
+    },
+    governance::Governance,
+    id::Id,
+    limits::{REVIEW_COVER_BYTES_MAX, REVIEW_PARTS_MAX, REVIEW_SONGS_MAX},
+    page::{
+        rdata::{Album, Track},
+        record::RecordType,
+    },
+};
+
+pub(crate) fn is_music(rtype: RecordType) -> bool {
+    MUSIC_TYPES.contains(&rtype)
+}
+
+/// The albums that these changes add, change and remove.
+pub(crate) fn of<'c>(
+    page: &Governance,
+    entries: impl Iterator<Item = &'c EntryChange>,
+) -> MusicChange {
+    let entries: Vec<&EntryChange> =
+        entries.filter(|entry| entry.changed_types().into_iter().any(is_music)).collect();
+    let name = page.page().name();
+    let before = entries.iter().filter_map(|one| Some((name, &one.owner, one.before.as_ref()?)));
+    let before = Shelf::new(before);
+    let after = Shelf::new(entries.iter().map(|one| (name, &one.owner, &one.after)));
+
+    let gone = before.releases().iter().filter(|old| after.release(&old.id).is_none());
+    let differs = |new: &&Release| before.release(&new.id) != Some(*new);
+    let (changed, added): (Vec<&Release>, Vec<&Release>) =
+        after.releases().iter().filter(differs).partition(|new| before.release(&new.id).is_some());
+    let gone: Vec<&Release> = gone.collect();
+    let albums = || gone.iter().chain(&changed).chain(&added);
+    let album_change = |album: &&Release| {
+        let songs = album.songs.len();
+        let action = match (before.release(&album.id), after.release(&album.id)) {
+            (Some(old), Some(new)) => edit(old, new),
+            (Some(_), None) => AlbumAction::Remove { songs },
+            (None, _) => AlbumAction::Add { songs },
+        };
+        AlbumChange { title: album.title.clone(), artist: album.artist.clone(), action }
+    };
+    let in_albums: HashSet<_> = albums().flat_map(|album| &album.owners).collect();
+    let mut others = entries.iter().filter(|entry| !in_albums.contains(&entry.owner));
+    let (stray_files, missing_songs) = strays(&entries, &after);
+    let playable = changed.iter().chain(&added).take(REVIEW_PARTS_MAX);
+    MusicChange {
+        names: entries.len(),
+        albums: albums().take(REVIEW_PARTS_MAX).map(album_change).collect(),
+        totals: Totals { added: added.len(), changed: changed.len(), removed: gone.len() },
+        added_songs: added.iter().map(|album| album.songs.len()).sum(),
+        other_names: others.next().map(|first| (first.owner.clone(), others.count())),
+        stray_files,
+        missing_songs,
+        playable: playable.map(|album| proposed(album, &after)).collect(),
+    }
+}
+
+fn edit(old: &Release, new: &Release) -> AlbumAction {
+    let only_in = |one: &Release, other: &Release| {
+        let other: HashSet<Id> = other.songs.iter().map(|song| song.track.content).collect();
+        one.songs.iter().filter(|song| !other.contains(&song.track.content)).count()
+    };
+    let (added, removed) = (only_in(new, old), only_in(old, new));
+    let old_songs: HashMap<Id, &Song> =
+        old.songs.iter().rev().map(|song| (song.track.content, song)).collect();
+    let is_retagged = |song: &Song| {
+        old_songs.get(&song.track.content).is_some_and(|known| {
+            (&known.track.title, &known.track.artist) != (&song.track.title, &song.track.artist)
+        })
+    };
+    let changed = new.songs.iter().filter(|song| is_retagged(song)).count();
+    AlbumAction::Edit {
+        songs: Totals { added, changed, removed },
+        is_cover_new: old.cover != new.cover,
+        is_title_new: old.title != new.title,
+        is_artist_new: old.artist != new.artist,
+    }
+}
+
+/// Counts the new records that the albums do not show: other files, and songs of albums that other entries list.
+fn strays(entries: &[&EntryChange], after: &Shelf) -> (usize, usize) {
+    let shown = after.releases().iter().flat_map(|album| {
+        album.songs.iter().map(|song| song.track.content).chain(cover(album, after))
+    });
+    let shown: HashSet<Id> = shown.collect();
+    let new = |rtype: RecordType| {
+        let of_entry = |one: &&EntryChange| {
+            let known: HashSet<&[u8]> = data(one.known_before().as_slice(), rtype).collect();
+            let new = data(one.after.as_slice(), rtype).filter(|record| !known.contains(record));
+            new.map(<[u8]>::to_vec).collect::<Vec<_>>()
+        };
+        entries.iter().flat_map(of_entry).collect::<Vec<_>>()
+    };
+    let is_stray = |record: &&Vec<u8>| {
+        Track::from_rdata(record).is_none_or(|track| !shown.contains(&track.content))
+    };
+    let files = new(RecordType::TRACK).iter().filter(is_stray).count();
+    let albums = new(RecordType::ALBUM);
+    let tracks =
+        albums.iter().filter_map(|record| Album::from_rdata(record)).flat_map(|it| it.tracks);
+    (files, tracks.filter(|content| after.track(content).is_none()).count())
+}
+
+/// The cover of an album, if it is a picture of a size that may be fetched without a click.
+fn cover(album: &Release, shelf: &Shelf) -> Option<Id> {
+    album.cover.filter(|cover| {
+        shelf.track(cover).is_some_and(|listed| {
+            listed.track.media_type.starts_with("image/")
+                && listed.track.size <= REVIEW_COVER_BYTES_MAX
+        })
+    })
+}
+
+fn proposed(album: &Release, shelf: &Shelf) -> ProposedAlbum {
+    let song = |Song { track, .. }: &Song| ProposedSong {
+        content: track.content,
+        title: track.title.clone(),
+        artist: track.artist.clone(),
+        seconds: track.duration,
+    };
+    ProposedAlbum {
+        title: album.title.clone(),
+        artist: album.artist.clone(),
+        cover: cover(album, shelf),
+        songs: album.songs.iter().take(REVIEW_SONGS_MAX).map(song).collect(),
+        more: album.songs.len().saturating_sub(REVIEW_SONGS_MAX),
+    }
+}

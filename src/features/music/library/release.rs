@@ -1,0 +1,171 @@
+//! Albums and songs as players, the console and commands show them (C4).
+
+use std::collections::HashMap;
+
+use super::is_audio;
+use crate::{
+    features::music::{
+        album::{Item, ListedAlbum},
+        details::{self, Place, VARIOUS_ARTISTS},
+    },
+    id::Id,
+    page::{
+        name::{Name, Owner},
+        rdata::Track,
+    },
+};
+
+/// An album with its songs in order. It has at least one song.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Release {
+    /// Made of its page, first entry and title, so it stays when tracks or other albums are added.
+    pub id: Id,
+    pub page: Name,
+    /// The entries that list it.
+    pub owners: Vec<Owner>,
+    /// Empty for tracks without an album.
+    pub title: String,
+    /// The album's artists as one text. May be empty.
+    pub artist: String,
+    /// `artist` as the ALBUM record spells it, such as `VA`.
+    pub listed_artist: String,
+    /// Each artist of the album. Empty only if `artist` is empty.
+    pub artists: Vec<String>,
+    /// The genres of all its songs.
+    pub genres: Vec<String>,
+    /// A year or a whole date. May be empty.
+    pub date: String,
+    pub is_compilation: bool,
+    /// The MusicBrainz id of the release. May be empty.
+    pub musicbrainz_id: String,
+    /// When its newest song was added, in seconds since 1970.
+    pub added: u64,
+    /// The content of its picture.
+    pub cover: Option<Id>,
+    /// The discs that have a title.
+    pub disc_titles: Vec<(u32, String)>,
+    pub songs: Vec<Song>,
+}
+
+/// A file at a place in an album. One file can be several songs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Song {
+    /// Made of the album's id and the place, so it stays when the file is replaced. A song that was listed without TAGS
+    /// records gets another id when it gains them, and [`Shelf::song`](super::Shelf::song) finds it by both.
+    pub id: Id,
+    /// The id of its [`Release`].
+    pub album: Id,
+    /// Title, artists as one text, duration, content hash, size, media type, and when it was added.
+    pub track: Track,
+    /// Each artist. Empty only if `track.artist` is empty.
+    pub artists: Vec<String>,
+    pub genres: Vec<String>,
+    /// Counted from 1.
+    pub disc: u32,
+    /// The number on the disc: from the tags, or else its position. The sides of a record are counted through.
+    pub number: u32,
+    /// The side and number on a record, such as `B1`.
+    pub side: Option<String>,
+}
+
+impl Release {
+    /// `None` if the album has no audio.
+    pub(super) fn new(id: Id, page: &Name, album: ListedAlbum) -> Option<Release> {
+        let ListedAlbum { owners, title, artist, date, cover, mut items, .. } = album;
+        items.retain(|item| is_audio(&item.track.media_type));
+        let added = items.iter().map(|item| item.track.created).max()?;
+        let all = || items.iter().filter_map(|item| item.details.as_ref());
+        let listed_artist = artist;
+        let artist = details::album_artist(&listed_artist).to_owned();
+        let several = items.iter().filter_map(|item| {
+            let tags = item.details.as_ref()?;
+            match (tags.album_artist == artist, item.track.artist == artist) {
+                (true, _) => Some(&tags.album_artists),
+                (_, true) if tags.album_artist.is_empty() => Some(&tags.artists),
+                _ => None,
+            }
+        });
+        let artists = each(several.into_iter().find(|names| !names.is_empty()), &artist);
+        let titled = all().filter(|tags| !tags.disc_title.is_empty());
+        let mut disc_titles: Vec<(u32, String)> =
+            titled.map(|tags| (tags.place.normal().disc, tags.disc_title.clone())).collect();
+        disc_titles.dedup_by_key(|(disc, _)| *disc);
+        let release = all().map(|tags| &tags.release).find(|release| !release.is_empty());
+        Some(Release {
+            id,
+            page: page.clone(),
+            genres: details::distinct(all().flat_map(|tags| &tags.genres)),
+            is_compilation: artist == VARIOUS_ARTISTS || all().any(|tags| tags.is_compilation),
+            musicbrainz_id: release.cloned().unwrap_or_default(),
+            cover: cover.map(|cover| cover.content),
+            songs: songs(id, items),
+            owners,
+            title,
+            artist,
+            listed_artist,
+            artists,
+            date,
+            added,
+            disc_titles,
+        })
+    }
+
+    /// The year of its date.
+    pub(crate) fn year(&self) -> Option<u32> {
+        self.date.get(..4)?.parse().ok()
+    }
+
+    /// The playing time in seconds.
+    pub(crate) fn duration(&self) -> u64 {
+        self.songs.iter().map(|song| u64::from(song.track.duration)).sum()
+    }
+}
+
+impl Song {
+    /// The id that the song has if it is listed without TAGS records.
+    pub(crate) fn id_without_place(&self) -> Id {
+        song_id(self.album, &self.track.content.to_string(), 1)
+    }
+}
+
+fn song_id(album: Id, key: &str, occurrence: u32) -> Id {
+    Id::hash(&[album.as_bytes(), &occurrence.to_be_bytes(), key.as_bytes()])
+}
+
+/// The names in `several`, or else the one name in `text`.
+fn each(several: Option<&Vec<String>>, text: &str) -> Vec<String> {
+    match several.filter(|names| !names.is_empty()) {
+        Some(names) => names.clone(),
+        None => Vec::from_iter((!text.is_empty()).then(|| text.to_owned())),
+    }
+}
+
+fn songs(album: Id, items: Vec<Item>) -> Vec<Song> {
+    let mut songs: Vec<Song> = Vec::with_capacity(items.len());
+    let mut seen: HashMap<String, u32> = HashMap::with_capacity(items.len());
+    for Item { track, details } in items {
+        let (last_disc, last_number) = songs.last().map_or((1, 0), |last| (last.disc, last.number));
+        let place = details
+            .as_ref()
+            .map_or(Place { disc: last_disc, ..Place::default() }, |tags| tags.place.normal());
+        let next = if place.disc == last_disc { last_number.saturating_add(1) } else { 1 };
+        let key = match &details {
+            Some(tags) => format!("{} {} {} {}", place.disc, place.side, place.number, tags.file),
+            None => track.content.to_string(),
+        };
+        let repeats = seen.entry(key.clone()).or_default();
+        *repeats += 1;
+        let details = details.unwrap_or_default();
+        songs.push(Song {
+            id: song_id(album, &key, *repeats),
+            album,
+            artists: each(Some(&details.artists), &track.artist),
+            genres: details.genres,
+            disc: place.disc,
+            number: if place.number == 0 || place.side != 0 { next } else { place.number },
+            side: place.side_letter().map(|_| place.label(false, 0)),
+            track,
+        });
+    }
+    songs
+}

@@ -1,0 +1,34 @@
+//! Limits of the Subsonic API and of what players save on this machine.
+//!
+//! Each saved file stays below [`NOTE_BYTES_MAX`](super::NOTE_BYTES_MAX) at these limits.
+
+use std::time::Duration;
+
+use crate::limits::MIB;
+
+/// Items in a list of albums or of random songs (the Subsonic API's own limit).
+pub(crate) const PLAYER_LIST_MAX: usize = 500;
+/// Bytes of the body of a request (choice: the ids of the longest playlist take 770 kB).
+pub(crate) const PLAYER_FORM_BYTES_MAX: usize = MIB;
+/// Requests that are worked on at a time (choice: a full sync of one player does not delay another player).
+pub(crate) const PLAYER_WORKERS: usize = 4;
+/// Players whose current song and random order are remembered (choice: a household has a tenth).
+pub(crate) const PLAYER_SESSIONS_MAX: usize = 64;
+/// How long a song counts as playing after it should have ended (choice: a short pause).
+pub(crate) const PLAYER_PLAYING_GRACE: Duration = Duration::from_secs(300);
+/// Songs, albums and artists with a star or a rating (choice: a file of 2 MB).
+pub(crate) const PLAYER_STARS_MAX: usize = 50_000;
+/// Songs with a play count. The least recently played song is dropped first (choice: a file of 2 MB).
+pub(crate) const PLAYER_HISTORY_MAX: usize = 50_000;
+/// Playlists (choice: more than a player's list can usefully show).
+pub(crate) const PLAYER_PLAYLISTS_MAX: usize = 1000;
+/// Songs in one playlist, or in the play queue (choice: a month of music).
+pub(crate) const PLAYER_PLAYLIST_SONGS_MAX: usize = 10_000;
+/// Songs in all playlists together (choice: 3.4 MB).
+pub(crate) const PLAYER_PLAYLIST_ENTRIES_MAX: usize = 100_000;
+/// Bookmarks (choice: one for each audio book of a large collection).
+pub(crate) const PLAYER_BOOKMARKS_MAX: usize = 1000;
+/// Bytes of the name of a playlist or of a player (choice: 66 characters in most scripts).
+pub(crate) const PLAYER_NAME_BYTES_MAX: usize = 200;
+/// Bytes of the comment on a playlist or a bookmark (choice: a short paragraph).
+pub(crate) const PLAYER_COMMENT_BYTES_MAX: usize = 500;

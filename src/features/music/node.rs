@@ -1,0 +1,323 @@
+//! The content that pages list, and the part of it that this node has (C1, C2).
+
+use std::{
+    collections::BTreeMap,
+    io::{self, Write},
+    sync::{
+        Arc, Mutex, MutexGuard, OnceLock,
+        atomic::{AtomicU64, Ordering},
+    },
+};
+
+use data_encoding::BASE32_NOPAD;
+
+use super::{
+    library::{Listed, Shelf},
+    listening::PlayerFile,
+};
+use crate::{
+    content::replicas::Keep,
+    control::request::Failure,
+    governance::{Governance, operation::Register},
+    id::Id,
+    limits::{CONTENT_STORE_BYTES, WISHES_MAX},
+    mutex::lock,
+    node::{Node, sentence},
+    os::permissions,
+    page::{
+        Page,
+        entry::RecordSets,
+        name::{Name, Owner},
+        rdata::{AgentEntry, Track},
+        record::RecordType,
+        trie::Trie,
+    },
+    store::{
+        StoreError,
+        content::ContentStore,
+        files::{self, Declared},
+    },
+};
+
+/// The types of records that are found in all pages at once.
+const LISTED: [RecordType; 4] =
+    [RecordType::TRACK, RecordType::ALBUM, RecordType::TAGS, RecordType::AGENT];
+
+/// The content of a node: what pages list, what is stored, and what is kept for others.
+#[derive(Default)]
+pub struct Library {
+    /// Opened at the first use: most commands never need it.
+    store: OnceLock<ContentStore>,
+    /// Bytes that it may have; 0 before that is known.
+    max: AtomicU64,
+    /// Lock it before the node's state.
+    listings: Mutex<Listings>,
+    keeps: Mutex<Option<BTreeMap<Id, Keep>>>,
+}
+
+/// What the pages list, and the shelf made of it.
+#[derive(Default)]
+struct Listings {
+    pages: BTreeMap<Id, Listing>,
+    shelf: Arc<Shelf>,
+}
+
+/// The entries of a page that have records of some types.
+pub(crate) struct Listing {
+    name: Name,
+    types: &'static [RecordType],
+    /// The sealed state to which [`Listing::sealed`] belongs.
+    state: Trie,
+    sealed: BTreeMap<Owner, RecordSets>,
+    /// Ratified entries that are not sealed yet.
+    soft: BTreeMap<Owner, RecordSets>,
+}
+
+impl Listing {
+    pub(crate) fn new(name: &Name, types: &'static [RecordType]) -> Listing {
+        let (state, sealed, soft) = Default::default();
+        Listing { name: name.clone(), types, state, sealed, soft }
+    }
+
+    /// Whether the page listed nothing at the last update, and has not changed since.
+    fn stays_empty(&self, page: &Governance) -> bool {
+        self.sealed.is_empty()
+            && self.soft.is_empty()
+            && self.state.root() == page.page().state().root()
+            && page.soft_owners().next().is_none()
+    }
+
+    /// Follows the page to its present state. Returns whether its entries have changed.
+    pub(crate) fn update(&mut self, page: &Governance) -> bool {
+        let state = page.page().state();
+        // What was sealed before, at each name that the new state changes.
+        let mut replaced: BTreeMap<Owner, Option<RecordSets>> = BTreeMap::new();
+        if state.root() != self.state.root() {
+            let (sealed, types) = (&mut self.sealed, self.types);
+            self.state.diff(state, &mut |difference| {
+                let listed = |value| Page::entry_with(value, types);
+                if let Some((owner, _)) = difference.left.and_then(listed) {
+                    let before = sealed.remove(&owner);
+                    replaced.entry(owner).or_insert(before);
+                }
+                if let Some((owner, sets)) = difference.right.and_then(listed) {
+                    let before = sealed.insert(owner.clone(), sets);
+                    replaced.entry(owner).or_insert(before);
+                }
+            });
+            self.state = state.clone();
+        }
+        // A change of any other name must not rebuild a large library.
+        let matters = |(owner, sets): &(Owner, RecordSets)| {
+            self.sealed.contains_key(owner)
+                || sets.iter().any(|set| self.types.contains(&set.rtype))
+        };
+        let soft = page.soft_owners().map(|owner| (owner.clone(), page.ratified(owner).0));
+        let soft: BTreeMap<Owner, RecordSets> = soft.filter(matters).collect();
+        let earlier = std::mem::replace(&mut self.soft, soft);
+        // The seal of a ratified entry changes nothing either.
+        let differs = |owner: &Owner| {
+            let sealed = self.sealed.get(owner);
+            let was_sealed = replaced.get(owner).map_or(sealed, Option::as_ref);
+            earlier.get(owner).or(was_sealed) != self.soft.get(owner).or(sealed)
+        };
+        replaced.keys().chain(earlier.keys()).chain(self.soft.keys()).any(differs)
+    }
+
+    pub(crate) fn entries(&self) -> impl Iterator<Item = (&Name, &Owner, &RecordSets)> {
+        let sealed = self.sealed.iter().filter(|(owner, _)| !self.soft.contains_key(owner));
+        sealed.chain(&self.soft).map(|(owner, sets)| (&self.name, owner, sets))
+    }
+}
+
+impl Node {
+    /// The stored content.
+    ///
+    /// # Errors
+    /// When its directory cannot be read.
+    pub fn content(&self) -> Result<&ContentStore, Failure> {
+        if let Some(store) = self.features.music.store.get() {
+            return Ok(store);
+        }
+        let max = match self.features.music.max.load(Ordering::Relaxed) {
+            0 => CONTENT_STORE_BYTES,
+            max => max,
+        };
+        let store =
+            ContentStore::open(&self.data_dir, max, self.now()).map_err(Failure::refused)?;
+        Ok(self.features.music.store.get_or_init(|| store))
+    }
+
+    /// Sets how many bytes all content may take.
+    pub fn set_content_max(&self, max: u64) {
+        self.features.music.max.store(max, Ordering::Relaxed);
+        self.features.music.store.get().inspect(|store| store.set_max(max));
+    }
+
+    /// Albums and tracks of all pages, as they are now.
+    pub fn shelf(&self) -> Arc<Shelf> {
+        self.music_listings().shelf.clone()
+    }
+
+    /// A file that an open proposal would list.
+    pub(crate) fn proposed_music(&self, content: &Id) -> Option<Listed> {
+        let pages = self.listing_pages(|page| page.proposals().next().is_some());
+        pages.iter().find_map(|page| {
+            page.proposals().filter(|proposal| !proposal.is_taken_back()).find_map(|proposal| {
+                let records = proposal.sets()?.get(RecordType::TRACK)?.rdata.iter();
+                let mut tracks = records.filter_map(|data| Track::from_rdata(&data.0));
+                let track = tracks.find(|track| track.content == *content)?;
+                let Register::Entry(owner) = proposal.register() else { return None };
+                Some(Listed { page: page.page().name().clone(), owner, track })
+            })
+        })
+    }
+
+    /// The agents that pages list, with the page and the name of each. `is_meant` chooses the pages.
+    pub fn listed_agents(
+        &self,
+        is_meant: impl Fn(&Governance) -> bool,
+    ) -> Vec<(Governance, Owner, AgentEntry)> {
+        let pages = self.pages();
+        let listings = self.music_listings();
+        let mut agents = Vec::new();
+        for page in pages.into_iter().filter(is_meant) {
+            let Some(listing) = listings.pages.get(&page.page().id()) else { continue };
+            for (_, owner, sets) in listing.entries() {
+                let sets = sets.iter().filter(|set| set.rtype == RecordType::AGENT);
+                let entries = sets.flat_map(|set| &set.rdata);
+                let entries = entries.filter_map(|data| AgentEntry::from_rdata(&data.0));
+                agents.extend(entries.map(|entry| (page.clone(), owner.clone(), entry)));
+            }
+        }
+        agents
+    }
+
+    /// What the pages list, as they are now.
+    fn music_listings(&self) -> MutexGuard<'_, Listings> {
+        let mut listings = lock(&self.features.music.listings);
+        let Listings { pages: known, shelf } = &mut *listings;
+        let mut skipped = Vec::new();
+        let pages = self.listing_pages(|page| {
+            let id = page.page().id();
+            let stays_empty = known.get(&id).is_some_and(|listing| listing.stays_empty(page));
+            skipped.extend(stays_empty.then_some(id));
+            !stays_empty
+        });
+        let before = known.len();
+        known.retain(|id, _| {
+            skipped.binary_search(id).is_ok()
+                || pages.binary_search_by_key(id, |page| page.page().id()).is_ok()
+        });
+        let mut has_changed = known.len() < before;
+        for page in &pages {
+            let new = || Listing::new(page.page().name(), &LISTED);
+            has_changed |= known.entry(page.page().id()).or_insert_with(new).update(page);
+        }
+        if has_changed {
+            *shelf = Arc::new(Shelf::new(known.values().flat_map(Listing::entries)));
+        }
+        listings
+    }
+
+    /// The password of players, which is made at the first use. It opens nothing else.
+    ///
+    /// # Errors
+    /// When its file cannot be read or written.
+    pub fn player_password(&self) -> Result<String, Failure> {
+        let path = self.data_dir.join("player-password");
+        let failed = |error: io::Error| Failure::refused(format!("{}: {error}", path.display()));
+        match crate::config::file::read_text(&path) {
+            Ok(text) if !text.trim().is_empty() => return Ok(text.trim().to_owned()),
+            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(failed(error)),
+            _ => {}
+        }
+        let password = BASE32_NOPAD.encode(&(self.env.random)()[..15]).to_lowercase();
+        let file =
+            permissions::private_options().write(true).create(true).truncate(true).open(&path);
+        file.and_then(|mut file| writeln!(file, "{password}")).map_err(failed)?;
+        Ok(password)
+    }
+
+    /// What players have saved in a file. It is empty if the file does not exist, or was set aside.
+    pub(crate) fn player_file(&self, file: PlayerFile) -> Vec<u8> {
+        self.store.load(declared(file))
+    }
+
+    pub(crate) fn set_player_file(
+        &self,
+        file: PlayerFile,
+        content: &[u8],
+    ) -> Result<(), StoreError> {
+        self.store.save(declared(file), content)
+    }
+
+    /// The pages of whose content this node keeps copies.
+    ///
+    /// # Errors
+    /// When the file with them cannot be read.
+    pub fn keeps(&self) -> Result<BTreeMap<Id, Keep>, Failure> {
+        let mut keeps = lock(&self.features.music.keeps);
+        if let Some(keeps) = &*keeps {
+            return Ok(keeps.clone());
+        }
+        let read = read_keeps(&self.store.load(files::KEEPS));
+        Ok(keeps.insert(read).clone())
+    }
+
+    /// Keeps copies of a page's content, or no longer.
+    ///
+    /// # Errors
+    /// When the file with these settings cannot be written, or has [`WISHES_MAX`] rows.
+    pub(crate) fn set_keep(&self, page: &Id, keep: Option<Keep>) -> Result<(), Failure> {
+        let mut changed = self.keeps()?;
+        match keep {
+            Some(keep) => changed.insert(*page, keep),
+            None => changed.remove(page),
+        };
+        if changed.len() > WISHES_MAX {
+            return Err(Failure::refused(format!(
+                "content of {WISHES_MAX} pages is kept already, which is the limit\n\
+                 Stop keeping the content of a page with `djdns track keep PAGE --copies 0`"
+            )));
+        }
+        self.store.save(files::KEEPS, &write_keeps(&changed)).map_err(sentence)?;
+        *lock(&self.features.music.keeps) = Some(changed);
+        Ok(())
+    }
+}
+
+fn declared(file: PlayerFile) -> &'static Declared {
+    Declared::of(file.name()).expect("the table has every file of players")
+}
+
+/// Lines of page id, copies and bytes.
+fn write_keeps(keeps: &BTreeMap<Id, Keep>) -> Vec<u8> {
+    let line = |(page, keep): (&Id, &Keep)| format!("{page} {} {}\n", keep.copies, keep.bytes_max);
+    keeps.iter().map(line).collect::<String>().into_bytes()
+}
+
+fn read_keeps(text: &[u8]) -> BTreeMap<Id, Keep> {
+    let line = |line: &str| {
+        let mut words = line.split(' ');
+        let page = Id::from_hex(words.next()?)?;
+        let (copies, bytes_max) = (words.next()?.parse().ok()?, words.next()?.parse().ok()?);
+        Some((page, Keep { copies, bytes_max }))
+    };
+    String::from_utf8_lossy(text).lines().filter_map(line).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn keeps_are_read_as_written() {
+        let keeps = BTreeMap::from([
+            (Id::hash(&[b"a"]), Keep { copies: 3, bytes_max: 50 << 30 }),
+            (Id::hash(&[b"b"]), Keep { copies: 1, bytes_max: 0 }),
+        ]);
+        assert_eq!(read_keeps(&write_keeps(&keeps)), keeps);
+        assert_eq!(read_keeps(b"x\n\n1 2 3\n"), BTreeMap::new());
+    }
+}

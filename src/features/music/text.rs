@@ -1,0 +1,83 @@
+//! Describes changes of music records as albums. Records that belong to no album are counted.
+
+use crate::{
+    api::change::{AlbumAction, AlbumChange, MusicChange, Totals},
+    page::name::Name,
+    text::{
+        change::{name, quoted},
+        sentence::{Clause, Description, Text, count, words},
+    },
+};
+
+pub(crate) fn describe(page: &Name, music: &MusicChange) -> Description {
+    let Totals { added, changed, removed } = music.totals;
+    let to_the_music = |n| Clause::act("make", words![count(n, "change"), " to the music"]);
+    let clauses = music.albums.iter().map(clause).collect();
+    let mut description = Description { clauses, ..Description::default() };
+    description.summary = (music.totals.sum() > 2).then(|| match music.other_names {
+        Some(_) => to_the_music(music.names),
+        None if removed + changed > 0 => to_the_music(music.totals.sum()),
+        None => Clause::act(
+            "add",
+            words![count(added, "album"), ", ", count(music.added_songs, "song")],
+        ),
+    });
+    let unlisted = music.totals.sum().saturating_sub(music.albums.len());
+    if unlisted > 0 {
+        description.note(format!(
+            "Not listed here: {}. In all: {added} added, {changed} changed, {removed} removed.",
+            count(unlisted, "more album")
+        ));
+    }
+    if let Some((first, more)) = &music.other_names {
+        let names = Text::list([name(page, first).into()], *more, "and");
+        description.clauses.push(Clause::act("change", words!["the music records at ", names]));
+    }
+    if music.stray_files > 0 {
+        description.warn(format!(
+            "This also lists {} that cannot be played or shown here.",
+            count(music.stray_files, "file")
+        ));
+    }
+    if music.missing_songs > 0 {
+        description.note(format!(
+            "This also refers to {} that this change does not contain.",
+            count(music.missing_songs, "song")
+        ));
+    }
+    description
+}
+
+fn clause(album: &AlbumChange) -> Clause {
+    let with_songs = |songs| words![titled(album), ", ", count(songs, "song")];
+    match album.action {
+        AlbumAction::Add { songs } => Clause::act("add", with_songs(songs)),
+        AlbumAction::Remove { songs } => Clause::act("remove", with_songs(songs)),
+        AlbumAction::Edit { songs, is_cover_new, is_title_new, is_artist_new } => {
+            let edits = [
+                (songs.added > 0).then(|| count(songs.added, "new song")),
+                (songs.removed > 0).then(|| count(songs.removed, "removed song")),
+                (songs.changed > 0).then(|| count(songs.changed, "renamed song")),
+                is_cover_new.then(|| "another cover".to_owned()),
+                is_title_new.then(|| "another title".to_owned()),
+                is_artist_new.then(|| "another artist".to_owned()),
+            ];
+            let edits = Text::list(edits.into_iter().flatten().map(Text::from), 0, "and");
+            if edits.is_empty() {
+                Clause::act("change", words!["the details of ", titled(album)])
+            } else {
+                Clause::act("change", words![titled(album), ": ", edits])
+            }
+        }
+    }
+}
+
+/// "the album “Title” by “Artist”".
+fn titled(AlbumChange { title, artist, .. }: &AlbumChange) -> Text {
+    let by = if artist.is_empty() { Text::default() } else { words![" by ", quoted(artist)] };
+    if title.is_empty() {
+        words!["music without an album", by]
+    } else {
+        words!["the album ", quoted(title), by]
+    }
+}

@@ -1,0 +1,215 @@
+//! The request that opens a stream to a shared service, its refusals, and the errors that a visitor sees (W4).
+//!
+//! ```text
+//! request    flags:u8  page id:32  length:u8  name in wire form   then the visitor's bytes
+//! response   status:u8                                            then, after status 0, the service's bytes
+//! ```
+
+use crate::{id::Id, key::RawKey, page::name::Name};
+
+pub(crate) mod api;
+pub(crate) mod calls;
+pub(crate) mod cli;
+#[warn(missing_docs)]
+pub(crate) mod client;
+pub(crate) mod daemon;
+pub(crate) mod handlers;
+pub(crate) mod limits;
+pub(crate) mod network;
+pub(crate) mod node;
+pub(crate) mod peers;
+
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod fuzz;
+
+/// A service, as its SERVICE record describes it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Target {
+    pub node: RawKey,
+    /// The page that has the record.
+    pub page: Id,
+    pub name: Name,
+}
+
+/// On whose behalf the visiting node opens a stream.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Caller {
+    /// A user who may control the daemon. The stream has the rights of the node.
+    Participant,
+    /// Another user of the machine, who reaches only public services.
+    Guest,
+    /// The client of a reverse proxy, who reaches only public services, whichever user runs the proxy.
+    Proxied,
+}
+
+/// The first bytes of a stream.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct StreamRequest {
+    pub page: Id,
+    pub name: Name,
+    /// Whether the visiting node gives up its rights as a participant's node.
+    pub is_guest: bool,
+}
+
+const GUEST: u8 = 1;
+
+impl StreamRequest {
+    /// Bytes before the name. The last of them is the name's length.
+    pub const HEAD_BYTES: usize = 34;
+
+    pub fn new(target: &Target, caller: Caller) -> StreamRequest {
+        let is_guest = caller != Caller::Participant;
+        StreamRequest { page: target.page, name: target.name.clone(), is_guest }
+    }
+
+    pub fn write(&self) -> Vec<u8> {
+        let (flags, name) = (if self.is_guest { GUEST } else { 0 }, self.name.wire());
+        [&[flags][..], self.page.as_bytes(), &[name.len() as u8], name].concat()
+    }
+
+    /// `None` for a malformed name, and for unknown flags, which may restrict the stream.
+    pub fn read(head: &[u8; Self::HEAD_BYTES], name: &[u8]) -> Option<StreamRequest> {
+        let [flags @ (0 | GUEST), page @ .., _] = *head else { return None };
+        let name = Name::from_wire(name).ok()?;
+        Some(StreamRequest { page: Id::from_bytes(page), name, is_guest: flags == GUEST })
+    }
+}
+
+/// The status of a stream that is open.
+pub(crate) const OPEN: u8 = 0;
+
+/// Why a sharing node does not open a stream. The numbers are the status of the response.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Refusal {
+    NotShared = 1,
+    NotAdmitted = 2,
+    NotListening = 3,
+    Busy = 4,
+}
+
+impl Refusal {
+    /// The refusal with this status. An unknown status counts as [`Refusal::NotShared`].
+    pub fn read(status: u8) -> Option<Refusal> {
+        match status {
+            OPEN => None,
+            2 => Some(Refusal::NotAdmitted),
+            3 => Some(Refusal::NotListening),
+            4 => Some(Refusal::Busy),
+            _ => Some(Refusal::NotShared),
+        }
+    }
+
+    /// What the refusal means for this caller.
+    pub fn error(self, caller: Caller) -> ServiceError {
+        match (self, caller) {
+            (Refusal::NotShared, _) => ServiceError::NotShared,
+            (Refusal::NotAdmitted, Caller::Participant) => ServiceError::NotAdmitted,
+            (Refusal::NotAdmitted, Caller::Guest) => ServiceError::OtherUser,
+            (Refusal::NotAdmitted, Caller::Proxied) => ServiceError::Proxied,
+            (Refusal::NotListening, _) => ServiceError::NotListening,
+            (Refusal::Busy, _) => ServiceError::Busy,
+        }
+    }
+}
+
+/// Why a visitor does not reach a service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum ServiceError {
+    #[error("the machine that the name leads to does not share this service")]
+    NotShared,
+    #[error("the service is for participants only, and this machine is no participant's node")]
+    NotAdmitted,
+    #[error("the service is for participants only, and you are another user of this machine")]
+    OtherUser,
+    #[error("the service is for participants only, and this request came through a proxy")]
+    Proxied,
+    #[error("the service is shared, but no program listens on its port")]
+    NotListening,
+    #[error("the service has too many open connections")]
+    Busy,
+    #[error("the machine that shares the service cannot be reached")]
+    Unreachable,
+    #[error("the machine that the name leads to runs a version of djdns without services")]
+    OldNode,
+    #[error("this machine's daemon has no connections to other nodes")]
+    PeersOff,
+    #[error("the name's SERVICE record has an invalid node key")]
+    InvalidKey,
+}
+
+impl ServiceError {
+    /// The likely cause and the remedy.
+    pub fn advice(self) -> &'static str {
+        match self {
+            ServiceError::NotShared => {
+                "The service was turned off, or was never shared there. `djdns share` on that machine turns it on"
+            }
+            ServiceError::NotAdmitted => {
+                "If you are a participant of the name's page, `djdns host PAGE` makes this machine your node"
+            }
+            ServiceError::OtherUser => {
+                "Only users who may run commands on this machine's daemon reach it. For the system service, these are \
+                 the members of the group djdns"
+            }
+            ServiceError::Proxied => {
+                "Open it on a participant's machine, without the proxy. `djdns share --public` opens it to everybody"
+            }
+            ServiceError::NotListening => {
+                "The program has to be started on the machine that shares it. `djdns share list` there shows the port"
+            }
+            ServiceError::Busy => "Close some connections to it, or try again later",
+            ServiceError::Unreachable => {
+                "It may be switched off or offline. `djdns peers` shows the connections of this machine"
+            }
+            ServiceError::OldNode => "djdns has to be upgraded on that machine",
+            ServiceError::PeersOff => {
+                "The daemon is still starting, or runs with `--listen off`. `djdns status` shows which"
+            }
+            ServiceError::InvalidKey => {
+                "`djdns share` on the machine with the service proposes a correct record"
+            }
+        }
+    }
+
+    /// The status of the gateway's error page (RFC 9110 section 15).
+    pub fn http_status(self) -> u16 {
+        match self {
+            ServiceError::NotAdmitted | ServiceError::OtherUser | ServiceError::Proxied => 403,
+            ServiceError::NotListening | ServiceError::OldNode | ServiceError::InvalidKey => 502,
+            ServiceError::NotShared | ServiceError::Busy | ServiceError::PeersOff => 503,
+            ServiceError::Unreachable => 504,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(bytes: &[u8]) -> Option<StreamRequest> {
+        let (head, name) = bytes.split_first_chunk()?;
+        StreamRequest::read(head, name)
+    }
+
+    fn request() -> StreamRequest {
+        let name = Name::parse("films.club").unwrap();
+        StreamRequest { page: Id::from_bytes([7; 32]), name, is_guest: true }
+    }
+
+    /// W4 accepts: a request in the documented form.
+    #[test]
+    fn a_request_has_the_documented_bytes() {
+        let bytes = [&[1][..], &[7; 32], b"\x0c\x05films\x04club\0"].concat();
+        assert_eq!(request().write(), bytes);
+        assert_eq!(read(&bytes), Some(request()));
+    }
+
+    /// W4 refuses: unknown flags, and a name that is cut off.
+    #[test]
+    fn malformed_requests_are_refused() {
+        let mut bytes = request().write();
+        assert_eq!(read(&bytes[..bytes.len() - 2]), None);
+        bytes[0] = 2;
+        assert_eq!(read(&bytes), None);
+    }
+}

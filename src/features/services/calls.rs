@@ -1,0 +1,18 @@
+//! The calls about shared services.
+
+use super::api::{ServiceRequest, Share, ShareReport};
+use crate::{
+    api::calls::declare_calls,
+    control::request::{Answer, Request},
+    page::name::Name,
+};
+
+declare_calls! {
+    within Request::Service, Answer::Services;
+    check(name: Name, port: u16, is_public: bool) -> ShareReport
+        = ServiceRequest::Check { name, port, is_public }, mut shares => shares.pop()?;
+    share(share: Share) -> ShareReport = ServiceRequest::Share(share), mut shares => shares.pop()?;
+    unshare(name: Name) -> ShareReport = ServiceRequest::Unshare { name }, mut shares => shares.pop()?;
+    list() -> Vec<ShareReport> = ServiceRequest::List, shares => shares;
+    pipe(name: Name) -> () = ServiceRequest::Pipe { name }, _ => ();
+}

@@ -1,0 +1,102 @@
+//! `djdns pipe`: connects standard input and output to a shared service.
+
+use std::{
+    io::{self, IsTerminal, Read, Write},
+    sync::mpsc,
+    thread,
+};
+
+use clap::Args;
+
+use crate::{
+    cli::{args, context::Context},
+    client::{ClientError, Name, Result},
+    control::request::Failure,
+    features::services::{client::PipeReader, limits::SERVICE_BUFFER_BYTES},
+    os::stdio,
+};
+
+/// Connect standard input and output to a shared service.
+///
+/// For ssh: `ssh -o ProxyCommand='djdns pipe %h' shell.ourclub`. The end of the input is passed on to the service, which
+/// can still respond. The command ends when both directions have ended. It needs a running daemon.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns pipe shell.ourclub")]
+pub struct Pipe {
+    /// The name of the service
+    #[arg(value_parser = args::name)]
+    name: Name,
+}
+
+/// What a copying thread reports.
+enum Ended {
+    Input,
+    Output,
+    /// The service accepts no more input, or the output's reader is gone.
+    Both,
+}
+
+impl Pipe {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        if context.json {
+            return Err(ClientError::invalid(
+                "a pipe carries the service's bytes, and has no --json",
+            ));
+        }
+        let (reader, mut writer) = context.pipe(&self.name)?;
+        let (input_ended, events) = mpsc::channel();
+        let output_ended = input_ended.clone();
+        thread::spawn(move || {
+            // If the pipe fails, the other thread learns the reason.
+            match stdio::input_file().and_then(|mut input| copy(&mut input, &mut writer)) {
+                Ok(true) if writer.finish().is_ok() => drop(input_ended.send(Ok(Ended::Input))),
+                Ok(_) => {}
+                Err(error) => drop(input_ended.send(Err(error))),
+            }
+        });
+        thread::spawn(move || output_ended.send(receive(reader, &output_ended)));
+        // A person at a terminal does not end the input after the service has closed.
+        let (mut is_input_done, mut is_output_done) = (io::stdin().is_terminal(), false);
+        while !(is_input_done && is_output_done) {
+            match events.recv().unwrap_or(Ok(Ended::Both)) {
+                Ok(Ended::Input) => is_input_done = true,
+                Ok(Ended::Output) => is_output_done = true,
+                Ok(Ended::Both) => break,
+                Err(error) => {
+                    return Err(Failure::unreachable(format!("the pipe broke: {error}")).into());
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Copies the service's bytes to standard output, closes it, and waits until the service stops reading as well.
+fn receive(mut reader: PipeReader, ended: &mpsc::Sender<io::Result<Ended>>) -> io::Result<Ended> {
+    if copy(&mut reader, &mut stdio::output_file()?)? {
+        stdio::close_output()?;
+        let _ = ended.send(Ok(Ended::Output));
+        reader.wait_until_stopped()?;
+    }
+    Ok(Ended::Both)
+}
+
+/// Copies without buffering, until the input ends. False: the output was closed before that.
+fn copy(input: &mut dyn Read, output: &mut dyn Write) -> io::Result<bool> {
+    use io::ErrorKind::{ConnectionReset, Interrupted};
+    let mut buffer = vec![0; SERVICE_BUFFER_BYTES];
+    loop {
+        let written = match input.read(&mut buffer) {
+            Ok(0) => return Ok(true),
+            Ok(count) => output.write_all(&buffer[..count]),
+            Err(error) if error.kind() == Interrupted => Ok(()),
+            Err(error) => return Err(error),
+        };
+        match written {
+            Err(error) if stdio::is_reader_gone(&error) || error.kind() == ConnectionReset => {
+                return Ok(false);
+            }
+            written => written?,
+        }
+    }
+}

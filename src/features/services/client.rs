@@ -1,0 +1,247 @@
+//! Shares local ports under names, and connects to the services that other machines share.
+
+use std::io::{self, Read, Write};
+
+use super::{
+    api::{PipeEnd, PipeMessage, ShareReport},
+    limits::SERVICE_BUFFER_BYTES,
+};
+use crate::{
+    api::calls::Call,
+    client::{
+        Client, ClientError, Proposal, ProposeOptions, Result, participant,
+        propose::entry::{self, Sets},
+    },
+    id::Id,
+    key::PublicKey,
+    page::{entry::Rdata, name::Name, rdata::ServiceRecord, record::RecordType},
+};
+
+/// Options of [`Client::share`] and [`Client::unshare`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct ShareOptions {
+    /// Admits every node, and not only the nodes of the page's participants.
+    pub public: bool,
+    /// Changes only this machine, and leaves the SERVICE record to a participant.
+    pub no_propose: bool,
+    /// The key, vote and reason for the proposal.
+    pub propose: ProposeOptions,
+}
+
+/// A local port that this machine shares.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct SharedService {
+    /// The name under which it is shared.
+    pub name: Name,
+    /// The page that has the name, and whose participants are admitted.
+    pub page: Id,
+    /// That page's name. `None` if the page is no longer stored here.
+    pub page_name: Option<Name>,
+    /// The TCP port on the loopback address.
+    pub port: u16,
+    /// Whether every node is admitted.
+    pub public: bool,
+    /// The key of this node, which the SERVICE record has to name.
+    pub node: PublicKey,
+    /// Whether the name leads to this node.
+    pub is_named: bool,
+    /// Whether a program listens on the port.
+    pub is_listening: bool,
+}
+
+impl SharedService {
+    fn of(report: ShareReport) -> Result<SharedService> {
+        let ShareReport { share, page_name, node, is_named, is_listening } = report;
+        Ok(SharedService {
+            name: share.name,
+            page: share.page,
+            page_name,
+            port: share.port,
+            public: share.is_public,
+            node: PublicKey::admit(node).map_err(|_| ClientError::UnexpectedResponse)?,
+            is_named,
+            is_listening,
+        })
+    }
+}
+
+/// The result of sharing or unsharing a service.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ShareChange {
+    /// The service.
+    pub service: SharedService,
+    /// The proposal that changes the SERVICE record, if one was made.
+    pub proposal: Option<Proposal>,
+}
+
+impl Client {
+    /// Shares a TCP port of this machine under a name, and proposes the SERVICE record unless the name leads here already.
+    ///
+    /// # Errors
+    /// If no page has the name, if the port belongs to djdns, or as [`Client::propose`]. Nothing is shared then.
+    pub fn share(&mut self, port: u16, name: &Name, options: &ShareOptions) -> Result<ShareChange> {
+        let checked =
+            self.call_about_shares(super::calls::check(name.clone(), port, options.public))?;
+        let data = Rdata(ServiceRecord { node: checked.node }.to_rdata().into());
+        let edit = |sets: &mut Sets, _: &Name| {
+            if sets.iter().any(|set| set.rtype == RecordType::SITE) {
+                return Err(ClientError::refused(format!(
+                    "{name} is a site, and cannot be a service as well\n\
+                     Choose another name, or first remove the site with `djdns site unpublish`"
+                )));
+            }
+            entry::set(sets, RecordType::SERVICE, None, data.clone())
+        };
+        let proposal = match checked.is_named || options.no_propose {
+            true => None,
+            false => Some(self.edit_record(&checked, options, &edit)?),
+        };
+        let shared = self.call_about_shares(super::calls::share(checked.share))?;
+        Ok(ShareChange { service: SharedService::of(shared)?, proposal })
+    }
+
+    /// Stops sharing a service, which ends its open connections. Then proposes to delete the SERVICE record, if that names
+    /// this node. A failure of that proposal is only a note.
+    ///
+    /// # Errors
+    /// If nothing is shared under the name.
+    pub fn unshare(&mut self, name: &Name, options: &ShareOptions) -> Result<ShareChange> {
+        let removed = self.call_about_shares(super::calls::unshare(name.clone()))?;
+        let edit = |sets: &mut Sets, _: &Name| entry::delete(sets, Some(RecordType::SERVICE));
+        let mut proposal = None;
+        if removed.is_named && !options.no_propose {
+            match self.edit_record(&removed, options, &edit) {
+                Ok(proposed) => proposal = Some(proposed),
+                Err(error) => self.hint(format!(
+                    "the service is off, but the deletion of its SERVICE record was not proposed\n{error}"
+                )),
+            }
+        }
+        Ok(ShareChange { service: SharedService::of(removed)?, proposal })
+    }
+
+    /// The services that this machine shares.
+    ///
+    /// # Errors
+    /// If the node cannot be reached.
+    pub fn shared_services(&mut self) -> Result<Vec<SharedService>> {
+        self.call_about_shares(super::calls::list())?.into_iter().map(SharedService::of).collect()
+    }
+
+    /// Opens a byte stream to the service of a name. Its two halves may be used by different threads.
+    ///
+    /// # Errors
+    /// If no daemon runs, the name is no service, or the service cannot be reached or does not admit this node.
+    pub fn pipe(&mut self, name: &Name) -> Result<(PipeReader, PipeWriter)> {
+        self.require_daemon()?;
+        self.call_about_shares(super::calls::pipe(name.clone()))?;
+        let connection = self.take_daemon_connection().ok_or(ClientError::UnexpectedResponse)?;
+        let ends = connection.into_pipe().and_then(|end| Ok((end.try_clone()?, end)));
+        let (reading, writing) = ends.map_err(ClientError::refused)?;
+        let reader = PipeReader {
+            end: reading,
+            unread: io::Cursor::default(),
+            has_ended: false,
+            is_stopped: false,
+        };
+        Ok((reader, PipeWriter(writing)))
+    }
+
+    fn edit_record(
+        &mut self,
+        report: &ShareReport,
+        options: &ShareOptions,
+        edit: &dyn Fn(&mut Sets, &Name) -> Result<()>,
+    ) -> Result<Proposal> {
+        // The page answers for the shared name, so its own name selects it.
+        let page = report.page_name.as_ref().ok_or(ClientError::UnexpectedResponse)?.to_string();
+        let key = participant::signer(self, &page, options.propose.key.as_deref())?;
+        self.edit_with(&page, &report.share.name.to_string(), &options.propose, &key, edit)
+    }
+
+    fn call_about_shares<T>(&mut self, call: Call<T>) -> Result<T> {
+        match self.call(call) {
+            Err(error) if self.is_connection_lost() => {
+                Err(self.explain_old_daemon(error, "does not know shared services"))
+            }
+            result => result,
+        }
+    }
+
+    /// Whether the daemon has closed the connection, as it does after a request that it does not know.
+    fn is_connection_lost(&mut self) -> bool {
+        self.daemon_runs().unwrap_or(false) && self.call(super::calls::list()).is_err()
+    }
+}
+
+/// The bytes that a service sends. Reading returns 0 once the service has finished sending.
+pub struct PipeReader {
+    end: PipeEnd,
+    unread: io::Cursor<Vec<u8>>,
+    has_ended: bool,
+    /// Whether the service accepts no more data.
+    is_stopped: bool,
+}
+
+impl PipeReader {
+    /// Waits until the service accepts no more data, and discards what it still sends.
+    ///
+    /// # Errors
+    /// If the stream fails.
+    pub fn wait_until_stopped(&mut self) -> io::Result<()> {
+        while !self.is_stopped {
+            self.receive()?;
+        }
+        Ok(())
+    }
+
+    fn receive(&mut self) -> io::Result<()> {
+        match self.end.receive()? {
+            Some(PipeMessage::Data(bytes)) => self.unread = io::Cursor::new(bytes),
+            Some(PipeMessage::End) => self.has_ended = true,
+            Some(PipeMessage::Stopped) => self.is_stopped = true,
+            Some(PipeMessage::Failed(why)) => return Err(io::Error::other(why)),
+            None => return Err(io::Error::other("this machine's daemon has stopped")),
+        }
+        Ok(())
+    }
+}
+
+impl Read for PipeReader {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        loop {
+            let count = self.unread.read(buffer)?;
+            if count > 0 || self.has_ended || buffer.is_empty() {
+                return Ok(count);
+            }
+            self.receive()?;
+        }
+    }
+}
+
+/// The bytes for a service. If both halves of a pipe are dropped without [`PipeWriter::finish`], the service sees a reset.
+pub struct PipeWriter(PipeEnd);
+
+impl PipeWriter {
+    /// Tells the service that no more data follows. The service can still send.
+    ///
+    /// # Errors
+    /// If the stream has failed.
+    pub fn finish(mut self) -> io::Result<()> {
+        self.0.send(&PipeMessage::End)
+    }
+}
+
+impl Write for PipeWriter {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let part = &bytes[..bytes.len().min(SERVICE_BUFFER_BYTES)];
+        self.0.send(&PipeMessage::Data(part.to_vec())).map(|()| part.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}

@@ -1,0 +1,184 @@
+//! Opens streams to shared services for the programs of this machine: for the gateway, and for `djdns pipe` (W4).
+
+use std::{
+    io,
+    net::SocketAddr,
+    sync::{Arc, OnceLock},
+};
+
+use tokio::{
+    io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf},
+    runtime::Handle,
+    sync::{Notify, Semaphore, mpsc},
+};
+
+use super::{
+    Caller, ServiceError, StreamRequest, Target,
+    api::{PipeEnd, PipeMessage, Takeover},
+    limits::{SERVICE_BUFFER_BYTES, SERVICE_PIPES_MAX},
+    network::ServiceStream,
+    peers::LocalPorts,
+};
+use crate::{
+    control::{request::Failure, socket_path},
+    daemon::handle::DaemonHandle,
+    node::Node,
+    os::{control_socket, tcp_owner},
+};
+
+/// The limits on the streams that a daemon opens for its own machine.
+pub(crate) struct Streams {
+    ports: OnceLock<LocalPorts>,
+    pipes: Arc<Semaphore>,
+}
+
+impl Default for Streams {
+    fn default() -> Streams {
+        Streams { ports: OnceLock::new(), pipes: Arc::new(Semaphore::new(SERVICE_PIPES_MAX)) }
+    }
+}
+
+/// The rights of the program that has connected from `peer` to the gateway at `local`. A user who may use the control socket has
+/// the rights of the node, since `djdns pipe` gives them to that user anyway.
+pub(crate) fn caller(node: &Node, peer: SocketAddr, local: SocketAddr) -> Caller {
+    let may_control = |user| control_socket::is_open_to(&socket_path(node.data_dir()), user);
+    match tcp_owner::connected_user(peer, local).is_some_and(may_control) {
+        true => Caller::Participant,
+        false => Caller::Guest,
+    }
+}
+
+/// Opens a stream to a service, on this machine or another.
+pub(crate) async fn open(
+    node: &Node,
+    daemon: &DaemonHandle,
+    target: Target,
+    caller: Caller,
+) -> Result<ServiceStream, ServiceError> {
+    if target.node != node.key().raw() {
+        return daemon.peers().ok_or(ServiceError::PeersOff)?.open_service(target, caller).await;
+    }
+    let ports = daemon.features.streams.ports.get_or_init(|| LocalPorts::new(node)).clone();
+    let admitted = Box::pin(ports.open(None, StreamRequest::new(&target, caller))).await;
+    admitted.map(ServiceStream::local).map_err(|refusal| refusal.error(caller))
+}
+
+/// Opens a stream for `djdns pipe`. Blocks. Returns the work that connects it to the command.
+pub(crate) fn open_pipe(
+    node: &Node,
+    daemon: &DaemonHandle,
+    target: Target,
+) -> Result<Takeover, Failure> {
+    let permit = daemon.features.streams.pipes.clone().try_acquire_owned().map_err(|_| {
+        Failure::refused(format!("{SERVICE_PIPES_MAX} pipes are open, which is the limit"))
+    })?;
+    let runtime = daemon.runtime().clone();
+    let stream = runtime.block_on(open(node, daemon, target, Caller::Participant));
+    let stream = stream.map_err(|error| {
+        let message = format!("{error}\n{}", error.advice());
+        match error.http_status() {
+            403 => Failure::refused(message),
+            _ => Failure::unreachable(message),
+        }
+    })?;
+    Ok(Takeover(Box::new(move |command| {
+        if let Err(error) = carry(&runtime, stream, command) {
+            tracing::debug!(%error, "a pipe could not be started");
+        }
+        drop(permit);
+    })))
+}
+
+/// Copies between a command and a service until the command disconnects or the stream fails. One thread blocks on each direction.
+fn carry(runtime: &Handle, stream: ServiceStream, mut command: PipeEnd) -> io::Result<()> {
+    let (mut from_service, mut to_service) = tokio::io::split(stream);
+    let (mut from_command, gone) = (command.try_clone()?, Notify::new());
+    let (failed, failures) = mpsc::channel(1);
+    let is_complete = std::thread::scope(|scope| {
+        let upload = std::thread::Builder::new().name("pipe".into()).spawn_scoped(scope, || {
+            let is_complete = upload(runtime, &mut from_command, &mut to_service, &failed);
+            gone.notify_one();
+            is_complete
+        })?;
+        runtime.block_on(async {
+            tokio::select! {
+                _ = download(&mut from_service, &mut command, failures) => {}
+                () = gone.notified() => {}
+            }
+        });
+        command.close();
+        io::Result::Ok(upload.join().unwrap_or(false))
+    })?;
+    if !is_complete {
+        from_service.unsplit(to_service).abort();
+    }
+    Ok(())
+}
+
+/// Copies from the command to the service, until the command disconnects. Returns whether the command's input was complete.
+/// A failed write is reported to `failures`, which closes when the download has ended.
+fn upload(
+    runtime: &Handle,
+    command: &mut PipeEnd,
+    service: &mut WriteHalf<ServiceStream>,
+    failures: &mpsc::Sender<io::Error>,
+) -> bool {
+    let (mut is_complete, mut has_failed) = (false, false);
+    while let Ok(Some(message)) = command.receive() {
+        is_complete |= matches!(message, PipeMessage::End);
+        let write = async {
+            match &message {
+                _ if has_failed => Ok(()),
+                PipeMessage::Data(bytes) => service.write_all(bytes).await,
+                _ => service.shutdown().await,
+            }
+        };
+        let written = runtime.block_on(async {
+            tokio::select! {
+                written = write => Some(written),
+                () = failures.closed() => None,
+            }
+        });
+        match written {
+            Some(Ok(())) => {}
+            Some(Err(error)) => {
+                has_failed = true;
+                let _ = failures.try_send(error);
+            }
+            None => return false,
+        }
+    }
+    is_complete
+}
+
+/// Copies from the service to the command, and reports the upload's failure. Returns only if the stream or the command fails.
+async fn download(
+    service: &mut ReadHalf<ServiceStream>,
+    command: &mut PipeEnd,
+    mut failures: mpsc::Receiver<io::Error>,
+) -> io::Result<()> {
+    let (mut buffer, mut has_ended) = (vec![0; SERVICE_BUFFER_BYTES], false);
+    loop {
+        let message = tokio::select! {
+            biased;
+            read = service.read(&mut buffer), if !has_ended => match read {
+                Ok(0) => PipeMessage::End,
+                Ok(count) => PipeMessage::Data(buffer[..count].to_vec()),
+                Err(error) => PipeMessage::Failed(error.to_string()),
+            },
+            failure = failures.recv() => match failure {
+                Some(error) if error.kind() != io::ErrorKind::BrokenPipe => {
+                    PipeMessage::Failed(error.to_string())
+                }
+                _ => PipeMessage::Stopped,
+            },
+        };
+        // This blocks, but the thread runs nothing else.
+        command.send(&message)?;
+        match message {
+            PipeMessage::Failed(_) => return Ok(()),
+            PipeMessage::End => has_ended = true,
+            _ => {}
+        }
+    }
+}

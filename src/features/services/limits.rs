@@ -1,0 +1,55 @@
+//! Limits of shared services, and of the connections that carry their streams (W4).
+
+use std::time::Duration;
+
+use crate::limits::{KIB, MIB};
+
+/// Services that one machine shares (choice).
+pub(crate) const SERVICES_MAX: usize = 256;
+
+/// Open streams on one connection (choice: a browser opens 6 for each name, and its WebSockets).
+pub(crate) const SERVICE_STREAMS_MAX: u32 = 128;
+/// The limit that QUIC enforces. It is higher, since quinn returns the credit of closed streams only after an eighth of it is
+/// due, and a visitor would wait for that.
+pub(crate) const SERVICE_STREAM_CREDIT: u32 = SERVICE_STREAMS_MAX * 5 / 4;
+/// Open streams of a sharing node: of participants' nodes, and of all other nodes (choice: each needs a file descriptor and
+/// two buffers).
+pub(crate) const SERVICE_PARTICIPANT_STREAMS_MAX: usize = 1024;
+pub(crate) const SERVICE_STRANGER_STREAMS_MAX: usize = 256;
+/// Connections that a sharing node accepts: of participants' nodes, and of all other nodes (choice: with their windows,
+/// strangers can fill at most 256 MiB).
+pub(crate) const SERVICE_PARTICIPANT_CONNECTIONS_MAX: usize = 64;
+pub(crate) const SERVICE_STRANGER_CONNECTIONS_MAX: usize = 32;
+/// Connections of one node, and of strangers at one address (choice: a relayed connection, a direct connection, and
+/// the connections of a daemon that was killed).
+pub(crate) const SERVICE_CONNECTIONS_OF_ONE_MAX: usize = 4;
+/// Sharing nodes that a visiting node uses or calls at a time (choice).
+pub(crate) const SERVICE_CALLED_MAX: usize = 32;
+/// Running `djdns pipe` commands (choice: each has two threads in the daemon, whose unit allows 512).
+pub(crate) const SERVICE_PIPES_MAX: usize = 64;
+
+/// Unread bytes of one stream to the visitor (choice: 1 Gbit/s at a round trip of 30 ms).
+pub(crate) const SERVICE_DOWNLOAD_WINDOW_BYTES: u32 = 4 * MIB as u32;
+/// Unread bytes of one stream to the service (choice: half of a stranger's window, so that one stalled upload blocks nothing).
+pub(crate) const SERVICE_UPLOAD_WINDOW_BYTES: u32 = 2 * MIB as u32;
+/// Unread bytes of all streams of a connection, and unacknowledged bytes (choice: six paused films block no other stream).
+pub(crate) const SERVICE_WINDOW_BYTES: u32 = 32 * MIB as u32;
+/// The same at a sharing node for a stranger's connection (choice).
+pub(crate) const SERVICE_STRANGER_WINDOW_BYTES: u32 = 4 * MIB as u32;
+/// Bytes that are copied in one step (choice: what the kernel sends as one segment).
+pub(crate) const SERVICE_BUFFER_BYTES: usize = 64 * KIB;
+
+/// The longest time to find a node and open a stream (choice: a direct call, an introduction and a relay).
+pub(crate) const SERVICE_OPEN_TIME: Duration = Duration::from_secs(25);
+/// The longest time for a stream's request to arrive, and for the local port to accept (choice).
+pub(crate) const SERVICE_REQUEST_TIME: Duration = Duration::from_secs(10);
+/// Time without any packet after a request, after which the node is called again (choice: several retransmissions).
+pub(crate) const SERVICE_STALLED: Duration = Duration::from_secs(4);
+/// Silence after which a connection and its streams count as lost (choice: an ssh session outlasts a restart of the Wi-Fi).
+pub(crate) const SERVICE_SILENCE: Duration = Duration::from_secs(60);
+/// Time without open streams after which the sharing node closes a connection (choice: the pause between two clicks).
+pub(crate) const SERVICE_UNUSED: Duration = Duration::from_secs(60);
+/// Time in which a service may still read the data of a visitor that has closed its stream (choice).
+pub(crate) const SERVICE_LINGER: Duration = Duration::from_secs(60);
+/// Time, besides three round trips, for the last data of a service to arrive before its reset does (choice).
+pub(crate) const SERVICE_RESET_DELAY: Duration = Duration::from_millis(100);

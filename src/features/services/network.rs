@@ -1,0 +1,199 @@
+//! Byte streams to shared services, on QUIC connections of their own (W4).
+//!
+//! A service connection uses the socket, and the address or relay, of the N1 connection with the same node. So it passes the
+//! routers that this connection has passed. It has its own windows, stream limit and congestion control, so that a paused film
+//! cannot block page sync, and it outlasts the N1 connection.
+//!
+//! [`calls`] is the visitor's side and [`visitors`] the sharing side.
+
+use std::{
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
+
+use futures_util::future::BoxFuture;
+use quinn::{
+    ClientConfig, Connection, ConnectionId, IdleTimeout, Incoming, ServerConfig, TransportConfig,
+    VarInt,
+};
+use quinn_proto::{ConnectionIdGenerator, RandomConnectionIdGenerator};
+use tokio::{net::TcpStream, sync::watch, time::timeout};
+
+pub(crate) use self::stream::ServiceStream;
+use super::{
+    Refusal, StreamRequest,
+    limits::{
+        SERVICE_DOWNLOAD_WINDOW_BYTES, SERVICE_SILENCE, SERVICE_STRANGER_WINDOW_BYTES,
+        SERVICE_STREAM_CREDIT, SERVICE_UPLOAD_WINDOW_BYTES, SERVICE_WINDOW_BYTES,
+    },
+};
+use crate::{
+    key::{PublicKey, SecretKey},
+    limits::*,
+    network::{
+        Network,
+        fault::{Code, close},
+        tls,
+    },
+};
+
+mod calls;
+mod stream;
+pub(crate) mod visitors;
+
+/// The protocol's name in the handshake. A released node refuses the handshake, which does not count as a fault.
+const ALPN: &[u8] = b"djdns-service/1";
+
+/// The start of the first connection id of a call. A server has to choose its transport parameters before it reads the ALPN.
+const CALL_MARK: &[u8] = b"djsvc1";
+
+/// The error code of a stream whose visitor is no longer admitted, or whose service is no longer shared.
+const REVOKED: VarInt = VarInt::from_u32(7);
+/// The error code of a stream whose TCP connection or pipe has failed.
+const BROKEN: VarInt = VarInt::from_u32(8);
+
+/// Decides on the streams of visitors, and connects them to local ports.
+pub(crate) trait ServiceHost: Send + Sync + 'static {
+    /// Whether a node belongs to a participant of a page on which this node shares a service. Must not block.
+    fn is_participant(&self, node: &PublicKey) -> bool;
+
+    /// Admits one stream, and connects to its service.
+    fn connect(
+        &self,
+        visitor: PublicKey,
+        request: StreamRequest,
+    ) -> BoxFuture<'static, Result<Admitted, Refusal>>;
+}
+
+/// A connection to a local service, for one stream.
+pub(crate) struct Admitted {
+    pub socket: TcpStream,
+    /// Completes when the stream has to end.
+    pub revoked: BoxFuture<'static, ()>,
+}
+
+/// The service connections of a node.
+pub(crate) struct Services {
+    host: OnceLock<Arc<dyn ServiceHost>>,
+    /// For direct connections, and for relayed connections.
+    client: [ClientConfig; 2],
+    server: [Arc<ServerConfig>; 2],
+    calls: calls::Calls,
+    visitors: visitors::Visitors,
+}
+
+impl Services {
+    pub(crate) fn new(key: &SecretKey) -> Result<Services, tls::CryptoError> {
+        let crypto = tls::Crypto::with_protocol(key, ALPN)?;
+        let client = |is_relayed| {
+            let mut transport = transport(is_relayed, SERVICE_WINDOW_BYTES);
+            transport
+                .max_concurrent_bidi_streams(VarInt::from_u32(0))
+                .stream_receive_window(SERVICE_DOWNLOAD_WINDOW_BYTES.into())
+                .keep_alive_interval(Some(NETWORK_KEEP_ALIVE));
+            let mut config = ClientConfig::new(crypto.client.clone());
+            config
+                .transport_config(Arc::new(transport))
+                .initial_dst_cid_provider(Arc::new(marked_id));
+            config
+        };
+        let server = |is_relayed| {
+            // The windows grow once the handshake has proved a participant's node.
+            let mut transport = transport(is_relayed, SERVICE_STRANGER_WINDOW_BYTES);
+            transport
+                .max_concurrent_bidi_streams(SERVICE_STREAM_CREDIT.into())
+                .stream_receive_window(SERVICE_UPLOAD_WINDOW_BYTES.into());
+            let mut config = ServerConfig::with_crypto(crypto.server.clone());
+            config.transport_config(Arc::new(transport));
+            Arc::new(config)
+        };
+        Ok(Services {
+            host: OnceLock::new(),
+            client: [false, true].map(client),
+            server: [false, true].map(server),
+            calls: calls::Calls::default(),
+            visitors: visitors::Visitors::default(),
+        })
+    }
+
+    /// The configuration for a handshake, if it is that of a service connection.
+    pub(crate) fn config_for(
+        &self,
+        incoming: &Incoming,
+        is_relayed: bool,
+    ) -> Option<Arc<ServerConfig>> {
+        let is_marked = incoming.orig_dst_cid().starts_with(CALL_MARK);
+        is_marked.then(|| self.server[usize::from(is_relayed)].clone())
+    }
+}
+
+impl Network {
+    /// Sets who decides on the streams of visitors. Until then their connections are refused.
+    pub(crate) fn set_service_host(&self, host: Arc<dyn ServiceHost>) {
+        let _ = self.0.services.host.set(host);
+    }
+}
+
+fn transport(is_relayed: bool, window: u32) -> TransportConfig {
+    let silence = VarInt::from_u32(SERVICE_SILENCE.as_millis() as u32);
+    let mut transport = TransportConfig::default();
+    transport
+        .max_concurrent_uni_streams(VarInt::from_u32(0))
+        .receive_window(window.into())
+        .send_window(window.into())
+        // The only datagrams are the empty ones that request another relay (N11).
+        .datagram_receive_buffer_size(is_relayed.then_some(RELAY_PACKET_BYTES))
+        .max_idle_timeout(Some(IdleTimeout::from(silence)));
+    if is_relayed {
+        transport.mtu_discovery_config(None);
+    }
+    transport
+}
+
+/// [`CALL_MARK`], followed by more than the 8 unpredictable bytes that RFC 9000 section 7.2 requires.
+fn marked_id() -> ConnectionId {
+    let random = RandomConnectionIdGenerator::new(14).generate_cid();
+    ConnectionId::new(&[CALL_MARK, &random[..]].concat())
+}
+
+/// Counts the open streams of a connection. A clone shares the count.
+#[derive(Clone, Default)]
+struct Usage(watch::Sender<usize>);
+
+/// Counts as an open stream until it is dropped.
+struct InUse(Usage);
+
+impl Usage {
+    fn begin(&self) -> InUse {
+        self.0.send_modify(|count| *count += 1);
+        InUse(self.clone())
+    }
+
+    fn count(&self) -> usize {
+        *self.0.borrow()
+    }
+
+    /// Closes a connection once it has had no open stream for this time. Returns when the connection has ended.
+    async fn close_unused(self, connection: Connection, time: Duration) {
+        let mut count = self.0.subscribe();
+        let unused = async {
+            loop {
+                // The sender is `self`, so waiting cannot fail.
+                drop(count.wait_for(|count| *count == 0).await);
+                if timeout(time, count.changed()).await.is_err() {
+                    return;
+                }
+            }
+        };
+        tokio::select! {
+            () = unused => close(&connection, Code::Enough, "it has no open streams"),
+            _ = connection.closed() => {}
+        }
+    }
+}
+
+impl Drop for InUse {
+    fn drop(&mut self) {
+        self.0.0.send_modify(|count| *count -= 1);
+    }
+}

@@ -1,0 +1,173 @@
+//! Opens service connections to sharing nodes, and streams on them (W4).
+
+use std::{collections::HashMap, pin::pin, sync::Mutex};
+
+use futures_util::future::BoxFuture;
+use quinn::Connection;
+use tokio::{sync::watch, time::timeout};
+
+use super::{ServiceStream, Usage};
+use crate::{
+    features::services::{
+        Caller, Refusal, ServiceError, StreamRequest, Target,
+        limits::{
+            SERVICE_CALLED_MAX, SERVICE_OPEN_TIME, SERVICE_STALLED, SERVICE_STREAMS_MAX,
+            SERVICE_UNUSED,
+        },
+    },
+    key::PublicKey,
+    mutex::lock,
+    network::{
+        ConnectError, Network, Peer,
+        fault::{Code, close, connect_error, is_closed_for},
+        tls,
+    },
+    runtime,
+};
+
+/// A connection to a sharing node.
+#[derive(Clone)]
+struct Link {
+    connection: Connection,
+    usage: Usage,
+    is_relayed: bool,
+}
+
+/// The result of a call, which all streams to that node wait for. `None` while the call runs.
+type Call = watch::Receiver<Option<Result<Link, ServiceError>>>;
+
+/// The newest call to each sharing node.
+#[derive(Default)]
+pub(super) struct Calls(Mutex<HashMap<PublicKey, Call>>);
+
+/// Makes an N1 connection with the sharing node, by any means.
+type Reach<'a> = &'a (dyn Fn(PublicKey) -> BoxFuture<'static, Option<Peer>> + Send + Sync);
+
+impl Network {
+    /// Opens a stream to a service of another node. `reach` is called if there is no service connection with that node.
+    pub(crate) async fn open_service(
+        &self,
+        target: &Target,
+        caller: Caller,
+        reach: Reach<'_>,
+    ) -> Result<ServiceStream, ServiceError> {
+        let key = PublicKey::admit(target.node).map_err(|_| ServiceError::InvalidKey)?;
+        let request = StreamRequest::new(target, caller).write();
+        // A connection that was kept may have ended, or its node may have moved. The second attempt has a new one.
+        for _ in 0..2 {
+            let mut call = self.call_of(key, reach)?;
+            let link = call.wait_for(Option::is_some).await.ok().and_then(|done| done.clone());
+            let link = link.unwrap_or(Err(ServiceError::PeersOff))?;
+            if let Some(response) = link.open_while_alive(&request).await {
+                return response.map_err(|refusal| refusal.error(caller));
+            }
+            let reason = link.connection.close_reason();
+            if reason.is_some_and(|reason| is_closed_for(&reason, Code::NotAdmitted)) {
+                return Err(ServiceError::Busy);
+            }
+            // Its open streams stay, since the node may come back.
+            lock(&self.0.services.calls.0).retain(|_, other| !other.same_channel(&call));
+        }
+        Err(ServiceError::Unreachable)
+    }
+
+    /// The running or successful call to a node, or else a new call.
+    fn call_of(&self, key: PublicKey, reach: Reach<'_>) -> Result<Call, ServiceError> {
+        let has_direct = self.0.table.get(&key).is_some_and(|live| !live.peer.is_relayed());
+        let mut calls = lock(&self.0.services.calls.0);
+        calls.retain(|node, call| match &*call.borrow() {
+            None => true,
+            Some(Err(_)) => false,
+            // New streams leave a relay as soon as they can. Open streams stay there.
+            Some(Ok(link)) if *node == key && link.is_relayed && has_direct => false,
+            Some(Ok(link)) => link.connection.close_reason().is_none(),
+        });
+        if let Some(call) = calls.get(&key) {
+            return Ok(call.clone());
+        }
+        if calls.len() >= SERVICE_CALLED_MAX {
+            return Err(ServiceError::Busy);
+        }
+        let (result, call) = watch::channel(None);
+        let (network, reaching) = (self.clone(), reach(key));
+        // A task of its own, since the stream that began the call may be cancelled.
+        runtime::spawn(async move {
+            let calling = async { network.call(reaching.await?).await };
+            let link = timeout(SERVICE_OPEN_TIME, calling).await.ok().flatten();
+            result.send_replace(Some(link.unwrap_or(Err(ServiceError::Unreachable))));
+        });
+        calls.insert(key, call.clone());
+        Ok(call)
+    }
+
+    /// Opens a service connection on the way that the N1 connection takes. `None`: the node does not respond.
+    async fn call(&self, peer: Peer) -> Option<Result<Link, ServiceError>> {
+        let (shared, key) = (&self.0, peer.key);
+        let (endpoint, address, is_relayed) = match shared.table.get(&key) {
+            Some(live) if live.peer.is_relayed() => {
+                let (endpoint, address) = self.relayed_way(&key)?;
+                (endpoint, address, true)
+            }
+            None if peer.is_relayed() => return None,
+            // A node that has enough peers may have closed the N1 connection already.
+            live => {
+                let address = live.map_or(peer.address, |live| shared.address_of(&live));
+                (shared.endpoint_for(address)?, address, false)
+            }
+        };
+        let config = shared.services.client[usize::from(is_relayed)].clone();
+        let connecting = endpoint.connect_with(config, address, tls::SERVER_NAME).ok()?;
+        let time = shared.bounds.handshake_time;
+        let connection = match timeout(time, connecting).await.ok()? {
+            Ok(connection) => connection,
+            Err(error) => {
+                let is_old =
+                    matches!(connect_error(address, &error, time), ConnectError::OtherProtocol(_));
+                return is_old.then_some(Err(ServiceError::OldNode));
+            }
+        };
+        if tls::peer_of(&connection) != Ok(key) {
+            close(&connection, Code::OtherNode, "another node was expected");
+            return None;
+        }
+        if is_relayed {
+            self.supervise_relayed(connection.clone(), key, true);
+        }
+        let usage = Usage::default();
+        // Normally the sharing node closes first. It knows when the last data of an upload has arrived.
+        runtime::spawn(usage.clone().close_unused(connection.clone(), SERVICE_UNUSED * 2));
+        Some(Ok(Link { connection, usage, is_relayed }))
+    }
+}
+
+impl Link {
+    /// [`Link::open`] for as long as packets of the node arrive. A slow line may delay the response for longer.
+    async fn open_while_alive(&self, request: &[u8]) -> Option<Result<ServiceStream, Refusal>> {
+        let received = || self.connection.stats().udp_rx.datagrams;
+        let mut opening = pin!(self.open(request));
+        loop {
+            let before = received();
+            match timeout(SERVICE_STALLED + self.connection.rtt() * 3, &mut opening).await {
+                Ok(response) => return response,
+                Err(_) if received() == before => return None,
+                Err(_) => {}
+            }
+        }
+    }
+
+    /// Sends a request on a new stream. `None`: the connection has ended.
+    async fn open(&self, request: &[u8]) -> Option<Result<ServiceStream, Refusal>> {
+        if self.usage.count() >= SERVICE_STREAMS_MAX as usize {
+            return Some(Err(Refusal::Busy));
+        }
+        let in_use = self.usage.begin();
+        let (mut send, mut recv) = self.connection.open_bi().await.ok()?;
+        send.write_all(request).await.ok()?;
+        let mut status = [0];
+        recv.read_exact(&mut status).await.ok()?;
+        Some(match Refusal::read(status[0]) {
+            None => Ok(ServiceStream::remote(send, recv, in_use)),
+            Some(refusal) => Err(refusal),
+        })
+    }
+}

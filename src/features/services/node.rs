@@ -1,0 +1,200 @@
+//! The local ports that this machine shares, and who is admitted to them (W4).
+//!
+//! A SERVICE record names only a node. The port is known here alone, for one name on one page, so no record can lead to
+//! another port.
+
+use std::{collections::BTreeMap, sync::Mutex};
+
+use tokio::sync::watch;
+
+use super::{Refusal, StreamRequest, api::Share, limits::SERVICES_MAX};
+use crate::{
+    control::request::Failure,
+    governance::Governance,
+    id::Id,
+    key::PublicKey,
+    mutex::lock,
+    node::{Node, sentence},
+    page::name::Name,
+    store::{Store, files},
+};
+
+/// The shared services of a node.
+pub(crate) struct SharedServices {
+    /// Open streams wait for its changes. It is written while the node's state is locked, so never lock the state under it.
+    table: watch::Sender<Table>,
+    /// Held while the file is written.
+    writing: Mutex<()>,
+}
+
+/// Everything that admission depends on. Reading it never waits for the node.
+#[derive(Default)]
+pub(crate) struct Table {
+    shares: BTreeMap<Name, Share>,
+    /// The current state of the stored pages that have a share.
+    pages: BTreeMap<Id, Governance>,
+}
+
+/// The permission for one stream.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Grant {
+    pub port: u16,
+    /// Whether the stream counts for the participants' limit.
+    pub is_participant: bool,
+}
+
+impl Table {
+    /// Decides on a stream. `visitor` is `None` for this node itself, which counts as a participant's node.
+    pub fn admit(
+        &self,
+        visitor: Option<&PublicKey>,
+        request: &StreamRequest,
+    ) -> Result<Grant, Refusal> {
+        let share = self.shares.get(&request.name).filter(|share| share.page == request.page);
+        let share = share.ok_or(Refusal::NotShared)?;
+        let is_named = |node| self.pages.get(&share.page).is_some_and(|page| names(page, node));
+        let is_participant = !request.is_guest && visitor.is_none_or(is_named);
+        match is_participant || share.is_public {
+            true => Ok(Grant { port: share.port, is_participant }),
+            false => Err(Refusal::NotAdmitted),
+        }
+    }
+
+    /// Whether a node belongs to a participant of any page with a share.
+    pub fn is_participant(&self, node: &PublicKey) -> bool {
+        self.pages.values().any(|page| names(page, node))
+    }
+
+    fn has_share_on(&self, page: &Id) -> bool {
+        self.shares.values().any(|share| share.page == *page)
+    }
+}
+
+/// Whether a participant names this node. The keys of a demonstration are public, and prove nothing.
+fn names(page: &Governance, node: &PublicKey) -> bool {
+    !page.page().is_demonstration() && page.is_named(node)
+}
+
+impl SharedServices {
+    /// Reads the file. If it is lost, nothing is shared.
+    pub(crate) fn open(store: &Store) -> SharedServices {
+        let shares = parse(&store.load(files::SERVICES));
+        let table = watch::Sender::new(Table { shares, pages: BTreeMap::new() });
+        SharedServices { table, writing: Mutex::default() }
+    }
+
+    /// The table, with notification of its changes.
+    pub fn watch(&self) -> watch::Receiver<Table> {
+        self.table.subscribe()
+    }
+
+    /// The shares, ordered by name.
+    pub fn list(&self) -> Vec<Share> {
+        self.table.borrow().shares.values().cloned().collect()
+    }
+
+    /// Notes the new state of a page, or that the page is gone.
+    pub(crate) fn note_page(&self, id: &Id, page: Option<&Governance>) {
+        self.table.send_if_modified(|table| match page.filter(|_| table.has_share_on(id)) {
+            Some(page) => {
+                table.pages.insert(*id, page.clone());
+                true
+            }
+            None => table.pages.remove(id).is_some(),
+        });
+    }
+
+    /// Replaces or removes the share of a name, durably. Returns the previous share. Access is closed also if the disk fails.
+    pub fn set(
+        &self,
+        node: &Node,
+        name: &Name,
+        share: Option<Share>,
+    ) -> Result<Option<Share>, Failure> {
+        let _writing = lock(&self.writing);
+        let mut shares = self.table.borrow().shares.clone();
+        let previous = match &share {
+            Some(share) => shares.insert(name.clone(), share.clone()),
+            None => shares.remove(name),
+        };
+        if shares.len() > SERVICES_MAX {
+            return Err(Failure::refused(format!(
+                "this machine already shares {SERVICES_MAX} services, which is the limit\n\
+                 Remove a service with `djdns unshare NAME`"
+            )));
+        }
+        let closes = match (&previous, &share) {
+            (Some(old), Some(new)) => {
+                old.is_public && *new == Share { is_public: false, ..old.clone() }
+            }
+            (old, _) => old.is_some(),
+        };
+        let mut stored = Ok(());
+        if closes {
+            stored = node.save_closing(files::SERVICES, &write(&shares));
+        } else if previous != share {
+            node.store.save(files::SERVICES, &write(&shares)).map_err(sentence)?;
+        }
+        let state = node.state();
+        let page = |share: &Share| Some((share.page, state.page(&share.page)?.clone()));
+        let pages = shares.values().filter_map(page).collect();
+        self.table.send_replace(Table { shares, pages });
+        stored.map(|()| previous)
+    }
+}
+
+/// Lines of page id, port, `public` or `participants`, and name.
+fn write(shares: &BTreeMap<Name, Share>) -> Vec<u8> {
+    let line = |Share { name, page, port, is_public }: &Share| {
+        format!("{page} {port} {} {name}\n", if *is_public { "public" } else { "participants" })
+    };
+    shares.values().map(line).collect::<String>().into_bytes()
+}
+
+fn parse(text: &[u8]) -> BTreeMap<Name, Share> {
+    let line = |line: &str| {
+        let mut words = line.splitn(4, ' ');
+        let (page, port) = (Id::from_hex(words.next()?)?, words.next()?.parse().ok()?);
+        let (is_public, name) = (words.next()? == "public", Name::parse(words.next()?).ok()?);
+        Some((name.clone(), Share { name, page, port, is_public }))
+    };
+    String::from_utf8_lossy(text).lines().filter_map(line).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::key::SecretKey;
+
+    const PAGE: Id = Id::from_bytes([1; 32]);
+
+    fn table() -> Table {
+        let text = format!("{PAGE} 8096 participants films.club.\n{PAGE} 80 public wiki.club.\n");
+        let shares = parse(text.as_bytes());
+        assert_eq!(parse(&write(&shares)), shares);
+        Table { shares, pages: BTreeMap::new() }
+    }
+
+    fn admit(is_local: bool, name: &str, page: Id, is_guest: bool) -> Result<u16, Refusal> {
+        let stranger = SecretKey::from_seed(&[9; 32]).public();
+        let request = StreamRequest { page, name: Name::parse(name).unwrap(), is_guest };
+        table().admit((!is_local).then_some(&stranger), &request).map(|grant| grant.port)
+    }
+
+    /// W4 accepts: strangers and guests at a public service, and this machine's user at any service.
+    #[test]
+    fn a_public_service_admits_every_node() {
+        assert_eq!(admit(false, "wiki.club", PAGE, true), Ok(80));
+        assert_eq!(admit(true, "films.club", PAGE, false), Ok(8096));
+    }
+
+    /// W4 refuses: a stranger, a guest, a name that is not shared, and the same name on another page.
+    #[test]
+    fn only_the_shared_name_and_page_lead_to_a_port() {
+        assert_eq!(admit(false, "films.club", PAGE, false), Err(Refusal::NotAdmitted));
+        assert_eq!(admit(true, "films.club", PAGE, true), Err(Refusal::NotAdmitted));
+        assert_eq!(admit(true, "ssh.club", PAGE, false), Err(Refusal::NotShared));
+        let other = Id::from_bytes([2; 32]);
+        assert_eq!(admit(true, "wiki.club", other, false), Err(Refusal::NotShared));
+    }
+}

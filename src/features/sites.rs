@@ -1,0 +1,303 @@
+//! The format of a site, and the index of its files (W1).
+//!
+//! ```text
+//! SITE record ─> manifest ─┬─> index parts   path, size and hash of each file, sorted by path
+//!                          └─> data parts    the bytes of all files, in the same order
+//! ```
+//! Each part is named by its hash, so versions share the parts that did not change. [`layout`] chooses the parts,
+//! [`changes`] compares two versions, and [`retention`] decides which versions a node keeps.
+
+pub(crate) mod api;
+pub(crate) mod calls;
+pub(crate) mod changes;
+pub(crate) mod cli;
+#[warn(missing_docs)]
+pub(crate) mod client;
+pub(crate) mod daemon;
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod fuzz;
+pub(crate) mod handlers;
+pub(crate) mod layout;
+pub(crate) mod limits;
+pub(crate) mod node;
+pub(crate) mod peers;
+pub(crate) mod retention;
+pub(crate) mod store;
+#[cfg(test)]
+pub(crate) mod tests;
+
+use std::ops::Range;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    content::tree::single_root,
+    features::sites::limits::{
+        SITE_BYTES_MAX, SITE_FILES_MAX, SITE_INDEX_BYTES_MAX, SITE_MANIFEST_BYTES_MAX,
+        SITE_PART_BYTES_MAX, SITE_PATH_BYTES_MAX,
+    },
+    id::Id,
+    page::{codec, rdata::SiteRecord},
+};
+
+/// The version of the format.
+const FORMAT: u8 = 1;
+/// The only hidden folder that a site may have, at its top (RFC 8615).
+const WELL_KNOWN: &str = ".well-known";
+
+/// Why a version of a site is invalid.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum SiteRefusal {
+    #[error("it has more than {SITE_FILES_MAX} files or {} GiB", SITE_BYTES_MAX >> 30)]
+    TooLarge,
+    #[error("its list of files is longer than {} MiB", SITE_INDEX_BYTES_MAX >> 20)]
+    IndexTooLarge,
+    #[error("its manifest is malformed, or needs a newer version of djdns")]
+    Manifest,
+    #[error("its index is malformed")]
+    Index,
+    #[error("its index has the path {0:?}, which {1}")]
+    Path(String, PathRefusal),
+    #[error("its index does not match the numbers in its SITE record")]
+    Totals,
+    #[error("its index does not match the data of a file")]
+    File,
+}
+
+/// Why a site cannot have a path.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum PathRefusal {
+    #[error("is longer than {SITE_PATH_BYTES_MAX} bytes")]
+    TooLong,
+    #[error("has a segment that is empty, `.` or `..`")]
+    Segment,
+    #[error("has a control character or a backslash")]
+    Character,
+    #[error("is hidden")]
+    Hidden,
+    #[error("is repeated or out of order")]
+    Order,
+    #[error("is both a file and a folder")]
+    FileAndFolder,
+}
+
+/// A content of one piece (C1).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub(crate) struct Part {
+    pub root: Id,
+    pub size: u32,
+}
+
+impl Part {
+    /// The part with these bytes. `None` if there are no bytes, or more than a piece has.
+    pub(crate) fn of(bytes: &[u8]) -> Option<Part> {
+        let fits = (1..=SITE_MANIFEST_BYTES_MAX).contains(&bytes.len());
+        fits.then(|| Part { root: single_root(bytes), size: bytes.len() as u32 })
+    }
+
+    /// The manifest of a version.
+    pub(crate) fn manifest(record: &SiteRecord) -> Result<Part, SiteRefusal> {
+        if record.files as usize > SITE_FILES_MAX || record.bytes > SITE_BYTES_MAX {
+            return Err(SiteRefusal::TooLarge);
+        }
+        let fits = (1..=SITE_MANIFEST_BYTES_MAX).contains(&(record.manifest_bytes as usize));
+        let part = Part { root: record.root, size: record.manifest_bytes };
+        fits.then_some(part).ok_or(SiteRefusal::Manifest)
+    }
+
+    /// Whether these are the bytes of this part.
+    pub(crate) fn proves(&self, bytes: &[u8]) -> bool {
+        Part::of(bytes) == Some(*self)
+    }
+}
+
+/// The parts of a version.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Manifest {
+    format: u8,
+    pub index: Vec<Part>,
+    pub data: Vec<Part>,
+}
+
+impl Manifest {
+    /// Reads the manifest of a version from verified bytes.
+    pub(crate) fn admit(record: &SiteRecord, bytes: &[u8]) -> Result<Manifest, SiteRefusal> {
+        let manifest: Manifest =
+            codec::decode(bytes, SITE_MANIFEST_BYTES_MAX).map_err(|_| SiteRefusal::Manifest)?;
+        let fits = |part: &Part| (1..=SITE_PART_BYTES_MAX).contains(&(part.size as usize));
+        if manifest.format != FORMAT || !manifest.parts().all(fits) {
+            return Err(SiteRefusal::Manifest);
+        }
+        if total(&manifest.index) > SITE_INDEX_BYTES_MAX as u64 {
+            return Err(SiteRefusal::IndexTooLarge);
+        }
+        (total(&manifest.data) == record.bytes).then_some(manifest).ok_or(SiteRefusal::Totals)
+    }
+
+    /// The parts of the index, then the parts of the data.
+    pub(crate) fn parts(&self) -> impl Iterator<Item = &Part> {
+        self.index.iter().chain(&self.data)
+    }
+}
+
+fn total(parts: &[Part]) -> u64 {
+    parts.iter().map(|part| u64::from(part.size)).sum()
+}
+
+/// A file as an index part lists it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Entry {
+    path: String,
+    size: u64,
+    hash: Id,
+}
+
+/// A file of a site.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct File {
+    pub size: u64,
+    /// Differs whenever the bytes differ: the SHA-256 of a small file, or a hash of a large file's parts.
+    pub hash: Id,
+    /// Where the file begins in the data.
+    start: u64,
+}
+
+impl File {
+    /// Whether the file has parts of its own. A small file lies within one part.
+    pub(crate) fn is_large(&self) -> bool {
+        is_large(self.size)
+    }
+}
+
+fn is_large(size: u64) -> bool {
+    size > SITE_PART_BYTES_MAX as u64
+}
+
+/// The hash of a large file. It can be checked without the file's bytes.
+fn large_hash(parts: &[Part]) -> Id {
+    Id::hash(&[b"djdns/1/site-file/", &codec::encode(parts)])
+}
+
+/// The files of a version, checked against its record and its manifest.
+#[derive(Debug)]
+pub(crate) struct Index {
+    /// Sorted by path.
+    files: Vec<(Box<str>, File)>,
+    data: Vec<Part>,
+    /// Where each data part begins, and where the last part ends.
+    starts: Vec<u64>,
+}
+
+impl Index {
+    /// Reads an index from the verified bytes of its parts.
+    pub(crate) fn admit(
+        record: &SiteRecord,
+        manifest: &Manifest,
+        parts: &[&[u8]],
+    ) -> Result<Index, SiteRefusal> {
+        let mut starts = vec![0];
+        for part in &manifest.data {
+            starts.push(starts[starts.len() - 1] + u64::from(part.size));
+        }
+        let mut index = Index { files: Vec::new(), data: manifest.data.clone(), starts };
+        let mut start = 0;
+        for bytes in parts {
+            let entries: Vec<Entry> =
+                codec::decode(bytes, SITE_PART_BYTES_MAX).map_err(|_| SiteRefusal::Index)?;
+            for Entry { path, size, hash } in entries {
+                if size > record.bytes - start || index.files.len() == record.files as usize {
+                    return Err(SiteRefusal::Totals);
+                }
+                let is_in_order = index.files.last().is_none_or(|(last, _)| **last < *path);
+                let order = if is_in_order { Ok(()) } else { Err(PathRefusal::Order) };
+                check_path(&path).and(order).map_err(|why| refuse_path(&path, why))?;
+                let file = File { size, hash, start };
+                index.check_file(&file)?;
+                index.files.push((path.into(), file));
+                start += size;
+            }
+        }
+        if start != record.bytes || index.files.len() != record.files as usize {
+            return Err(SiteRefusal::Totals);
+        }
+        match index.files.iter().find(|(path, _)| index.is_folder(path)) {
+            Some((path, _)) => Err(refuse_path(path, PathRefusal::FileAndFolder)),
+            None => Ok(index),
+        }
+    }
+
+    /// Checks where a file lies in the data, and its hash as far as that is possible without its bytes.
+    fn check_file(&self, file: &File) -> Result<(), SiteRefusal> {
+        let end = file.start + file.size;
+        let is_right = if file.is_large() {
+            match (self.starts.binary_search(&file.start), self.starts.binary_search(&end)) {
+                (Ok(first), Ok(after)) => large_hash(&self.data[first..after]) == file.hash,
+                _ => false,
+            }
+        } else {
+            match self.locate(file, 0) {
+                Some((_, range)) => range.len() as u64 == file.size,
+                None => file.size == 0 && file.hash == Id::hash(&[]),
+            }
+        };
+        is_right.then_some(()).ok_or(SiteRefusal::File)
+    }
+
+    /// The file at a path such as `css/site.css`: decoded, without a leading slash, and in its exact case.
+    pub(crate) fn find(&self, path: &str) -> Option<File> {
+        let at = self.files.binary_search_by(|(other, _)| (**other).cmp(path)).ok()?;
+        Some(self.files[at].1)
+    }
+
+    /// Whether files lie below a path, which has no leading or trailing slash.
+    pub(crate) fn is_folder(&self, path: &str) -> bool {
+        let prefix = format!("{path}/");
+        let at = self.files.partition_point(|(other, _)| **other < *prefix);
+        self.files.get(at).is_some_and(|(other, _)| other.starts_with(&prefix))
+    }
+
+    /// All files, sorted by path.
+    pub(crate) fn files(&self) -> impl Iterator<Item = (&str, &File)> {
+        self.files.iter().map(|(path, file)| (&**path, file))
+    }
+
+    /// The part that holds a file's byte at `offset`, and the range of the part from there that belongs to the file.
+    /// `None` at the end of the file.
+    pub(crate) fn locate(&self, file: &File, offset: u64) -> Option<(Part, Range<usize>)> {
+        let rest = file.size.checked_sub(offset).filter(|rest| *rest > 0)?;
+        let position = file.start + offset;
+        let at = self.starts.partition_point(|start| *start <= position) - 1;
+        let part = *self.data.get(at)?;
+        let from = position - self.starts[at];
+        Some((part, from as usize..(from + rest).min(part.size.into()) as usize))
+    }
+
+    /// About how many bytes of memory the index takes.
+    pub(crate) fn memory(&self) -> usize {
+        let paths: usize = self.files.iter().map(|(path, _)| path.len() + 96).sum();
+        paths + self.data.len() * 48 + 512
+    }
+}
+
+fn refuse_path(path: &str, why: PathRefusal) -> SiteRefusal {
+    SiteRefusal::Path(path.chars().take(60).collect(), why)
+}
+
+/// Checks that a site may have a file or a folder at this path.
+pub(crate) fn check_path(path: &str) -> Result<(), PathRefusal> {
+    if path.len() > SITE_PATH_BYTES_MAX {
+        return Err(PathRefusal::TooLong);
+    }
+    for (depth, segment) in path.split('/').enumerate() {
+        if matches!(segment, "" | "." | "..") {
+            return Err(PathRefusal::Segment);
+        }
+        if segment.starts_with('.') && (depth, segment) != (0, WELL_KNOWN) {
+            return Err(PathRefusal::Hidden);
+        }
+    }
+    match path.contains(|c: char| c.is_control() || c == '\\') {
+        true => Err(PathRefusal::Character),
+        false => Ok(()),
+    }
+}

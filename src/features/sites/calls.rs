@@ -1,0 +1,23 @@
+//! The calls about sites.
+
+use super::api::{SiteAnswer, SitePlace, SiteRequest, SitesReport};
+use crate::{
+    api::calls::declare_calls,
+    control::request::{Answer, Request},
+    id::Id,
+    page::{
+        entry::Rdata,
+        name::{Name, Owner},
+    },
+};
+
+declare_calls! {
+    within Request::Site, Answer::Site;
+    list() -> SitesReport = SiteRequest::List, SiteAnswer::List(sites) => sites;
+    locate(name: Name) -> SitePlace = SiteRequest::Locate(name), SiteAnswer::Located(place) => place;
+    /// Replies with the roots of the parts that the node needs.
+    begin_version(page: Id, owner: Owner, record: Rdata, manifest: Rdata) -> Vec<Id>
+        = SiteRequest::Begin { page, owner, record, manifest }, SiteAnswer::Missing(roots) => roots;
+    store_part(bytes: Rdata) -> () = SiteRequest::Part(bytes), SiteAnswer::Stored => ();
+    set_record(name: Name, record: Option<Rdata>) -> () = SiteRequest::Set { name, record }, SiteAnswer::Stored => ();
+}

@@ -1,0 +1,219 @@
+//! `djdns site`: publishes a folder as the site of a name, lists sites, and removes them.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use serde::Serialize;
+
+use super::{
+    api::{SiteRow, SitesReport},
+    client::{LeftOutReason, PublishOptions, PublishedSite},
+};
+use crate::{
+    cli::{
+        args,
+        context::Context,
+        output::{self, Style, clean},
+        propose::{self, Casting},
+        table::{Table, number, text},
+    },
+    client::{Result, text::short},
+    control::{report::OperationReport, shell_word::typed_page},
+    page::name::Name,
+    plural::{counted, size},
+};
+
+/// Publish a folder as a web site, list sites, or remove a site.
+///
+/// A site needs no web server. The participants of its page vote on each version, and every node that follows the
+/// page serves it to its own browser.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns site list")]
+pub struct SiteCommand {
+    #[command(subcommand)]
+    action: Action,
+}
+
+#[derive(Subcommand)]
+enum Action {
+    /// Propose the files of a folder as the site of a name.
+    ///
+    /// Voters see which files change, and can open a preview. Keep `djdns serve` running until another host of the page
+    /// has fetched the files. Everything in the folder becomes public, except symbolic links and names that begin with a
+    /// dot; `.well-known` is included. Other records of the name stay.
+    ///
+    /// To publish a new version, run the command again. Only the changed parts are transferred. `djdns propose PAGE
+    /// revert ID` brings the previous version back.
+    #[command(after_help = "EXAMPLE\n  djdns site publish public/ club.ff.ct --as alice")]
+    Publish {
+        /// The folder with index.html
+        #[arg(value_name = "FOLDER")]
+        folder: PathBuf,
+        /// The site's full name, such as www.ourclub
+        #[arg(value_name = "NAME", value_parser = args::name)]
+        name: Name,
+        /// Check the folder and show what is left out. Store and propose nothing
+        #[arg(long)]
+        dry_run: bool,
+        #[command(flatten)]
+        casting: Casting,
+    },
+    /// List the served and the proposed sites, and whether this machine has their files.
+    ///
+    /// The column COPY is `complete`; `fetching`, if this node hosts the page; `too large`, if the page's sites exceed
+    /// `sites-host-size`; `on demand`, if files are fetched when a browser requests them; or `invalid`.
+    #[command(after_help = "EXAMPLE\n  djdns site list")]
+    List,
+    /// Propose to remove the site of a name.
+    ///
+    /// Other records of the name stay. Nodes keep the files for 30 days, so that the change can be reverted.
+    #[command(after_help = "EXAMPLE\n  djdns site unpublish old.ff.ct --as alice")]
+    Unpublish {
+        /// The site's full name
+        #[arg(value_name = "NAME", value_parser = args::name)]
+        name: Name,
+        #[command(flatten)]
+        casting: Casting,
+    },
+}
+
+/// The JSON output of `site publish`.
+#[derive(Serialize)]
+struct PublishedJson<'a> {
+    name: String,
+    version: String,
+    files: usize,
+    bytes: u64,
+    new_bytes: u64,
+    left_out: Vec<LeftOutJson<'a>>,
+    operation: Option<&'a OperationReport>,
+}
+
+#[derive(Serialize)]
+struct LeftOutJson<'a> {
+    path: &'a str,
+    /// `hidden`, `link` or `special`.
+    reason: &'static str,
+}
+
+impl SiteCommand {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        match self.action {
+            Action::Publish { folder, name, dry_run, casting } => {
+                let options = PublishOptions { propose: casting.options(), dry_run };
+                let published = context.publish_site(&folder, &name, &options)?;
+                match context.json {
+                    true => output::print_json(&json(&name, &published)),
+                    false => show(context, &name, &published, dry_run),
+                }
+            }
+            Action::List => {
+                let report = context.sites()?.report;
+                if context.json {
+                    return output::print_json(&report);
+                }
+                if report.sites.is_empty() {
+                    context.note(
+                        "no page here has a site. Publish one: `djdns site publish FOLDER NAME`",
+                    );
+                    return Ok(());
+                }
+                context.print_paged(&render(&report, context.style))
+            }
+            Action::Unpublish { name, casting } => {
+                let Some(proposal) = context.unpublish_site(&name, &casting.options())? else {
+                    return if context.json { output::print_json(&()) } else { Ok(()) };
+                };
+                let page = context.site_place(&name)?.selector;
+                propose::show(context, &page, &proposal.report)
+            }
+        }
+    }
+}
+
+fn json<'a>(name: &Name, published: &'a PublishedSite) -> PublishedJson<'a> {
+    let left_out = published.left_out.iter().map(|one| LeftOutJson {
+        path: &one.path,
+        reason: match one.reason {
+            LeftOutReason::Hidden => "hidden",
+            LeftOutReason::Link => "link",
+            LeftOutReason::Special => "special",
+        },
+    });
+    PublishedJson {
+        name: name.to_string(),
+        version: published.version.to_string(),
+        files: published.files,
+        bytes: published.bytes,
+        new_bytes: published.new_bytes,
+        left_out: left_out.collect(),
+        operation: published.proposal.as_ref().map(|proposal| &proposal.report),
+    }
+}
+
+/// Prints the proposal's id to standard output, and the rest to standard error.
+fn show(
+    context: &mut Context,
+    name: &Name,
+    published: &PublishedSite,
+    dry_run: bool,
+) -> Result<()> {
+    let PublishedSite { version, files, bytes, new_bytes, .. } = published;
+    if dry_run {
+        let (files, bytes) = (counted(*files, "file"), size(*bytes));
+        return output::print(&format!("version {}: {files}, {bytes}\n", version.short()));
+    }
+    context.note(format!(
+        "version {}: stored {} that this machine did not have",
+        version.short(),
+        size(*new_bytes)
+    ));
+    let Some(proposal) = &published.proposal else { return Ok(()) };
+    let page = context.site_place(name)?.selector;
+    propose::show(context, &page, &proposal.report)?;
+    if proposal.votes_needed.is_some() {
+        let (page, id) = (typed_page(&page), proposal.id.short());
+        context.note(format!("other participants approve it with `djdns vote {page} {id}`"));
+    }
+    Ok(())
+}
+
+fn render(report: &SitesReport, style: Style) -> String {
+    let mut table = Table::new(["NAME", "STATE", "VERSION", "FILES", "SIZE", "COPY"]);
+    for site in &report.sites {
+        table.row([
+            text(&site.name),
+            text(
+                site.proposal
+                    .as_ref()
+                    .map_or("served".to_owned(), |id| format!("proposal {}", short(id))),
+            ),
+            text(short(&site.version)),
+            number(site.files),
+            number(size(site.bytes)),
+            text(copy(site)),
+        ]);
+    }
+    let (head, rows) = table.lines(style);
+    let mut out: String = head.into_iter().map(|head| head + "\n").collect();
+    // An address has a line of its own, so that a narrow table does not cut it.
+    for (row, site) in rows.into_iter().zip(&report.sites) {
+        out += &(row + "\n");
+        out.extend(
+            site.error.as_ref().or(site.url.as_ref()).map(|line| format!("    {}\n", clean(line))),
+        );
+    }
+    if report.more > 0 {
+        out += &format!("and {} more\n", report.more);
+    }
+    let limit = report.max_bytes.map(|max| format!(" of {}", size(max))).unwrap_or_default();
+    out + &format!("disk space, with previous versions: {}{limit}\n", size(report.stored_bytes))
+}
+
+/// The state of this machine's copy, with the stored share of an incomplete copy.
+fn copy(site: &SiteRow) -> String {
+    match (site.stored_bytes * 100).checked_div(site.bytes) {
+        Some(percent @ 1..100) => format!("{} ({percent} % stored)", site.copy),
+        _ => site.copy.clone(),
+    }
+}

@@ -1,0 +1,336 @@
+//! Publishes folders as sites, lists sites, and removes them (W1).
+
+mod folder;
+
+use std::{collections::HashSet, path::Path};
+
+use folder::Folder;
+pub use folder::{LeftOut, LeftOutReason};
+
+use super::{
+    api::{SitePlace, SitesReport},
+    layout::Layout,
+    limits::{SITE_LEFT_OUT_NAMED, SITE_PART_BYTES_MAX},
+};
+use crate::{
+    client::{
+        Client, ClientError, NoteKind, Proposal, ProposeOptions, Result, participant,
+        propose::entry::{self, Sets},
+        report_fields as field, signing,
+    },
+    control::{
+        plain_text::clean,
+        shell_word::{typed, typed_page},
+    },
+    features::agents::daemon::secrets,
+    id::Id,
+    page::{
+        entry::{Rdata, RecordSet},
+        name::Name,
+        rdata::{self, SiteRecord, Style},
+        record::RecordType,
+    },
+    plural::{counted, size},
+};
+
+/// Describes a daemon that does not know these calls.
+const UNSUPPORTED: &str = "does not support sites";
+
+/// Options of [`Client::publish_site`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct PublishOptions {
+    /// The signing key and the proposer's vote.
+    pub propose: ProposeOptions,
+    /// Only checks and hashes the folder. Nothing is stored or proposed, and no key is unlocked.
+    pub dry_run: bool,
+}
+
+/// The result of [`Client::publish_site`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct PublishedSite {
+    /// Identifies this version. The same files always give the same id.
+    pub version: Id,
+    /// The number of files.
+    pub files: usize,
+    /// The size of all files.
+    pub bytes: u64,
+    /// The bytes that this node did not have yet. A node with the same versions fetches as many.
+    pub new_bytes: u64,
+    /// Hidden files, links and special files.
+    pub left_out: Vec<LeftOut>,
+    /// `None` in a dry run, if this version is served already, if this machine has claimed the name, or if the user is no
+    /// participant of the page.
+    pub proposal: Option<Proposal>,
+}
+
+/// The sites of the pages on this machine.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct SiteList {
+    /// The served and the proposed versions, sorted by name.
+    pub sites: Vec<Site>,
+    /// The disk space of all sites, including previous versions.
+    pub stored_bytes: u64,
+    pub(crate) report: SitesReport,
+}
+
+/// A served or a proposed version of a site.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Site {
+    /// The site's name.
+    pub name: Name,
+    /// Identifies this version.
+    pub version: Id,
+    /// The number of files.
+    pub files: usize,
+    /// The size of all files.
+    pub bytes: u64,
+    /// The open proposal. `None` if this version is served.
+    pub proposal: Option<Id>,
+    /// Whether this machine has all files.
+    pub is_complete: bool,
+    /// The address of the site, or of the preview of a proposed version. `None` if the gateway is off.
+    pub url: Option<String>,
+}
+
+impl Client {
+    /// Stores the files of a folder on this node, and proposes them as the site of a name. Other records of the name stay.
+    ///
+    /// Hidden files and links are left out, and notes name them. A name that this machine has claimed needs no vote.
+    ///
+    /// # Errors
+    /// If the folder is empty, too large or unreadable, has paths that a site cannot have, or has keys or data of djdns.
+    /// If the name is an alias or a
+    /// service. Otherwise as [`Client::propose`].
+    pub fn publish_site(
+        &mut self,
+        folder: &Path,
+        name: &Name,
+        options: &PublishOptions,
+    ) -> Result<PublishedSite> {
+        let folder = Folder::scan(folder)?;
+        let mut own = secrets::known(&self.data_dir()?);
+        own.extend(self.key_dir().ok());
+        folder.refuse_secrets(&own)?;
+        let place = self.site_place(name)?;
+        check_records(self, name, &place)?;
+        describe(self, &folder, &place);
+        // Hashing and a passphrase take time. Other commands can use the data directory meanwhile.
+        self.disconnect();
+        let key = match options.dry_run || place.is_claimed {
+            true => None,
+            false => {
+                Some(participant::signer(self, &place.selector, options.propose.key.as_deref())?)
+            }
+        };
+        let layout = hash(self, &folder)?;
+        let mut published = PublishedSite {
+            version: layout.record.root,
+            files: folder.files.len(),
+            bytes: folder.bytes,
+            new_bytes: 0,
+            left_out: folder.left_out.clone(),
+            proposal: None,
+        };
+        if options.dry_run {
+            return Ok(published);
+        }
+        published.new_bytes = self.store_site(&folder, &layout, &place)?;
+        let data = Rdata(layout.record.to_rdata().into());
+        let is_served =
+            |set: &RecordSet| set.rtype == RecordType::SITE && set.rdata == [data.clone()];
+        let page = &place.selector;
+        match key {
+            _ if place.sets.iter().any(is_served) => {
+                self.note_of_kind(
+                    NoteKind::Result,
+                    format!("{name} already has exactly these files"),
+                );
+            }
+            None => self.set_claimed_site(name, Some(data))?,
+            Some(key) if signing::drafted(self, page, &key.public(), Vec::new(), 0)?.takes_part => {
+                let edit = |sets: &mut Sets, _: &Name| {
+                    entry::set(sets, RecordType::SITE, None, data.clone())
+                };
+                let proposal =
+                    self.edit_with(page, &name.to_string(), &options.propose, &key, &edit)?;
+                published.proposal = Some(proposal);
+            }
+            Some(_) => suggest_request(self, name, &place, layout.record),
+        }
+        if !self.daemon_runs()? {
+            self.hint("other nodes can fetch the files only while `djdns serve` runs here");
+        }
+        Ok(published)
+    }
+
+    /// Proposes to remove the site of a name. Other records of the name stay.
+    ///
+    /// Returns `None` if this machine has claimed the name: its site is removed without a vote.
+    ///
+    /// # Errors
+    /// If the name has no site. Otherwise as [`Client::propose`].
+    pub fn unpublish_site(
+        &mut self,
+        name: &Name,
+        options: &ProposeOptions,
+    ) -> Result<Option<Proposal>> {
+        let place = self.site_place(name)?;
+        if place.sets.iter().all(|set| set.rtype != RecordType::SITE) {
+            return Err(ClientError::not_found(format!(
+                "{name} has no site\n`djdns site list` shows all sites"
+            )));
+        }
+        if place.is_claimed {
+            return self.set_claimed_site(name, None).map(|()| None);
+        }
+        self.disconnect();
+        let key = participant::signer(self, &place.selector, options.key.as_deref())?;
+        let edit = |sets: &mut Sets, _: &Name| entry::delete(sets, Some(RecordType::SITE));
+        self.edit_with(&place.selector, &name.to_string(), options, &key, &edit).map(Some)
+    }
+
+    /// Lists the served and the proposed sites of all pages on this machine.
+    ///
+    /// # Errors
+    /// If the data directory cannot be opened.
+    pub fn sites(&mut self) -> Result<SiteList> {
+        let report = self.call_or_explain(super::calls::list(), UNSUPPORTED)?;
+        let mut sites = Vec::new();
+        for row in &report.sites {
+            sites.push(Site {
+                name: Name::parse(&row.name).map_err(|_| ClientError::UnexpectedResponse)?,
+                version: field::id(&row.version)?,
+                files: row.files as usize,
+                bytes: row.bytes,
+                proposal: row.proposal.as_deref().map(field::id).transpose()?,
+                is_complete: row.copy == "complete",
+                url: row.url.clone(),
+            });
+        }
+        Ok(SiteList { sites, stored_bytes: report.stored_bytes, report })
+    }
+
+    /// The page that is authoritative for a name, and the name's records.
+    pub(crate) fn site_place(&mut self, name: &Name) -> Result<SitePlace> {
+        self.call_or_explain(super::calls::locate(name.clone()), UNSUPPORTED)
+    }
+
+    fn set_claimed_site(&mut self, name: &Name, record: Option<Rdata>) -> Result<()> {
+        let result = if record.is_some() { "is served" } else { "is removed" };
+        self.call_or_explain(super::calls::set_record(name.clone(), record), UNSUPPORTED)?;
+        self.note_of_kind(
+            NoteKind::Result,
+            format!("the site of {name} {result}. A claimed name needs no vote"),
+        );
+        Ok(())
+    }
+
+    /// Sends the parts that the node is missing. Returns their size.
+    fn store_site(&mut self, folder: &Folder, layout: &Layout, place: &SitePlace) -> Result<u64> {
+        let record = Rdata(layout.record.to_rdata().into());
+        let manifest = Rdata(layout.manifest.clone().into());
+        let begin = super::calls::begin_version(place.page, place.owner.clone(), record, manifest);
+        let missing = self.call_or_explain(begin, UNSUPPORTED)?;
+        let mut missing: HashSet<Id> = missing.into_iter().collect();
+        let parts: Vec<_> =
+            layout.parts.iter().filter(|(part, _)| missing.remove(&part.root)).collect();
+        let total = parts.iter().map(|(part, _)| u64::from(part.size)).sum();
+        let (mut progress, mut done) = (self.progress(), 0);
+        for (part, source) in parts {
+            let read =
+                source.read(&folder.files, &mut |file, range, out| folder.read(file, range, out));
+            let bytes = read.map_err(ClientError::refused)?;
+            if !part.proves(&bytes) {
+                return Err(ClientError::refused(folder::changed()));
+            }
+            self.call_or_explain(super::calls::store_part(Rdata(bytes.into())), UNSUPPORTED)?;
+            done += u64::from(part.size);
+            progress.tell("storing", done, total);
+        }
+        Ok(total)
+    }
+}
+
+/// Divides the folder into parts.
+fn hash(client: &Client, folder: &Folder) -> Result<Layout> {
+    // Large files are read twice.
+    let reads = |size: u64| if size > SITE_PART_BYTES_MAX as u64 { 2 * size } else { size };
+    let total = folder.files.iter().map(|file| reads(file.size)).sum();
+    let (mut progress, mut done) = (client.progress(), 0);
+    let layout = Layout::of(&folder.files, &mut |file, range, bytes| {
+        done += range.end - range.start;
+        progress.tell("hashing", done, total);
+        folder.read(file, range, bytes)
+    });
+    layout.map_err(ClientError::refused)
+}
+
+/// Refuses a name whose records exclude a site, and notes addresses that stay.
+fn check_records(client: &Client, name: &Name, place: &SitePlace) -> Result<()> {
+    let has = |rtype| place.sets.iter().any(|set| set.rtype == rtype);
+    let excluding = [(RecordType::CNAME, "an alias"), (RecordType::SERVICE, "a shared service")];
+    if let Some((rtype, what)) = excluding.into_iter().find(|(rtype, _)| has(*rtype)) {
+        return Err(ClientError::refused(format!(
+            "{name} is {what}, so it cannot have a site\n\
+             Choose another name, or first run `djdns propose {} delete {} {rtype}`",
+            typed_page(&place.selector),
+            typed(&place.owner)
+        )));
+    }
+    if has(RecordType::A) || has(RecordType::AAAA) {
+        client.hint(format!(
+            "the addresses of {name} stay, but the gateway will show this site instead of their server"
+        ));
+    }
+    Ok(())
+}
+
+/// Notes what is left out, and what visitors and hosts will miss.
+fn describe(client: &Client, folder: &Folder, place: &SitePlace) {
+    for (reason, noun) in [
+        (LeftOutReason::Hidden, "hidden name"),
+        (LeftOutReason::Link, "symbolic link"),
+        (LeftOutReason::Special, "special file"),
+    ] {
+        let all = folder.left_out.iter().filter(|one| one.reason == reason);
+        let mut paths: Vec<String> = all.map(|one| clean(&one.path).replace('\n', " ")).collect();
+        let count = paths.len();
+        if count > SITE_LEFT_OUT_NAMED {
+            paths.truncate(SITE_LEFT_OUT_NAMED);
+            paths.push("…".to_owned());
+        }
+        if count > 0 {
+            client.note_of_kind(
+                NoteKind::Result,
+                format!("left out {}: {}", counted(count, noun), paths.join(", ")),
+            );
+        }
+    }
+    if folder.files.iter().all(|file| file.path != "index.html") {
+        client.warn("the folder has no index.html, so the site has no start page");
+    }
+    if folder.bytes > place.host_bytes_max {
+        client.warn(format!(
+            "hosts may not keep a copy of this site, because it is larger than {}\n\
+             Each host can raise `sites-host-size` in [content] in its configuration",
+            size(place.host_bytes_max)
+        ));
+    }
+}
+
+/// Suggests the petition by which a user who is no participant requests the site.
+fn suggest_request(client: &Client, name: &Name, place: &SitePlace, record: SiteRecord) {
+    let page = typed_page(&place.selector);
+    let called = if page == "." { "the root page".to_owned() } else { format!("the page {page}") };
+    client.note(format!(
+        "nothing was proposed: {name} is in {called}, where you are not a participant\n\
+         If the name is right, ask the participants to publish the stored files:"
+    ));
+    let mut command = format!("djdns request {page} set {} SITE", typed(&place.owner));
+    rdata::write_text(RecordType::SITE, &record.to_rdata(), Style::Mnemonic, &mut command);
+    client.suggest(&command.replace('"', ""));
+}

@@ -1,0 +1,254 @@
+//! Finds and reads the files of a folder that is to be published (W1).
+
+use std::{
+    collections::HashSet,
+    fs,
+    io::{self, Read, Seek, SeekFrom},
+    ops::Range,
+    path::{Path, PathBuf},
+};
+
+use crate::{
+    client::{ClientError, Result},
+    features::{
+        agents::daemon::secrets,
+        sites::{
+            PathRefusal, check_path,
+            layout::SourceFile,
+            limits::{SITE_BYTES_MAX, SITE_FILES_MAX},
+        },
+    },
+    os::file_system,
+};
+
+/// A file or a folder that a site does not include.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub struct LeftOut {
+    /// The path within the published folder.
+    pub path: String,
+    /// Why it is left out.
+    pub reason: LeftOutReason,
+}
+
+/// Why a site does not include a file or a folder.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum LeftOutReason {
+    /// Its name begins with a dot. Only `.well-known` at the top is included.
+    Hidden,
+    /// It is a symbolic link, which could lead to private files.
+    Link,
+    /// It is a socket, a pipe or a device.
+    Special,
+}
+
+/// The files of a folder.
+#[derive(Debug)]
+pub(super) struct Folder {
+    dir: PathBuf,
+    /// Sorted by path.
+    pub files: Vec<SourceFile>,
+    pub left_out: Vec<LeftOut>,
+    pub bytes: u64,
+}
+
+impl Folder {
+    /// Lists a folder and its subfolders. Follows no link inside it.
+    pub(super) fn scan(dir: &Path) -> Result<Folder> {
+        let found = fs::metadata(dir).map_err(|error| ClientError::file("read", dir, &error))?;
+        if !found.is_dir() {
+            return Err(ClientError::invalid(format!(
+                "{} is not a folder\nName the folder that contains index.html",
+                dir.display()
+            )));
+        }
+        let mut folder =
+            Folder { dir: dir.to_owned(), files: Vec::new(), left_out: Vec::new(), bytes: 0 };
+        let mut prefixes = vec![String::new()];
+        while let Some(prefix) = prefixes.pop() {
+            folder.scan_one(&prefix, &mut prefixes)?;
+        }
+        folder.files.sort_unstable_by(|one, other| one.path.cmp(&other.path));
+        folder.left_out.sort_unstable();
+        if folder.files.is_empty() {
+            let why = match folder.left_out.is_empty() {
+                true => "",
+                false => "Hidden files and links are not published. ",
+            };
+            return Err(ClientError::refused(format!(
+                "{} has no files to publish\n{why}To remove a site, run `djdns site unpublish NAME`",
+                dir.display()
+            )));
+        }
+        Ok(folder)
+    }
+
+    /// Refuses a folder that contains one of djdns's own directories or lies inside it, or that has a copy of a secret.
+    pub(super) fn refuse_secrets(&self, own: &[PathBuf]) -> Result<()> {
+        let failed = |error: io::Error| ClientError::file("read", &self.dir, &error);
+        let dir = self.dir.canonicalize().map_err(failed)?;
+        let mut own = own.iter().filter_map(|path| path.canonicalize().ok());
+        let mut paths = self.files.iter().map(|file| dir.join(&file.path));
+        let found = own
+            .find(|own| own.starts_with(&dir) || dir.starts_with(own))
+            .or_else(|| dir.ancestors().find(|dir| secrets::is_data_dir(dir)).map(Path::to_owned))
+            .or_else(|| paths.find(|path| secrets::has_secret(path)));
+        let Some(found) = found else { return Ok(()) };
+        Err(ClientError::refused(format!(
+            "the folder has keys or data of djdns, so nothing was published\n\
+             Everybody who has the page could read {}\n\
+             Publish a folder that has only the site's files",
+            found.display()
+        )))
+    }
+
+    /// Lists the subfolder whose paths begin with `prefix`, and adds the prefixes of its own subfolders.
+    fn scan_one(&mut self, prefix: &str, prefixes: &mut Vec<String>) -> Result<()> {
+        let dir = self.dir.join(prefix);
+        let failed = |error: io::Error| ClientError::file("read", &dir, &error);
+        let mut lowercase = HashSet::new();
+        for entry in fs::read_dir(&dir).map_err(failed)? {
+            let entry = entry.map_err(failed)?;
+            let (name, kind) = (entry.file_name(), entry.file_type().map_err(failed)?);
+            let path = format!("{prefix}{}", name.to_string_lossy());
+            let checked = check_path(&path);
+            let reason = match checked {
+                Err(PathRefusal::Hidden) => Some(LeftOutReason::Hidden),
+                _ if kind.is_symlink() => Some(LeftOutReason::Link),
+                _ if !kind.is_dir() && !kind.is_file() => Some(LeftOutReason::Special),
+                _ => None,
+            };
+            if let Some(reason) = reason {
+                self.left_out.push(LeftOut { path, reason });
+                continue;
+            }
+            let refuse = |why: &str| {
+                ClientError::refused(format!("the path {path:?} {why}\nRename or remove it"))
+            };
+            checked.map_err(|why| refuse(&why.to_string()))?;
+            let name = name.to_str().ok_or_else(|| refuse("is not valid UTF-8"))?;
+            if !lowercase.insert(name.to_lowercase()) {
+                return Err(ClientError::refused(format!(
+                    "the path {path:?} differs from another path only in case\n\
+                     Voters could confuse them, and macOS and Windows cannot store both. Rename or remove one of them"
+                )));
+            }
+            match kind.is_dir() {
+                true => prefixes.push(path + "/"),
+                false => self.add(path, entry.metadata().map_err(failed)?.len())?,
+            }
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, path: String, size: u64) -> Result<()> {
+        self.files.push(SourceFile { path, size });
+        self.bytes = self.bytes.saturating_add(size);
+        let limit = match self.files.len() > SITE_FILES_MAX {
+            true => format!("{SITE_FILES_MAX} files"),
+            false if self.bytes > SITE_BYTES_MAX => format!("{} GiB", SITE_BYTES_MAX >> 30),
+            false => return Ok(()),
+        };
+        Err(ClientError::refused(format!(
+            "the folder has more than {limit}, which is the limit for a site\n\
+             Publish only the folder with the built site, or divide it among several names"
+        )))
+    }
+
+    /// Appends a range of a file. Fails if the file's size has changed since it was listed.
+    pub(super) fn read(
+        &self,
+        file: &SourceFile,
+        range: Range<u64>,
+        bytes: &mut Vec<u8>,
+    ) -> Result<(), String> {
+        let (path, length) = (self.dir.join(&file.path), range.end - range.start);
+        let mut read = || {
+            let mut opened = file_system::open_without_blocking(&path)?;
+            if opened.metadata()?.len() != file.size {
+                return Ok(false);
+            }
+            opened.seek(SeekFrom::Start(range.start))?;
+            bytes.reserve(length as usize);
+            io::Result::Ok(opened.take(length).read_to_end(bytes)? as u64 == length)
+        };
+        match read() {
+            Ok(true) => Ok(()),
+            Ok(false) => Err(changed()),
+            Err(error) => Err(ClientError::file("read", &path, &error).to_string()),
+        }
+    }
+}
+
+/// The message about a file that was written to meanwhile.
+pub(super) fn changed() -> String {
+    "a file changed while the folder was read, so nothing was proposed\n\
+     Run the command again when the folder is complete"
+        .to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn scan(paths: &[&str]) -> (tempfile::TempDir, Result<Folder>) {
+        let dir = tempfile::tempdir().unwrap();
+        for path in paths.iter().map(|path| dir.path().join(path)) {
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, "text").unwrap();
+        }
+        file_system::create_link(Path::new("index.html"), &dir.path().join("link")).unwrap();
+        let folder = Folder::scan(dir.path());
+        (dir, folder)
+    }
+
+    #[test]
+    fn a_site_leaves_out_hidden_files_and_links() {
+        let hidden = [".env", ".git/config", "a/.well-known/x", ".well-known/.key"];
+        let shown = [".well-known/security.txt", "a.txt", "a/b", "index.html"];
+        let folder = scan(&[hidden, shown].concat()).1.unwrap();
+        assert_eq!(folder.files.iter().map(|file| &*file.path).collect::<Vec<_>>(), shown);
+        let left_out: Vec<&str> = folder.left_out.iter().map(|one| &*one.path).collect();
+        assert_eq!(left_out, [".env", ".git", ".well-known/.key", "a/.well-known", "link"]);
+    }
+
+    #[test]
+    fn folders_that_make_no_site_are_refused() {
+        let error = |paths: &[&str]| scan(paths).1.unwrap_err().to_string();
+        assert!(error(&[".env"]).contains("no files to publish"));
+        assert!(error(&["Ä/x", "ä/y"]).contains("only in case"));
+        assert!(error(&["a\nb"]).contains(r#""a\nb" has a control character"#));
+    }
+
+    /// W1 refuses: a folder with keys or data of djdns.
+    #[test]
+    fn a_folder_with_secrets_is_refused() {
+        use std::io::Write;
+        let (dir, folder) = scan(&["index.html", ".config/djdns/djdns.toml", "keys.html"]);
+        let (dir, folder) = (dir.path(), folder.unwrap());
+        assert!(folder.refuse_secrets(&[dir.join("missing")]).is_ok());
+        for own in [dir.join(".config/djdns"), dir.join("..")] {
+            assert!(folder.refuse_secrets(&[own]).is_err());
+        }
+        let mut zipped = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+        zipped.write_all(b"djdns-backup\0 and more").unwrap();
+        let zipped = zipped.finish().unwrap();
+        for (name, bytes) in
+            [("a.txt", &b"djdns-key 1\n"[..]), ("b.gz", &zipped), ("node.key", b"0")]
+        {
+            fs::write(dir.join(name), bytes).unwrap();
+            let error = Folder::scan(dir).unwrap().refuse_secrets(&[]).unwrap_err().to_string();
+            assert!(error.contains(name), "{error}");
+            fs::remove_file(dir.join(name)).unwrap();
+        }
+    }
+
+    #[test]
+    fn a_site_file_that_grows_is_not_published() {
+        let (dir, folder) = scan(&["index.html"]);
+        let folder = folder.unwrap();
+        fs::write(dir.path().join("index.html"), "longer").unwrap();
+        assert_eq!(folder.read(&folder.files[0], 0..4, &mut Vec::new()), Err(changed()));
+    }
+}

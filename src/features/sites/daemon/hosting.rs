@@ -1,0 +1,204 @@
+//! Follows the pages: frees the disk space of old versions, and fetches the sites of hosted pages in advance (W1).
+//!
+//! Both tasks wait for events. Only a site that is still incomplete is retried by a timer.
+
+use std::{
+    collections::{BTreeSet, HashMap},
+    future::pending,
+    sync::Arc,
+    time::Duration,
+};
+
+use futures_util::{StreamExt, stream};
+use tokio::{
+    sync::watch,
+    time::{sleep, timeout},
+};
+
+use super::{SiteError, Sites};
+use crate::{
+    api::problem::{Problem, ProblemKind, Remedy},
+    features::sites::{
+        Part,
+        limits::{
+            SITE_FETCHES_PER_SITE, SITE_KEEPING_REST, SITE_RETRY_MAX, SITE_VERSIONS_FETCHED,
+            SITE_VERSIONS_MAX,
+        },
+        retention::Listed,
+    },
+    limits::*,
+    mutex::lock,
+    page::rdata::SiteRecord,
+    runtime::{Spawner, spawn_blocking},
+    system,
+};
+
+/// Starts both tasks.
+pub(super) fn start(runtime: &Spawner, sites: &Arc<Sites>) {
+    let (sender, hosted) = watch::channel(Vec::new());
+    runtime.spawn(follow_pages(sites.clone(), sender));
+    runtime.spawn(fetch_hosted(sites.clone(), hosted));
+}
+
+/// The served sites that this node hosts, and could not fetch completely.
+pub(crate) fn problems(sites: &Sites) -> Vec<Problem> {
+    let (node, failures) = (&sites.parts.node, lock(&sites.failures).clone());
+    // Listing the sites searches the pages.
+    if failures.is_empty() {
+        return Vec::new();
+    }
+    let store = node.site_store();
+    let is_complete = |record: &SiteRecord| {
+        store.manifest(record).is_some_and(|manifest| manifest.parts().all(|part| store.has(part)))
+    };
+    let problem = |listed: &Listed| {
+        let error = failures.get(&listed.record)?.clone();
+        let site = listed.owner.at(node.page(&listed.page)?.page().name()).ok()?;
+        Some(match error {
+            // Publishing the same folder again completes a site before the next attempt.
+            SiteError::Unavailable(_) if is_complete(&listed.record) => return None,
+            SiteError::Unavailable(reason) => {
+                Problem::new(ProblemKind::SiteIncomplete { site, reason }).with(Remedy::ShowPeers)
+            }
+            SiteError::Invalid(refusal) => {
+                Problem::new(ProblemKind::SiteInvalid { site, reason: refusal.to_string() })
+            }
+        })
+    };
+    let listed = node.listed_sites();
+    listed
+        .iter()
+        .filter(|one| one.is_hosted && one.proposal.is_none())
+        .filter_map(problem)
+        .collect()
+}
+
+async fn follow_pages(sites: Arc<Sites>, hosted: watch::Sender<Vec<SiteRecord>>) {
+    let node = &sites.parts.node;
+    loop {
+        let earlier: Vec<String> = lock(&sites.proposed).keys().cloned().collect();
+        let (tidying, begun) = (node.clone(), system::ticks());
+        let planned = spawn_blocking(move || {
+            let plan = tidying.tidy_sites();
+            let proposed = plan.proposed.iter().take(SITE_VERSIONS_MAX);
+            let proposed: HashMap<_, _> = proposed.map(|one| (one.label(), *one)).collect();
+            (plan, proposed)
+        });
+        let Ok((plan, open)) = planned.await else { return };
+        {
+            // Labels that were added meanwhile may be newer than the plan.
+            let mut proposed = lock(&sites.proposed);
+            for label in &earlier {
+                proposed.remove(label);
+            }
+            proposed.extend(open);
+        }
+        hosted.send_if_modified(|hosted| {
+            let is_new = *hosted != plan.hosted;
+            *hosted = plan.hosted;
+            is_new
+        });
+        // A page with very many open proposals must not keep a processor busy.
+        let rest = (Duration::from_millis(system::ticks() - begun) * 4)
+            .clamp(SITE_KEEPING_REST, CONTENT_COPIES_REST);
+        let rested = sleep(rest);
+        let changed = node.next_site_change();
+        match plan.next_expiry.map(|at| Duration::from_secs(at.saturating_sub(node.now()))) {
+            Some(left) => _ = timeout(left, changed).await,
+            None => changed.await,
+        }
+        rested.await;
+    }
+}
+
+async fn fetch_hosted(sites: Arc<Sites>, mut hosted: watch::Receiver<Vec<SiteRecord>>) {
+    let (mut done, mut pause) = (BTreeSet::new(), Duration::ZERO);
+    loop {
+        let wanted = hosted.borrow_and_update().clone();
+        done.retain(|record| wanted.contains(record));
+        lock(&sites.failures).retain(|record, _| wanted.contains(record));
+        let round = async {
+            match fetch_all(&sites, &wanted, &mut done, !pause.is_zero()).await {
+                true => pending().await,
+                false => wait_for_retry(&sites, &mut pause).await,
+            }
+        };
+        tokio::select! {
+            () = Box::pin(round) => {}
+            changed = hosted.changed() => match changed {
+                Ok(()) => pause = Duration::ZERO,
+                Err(_) => return,
+            },
+            () = sites.parts.node.next_site_damage() => done.clear(),
+        }
+    }
+}
+
+/// Fetches the versions that are not `done`. Returns whether all are done.
+async fn fetch_all(
+    sites: &Sites,
+    wanted: &[SiteRecord],
+    done: &mut BTreeSet<SiteRecord>,
+    is_retry: bool,
+) -> bool {
+    let open: Vec<SiteRecord> = wanted.iter().filter(|one| !done.contains(one)).copied().collect();
+    let fetch = |record: SiteRecord| async move { (record, fetch_version(sites, record).await) };
+    // A version that no peer has must not delay the next one for long.
+    let mut results = stream::iter(open).map(fetch).buffer_unordered(SITE_VERSIONS_FETCHED);
+    while let Some((record, result)) = results.next().await {
+        let version = record.root.short();
+        match &result {
+            Ok(()) => tracing::debug!(%version, "a site is complete"),
+            Err(error) if is_retry => tracing::debug!(%version, "a site was not fetched: {error}"),
+            Err(error) => tracing::info!(%version, "a site was not fetched: {error}"),
+        }
+        if !matches!(result, Err(SiteError::Unavailable(_))) {
+            done.insert(record);
+        }
+        match result {
+            Ok(()) => lock(&sites.failures).remove(&record),
+            Err(error) => lock(&sites.failures).insert(record, error),
+        };
+    }
+    done.len() == wanted.len()
+}
+
+/// Waits for a new peer, or for a pause that doubles.
+async fn wait_for_retry(sites: &Sites, pause: &mut Duration) {
+    *pause = (*pause * 2).clamp(CONTENT_ASKED_EVERY, SITE_RETRY_MAX);
+    match sites.parts.peers.get() {
+        Some(peers) => _ = timeout(*pause, peers.next_peer()).await,
+        None => sleep(*pause).await,
+    }
+}
+
+/// Stores all parts of a version. The index comes first, so that no data of an invalid version is fetched.
+async fn fetch_version(sites: &Sites, record: SiteRecord) -> Result<(), SiteError> {
+    let manifest = sites.manifest(&record).await?;
+    let (node, first) = (sites.parts.node.clone(), Part::manifest(&record)?);
+    let missing = spawn_blocking(move || {
+        let store = node.site_store();
+        store.need(&record, &manifest);
+        let all = [&first].into_iter().chain(manifest.parts());
+        all.filter(|part| !store.has(part)).copied().collect::<Vec<Part>>()
+    });
+    let missing = missing.await.map_err(|_| SiteError::stopping())?;
+    if missing.is_empty() {
+        return Ok(());
+    }
+    sites.open(&record).await?;
+    let fetch = |part: Part| async move {
+        sites.parts.clone().fetch(record.root, part).await?;
+        match sites.parts.node.site_store().has(&part) {
+            true => Ok(()),
+            false => Err(SiteError::Unavailable(
+                "there is no disk space for it: see `sites-max-size` in [content]".to_owned(),
+            )),
+        }
+    };
+    let mut results = stream::iter(missing).map(fetch).buffer_unordered(SITE_FETCHES_PER_SITE);
+    while let Some(result) = results.next().await {
+        result?;
+    }
+    Ok(())
+}

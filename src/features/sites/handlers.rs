@@ -1,0 +1,295 @@
+//! Responds to requests about sites, and adds the changed files to reports of proposals (W1).
+
+use std::{
+    sync::{Arc, mpsc},
+    time::Duration,
+};
+
+use futures_util::future::{OptionFuture, join, join_all};
+use tokio::time::timeout;
+
+use super::{
+    Index, Part,
+    api::{SiteAnswer, SitePlace, SiteRequest, SiteRow, SitesReport},
+    changes::{self, ChangeKind},
+    daemon::{OpenSite, SiteError, Sites},
+    limits::{SITE_CHANGES_LISTED, SITE_REVIEW_PATIENCE, SITE_REVIEWS_MAX, SITE_VERSIONS_MAX},
+    node::site_of,
+    retention::{self, Listed},
+};
+use crate::{
+    api::change::{FileChanges, SiteChange, Totals},
+    control::{
+        report::{BatchReport, OperationReport},
+        request::{Answer, Failure},
+    },
+    daemon::{
+        api::{Api, operations::at_version},
+        handle::DaemonHandle,
+    },
+    features::{gateway::host, updates},
+    governance::{Governance, State, operation::Change},
+    id::Id,
+    node::{Node, select::locate},
+    page::{
+        name::{Name, Owner},
+        rdata::SiteRecord,
+        record::RecordType,
+        zonefile::TTL_DEFAULT,
+    },
+    text::change::diff,
+};
+
+/// Responds to a request.
+pub(crate) fn handle(api: Api<'_>, request: SiteRequest) -> Result<SiteAnswer, Failure> {
+    Ok(match request {
+        SiteRequest::Locate(name) => SiteAnswer::Located(place(api.node, &name)?),
+        SiteRequest::Begin { page, owner, record, manifest } => {
+            let record = SiteRecord::read(&record.0)
+                .ok_or_else(|| Failure::refused("the SITE record is malformed"))?;
+            SiteAnswer::Missing(api.node.begin_site_version(page, owner, record, &manifest.0)?)
+        }
+        SiteRequest::Part(bytes) => {
+            api.node.add_site_part(&bytes.0)?;
+            SiteAnswer::Stored
+        }
+        SiteRequest::Set { name, record } => {
+            let page = place(api.node, &name)?.page;
+            let mut changes = vec![updates::Change::DeleteSet(name.clone(), RecordType::SITE)];
+            changes.extend(record.map(|record| updates::Change::Add {
+                name,
+                rtype: RecordType::SITE,
+                ttl: TTL_DEFAULT,
+                rdata: record.0.into(),
+            }));
+            api.node.apply_updates(&page, changes).map_err(Failure::refused)?;
+            SiteAnswer::Stored
+        }
+        SiteRequest::List => SiteAnswer::List(report(api)),
+    })
+}
+
+/// The page that is authoritative for a name.
+fn place(node: &Node, name: &Name) -> Result<SitePlace, Failure> {
+    let (page, owner) = locate(node, &node.view().load(), name).ok_or_else(|| {
+        Failure::not_found(format!(
+            "no page on this machine has the name {name}\n`djdns page list` shows the pages"
+        ))
+    })?;
+    for above in std::iter::successors(Some(owner.clone()), Owner::parent) {
+        let (sets, _) = page.ratified(&above);
+        let at = above.at(page.page().name()).map_err(Failure::refused)?;
+        if sets.page_link().is_some() {
+            return Err(Failure::not_found(format!(
+                "{name} belongs to the page {at}, which is not on this machine\n\
+                 `djdns resolve {name}` fetches the page from peers"
+            )));
+        }
+        let is_delegated = !above.is_apex() && sets.get(RecordType::NS).is_some();
+        if is_delegated || above != owner && sets.get(RecordType::DNAME).is_some() {
+            return Err(Failure::refused(format!(
+                "{name} cannot have a site, because an NS or DNAME record at {at} hides it"
+            )));
+        }
+    }
+    Ok(SitePlace {
+        page: page.page().id(),
+        selector: node.name_selector(page.page()),
+        sets: page.ratified(&owner).0.into_vec(),
+        owner,
+        is_claimed: node.name_key(&page.page().id()).is_some(),
+        host_bytes_max: node.site_settings().host_bytes_max(),
+    })
+}
+
+fn report(api: Api<'_>) -> SitesReport {
+    let (listed, settings) = (api.node.listed_sites(), api.node.site_settings());
+    let hosted = retention::to_fetch(&listed, settings.host_bytes_max());
+    let rows = listed.iter().take(SITE_VERSIONS_MAX).filter_map(|one| row(api, one, &hosted));
+    let mut sites: Vec<SiteRow> = rows.collect();
+    sites.sort_by(|one, other| (&one.name, &one.proposal).cmp(&(&other.name, &other.proposal)));
+    SitesReport {
+        sites,
+        more: listed.len().saturating_sub(SITE_VERSIONS_MAX),
+        stored_bytes: api.node.site_store().bytes(),
+        max_bytes: Some(settings.bytes_max()).filter(|max| *max < u64::MAX),
+    }
+}
+
+fn row(api: Api<'_>, listed: &Listed, hosted: &[SiteRecord]) -> Option<SiteRow> {
+    let Listed { page, owner, record, proposal, is_hosted } = listed;
+    let page = api.node.page(page)?.page().name().clone();
+    let name = owner.at(&page).ok()?;
+    let store = api.node.site_store();
+    let manifest = store.manifest(record);
+    let stored = manifest.iter().flat_map(|one| &one.data).filter(|part| store.has(part));
+    let sites = api.daemon.and_then(DaemonHandle::sites);
+    let error = Part::manifest(record).err().or_else(|| sites?.refusal(record));
+    let copy = match &manifest {
+        _ if error.is_some() => "invalid",
+        Some(manifest) if manifest.parts().all(|part| store.has(part)) => "complete",
+        _ if hosted.contains(record) => "fetching",
+        _ if *is_hosted => "too large",
+        _ => "on demand",
+    };
+    let url = match proposal {
+        Some(_) => preview_url(api, *record),
+        None => {
+            api.daemon.and_then(DaemonHandle::web).and_then(|web| host::name_url(&name, web.port()))
+        }
+    };
+    Some(SiteRow {
+        name: name.to_string(),
+        page: page.to_string(),
+        version: record.root.to_string(),
+        files: record.files,
+        bytes: record.bytes,
+        proposal: proposal.map(|id| id.to_string()),
+        stored_bytes: stored.map(|part| u64::from(part.size)).sum(),
+        copy: copy.to_owned(),
+        error: error.map(|error| error.to_string()),
+        url,
+    })
+}
+
+/// The address of the preview of a proposed version. It works as soon as it is shown.
+pub(crate) fn preview_url(api: Api<'_>, record: SiteRecord) -> Option<String> {
+    let daemon = api.daemon?;
+    daemon.sites()?.add_proposed(record);
+    Some(host::preview_url(&record.label(), daemon.web()?.port()))
+}
+
+/// The versions of a site before and after a proposal.
+pub(crate) struct Proposed {
+    before: Option<SiteRecord>,
+    after: Option<SiteRecord>,
+    is_open: bool,
+}
+
+/// Adds the changed files and the address of the preview to each proposal of a site in a response.
+///
+/// `page` is the page of a list of proposals.
+pub(crate) fn with_changed_files(
+    api: Api<'_>,
+    page: Option<&Governance>,
+    mut answer: Answer,
+) -> Answer {
+    let mut reviews = Vec::new();
+    match &mut answer {
+        Answer::Proposals { operations, batches, batch, .. } => {
+            let diffs = diffs(operations, batches.iter_mut().chain(batch));
+            reviews.extend(diffs.filter_map(|diff| review(page?, diff)));
+        }
+        Answer::Inbox(inbox) => {
+            for one in &mut inbox.pages {
+                let page = Id::from_hex(&one.page_id).and_then(|id| api.node.page(&id));
+                let diffs = diffs(&mut one.operations, one.batches.iter_mut());
+                reviews.extend(diffs.filter_map(|diff| review(page.as_ref()?, diff)));
+            }
+        }
+        Answer::Explained(explanation) if !explanation.operations.is_empty() => {
+            let name = Name::parse(&explanation.name).ok();
+            let place = name.and_then(|name| locate(api.node, &api.node.view().load(), &name));
+            let diffs = diffs(&mut explanation.operations, std::iter::empty());
+            reviews.extend(diffs.filter_map(|diff| review(&place.as_ref()?.0, diff)));
+        }
+        _ => {}
+    }
+    let (proposed, diffs): (Vec<_>, Vec<_>) = reviews.into_iter().unzip();
+    for (lines, site) in diffs.into_iter().zip(compare(api, &proposed, SITE_REVIEW_PATIENCE)) {
+        lines.extend(diff::strings(diff::site(&site)));
+    }
+    answer
+}
+
+/// The id and the diff of each proposal in a report.
+fn diffs<'a>(
+    operations: &'a mut [OperationReport],
+    batches: impl Iterator<Item = &'a mut BatchReport>,
+) -> impl Iterator<Item = (&'a String, &'a mut Vec<String>)> {
+    let first = batches.flat_map(|batch| &mut batch.first).map(|one| (&one.id, &mut one.diff));
+    operations.iter_mut().map(|one| (&one.id, &mut one.diff)).chain(first)
+}
+
+fn review<'a>(
+    page: &Governance,
+    (id, diff): (&String, &'a mut Vec<String>),
+) -> Option<(Proposed, &'a mut Vec<String>)> {
+    Some((proposed(page, &Id::from_hex(id)?)?, diff))
+}
+
+/// `None` unless the operation is open or ratified, and changes a site.
+pub(crate) fn proposed(page: &Governance, id: &Id) -> Option<Proposed> {
+    let proposal = page.proposal(id)?;
+    let Change::SetEntry(set) = &proposal.operation().change else { return None };
+    let before = site_of(&at_version(page, &set.owner, set.parent));
+    let after = site_of(proposal.sets()?);
+    if before == after {
+        return None;
+    }
+    let state = page.state(proposal);
+    let is_open = matches!(state, State::Open | State::Outvoted(_)) && !proposal.is_taken_back();
+    (is_open || state == State::Ratified).then_some(Proposed { before, after, is_open })
+}
+
+/// The change of each site. Waits up to `patience` for missing indexes.
+pub(crate) fn compare(api: Api<'_>, proposed: &[Proposed], patience: Duration) -> Vec<SiteChange> {
+    let mut compared = compare_files(api, proposed, patience).into_iter();
+    let unknown =
+        if api.daemon.is_some() { FileChanges::TooManySites } else { FileChanges::NoDaemon };
+    let change = |site: &Proposed| {
+        let Some(after) = site.after else { return SiteChange::Removed };
+        SiteChange::Published {
+            files: after.files,
+            bytes: after.bytes,
+            changes: compared.next().unwrap_or_else(|| unknown.clone()),
+            preview: site.is_open.then(|| preview_url(api, after)).flatten(),
+        }
+    };
+    proposed.iter().map(change).collect()
+}
+
+/// The changed files of each site with a new version, up to a limit.
+fn compare_files(api: Api<'_>, proposed: &[Proposed], patience: Duration) -> Vec<FileChanges> {
+    let pairs = proposed.iter().filter_map(|site| Some((site.before, site.after?)));
+    let pairs: Vec<_> = pairs.take(SITE_REVIEWS_MAX).collect();
+    let running = api.daemon.and_then(|daemon| Some((daemon.runtime(), daemon.sites()?.clone())));
+    let Some((runtime, sites)) = running.filter(|_| !pairs.is_empty()) else { return Vec::new() };
+    let (sender, opened) = mpsc::channel();
+    runtime.spawn(async move {
+        let mut opening = Vec::new();
+        for (before, after) in pairs {
+            let before = OptionFuture::from(before.map(|before| open(&sites, before, patience)));
+            opening.push(join(before, open(&sites, after, patience)));
+        }
+        let _ = sender.send(join_all(opening).await);
+    });
+    let changes = |(before, after): (Option<Opened>, Opened)| match (before.transpose(), after) {
+        (_, Err(error @ SiteError::Invalid(_))) => FileChanges::Invalid(error.to_string()),
+        (_, Err(error)) => FileChanges::Unavailable(error.to_string()),
+        (Ok(before), Ok(after)) => {
+            files(before.as_deref().map(OpenSite::index), after.index(), false)
+        }
+        (Err(_), Ok(after)) => files(None, after.index(), true),
+    };
+    opened.recv().unwrap_or_default().into_iter().map(changes).collect()
+}
+
+type Opened = Result<Arc<OpenSite>, SiteError>;
+
+async fn open(sites: &Sites, record: SiteRecord, patience: Duration) -> Opened {
+    let late = |_| Err(SiteError::Unavailable("no peer has sent it so far".to_owned()));
+    timeout(patience, sites.open(&record)).await.unwrap_or_else(late)
+}
+
+fn files(before: Option<&Index>, after: &Index, is_old_unreadable: bool) -> FileChanges {
+    let mut changes = changes::between(before, after);
+    let count = |kind| changes.iter().filter(|change| change.kind == kind).count();
+    let [added, changed, removed] =
+        [ChangeKind::Added, ChangeKind::Changed, ChangeKind::Removed].map(count);
+    // Changed files come first, so that many new files cannot hide them.
+    changes.sort_by_key(|change| change.kind != ChangeKind::Changed);
+    let first = changes.iter().take(SITE_CHANGES_LISTED);
+    let first = first.map(|change| (change.kind, change.path.to_owned(), change.size)).collect();
+    FileChanges::Known { totals: Totals { added, changed, removed }, first, is_old_unreadable }
+}

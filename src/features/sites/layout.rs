@@ -1,0 +1,258 @@
+//! Divides the files of a site into parts, so that a small change gives few new parts (W1).
+//!
+//! Each possible cut has a rank that depends only on what is next to it: a path, or some kilobytes of a large file. A range
+//! that is too long for one part is cut at its highest rank, recursively. A change therefore moves no cut that is more than
+//! one part away, and the same files give the same parts on every machine.
+
+use std::{cmp::Reverse, ops::Range};
+
+use super::{
+    Entry, FORMAT, Manifest, Part, SiteRefusal, is_large, large_hash,
+    limits::{SITE_INDEX_BYTES_MAX, SITE_PART_BYTES_MAX},
+};
+use crate::{
+    id::Id,
+    page::{codec, rdata::SiteRecord},
+};
+
+const PART_MAX: u64 = SITE_PART_BYTES_MAX as u64;
+/// Bytes of an index part that are reserved for the header of its array.
+const ARRAY_HEADER: u64 = 5;
+/// A large file has a possible cut where this many bits of the rolling hash are zero (choice: every 4 KiB).
+const CUT_BITS: u32 = 12;
+/// The shortest distance between two possible cuts of a large file (choice: bounds their number).
+const CUT_DISTANCE_MIN: u64 = 256;
+
+/// A file that is to be published.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct SourceFile {
+    pub path: String,
+    pub size: u64,
+}
+
+/// Appends a range of a file to a buffer. The error is a message for the user.
+pub(crate) type Reader<'a> =
+    &'a mut dyn FnMut(&SourceFile, Range<u64>, &mut Vec<u8>) -> Result<(), String>;
+
+/// A version of a site, without the bytes of its files.
+#[derive(Debug)]
+pub(crate) struct Layout {
+    pub record: SiteRecord,
+    /// The encoded manifest.
+    pub manifest: Vec<u8>,
+    /// The parts of the index, then the parts of the data.
+    pub parts: Vec<(Part, PartSource)>,
+}
+
+/// Where the bytes of a part come from.
+#[derive(Debug)]
+pub(crate) enum PartSource {
+    Index(Vec<u8>),
+    /// Ranges of files, by the files' positions in the list.
+    Files(Vec<(usize, Range<u64>)>),
+}
+
+impl PartSource {
+    /// Reads the bytes of the part.
+    pub(crate) fn read(&self, files: &[SourceFile], read: Reader<'_>) -> Result<Vec<u8>, String> {
+        match self {
+            PartSource::Index(bytes) => Ok(bytes.clone()),
+            PartSource::Files(ranges) => {
+                let mut bytes = Vec::new();
+                for (file, range) in ranges {
+                    read(&files[*file], range.clone(), &mut bytes)?;
+                }
+                Ok(bytes)
+            }
+        }
+    }
+}
+
+impl Layout {
+    /// Reads and hashes files, which are sorted by path. Large files are read twice.
+    pub(crate) fn of(files: &[SourceFile], read: Reader<'_>) -> Result<Layout, String> {
+        let entry = |file: &SourceFile| Entry {
+            path: file.path.clone(),
+            size: file.size,
+            hash: Id::hash(&[]),
+        };
+        let mut builder =
+            Builder { files, entries: files.iter().map(entry).collect(), data: Vec::new() };
+        let filled: Vec<usize> = (0..files.len()).filter(|at| files[*at].size > 0).collect();
+        let is_small = |at: &usize| !is_large(files[*at].size);
+        for run in filled.chunk_by(|one, next| is_small(one) && is_small(next)) {
+            match run {
+                [large] if !is_small(large) => builder.add_large(*large, read)?,
+                small => builder.add_small(small, read)?,
+            }
+        }
+        builder.finish().map_err(|refusal| format!("the site cannot be published: {refusal}"))
+    }
+}
+
+struct Builder<'a> {
+    files: &'a [SourceFile],
+    entries: Vec<Entry>,
+    data: Vec<(Part, PartSource)>,
+}
+
+impl Builder<'_> {
+    /// Adds small files that follow each other. They share parts.
+    fn add_small(&mut self, run: &[usize], read: Reader<'_>) -> Result<(), String> {
+        let files = self.files;
+        let items = run.iter().map(|at| (files[*at].size, files[*at].path.as_str()));
+        for group in groups(items, PART_MAX) {
+            let ranges = run[group.clone()].iter().map(|at| (*at, 0..files[*at].size));
+            let bytes = self.add_part(ranges.collect(), read)?;
+            let mut rest = &bytes[..];
+            for at in &run[group] {
+                let (file, after) =
+                    rest.split_at_checked(files[*at].size as usize).unwrap_or_default();
+                self.entries[*at].hash = Id::hash(&[file]);
+                rest = after;
+            }
+        }
+        Ok(())
+    }
+
+    fn add_large(&mut self, at: usize, read: Reader<'_>) -> Result<(), String> {
+        let files = self.files;
+        let (file, mut finder, mut bytes) = (&files[at], CutFinder::default(), Vec::new());
+        for start in (0..file.size).step_by(SITE_PART_BYTES_MAX) {
+            bytes.clear();
+            read(file, start..file.size.min(start + PART_MAX), &mut bytes)?;
+            finder.update(&bytes);
+        }
+        finder.cuts.retain(|cut| cut.at < file.size);
+        let first = self.data.len();
+        for range in split(&finder.cuts, file.size, PART_MAX) {
+            self.add_part(vec![(at, range)], read)?;
+        }
+        let parts: Vec<Part> = self.data[first..].iter().map(|(part, _)| *part).collect();
+        self.entries[at].hash = large_hash(&parts);
+        Ok(())
+    }
+
+    /// Adds a data part, and returns its bytes.
+    fn add_part(
+        &mut self,
+        ranges: Vec<(usize, Range<u64>)>,
+        read: Reader<'_>,
+    ) -> Result<Vec<u8>, String> {
+        let source = PartSource::Files(ranges);
+        let bytes = source.read(self.files, read)?;
+        self.data.extend(Part::of(&bytes).map(|part| (part, source)));
+        Ok(bytes)
+    }
+
+    fn finish(self) -> Result<Layout, SiteRefusal> {
+        let Builder { files, entries, data } = self;
+        let items = entries.iter().map(|entry| (codec::encode(entry).len() as u64, &*entry.path));
+        let mut parts = Vec::new();
+        for group in groups(items, PART_MAX - ARRAY_HEADER) {
+            let bytes = codec::encode(&entries[group]);
+            parts.extend(Part::of(&bytes).map(|part| (part, PartSource::Index(bytes))));
+        }
+        let list = |parts: &[(Part, PartSource)]| parts.iter().map(|(part, _)| *part).collect();
+        let manifest = Manifest { format: FORMAT, index: list(&parts), data: list(&data) };
+        if super::total(&manifest.index) > SITE_INDEX_BYTES_MAX as u64 {
+            return Err(SiteRefusal::IndexTooLarge);
+        }
+        let manifest = codec::encode(&manifest);
+        let Part { root, size } = Part::of(&manifest).ok_or(SiteRefusal::TooLarge)?;
+        let bytes = files.iter().map(|file| file.size).sum();
+        let record = SiteRecord { root, manifest_bytes: size, files: files.len() as u32, bytes };
+        parts.extend(data);
+        Ok(Layout { record, manifest, parts })
+    }
+}
+
+/// A place where a cut is possible.
+#[derive(Clone, Copy, Debug)]
+struct Cut {
+    at: u64,
+    rank: u64,
+}
+
+/// Divides `0..length` into ranges of at most `max` bytes. `cuts` are sorted, and lie inside the range.
+fn split(cuts: &[Cut], length: u64, max: u64) -> Vec<Range<u64>> {
+    let (mut ranges, mut open) = (Vec::new(), vec![(0..length, cuts)]);
+    while let Some((range, cuts)) = open.pop() {
+        let middle = range.start.midpoint(range.end);
+        // Ranks are equal only where the data repeats.
+        let best = (range.end - range.start > max).then(|| {
+            (0..cuts.len()).max_by_key(|n| (cuts[*n].rank, Reverse(cuts[*n].at.abs_diff(middle))))
+        });
+        match best.flatten() {
+            Some(best) => {
+                open.push((cuts[best].at..range.end, &cuts[best + 1..]));
+                open.push((range.start..cuts[best].at, &cuts[..best]));
+            }
+            None => {
+                let starts = range.clone().step_by(max as usize);
+                ranges.extend(starts.map(|start| start..range.end.min(start + max)));
+            }
+        }
+    }
+    ranges
+}
+
+/// Divides items into groups of at most `max` bytes. Each item has a path, and a size from 1 to `max`.
+fn groups<'a>(items: impl Iterator<Item = (u64, &'a str)>, max: u64) -> Vec<Range<usize>> {
+    let (mut starts, mut length) = (Vec::new(), 0);
+    for (size, path) in items {
+        let hash = Id::hash(&[path.as_bytes()]);
+        let rank = hash.as_bytes().first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes));
+        starts.push(Cut { at: length, rank });
+        length += size;
+    }
+    let item_at = |at: u64| starts.partition_point(|start| start.at < at);
+    let ranges = split(starts.get(1..).unwrap_or_default(), length, max);
+    ranges.into_iter().map(|range| item_at(range.start)..item_at(range.end)).collect()
+}
+
+/// Finds the possible cuts of a large file with a rolling hash of 64 bytes.
+#[derive(Default)]
+struct CutFinder {
+    cuts: Vec<Cut>,
+    position: u64,
+    /// The last place where the rolling hash allowed a cut.
+    last: u64,
+    rolling: u64,
+    /// A hash of the bytes since `last`: the rank of the next cut.
+    rank: u64,
+}
+
+/// A pseudo-random number for each byte value.
+static BYTE_HASHES: [u64; 256] = {
+    let (mut table, mut n, mut state) = ([0; 256], 0, 1_u64);
+    while n < table.len() {
+        state = (state ^ state >> 29).wrapping_mul(MIX).wrapping_add(1);
+        table[n] = state ^ state >> 32;
+        n += 1;
+    }
+    table
+};
+
+/// An odd multiplier that mixes bits: 2^64 divided by the golden ratio.
+const MIX: u64 = 0x9e37_79b9_7f4a_7c15;
+
+impl CutFinder {
+    fn update(&mut self, bytes: &[u8]) {
+        let (mut position, mut rolling, mut rank) = (self.position, self.rolling, self.rank);
+        for byte in bytes {
+            let hash = BYTE_HASHES[*byte as usize];
+            position += 1;
+            rolling = (rolling << 1).wrapping_add(hash);
+            rank = (rank ^ hash).wrapping_mul(MIX);
+            if rolling >> (u64::BITS - CUT_BITS) == 0 && position - self.last >= CUT_DISTANCE_MIN {
+                // A repeating pattern gives one cut.
+                if self.cuts.last().is_none_or(|cut| cut.rank != rank) {
+                    self.cuts.push(Cut { at: position, rank });
+                }
+                (self.last, rank) = (position, 0);
+            }
+        }
+        (self.position, self.rolling, self.rank) = (position, rolling, rank);
+    }
+}

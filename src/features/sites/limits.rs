@@ -1,0 +1,69 @@
+//! Limits of sites: their files and parts, and what a node keeps of them (W1).
+
+use std::time::Duration;
+
+use crate::limits::{CONTENT_PIECE_BYTES, KIB, MIB};
+
+/// Bytes of a part (choice: a change replaces at most two parts of the files and two of the index, besides its own bytes).
+pub(crate) const SITE_PART_BYTES_MAX: usize = 512 * KIB;
+/// Bytes of a manifest, which is fetched as one piece.
+pub(crate) const SITE_MANIFEST_BYTES_MAX: usize = CONTENT_PIECE_BYTES;
+/// Files of a site (choice: the index is held in memory, with about 150 bytes for a file).
+pub(crate) const SITE_FILES_MAX: usize = 50_000;
+/// Bytes of all files of a site (choice: its parts fill less than half of a manifest).
+pub(crate) const SITE_BYTES_MAX: u64 = 2048 * MIB as u64;
+/// Bytes of a file's path (choice: `PATH_MAX` of macOS).
+pub(crate) const SITE_PATH_BYTES_MAX: usize = 1024;
+/// Bytes of an index (choice: the most files, with paths of 120 bytes).
+pub(crate) const SITE_INDEX_BYTES_MAX: usize = 8 * MIB;
+/// Bytes of memory for the indexes of open sites (choice: four of the largest sites, or thousands of small sites).
+pub(crate) const SITE_OPEN_BYTES_MAX: usize = 64 * MIB;
+/// Bytes of memory for verified parts (choice: a part holds many small files, which a browser requests together).
+pub(crate) const SITE_CACHED_BYTES_MAX: usize = 16 * MIB;
+/// Disk space for all sites, unless it is configured (choice: two versions of the largest site).
+pub(crate) const SITE_STORE_BYTES: u64 = 2 * SITE_BYTES_MAX;
+/// Bytes of a page's sites that a host fetches in advance, unless it is configured (choice: two minutes at 40 Mbit/s).
+pub(crate) const SITE_HOST_BYTES: u64 = 512 * MIB as u64;
+/// Disk space that a part counts for at least (the block of most file systems).
+pub(crate) const SITE_PART_DISK_BYTES_MIN: u64 = 4 * KIB as u64;
+/// Previous versions of a name that a node keeps for `revert` (choice: the version before a bad one and its correction).
+pub(crate) const SITE_PREVIOUS_KEPT: usize = 2;
+/// How long a node keeps a version that is no longer served or proposed (choice: a holiday).
+pub(crate) const SITE_UNUSED_KEPT: Duration = Duration::from_secs(30 * 86_400);
+/// How long a version that was published here and is not proposed is never removed for space (choice: time to store it).
+pub(crate) const SITE_DRAFT_NEEDED: Duration = Duration::from_secs(3600);
+/// Versions of sites that a node keeps track of (choice: a list of less than a megabyte).
+pub(crate) const SITE_VERSIONS_MAX: usize = 4096;
+/// Parts of one site that are fetched at a time (choice: fills 100 Mbit/s at a round trip of 80 ms).
+pub(crate) const SITE_FETCHES_PER_SITE: usize = 4;
+/// Parts that are fetched at a time for all sites (choice: browsers open six connections to a site).
+pub(crate) const SITE_FETCHES_MAX: usize = 16;
+/// How long a visitor waits for a peer that has a part (choice: two rounds of calls to hosts).
+pub(crate) const SITE_SOURCE_PATIENCE: Duration = Duration::from_secs(10);
+/// How long after a part its sender gets the next request without being asked what it has (choice: a few round trips).
+pub(crate) const SITE_SOURCE_FRESH: Duration = Duration::from_millis(500);
+/// The pause before peers are asked again for a part that none of them had (choice: a host may be fetching it too).
+pub(crate) const SITE_SOURCE_RETRY: Duration = Duration::from_secs(1);
+/// Peers that are asked for a part at a time (choice: a few may be silent).
+pub(crate) const SITE_SOURCES_ASKED: usize = 8;
+/// Versions that a host fetches at a time (choice: half of [`SITE_FETCHES_MAX`] stays free for visitors).
+pub(crate) const SITE_VERSIONS_FETCHED: usize = 2;
+/// How long a report about proposals waits for missing indexes (choice: a list of proposals stays quick).
+pub(crate) const SITE_REVIEW_PATIENCE: Duration = Duration::from_secs(2);
+/// How long a review waits for missing indexes (choice: the report of its proposals has just waited for them).
+pub(crate) const SITE_REVIEW_REPEAT_PATIENCE: Duration = Duration::from_millis(200);
+/// Proposals of one response whose files are compared (choice: each needs two indexes in memory).
+pub(crate) const SITE_REVIEWS_MAX: usize = 8;
+/// Changed files that the report of a proposal lists (choice: a few screens; the counts are always complete).
+pub(crate) const SITE_CHANGES_LISTED: usize = 100;
+/// Left-out files of each kind that a note names (choice: a line or two).
+pub(crate) const SITE_LEFT_OUT_NAMED: usize = 8;
+/// The shortest pause between two checks of which sites to keep (choice: votes often come in a row).
+pub(crate) const SITE_KEEPING_REST: Duration = Duration::from_millis(250);
+/// The longest pause before a host retries an incomplete site (choice: a new peer causes a retry too).
+pub(crate) const SITE_RETRY_MAX: Duration = Duration::from_secs(3600);
+
+/// How long an unchanged file of a part is sent without being hashed again (choice: it is still in the kernel's cache).
+pub(crate) const SITE_VERIFIED_TIME: Duration = Duration::from_secs(60);
+/// Parts whose verification is remembered (choice: several gigabytes of files).
+pub(crate) const SITE_VERIFIED_PARTS_MAX: usize = 16_384;

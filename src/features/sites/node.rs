@@ -1,0 +1,262 @@
+//! The sites that pages list, and the versions of them that this node keeps (W1).
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    mem,
+    sync::{Mutex, MutexGuard, OnceLock},
+};
+
+use tokio::sync::Notify;
+
+use super::{
+    Manifest, Part,
+    retention::{self, Listed, Priority, Version},
+    store::{PartStore, SiteStoreError, decode_versions},
+};
+use crate::{
+    config::sites::SiteSettings,
+    control::request::Failure,
+    features::music::node::Listing,
+    governance::{Governance, State, operation::Register},
+    id::Id,
+    mutex::lock,
+    node::{Node, sentence},
+    page::{codec, entry::RecordSets, name::Owner, rdata::SiteRecord, record::RecordType},
+    store::files,
+};
+
+/// What a node knows about sites.
+#[derive(Default)]
+pub(crate) struct SiteState {
+    /// Opened at the first use: most commands never need it.
+    store: OnceLock<PartStore>,
+    settings: Mutex<SiteSettings>,
+    /// Pages that have changed since they were last searched. Lock nothing else while this is locked.
+    changed: Mutex<BTreeSet<Id>>,
+    pages: Mutex<BTreeMap<Id, PageSites>>,
+    /// Read at the first use. Lock it before `pages`.
+    kept: Mutex<Option<Kept>>,
+    /// Notified when a page or the settings have changed.
+    wake: Notify,
+    /// Notified when a stored part turned out to be damaged.
+    damage: Notify,
+}
+
+struct PageSites {
+    listing: Listing,
+    listed: Vec<Listed>,
+}
+
+struct Kept {
+    versions: Vec<Version>,
+    /// What the store was last told to keep.
+    priorities: Option<Vec<(SiteRecord, Priority)>>,
+}
+
+/// The result of [`Node::tidy_sites`].
+pub(crate) struct SitePlan {
+    /// The versions to fetch in advance.
+    pub hosted: Vec<SiteRecord>,
+    /// The versions of open proposals.
+    pub proposed: Vec<SiteRecord>,
+    /// When the next unused version expires, in seconds since 1970.
+    pub next_expiry: Option<u64>,
+}
+
+/// The site that a name's records lead to.
+pub(crate) fn site_of(sets: &RecordSets) -> Option<SiteRecord> {
+    sets.get(RecordType::SITE)?.rdata.iter().find_map(|data| SiteRecord::read(&data.0))
+}
+
+impl Node {
+    /// The stored parts.
+    pub(crate) fn site_store(&self) -> &PartStore {
+        self.features.sites.store.get_or_init(|| PartStore::open(&self.data_dir))
+    }
+
+    pub(crate) fn site_settings(&self) -> SiteSettings {
+        *lock(&self.features.sites.settings)
+    }
+
+    /// Applies the settings. Returns whether they have changed.
+    pub(crate) fn set_site_settings(&self, settings: SiteSettings) -> bool {
+        let before = mem::replace(&mut *lock(&self.features.sites.settings), settings);
+        self.features.sites.wake.notify_one();
+        before != settings
+    }
+
+    /// Notes that a page was added, changed or removed. The node may be locked.
+    pub(crate) fn note_site_change(&self, page: Id) {
+        lock(&self.features.sites.changed).insert(page);
+        self.features.sites.wake.notify_one();
+    }
+
+    /// Waits until [`Node::tidy_sites`] may have work.
+    pub(crate) async fn next_site_change(&self) {
+        self.features.sites.wake.notified().await;
+    }
+
+    /// Waits until a stored part turns out to be damaged.
+    pub(crate) async fn next_site_damage(&self) {
+        self.features.sites.damage.notified().await;
+    }
+
+    /// Reads and verifies a stored part.
+    pub(crate) fn read_site_part(&self, part: &Part) -> Option<Vec<u8>> {
+        let was_stored = self.site_store().has(part);
+        let bytes = self.site_store().read(part);
+        if was_stored && !self.site_store().has(part) {
+            tracing::warn!(part = %part.root.short(), "a damaged part of a site was removed");
+            self.features.sites.damage.notify_one();
+        }
+        bytes
+    }
+
+    /// Stores the verified bytes of a part.
+    pub(crate) fn write_site_part(&self, part: Part, bytes: &[u8]) -> Result<(), SiteStoreError> {
+        self.site_store().write(part, bytes, self.site_settings().bytes_max())
+    }
+
+    /// The served and the proposed versions of all pages.
+    pub(crate) fn listed_sites(&self) -> Vec<Listed> {
+        let mut pages = lock(&self.features.sites.pages);
+        let changed = mem::take(&mut *lock(&self.features.sites.changed));
+        for id in changed {
+            let Some(page) = self.page(&id) else {
+                pages.remove(&id);
+                continue;
+            };
+            let sites = pages.entry(id).or_insert_with(|| PageSites {
+                listing: Listing::new(page.page().name(), &[RecordType::SITE]),
+                listed: Vec::new(),
+            });
+            sites.listing.update(&page);
+            sites.listed = list(&page, &sites.listing);
+        }
+        let listing = self.listing_pages(|page| {
+            pages.get(&page.page().id()).is_some_and(|sites| !sites.listed.is_empty())
+        });
+        let mut all = Vec::new();
+        for page in &listing {
+            // The user's choice can change while the page stays the same.
+            let is_hosted = self.is_hosted(page);
+            let listed = pages.get(&page.page().id()).into_iter().flat_map(|sites| &sites.listed);
+            all.extend(listed.map(|one| Listed { is_hosted, ..one.clone() }));
+        }
+        all
+    }
+
+    fn kept_sites(&self) -> MutexGuard<'_, Option<Kept>> {
+        let mut kept = lock(&self.features.sites.kept);
+        let versions = || decode_versions(&self.store.load(files::SITE_VERSIONS));
+        kept.get_or_insert_with(|| Kept { versions: versions(), priorities: None });
+        kept
+    }
+
+    fn save_site_versions(&self, versions: &[Version]) -> Result<(), Failure> {
+        self.store.save(files::SITE_VERSIONS, &codec::encode(&versions)).map_err(sentence)
+    }
+
+    /// Follows the pages: updates the list of kept versions, and removes the parts of all other versions.
+    pub(crate) fn tidy_sites(&self) -> SitePlan {
+        // A page that is still loading would look as if it had no sites.
+        self.wait_until_loaded();
+        let too_large = self.too_large_pages();
+        let is_unloaded = |page| too_large.contains_key(&page) || self.is_damaged(&page);
+        // Without these files it is unknown which sites the user wants.
+        let keeps_all = self.store.is_lost(files::SITE_VERSIONS) || !self.are_choices_known();
+        let mut kept = self.kept_sites();
+        let (listed, now) = (self.listed_sites(), self.expiry_time());
+        let hosted = retention::to_fetch(&listed, self.site_settings().host_bytes_max());
+        let mut next_expiry = None;
+        if let Some(kept) = &mut *kept {
+            // It is unknown which sites a page lists that is not loaded, so its versions stay.
+            let (unloaded, loaded): (Vec<Version>, Vec<Version>) =
+                kept.versions.iter().cloned().partition(|one| is_unloaded(one.page));
+            let mut versions = retention::update(&loaded, &listed, now);
+            versions.extend(unloaded.into_iter().filter(|one| one.unused_since == 0));
+            if versions != kept.versions
+                && let Err(error) = self.save_site_versions(&versions)
+            {
+                tracing::warn!("{error}");
+            }
+            let priorities: Vec<_> =
+                versions.iter().map(|one| (one.record, one.priority(&hosted, now))).collect();
+            if kept.priorities.as_ref() != Some(&priorities) {
+                self.site_store().keep(&priorities, keeps_all);
+            }
+            let expiries = versions.iter().filter_map(Version::expires).filter(|at| *at > now);
+            next_expiry = expiries.min().map(|at| at + self.now().saturating_sub(now));
+            *kept = Kept { versions, priorities: Some(priorities) };
+        }
+        let proposed = listed.iter().filter(|one| one.proposal.is_some()).map(|one| one.record);
+        SitePlan { hosted, proposed: proposed.collect(), next_expiry }
+    }
+
+    /// Begins to store a version that is published here. Returns the roots of the parts that are missing or damaged.
+    pub(crate) fn begin_site_version(
+        &self,
+        page: Id,
+        owner: Owner,
+        record: SiteRecord,
+        manifest_bytes: &[u8],
+    ) -> Result<Vec<Id>, Failure> {
+        let invalid = |refusal| Failure::refused(format!("the site is invalid: {refusal}"));
+        let part = Part::manifest(&record).map_err(invalid)?;
+        if !part.proves(manifest_bytes) {
+            return Err(Failure::refused("the site's manifest does not match its record"));
+        }
+        let manifest = Manifest::admit(&record, manifest_bytes).map_err(invalid)?;
+        // Without a daemon, nothing else frees the space of old versions.
+        self.tidy_sites();
+        self.site_store()
+            .check_space(&manifest, self.site_settings().bytes_max())
+            .map_err(Failure::refused)?;
+        if let Some(Kept { versions, priorities }) = &mut *self.kept_sites() {
+            let is_same =
+                |one: &Version| (one.page, &one.owner, one.record) == (page, &owner, record);
+            let old = versions.iter().position(is_same).map(|at| versions.remove(at));
+            let (was_served, unused_since) =
+                (old.is_some_and(|old| old.was_served), self.expiry_time());
+            let is_own = true;
+            versions.insert(0, Version { page, owner, record, is_own, was_served, unused_since });
+            *priorities = None;
+            self.save_site_versions(versions)?;
+            self.site_store().need(&record, &manifest);
+            self.site_store().read(&part);
+            self.write_site_part(part, manifest_bytes).map_err(Failure::refused)?;
+        }
+        self.features.sites.wake.notify_one();
+        let missing = manifest.parts().filter(|part| self.site_store().read(part).is_none());
+        Ok(missing.map(|part| part.root).collect())
+    }
+
+    /// Stores a part of a version that [`Node::begin_site_version`] has announced.
+    pub(crate) fn add_site_part(&self, bytes: &[u8]) -> Result<(), Failure> {
+        let part = Part::of(bytes).filter(|part| self.site_store().is_kept(&part.root));
+        let part = part.ok_or_else(|| Failure::refused("the data is no part of a known site"))?;
+        self.write_site_part(part, bytes).map_err(Failure::refused)
+    }
+}
+
+/// The served and the proposed versions of a page.
+fn list(page: &Governance, listing: &Listing) -> Vec<Listed> {
+    let listed = |owner: &Owner, record, proposal| Listed {
+        page: page.page().id(),
+        owner: owner.clone(),
+        record,
+        proposal,
+        is_hosted: false,
+    };
+    let served =
+        listing.entries().filter_map(|(_, owner, sets)| Some(listed(owner, site_of(sets)?, None)));
+    let proposed = page.proposals().filter_map(|proposal| {
+        let record = site_of(proposal.sets()?)?;
+        let Register::Entry(owner) = proposal.register() else { return None };
+        let is_new = site_of(&page.ratified(&owner).0) != Some(record);
+        let is_open = || matches!(page.state(proposal), State::Open | State::Outvoted(_));
+        (is_new && is_open() && !proposal.is_taken_back())
+            .then(|| listed(&owner, record, Some(proposal.statement().id())))
+    });
+    served.chain(proposed).collect()
+}

@@ -1,0 +1,164 @@
+//! Fetches the parts of sites from peers (W1). A part is a content of one piece, so it is requested as in C3.
+
+use std::{
+    collections::BTreeSet,
+    sync::{Arc, Mutex, atomic::Ordering},
+    time::Duration,
+};
+
+use futures_util::{StreamExt, stream};
+use tokio::time::{sleep, timeout};
+
+use super::{
+    Part,
+    limits::{SITE_SOURCE_FRESH, SITE_SOURCE_PATIENCE, SITE_SOURCE_RETRY, SITE_SOURCES_ASKED},
+};
+use crate::{
+    content::message::{Holding, HoldingOf, PieceAnswer, PieceOf, Request},
+    id::Id,
+    key::PublicKey,
+    limits::*,
+    mutex::lock,
+    page::codec,
+    peers::{Peers, Shared, ability::Family},
+    runtime::spawn_blocking,
+    system,
+};
+
+/// What the fetches of parts share.
+#[derive(Default)]
+pub(crate) struct PartSources {
+    /// The peer that sent the last part, and when.
+    last: Mutex<Option<(PublicKey, u64)>>,
+    /// The sites for which hosts are being called, by the roots of their manifests.
+    sought: Mutex<BTreeSet<Id>>,
+}
+
+impl Peers {
+    /// Fetches and verifies a part of the site whose manifest has the root `site`. Works on any runtime.
+    ///
+    /// # Errors
+    /// Why no peer sent it within [`SITE_SOURCE_PATIENCE`].
+    pub(crate) async fn fetch_part(&self, site: Id, part: Part) -> Result<Vec<u8>, String> {
+        let fetch = self.shared.runtime.spawn(self.shared.clone().fetch_part(site, part));
+        fetch.await.unwrap_or_else(|_| Err("the daemon is stopping".to_owned()))
+    }
+
+    /// Waits until a node connects.
+    pub(crate) async fn next_peer(&self) {
+        self.shared.introductions.next_joined().await;
+    }
+}
+
+impl Shared {
+    async fn fetch_part(self: Arc<Self>, site: Id, part: Part) -> Result<Vec<u8>, String> {
+        let wait = self.transfers.download_wait(part.size.into(), system::ticks());
+        if wait > 0 {
+            sleep(Duration::from_millis(wait)).await;
+        }
+        let last =
+            lock(&self.features.part_sources.last).filter(|(_, at)| since(*at) < SITE_SOURCE_FRESH);
+        let mut faulty = BTreeSet::new();
+        if let Some((peer, _)) = last
+            && let Some(bytes) = self.part_from(peer, part, &mut faulty).await
+        {
+            return Ok(bytes);
+        }
+        let begun = system::ticks();
+        loop {
+            let mut peers = self.able_peers(Family::Content);
+            let connected = peers.len();
+            peers.retain(|peer| !faulty.contains(peer));
+            if let Some(bytes) = self.part_from_any(peers, part, &mut faulty).await {
+                return Ok(bytes);
+            }
+            if since(begun) >= SITE_SOURCE_PATIENCE {
+                return Err(match connected {
+                    0 => "no peer is connected".to_owned(),
+                    1 => "the connected peer does not have it".to_owned(),
+                    many => format!("none of the {many} connected peers has it"),
+                });
+            }
+            self.call_hosts_of_site(site);
+            // A new peer may have it, or a peer may be fetching it too.
+            let _ = timeout(SITE_SOURCE_RETRY, self.introductions.next_joined()).await;
+        }
+    }
+
+    /// Asks peers whether they have a part, and fetches it from the first peer that does.
+    async fn part_from_any(
+        self: &Arc<Self>,
+        peers: Vec<PublicKey>,
+        part: Part,
+        faulty: &mut BTreeSet<PublicKey>,
+    ) -> Option<Vec<u8>> {
+        // Each request has a task, so that a peer can say that it does not understand it.
+        let ask = |peer: PublicKey| {
+            let shared = self.clone();
+            self.runtime.spawn(async move {
+                let request = Request::Holding(HoldingOf { root: part.root, hashes: false });
+                let bytes = shared.ask_content(&peer, &request).await?;
+                let holding: Holding = codec::decode(&bytes, bytes.len()).ok()?;
+                (holding.size == u64::from(part.size) && holding.pieces()?.has(0)).then_some(peer)
+            })
+        };
+        let mut responses = stream::iter(peers).map(ask).buffer_unordered(SITE_SOURCES_ASKED);
+        let begun = system::ticks();
+        while let Ok(Some(response)) =
+            timeout(CONTENT_LATE.saturating_sub(since(begun)), responses.next()).await
+        {
+            if let Ok(Some(peer)) = response
+                && let Some(bytes) = self.part_from(peer, part, faulty).await
+            {
+                return Some(bytes);
+            }
+        }
+        None
+    }
+
+    /// Requests a part from one peer. A peer that sends false bytes is added to `faulty`.
+    async fn part_from(
+        &self,
+        peer: PublicKey,
+        part: Part,
+        faulty: &mut BTreeSet<PublicKey>,
+    ) -> Option<Vec<u8>> {
+        let request = Request::Piece(PieceOf { root: part.root, piece: 0, count: 1 });
+        let begun = system::ticks();
+        let bytes = loop {
+            match PieceAnswer::decode(self.ask_content(&peer, &request).await?)? {
+                PieceAnswer::Bytes(bytes) => break bytes,
+                PieceAnswer::Later(wait) if since(begun) < CONTENT_PATIENCE => {
+                    sleep(Duration::from_millis(wait.into()).clamp(CONTENT_FAST, CONTENT_REST))
+                        .await;
+                }
+                _ => return None,
+            }
+        };
+        self.transfers.counts.downloaded.fetch_add(bytes.len() as u64, Ordering::Relaxed);
+        let verified = spawn_blocking(move || part.proves(&bytes).then_some(bytes)).await.ok()?;
+        *lock(&self.features.part_sources.last) =
+            verified.is_some().then(|| (peer, system::ticks()));
+        if verified.is_none() {
+            tracing::warn!(%peer, part = %part.root.short(), "a peer sent an invalid part of a site");
+            faulty.insert(peer);
+        }
+        verified
+    }
+
+    /// Connects to nodes that may have a site for a while, unless that is being done.
+    fn call_hosts_of_site(self: &Arc<Self>, site: Id) {
+        if lock(&self.features.part_sources.sought).insert(site) {
+            let shared = self.clone();
+            self.runtime.spawn(async move {
+                let _ = timeout(SITE_SOURCE_PATIENCE, shared.seek_holders(site, || None)).await;
+                lock(&shared.features.part_sources.sought).remove(&site);
+            });
+        }
+    }
+}
+
+/// The time since a value of [`system::ticks`].
+fn since(ticks: u64) -> Duration {
+    Duration::from_millis(system::ticks().saturating_sub(ticks))
+}

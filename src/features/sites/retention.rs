@@ -1,0 +1,189 @@
+//! Decides which versions of sites a node keeps, and which it fetches in advance (W1).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::limits::{SITE_DRAFT_NEEDED, SITE_PREVIOUS_KEPT, SITE_UNUSED_KEPT, SITE_VERSIONS_MAX};
+use crate::{
+    id::Id,
+    page::{name::Owner, rdata::SiteRecord},
+};
+
+/// A version that a page serves or that an open proposal names.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Listed {
+    pub page: Id,
+    pub owner: Owner,
+    pub record: SiteRecord,
+    /// The open proposal. `None` if the version is served.
+    pub proposal: Option<Id>,
+    /// Whether this node hosts the page.
+    pub is_hosted: bool,
+}
+
+/// A version whose parts a node keeps, as far as it has them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Version {
+    pub page: Id,
+    pub owner: Owner,
+    pub record: SiteRecord,
+    /// Whether it was published on this node.
+    pub is_own: bool,
+    /// Whether it is or was the site of its name.
+    pub was_served: bool,
+    /// Since when no page lists it, in seconds since 1970. 0 while it is listed.
+    pub unused_since: u64,
+}
+
+/// What gives way when the disk space for sites is used up: the lowest priority first.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Priority {
+    /// It was fetched for a visitor.
+    #[default]
+    Cached,
+    /// It is unused, but `revert` or a new proposal may need it.
+    Previous,
+    /// Other nodes rely on this copy. It never gives way.
+    Needed,
+}
+
+impl Version {
+    /// The priority of its parts. `hosted` is the result of [`to_fetch`].
+    pub(crate) fn priority(&self, hosted: &[SiteRecord], now: u64) -> Priority {
+        let is_recent = !self.was_served && now < self.unused_since + SITE_DRAFT_NEEDED.as_secs();
+        let is_previous = self.unused_since > 0 && !is_recent;
+        match self.is_own || hosted.contains(&self.record) {
+            _ if is_previous => Priority::Previous,
+            true => Priority::Needed,
+            false => Priority::Cached,
+        }
+    }
+
+    /// When an unused version is removed, unless it is the last one before the served version.
+    pub(crate) fn expires(&self) -> Option<u64> {
+        (self.unused_since > 0).then(|| self.unused_since + SITE_UNUSED_KEPT.as_secs())
+    }
+}
+
+/// The versions to keep: the listed versions, then the unused versions that stay, newest first.
+///
+/// A name keeps its last [`SITE_PREVIOUS_KEPT`] served versions, and as many that were published here and never served.
+/// They expire after [`SITE_UNUSED_KEPT`], except the version before the served one.
+pub(crate) fn update(known: &[Version], listed: &[Listed], now: u64) -> Vec<Version> {
+    let mut rest: BTreeMap<_, _> =
+        known.iter().map(|one| ((one.page, &one.owner, one.record), one)).collect();
+    let mut listed: Vec<&Listed> = listed.iter().collect();
+    let is_own = |one: &Listed| rest.get(&(one.page, &one.owner, one.record)).map(|v| v.is_own);
+    // If there are too many, the versions that other nodes rely on stay.
+    listed.sort_by_cached_key(|one| {
+        (is_own(one) != Some(true), !one.is_hosted, one.proposal.is_some())
+    });
+    let (mut versions, mut seen, mut served) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+    for Listed { page, owner, record, proposal, .. } in listed {
+        if proposal.is_none() {
+            served.insert((*page, owner));
+        }
+        let old = rest.remove(&(*page, owner, *record));
+        if seen.insert((*page, owner, *record)) && versions.len() < SITE_VERSIONS_MAX / 2 {
+            versions.push(Version {
+                page: *page,
+                owner: owner.clone(),
+                record: *record,
+                is_own: old.is_some_and(|old| old.is_own),
+                was_served: proposal.is_none() || old.is_some_and(|old| old.was_served),
+                unused_since: 0,
+            });
+        }
+    }
+    let mut counts: BTreeMap<_, usize> = BTreeMap::new();
+    for old in known.iter().filter(|one| rest.contains_key(&(one.page, &one.owner, one.record))) {
+        // A time in the future comes from a wrong clock.
+        let since = if old.unused_since == 0 { now } else { old.unused_since.min(now) };
+        let version = Version { unused_since: since.max(1), ..old.clone() };
+        let newer = counts.entry((old.page, &old.owner, old.was_served)).or_default();
+        let is_last = old.was_served && *newer == 0 && served.contains(&(old.page, &old.owner));
+        let is_young = version.expires().is_some_and(|expires| now < expires);
+        if (old.was_served || old.is_own) && *newer < SITE_PREVIOUS_KEPT && (is_last || is_young) {
+            *newer += 1;
+            versions.push(version);
+        }
+    }
+    versions.truncate(SITE_VERSIONS_MAX);
+    versions
+}
+
+/// The versions that a host fetches in advance: served versions first, and small versions before large ones.
+///
+/// The served versions of a page may have `bytes_max` together, and so may its proposed versions.
+pub(crate) fn to_fetch(listed: &[Listed], bytes_max: u64) -> Vec<SiteRecord> {
+    let mut hosted: Vec<&Listed> = listed.iter().filter(|one| one.is_hosted).collect();
+    hosted.sort_by_key(|one| (one.proposal.is_some(), one.record.bytes));
+    let (mut used, mut seen, mut chosen) = (BTreeMap::new(), BTreeSet::new(), Vec::new());
+    for one in hosted {
+        let used: &mut u64 = used.entry((one.page, one.proposal.is_some())).or_default();
+        if one.record.bytes <= bytes_max - *used && seen.insert(one.record) {
+            *used += one.record.bytes;
+            chosen.push(one.record);
+        }
+    }
+    chosen.truncate(SITE_VERSIONS_MAX / 2);
+    chosen
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const DAY: u64 = 86_400;
+
+    /// A version is told by its number of bytes.
+    fn listed(bytes: u64, is_proposed: bool) -> Listed {
+        let record = SiteRecord { root: Id::ZERO, manifest_bytes: 1, files: 1, bytes };
+        let proposal = is_proposed.then_some(Id::ZERO);
+        Listed { page: Id::ZERO, owner: Owner::apex(), record, proposal, is_hosted: true }
+    }
+
+    fn numbers(versions: &[Version]) -> Vec<u64> {
+        versions.iter().map(|version| version.record.bytes).collect()
+    }
+
+    #[test]
+    fn a_name_keeps_two_previous_versions() {
+        let mut known = Vec::new();
+        for version in 1..=4 {
+            known = update(&known, &[listed(version, false)], DAY);
+        }
+        assert_eq!(numbers(&known), [4, 3, 2]);
+        assert_eq!(update(&known, &[listed(4, false)], 30 * DAY), known);
+        assert_eq!(known[1].priority(&[], DAY), Priority::Previous);
+        assert_eq!(numbers(&update(&known, &[listed(3, false)], 2 * DAY)), [3, 4, 2]);
+        known = update(&known, &[listed(4, false)], 400 * DAY);
+        assert_eq!(numbers(&known), [4, 3]);
+        known = update(&known, &[], 401 * DAY);
+        assert_eq!(numbers(&known), [4]);
+        assert_eq!(update(&known, &[], 431 * DAY), []);
+    }
+
+    #[test]
+    fn only_its_publisher_keeps_a_rejected_version() {
+        let mut known = update(&[], &[listed(2, true), listed(1, false)], DAY);
+        assert_eq!(numbers(&update(&known, &[listed(1, false)], DAY)), [1]);
+        known[1].is_own = true;
+        known = update(&known, &[listed(1, false)], DAY);
+        assert_eq!((numbers(&known), known[1].priority(&[], DAY)), (vec![1, 2], Priority::Needed));
+        assert_eq!(known[1].priority(&[], 2 * DAY), Priority::Previous);
+        assert_eq!(numbers(&update(&known, &[listed(1, false)], 31 * DAY)), [1]);
+    }
+
+    #[test]
+    fn hosts_fetch_what_fits_their_limit() {
+        let followed = Listed { is_hosted: false, ..listed(1, false) };
+        let huge = listed(u64::MAX, false);
+        let all = [listed(90, true), listed(70, false), listed(40, false), followed, huge];
+        let fetched = |max| to_fetch(&all, max).iter().map(|one| one.bytes).collect::<Vec<_>>();
+        assert_eq!(fetched(100), [40, 90]);
+        assert_eq!(fetched(110), [40, 70, 90]);
+        assert_eq!(fetched(39), [0; 0]);
+    }
+}

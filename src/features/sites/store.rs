@@ -1,0 +1,379 @@
+//! The parts of sites as files, and the list of the versions that they belong to (W1).
+//!
+//! ```text
+//! sites/ab/abcd…   a part, named by its root. It is verified before it is used
+//! sites/versions   the versions that are kept
+//! ```
+
+use std::{
+    collections::{BTreeSet, HashMap},
+    fs::{self, File},
+    io::{self, Read, Write},
+    path::{Path, PathBuf},
+    sync::{
+        Mutex,
+        atomic::{AtomicU64, Ordering},
+    },
+};
+
+use super::{
+    Manifest, Part,
+    limits::{SITE_MANIFEST_BYTES_MAX, SITE_PART_DISK_BYTES_MIN},
+    retention::{Priority, Version},
+};
+use crate::{
+    id::Id,
+    limits::NOTE_BYTES_MAX,
+    mutex::lock,
+    os::{file_system, permissions},
+    page::{codec, rdata::SiteRecord},
+    plural::size,
+    store::{
+        atomic_file,
+        disk::{RealDisk, sync_dir},
+        files::{SITE_VERSIONS, ledger::Found},
+    },
+};
+
+/// The directory in a data directory.
+pub(crate) const SITES: &str = "sites";
+pub(crate) const VERSIONS: &str = "versions";
+
+/// Why a part or the list of versions cannot be stored.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SiteStoreError {
+    #[error(
+        "the site does not fit in the disk space for sites ({})\n\
+         Raise `sites-max-size` in [content] in the configuration, or unpublish a site",
+        size(*.0)
+    )]
+    Full(u64),
+    #[error("the files of a site cannot be written: {0}")]
+    Io(#[from] io::Error),
+}
+
+/// The parts of sites in one data directory.
+pub(crate) struct PartStore {
+    dir: PathBuf,
+    state: Mutex<State>,
+    /// Numbers temporary files.
+    writes: AtomicU64,
+}
+
+#[derive(Default)]
+struct State {
+    parts: HashMap<Id, Stored>,
+    /// The parts of the versions that are kept, also the missing parts.
+    kept: HashMap<Id, Priority>,
+    /// The disk space of all parts.
+    bytes: u64,
+    /// Counts reads and writes.
+    uses: u64,
+}
+
+#[derive(Clone, Copy)]
+struct Stored {
+    size: u32,
+    /// The value of [`State::uses`] at the last use.
+    used: u64,
+}
+
+fn disk_bytes(size: u32) -> u64 {
+    u64::from(size).max(SITE_PART_DISK_BYTES_MIN)
+}
+
+impl State {
+    fn insert(&mut self, part: Part) {
+        self.remove(&part.root);
+        self.uses += 1;
+        self.bytes += disk_bytes(part.size);
+        self.parts.insert(part.root, Stored { size: part.size, used: self.uses });
+    }
+
+    fn remove(&mut self, root: &Id) {
+        self.bytes -= self.parts.remove(root).map_or(0, |stored| disk_bytes(stored.size));
+    }
+
+    fn priority(&self, root: &Id) -> Priority {
+        self.kept.get(root).copied().unwrap_or_default()
+    }
+
+    /// The parts to remove so that a new part fits. `None` if it does not fit.
+    fn evictions(&self, part: Part, max: u64) -> Option<Vec<Id>> {
+        let mut bytes = self.bytes + disk_bytes(part.size);
+        if bytes <= max {
+            return Some(Vec::new());
+        }
+        let highest = self.priority(&part.root).min(Priority::Previous);
+        let all = self.parts.iter().map(|(root, one)| (self.priority(root), one.used, *root));
+        let mut candidates: Vec<_> = all.filter(|(priority, ..)| *priority <= highest).collect();
+        candidates.sort_unstable();
+        let mut evicted = Vec::new();
+        for (priority, _, root) in candidates {
+            // A sixteenth more of the cache is removed, so that not every new part needs this search.
+            if bytes <= if priority == Priority::Cached { max - max / 16 } else { max } {
+                break;
+            }
+            bytes -= disk_bytes(self.parts[&root].size);
+            evicted.push(root);
+        }
+        (bytes <= max).then_some(evicted)
+    }
+}
+
+impl PartStore {
+    /// Lists the stored parts, and removes interrupted writes. The directory is created with the first part.
+    pub(crate) fn open(data_dir: &Path) -> PartStore {
+        let (dir, mut state) = (data_dir.join(SITES), State::default());
+        let entries = |dir: &Path| fs::read_dir(dir).into_iter().flatten().flatten();
+        for file in entries(&dir).flat_map(|folder| entries(&folder.path())) {
+            let root = file.file_name().to_str().and_then(Id::from_hex);
+            let size = file.metadata().ok().and_then(|meta| u32::try_from(meta.len()).ok());
+            match root.zip(size) {
+                Some((root, size)) => state.insert(Part { root, size }),
+                None => drop(fs::remove_file(file.path())),
+            }
+        }
+        PartStore { dir, state: Mutex::new(state), writes: AtomicU64::new(0) }
+    }
+
+    /// The disk space of all parts.
+    pub(crate) fn bytes(&self) -> u64 {
+        lock(&self.state).bytes
+    }
+
+    /// The stored part with this root.
+    pub(crate) fn find(&self, root: &Id) -> Option<Part> {
+        lock(&self.state).parts.get(root).map(|stored| Part { root: *root, size: stored.size })
+    }
+
+    /// Whether a part is stored. Its bytes are not checked.
+    pub(crate) fn has(&self, part: &Part) -> bool {
+        self.find(&part.root) == Some(*part)
+    }
+
+    /// Reads and verifies a part. A damaged part is removed.
+    pub(crate) fn read(&self, part: &Part) -> Option<Vec<u8>> {
+        if !self.has(part) {
+            return None;
+        }
+        let bytes = match read_file(&self.dir, &part.root) {
+            Ok(bytes) => Some(bytes).filter(|bytes| part.proves(bytes)),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+            // The file may be intact: the process may have too many open files.
+            Err(_) => return None,
+        };
+        let mut state = lock(&self.state);
+        match bytes {
+            Some(_) if state.parts.contains_key(&part.root) => state.insert(*part),
+            Some(_) => {}
+            None => self.remove(&mut state, &part.root),
+        }
+        bytes
+    }
+
+    /// Where a part is stored, if it is. The caller has to verify the file.
+    pub(crate) fn path(&self, part: &Part) -> PathBuf {
+        path(&self.dir, &part.root)
+    }
+
+    /// The manifest of a version, if it is stored and valid.
+    pub(crate) fn manifest(&self, record: &SiteRecord) -> Option<Manifest> {
+        Manifest::admit(record, &self.read(&Part::manifest(record).ok()?)?).ok()
+    }
+
+    /// Stores the verified bytes of a part, within `max` bytes for all parts. Only a needed part is synced.
+    pub(crate) fn write(&self, part: Part, bytes: &[u8], max: u64) -> Result<(), SiteStoreError> {
+        let is_needed = {
+            let mut state = lock(&self.state);
+            // Two hashes of a part's tree, as 64 bytes, have the part's root too. They must not replace the part.
+            let stored = state.parts.get(&part.root).map_or(0, |stored| stored.size);
+            if stored == part.size || stored > part.size && part.size == 64 {
+                return Ok(());
+            }
+            for root in state.evictions(part, max).ok_or(SiteStoreError::Full(max))? {
+                self.remove(&mut state, &root);
+            }
+            state.priority(&part.root) == Priority::Needed
+        };
+        let path = path(&self.dir, &part.root);
+        let folder = path.parent().unwrap_or(&self.dir);
+        let new = path.with_extension(self.writes.fetch_add(1, Ordering::Relaxed).to_string());
+        let write = || {
+            permissions::create_private_dirs(folder)?;
+            let mut file = permissions::create_private(&new)?;
+            file.write_all(bytes)?;
+            if is_needed {
+                file_system::sync_data(&file)?;
+            }
+            drop(file);
+            file_system::rename(&new, &path)?;
+            lock(&self.state).insert(part);
+            if is_needed { sync_dir(folder) } else { Ok(()) }
+        };
+        Ok(write().inspect_err(|_| drop(fs::remove_file(&new)))?)
+    }
+
+    /// Marks a version's manifest and parts as needed, until the next [`PartStore::keep`].
+    pub(crate) fn need(&self, record: &SiteRecord, manifest: &Manifest) {
+        let roots = manifest.parts().map(|part| part.root).chain([record.root]);
+        lock(&self.state).kept.extend(roots.map(|root| (root, Priority::Needed)));
+    }
+
+    /// Checks that a version fits in `max` bytes together with the parts that never give way.
+    pub(crate) fn check_space(&self, manifest: &Manifest, max: u64) -> Result<(), SiteStoreError> {
+        let state = lock(&self.state);
+        let needed =
+            state.parts.iter().filter(|(root, _)| state.priority(root) == Priority::Needed);
+        let needed = needed.map(|(root, stored)| (*root, stored.size));
+        let all: HashMap<Id, u32> =
+            needed.chain(manifest.parts().map(|part| (part.root, part.size))).collect();
+        let bytes: u64 = all.into_values().map(disk_bytes).sum();
+        (bytes < max).then_some(()).ok_or(SiteStoreError::Full(max))
+    }
+
+    /// Whether a part belongs to a version that is kept.
+    pub(crate) fn is_kept(&self, root: &Id) -> bool {
+        lock(&self.state).kept.contains_key(root)
+    }
+
+    /// Removes all parts that belong to none of these versions. With `keeps_all` they stay until their space is needed.
+    pub(crate) fn keep(&self, versions: &[(SiteRecord, Priority)], keeps_all: bool) {
+        let mut kept: HashMap<Id, Priority> = HashMap::new();
+        for (record, priority) in versions {
+            let manifest = self.manifest(record);
+            let is_unreadable = |part: Part| self.has(&part) && self.read(&part).is_none();
+            if manifest.is_none() && Part::manifest(record).is_ok_and(is_unreadable) {
+                // A passing read error must not delete a site.
+                return;
+            }
+            let parts = manifest.iter().flat_map(Manifest::parts);
+            for root in parts.map(|part| part.root).chain([record.root]) {
+                let highest = kept.entry(root).or_default();
+                *highest = (*highest).max(*priority);
+            }
+        }
+        let mut state = lock(&self.state);
+        let unused = state.parts.keys().filter(|root| !kept.contains_key(root));
+        for root in unused.copied().collect::<Vec<Id>>() {
+            if keeps_all {
+                kept.insert(root, Priority::Previous);
+            } else {
+                self.remove(&mut state, &root);
+            }
+        }
+        state.kept = kept;
+    }
+
+    fn remove(&self, state: &mut State, root: &Id) {
+        state.remove(root);
+        // A file that stays is found at the next start, and removed then.
+        let _ = fs::remove_file(path(&self.dir, root));
+    }
+}
+
+fn path(dir: &Path, root: &Id) -> PathBuf {
+    let name = root.to_string();
+    dir.join(&name[..2]).join(name)
+}
+
+fn read_file(dir: &Path, root: &Id) -> io::Result<Vec<u8>> {
+    let file = File::open(path(dir, root))?;
+    let size = file.metadata()?.len().min(SITE_MANIFEST_BYTES_MAX as u64);
+    // A response to a peer adds one octet.
+    let mut bytes = Vec::with_capacity(size as usize + 1);
+    file.take(size).read_to_end(&mut bytes)?;
+    Ok(bytes)
+}
+
+/// The versions in the content of the file `sites/versions`.
+pub(crate) fn decode_versions(content: &[u8]) -> Vec<Version> {
+    codec::decode(content, NOTE_BYTES_MAX).unwrap_or_default()
+}
+
+fn read_versions(dir: &Path) -> Vec<Version> {
+    match Found::at(&RealDisk, &dir.join(VERSIONS), SITE_VERSIONS) {
+        Found::Sound(bytes) => decode_versions(&bytes[atomic_file::HEAD_BYTES..]),
+        Found::Lost(_) => Vec::new(),
+    }
+}
+
+/// The paths in a data directory of the sites that were published there. Changes nothing, so a daemon may be running.
+pub(crate) fn published_files(data_dir: &Path) -> Vec<String> {
+    let (dir, mut roots) = (data_dir.join(SITES), BTreeSet::new());
+    for Version { record, .. } in read_versions(&dir).iter().filter(|version| version.is_own) {
+        let bytes = read_file(&dir, &record.root).unwrap_or_default();
+        let manifest = Manifest::admit(record, &bytes).ok();
+        roots.extend(manifest.iter().flat_map(Manifest::parts).map(|part| part.root));
+        roots.insert(record.root);
+    }
+    let parts =
+        roots.iter().map(Id::to_string).map(|name| format!("{SITES}/{}/{name}", &name[..2]));
+    parts.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::features::sites::tests::Built;
+
+    const KIB: u64 = 1024;
+
+    fn write(store: &PartStore, site: &Built, max: u64) -> Result<(), SiteStoreError> {
+        site.parts.iter().try_for_each(|(part, bytes)| store.write(*part, bytes, max))
+    }
+
+    fn has(store: &PartStore, site: &Built) -> bool {
+        site.parts.keys().all(|part| store.has(part))
+    }
+
+    /// Three parts, which count for 4 KiB each.
+    fn site(text: &str) -> Built {
+        Built::of(&[("index.html", text.as_bytes())])
+    }
+
+    #[test]
+    fn a_damaged_part_is_removed_when_it_is_read() {
+        let dir = tempfile::tempdir().unwrap();
+        let part = Part::of(b"hello").unwrap();
+        PartStore::open(dir.path()).write(part, b"hello", u64::MAX).unwrap();
+        let store = PartStore::open(dir.path());
+        assert_eq!(store.read(&part).unwrap(), b"hello");
+        fs::write(path(&store.dir, &part.root), b"jello").unwrap();
+        assert_eq!((store.read(&part), store.has(&part), store.bytes()), (None, false, 0));
+    }
+
+    #[test]
+    fn cached_parts_give_way_and_needed_parts_stay() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = PartStore::open(dir.path());
+        let [cached, previous, first, second, third] = ["a", "b", "c", "d", "e"].map(site);
+        write(&store, &previous, 24 * KIB).unwrap();
+        store.keep(&[(previous.record, Priority::Previous)], false);
+        write(&store, &cached, 24 * KIB).unwrap();
+        for (site, gone) in [(&first, &cached), (&second, &previous)] {
+            assert!(has(&store, gone));
+            store.need(&site.record, &site.manifest());
+            write(&store, site, 24 * KIB).unwrap();
+            assert!(has(&store, site) && !has(&store, gone));
+        }
+        store.need(&third.record, &third.manifest());
+        assert!(matches!(write(&store, &third, 24 * KIB), Err(SiteStoreError::Full(_))));
+        store.keep(&[(second.record, Priority::Cached)], false);
+        assert_eq!((PartStore::open(dir.path()).bytes(), has(&store, &second)), (12 * KIB, true));
+    }
+
+    #[test]
+    fn two_hashes_of_a_part_do_not_replace_it() {
+        let dir = tempfile::tempdir().unwrap();
+        let (store, bytes) = (PartStore::open(dir.path()), vec![7; 32 * 1024]);
+        let leaf = *Id::hash(&[&bytes[..16 * 1024]]).as_bytes();
+        let forged = [leaf, leaf].concat();
+        let (part, twin) = (Part::of(&bytes).unwrap(), Part::of(&forged).unwrap());
+        assert_eq!(part.root, twin.root);
+        for (part, bytes) in [(twin, &forged), (part, &bytes), (twin, &forged)] {
+            store.write(part, bytes, u64::MAX).unwrap();
+        }
+        assert_eq!((store.read(&twin), store.read(&part)), (None, Some(bytes)));
+    }
+}

@@ -1,0 +1,7 @@
+//! The set-up of the system: djdns as a service, as the nameserver of the machine, and on the ports of https.
+
+pub(crate) mod cli;
+#[warn(missing_docs)]
+pub(crate) mod client;
+pub(crate) mod daemon;
+pub(crate) mod limits;

@@ -1,0 +1,432 @@
+//! `djdns system`: makes djdns the nameserver of this machine, and undoes it.
+
+use std::{
+    io::IsTerminal,
+    net::{IpAddr, Ipv4Addr, SocketAddr},
+    path::PathBuf,
+};
+
+use clap::{Args, Subcommand, ValueEnum};
+use serde_json::json;
+
+use super::client::{
+    NameserverOptions, SystemChange, SystemOptions, SystemPlan,
+    https::{self, HttpsOptions, ports},
+    service::{self, Service},
+};
+use crate::{
+    cli::{args, context::Context, output},
+    client::{ClientError, Result, session::environment},
+    os::platform::Platform,
+    page::name::Name,
+    system, time,
+};
+
+pub(crate) mod runner;
+
+/// Make djdns the nameserver of this machine, or undo it.
+///
+/// On Linux it works with systemd-resolved, NetworkManager, resolvconf, openresolv and a plain /etc/resolv.conf.
+/// Every changed file is saved in /var/lib/djdns-system/system.json first, and `disable` restores it
+/// exactly. Files that you edited since are shown and not changed, unless you give --force.
+///
+/// On Windows and macOS it installs the daemon as a service, and sends only the names in pages to it.
+/// On Windows, use a terminal that runs as administrator instead of sudo.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns system enable --dry-run\n  sudo djdns system enable\n  \
+                        djdns system status")]
+pub struct System {
+    #[command(subcommand)]
+    what: Action,
+    /// Work on a directory that looks like a machine, and run no commands
+    #[arg(long, global = true, value_name = "DIR", env = "DJDNS_SYSTEM_ROOT", hide = true)]
+    root: Option<PathBuf>,
+}
+
+#[derive(Subcommand)]
+enum Action {
+    Enable(Enable),
+    Disable(Disable),
+    Status(Status),
+    Pause(Pause),
+    Resume(Resume),
+    Https(Https),
+    #[command(hide = true)]
+    Routes(Routes),
+}
+
+/// Make djdns the nameserver of this machine.
+///
+/// First checks that djdns answers, and changes nothing if it does not. Also finishes an interrupted
+/// change, and ends a pause. Without options, the previous options stay in effect. To change an option,
+/// give all options again.
+///
+/// Afterwards it offers `djdns system https` for your pages. It installs no certificate unless you agree.
+///
+/// On Windows and macOS a service takes over your daemon's pages, and only names in pages are sent to it,
+/// also for pages that you join later. Run this again after an update of djdns, to update the service.
+#[derive(Args)]
+#[command(
+    after_help = "EXAMPLE\n  djdns system enable --dry-run\n  sudo djdns system enable\n  sudo \
+                        djdns system enable --split --domain ct"
+)]
+struct Enable {
+    /// Send only page names to djdns; on Linux it needs systemd-resolved
+    #[arg(long)]
+    split: bool,
+    /// A top-level domain of your pages; may be repeated [default: the domains of the running daemon]. On
+    /// Windows and macOS: a public domain that your pages may replace
+    #[arg(long, value_name = "NAME", value_parser = domain)]
+    domain: Vec<Name>,
+    /// The address of djdns; may be repeated [default: 127.0.0.1, and ::1 if djdns answers there]. Only on Linux
+    #[arg(long, value_name = "ADDR", value_parser = address)]
+    address: Vec<SocketAddr>,
+    /// Also overwrite files that were edited since the last change
+    #[arg(long)]
+    force: bool,
+    /// Show the changes, and make none
+    #[arg(long)]
+    dry_run: bool,
+}
+
+/// Restore the nameservers from before djdns.
+///
+/// Also undoes `djdns system https`. Can be repeated, also after an interruption. If a DHCP client has replaced resolv.conf in the
+/// meantime and the systemd units of djdns have noticed it, the DHCP client's last version is restored.
+///
+/// On Windows and macOS it removes the service and its routes. Your pages and keys stay.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns system disable --dry-run\n  sudo djdns system disable")]
+struct Disable {
+    /// Also restore files that were edited since
+    #[arg(long)]
+    force: bool,
+    /// Show the changes, and make none
+    #[arg(long)]
+    dry_run: bool,
+}
+
+/// Show the nameservers of this machine, and the files that djdns changed.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns system status --json")]
+struct Status {}
+
+/// Restore the nameservers from before djdns for a while.
+///
+/// A systemd timer makes djdns the nameserver again; without systemd, a background process does. If the
+/// machine restarts before that, the unit djdns-system.service does it, if it is installed and enabled.
+/// `djdns system enable` ends the pause at any time. On Windows and macOS the service ends the pause.
+#[derive(Args)]
+#[command(
+    after_help = "EXAMPLE\n  djdns system pause 10m --dry-run\n  sudo djdns system pause 10m"
+)]
+struct Pause {
+    /// Length or end of the pause: 10m, 2h, 1d, 2027-01-15T08:30:00Z
+    #[arg(value_name = "DURATION")]
+    duration: String,
+    /// Also restore files that were edited since
+    #[arg(long)]
+    force: bool,
+    /// Show the changes, and make none
+    #[arg(long)]
+    dry_run: bool,
+}
+
+/// End a pause, or make djdns the nameserver again after a DHCP client replaced resolv.conf.
+///
+/// The systemd units of djdns run this when the machine starts and when /etc/resolv.conf changes. They never end a
+/// pause early. If nothing is due, nothing happens. Without systemd, run this after a reboot to restore the address and
+/// ports of `djdns system https`.
+///
+/// After a DHCP client replaced the file, djdns uses the servers of the DHCP client as its resolvers,
+/// and `disable` restores the DHCP client's file. A resolv.conf that you edited yourself stays.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns system status\n  sudo djdns system resume")]
+struct Resume {
+    /// Wait for the end of the pause
+    #[arg(long)]
+    wait: bool,
+}
+
+/// Make https:// work for the sites and services below a label, or undo it.
+///
+/// Creates a root certificate on this machine that can sign only names below LABEL, and installs it for Chromium,
+/// Firefox and the system's store, which curl uses. Labels of the public DNS, such as `com`, are refused.
+///
+/// The daemon then serves these names on ports 80 and 443 of an address that only this machine can reach. It needs no
+/// restart. The daemon is yours if you run this with sudo, or else the system service; --data-dir chooses another.
+///
+/// Browsers find the names once djdns is the nameserver: see `djdns system enable`. Only on Linux.
+#[derive(Args)]
+#[command(
+    after_help = "EXAMPLE\n  djdns system https --off --dry-run\n  sudo djdns system https ourclub\n  \
+                        sudo djdns system https --off ourclub"
+)]
+struct Https {
+    /// The last label of the names: `ourclub` for www.ourclub
+    #[arg(value_name = "LABEL", value_parser = label, required_unless_present_any = ["off", "address", "ports"])]
+    labels: Vec<Name>,
+    /// Remove the roots of these labels, or of all labels
+    #[arg(long)]
+    off: bool,
+    /// The gateway's address on the loopback interface [default: the present address, or 198.18.0.53]
+    #[arg(long, value_name = "ADDR", conflicts_with = "off")]
+    address: Option<Ipv4Addr>,
+    /// Also overwrite files that were edited since the last change
+    #[arg(long)]
+    force: bool,
+    /// Show every file and command, and change nothing
+    #[arg(long)]
+    dry_run: bool,
+    /// Control the helper that opens ports 80 and 443 for the daemon
+    #[arg(long, value_name = "ACTION", hide = true, conflicts_with_all = ["labels", "off", "address", "dry_run"])]
+    ports: Option<Ports>,
+}
+
+/// Keep the routes equal to the suffixes of the service's pages. `djdns system enable` installs this as a service.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns system routes")]
+struct Routes {}
+
+#[derive(Clone, Copy, ValueEnum)]
+enum Ports {
+    Serve,
+    Start,
+    Stop,
+}
+
+/// The most labels for which `system enable` offers https (choice: a person is in a few clubs).
+const OFFERS_MAX: usize = 3;
+
+fn label(text: &str) -> Result<Name, String> {
+    args::name(text.trim_start_matches("*.")).map_err(|refusal| refusal.to_string())
+}
+
+fn domain(text: &str) -> Result<Name, String> {
+    let bare = text.trim_start_matches('~').trim_start_matches("*.");
+    let name = args::name(bare).map_err(|refusal| refusal.to_string())?;
+    if !crate::config::patterns::is_ordinary(&name) {
+        return Err(format!(
+            "`{text}` is not a domain. Repeat the option for each domain: --domain ct --domain club"
+        ));
+    }
+    match name == Name::root() {
+        true => Err("the root domain covers all names. Leave out --split instead".to_owned()),
+        false => Ok(name),
+    }
+}
+
+fn address(text: &str) -> Result<SocketAddr, String> {
+    let ip = text.trim_matches(['[', ']']).parse::<IpAddr>().map(|ip| SocketAddr::new(ip, 53));
+    let whole = ip.or_else(|_| text.parse());
+    whole.map_err(|_| {
+        format!("`{text}` is not an address: expected something like 127.0.0.1 or 127.0.0.1:5300")
+    })
+}
+
+impl System {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let (root, program) = (self.root, std::env::current_exe().ok());
+        let options = |force| SystemOptions { force, root: root.clone(), program: program.clone() };
+        // On Linux only `status` and `https` have JSON output.
+        let is_json = context.json && options(false).platform() != Platform::Linux;
+        let show_plan = |plan| if is_json { show_json_plan(plan) } else { show_plan(plan) };
+        let report = |change| if is_json { report_json(change) } else { report(change) };
+        let change = match self.what {
+            Action::Routes(_) => {
+                let (log, follow) =
+                    service::route_service(&options(false)).map_err(with_sudo_command)?;
+                return runner::run(Service::Routes, log, follow);
+            }
+            Action::Status(_) => {
+                let status = context.system_status(&options(false))?;
+                return match context.json {
+                    true => output::print_json(&status),
+                    false => output::print(&output::clean(&status.to_string())),
+                };
+            }
+            Action::Enable(Enable { split, domain, address, force, dry_run }) => {
+                let nameserver = NameserverOptions { split, domains: domain, addresses: address };
+                if dry_run {
+                    return show_plan(Some(
+                        context.plan_system_enable(&nameserver, &options(force))?,
+                    ));
+                }
+                report(context.system_enable(&nameserver, &options(force)))?;
+                return offer_https(context, &options(false));
+            }
+            Action::Https(https) => {
+                let options = options(https.force);
+                return https.run(context, &options);
+            }
+            Action::Disable(Disable { force, dry_run: true }) => {
+                return show_plan(context.plan_system_disable(&options(force))?);
+            }
+            Action::Disable(Disable { force, .. }) => context.system_disable(&options(force)),
+            Action::Pause(Pause { duration, force, dry_run }) => {
+                let now = system::now();
+                let until = time::when(&duration, now).map_err(ClientError::invalid)?;
+                if until <= now {
+                    return Err(ClientError::invalid(format!("`{duration}` is not in the future")));
+                }
+                if dry_run {
+                    return show_plan(context.plan_system_pause(&options(force))?);
+                }
+                context.system_pause(until, &options(force))
+            }
+            Action::Resume(Resume { wait: true }) => {
+                context.system_resume_after_pause(&options(false))
+            }
+            Action::Resume(_) => {
+                // systemd sets this variable for its units (systemd.exec(5)), and some terminals inherit it.
+                let is_unit =
+                    environment("INVOCATION_ID").is_some() && !std::io::stdin().is_terminal();
+                context.system_resume(!is_unit, &options(false))
+            }
+        };
+        report(change)
+    }
+}
+
+impl Https {
+    fn run(self, context: &Context, options: &SystemOptions) -> Result<()> {
+        options.require_linux(https::COMMAND)?;
+        match self.ports {
+            Some(Ports::Serve) => return ports::serve(),
+            Some(Ports::Start) => return ports::start(options.program()),
+            Some(Ports::Stop) => return ports::stop(),
+            None => {}
+        }
+        let https = HttpsOptions { labels: self.labels, address: self.address };
+        if self.dry_run {
+            let plan = match self.off {
+                true => context.plan_system_https_off(&https.labels, options)?,
+                false => Some(context.plan_system_https(&https, options)?),
+            };
+            return match plan {
+                _ if context.json => output::print_json(&json!({ "plan": plan })),
+                None => output::print("nothing would change: https is not enabled\n"),
+                plan => show_plan(plan),
+            };
+        }
+        let change = match self.off {
+            true => context.system_https_off(&https.labels, options),
+            false => context.system_https(&https, options),
+        };
+        match change {
+            Ok(SystemChange::HttpsEnabled { labels, address, already }) if context.json => {
+                output::print_json(
+                    &json!({ "labels": labels, "address": address, "already": already }),
+                )
+            }
+            Ok(SystemChange::HttpsDisabled { labels }) if context.json => {
+                output::print_json(&json!({ "removed": labels }))
+            }
+            change => report(change),
+        }
+    }
+}
+
+fn report(change: Result<SystemChange>) -> Result<()> {
+    output::print(&(describe(&change.map_err(with_sudo_command)?) + "\n"))
+}
+
+fn report_json(change: Result<SystemChange>) -> Result<()> {
+    output::print_json(&match change.map_err(with_sudo_command)? {
+        SystemChange::Enabled { addresses, domains, already } => {
+            json!({ "addresses": addresses, "domains": domains, "already": already })
+        }
+        SystemChange::Disabled { already, .. } => json!({ "already": already }),
+        SystemChange::Paused { until, .. } => json!({ "paused_until": until }),
+        _ => json!({ "already": true }),
+    })
+}
+
+fn show_json_plan(plan: Option<SystemPlan>) -> Result<()> {
+    output::print_json(&json!({ "plan": plan }))
+}
+
+/// Asks whether to enable https for the user's pages. Without a terminal it only names the command.
+fn offer_https(context: &mut Context, options: &SystemOptions) -> Result<()> {
+    for name in context.system_https_candidates(options).into_iter().take(OFFERS_MAX) {
+        let label = name.to_string().trim_end_matches('.').to_owned();
+        let question = format!(
+            "Open sites below `{label}` by https? This installs a root certificate for that label only"
+        );
+        if context.ui().can_confirm() && context.confirm(&question)? {
+            let https = HttpsOptions { labels: vec![name], address: None };
+            report(context.system_https(&https, options))?;
+        } else {
+            context.note(format!(
+                "note: to open sites below `{label}` by https, run `sudo djdns system https {label}`"
+            ));
+        }
+    }
+    Ok(())
+}
+
+fn show_plan(plan: Option<SystemPlan>) -> Result<()> {
+    let Some(plan) = plan else {
+        return output::print("nothing would change: this machine does not use djdns\n");
+    };
+    output::print(&plan.to_string())?;
+    let refusal = |why| Err(ClientError::refused(format!("the real run would fail: {why}")));
+    plan.obstacle.map_or(Ok(()), refusal)
+}
+
+fn describe(change: &SystemChange) -> String {
+    match change {
+        SystemChange::Enabled { addresses, .. } if addresses.is_empty() => {
+            "the service is installed, but no names are routed to it yet".to_owned()
+        }
+        SystemChange::Enabled { addresses, domains, already } => {
+            let what = if domains.is_empty() { "all names".to_owned() } else { domains.join(", ") };
+            let addresses: Vec<String> = addresses.iter().map(ToString::to_string).collect();
+            let now = if *already { "already" } else { "now" };
+            format!("this machine {now} uses djdns at {} for {what}", addresses.join(", "))
+        }
+        SystemChange::Disabled { already, https } => {
+            let restored =
+                (!already).then(|| "the nameservers from before djdns are restored".to_owned());
+            let lines: Vec<String> = restored.into_iter().chain(https_is_off(https)).collect();
+            match lines.is_empty() {
+                true => "nothing to undo: this machine does not use djdns".to_owned(),
+                false => lines.join("\n"),
+            }
+        }
+        SystemChange::HttpsEnabled { labels, address, already } => {
+            let now = if *already { "already" } else { "now" };
+            format!(
+                "https is {now} enabled for {}, through the gateway at {address}",
+                labels.join(", ")
+            )
+        }
+        SystemChange::HttpsDisabled { labels } => https_is_off(labels)
+            .unwrap_or_else(|| "nothing to undo: https is not enabled".to_owned()),
+        SystemChange::Paused { until, ending } => {
+            format!("paused until {}. {ending}", time::date(*until))
+        }
+        SystemChange::NothingDue => "nothing to do".to_owned(),
+    }
+}
+
+fn https_is_off(labels: &[String]) -> Option<String> {
+    let is_off = || format!("https is off for {}: root and key are removed", labels.join(", "));
+    (!labels.is_empty()).then(is_off)
+}
+
+/// Adds the command line, with `sudo`, to [`ClientError::RootRequired`].
+fn with_sudo_command(error: ClientError) -> ClientError {
+    if !matches!(error, ClientError::RootRequired) {
+        return error;
+    }
+    if Platform::CURRENT == Platform::Windows {
+        return ClientError::refused(
+            "only an administrator can change this machine's settings\n\
+             Right-click Terminal or PowerShell, choose \"Run as administrator\", and repeat the command there",
+        );
+    }
+    let words: Vec<String> = std::env::args().skip(1).collect();
+    let program = std::env::current_exe().map_or("djdns".to_owned(), |at| at.display().to_string());
+    ClientError::refused(format!("{error}. Run: sudo {program} {}", words.join(" ")))
+}

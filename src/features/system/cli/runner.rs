@@ -1,0 +1,28 @@
+//! Runs a command as a service of Windows or macOS, with its log in a file.
+
+use std::path::PathBuf;
+
+use crate::{
+    client::{ClientError, Result},
+    daemon::log_output,
+    features::system::client::service::Service,
+    os::windows_services,
+};
+
+pub fn run(
+    service: Service,
+    log: PathBuf,
+    work: impl FnOnce() -> Result<()> + Send + 'static,
+) -> Result<()> {
+    let logged = move || {
+        log_output::use_file(log);
+        let result = work().inspect_err(|error| tracing::error!("{error}"));
+        log_output::flush();
+        result.is_ok()
+    };
+    match windows_services::run(service.name(), logged) {
+        Ok(true) => Ok(()),
+        Ok(false) => Err(ClientError::refused("the service failed. Its log has the cause")),
+        Err(error) => Err(ClientError::refused(format!("cannot run the service: {error}"))),
+    }
+}

@@ -1,0 +1,261 @@
+//! The gateway's address on `lo`, and the helper that opens its ports 80 and 443 for the daemon (W3).
+//!
+//! The daemon drops all privileges when it starts, and a user's daemon never has any. The helper is a separate process
+//! that may bind the two ports, and passes them to the daemon's user on request.
+
+use std::{
+    io::{self, ErrorKind},
+    net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener},
+    path::Path,
+    process::Stdio,
+    time::Duration,
+};
+
+use super::daemon;
+use crate::{
+    beacon::scope::is_shared,
+    client::{ClientError, Result},
+    daemon::systemd::notify,
+    features::{
+        gateway::{
+            self,
+            daemon::https::settings::{HELPER_SOCKET, SETTINGS_FILE, Settings},
+        },
+        system::client::{
+            files::{Root, Target, Thing},
+            has_services,
+            plan::Plan,
+        },
+    },
+    os::{
+        autostart,
+        port_helper::{self, ADDRESS_LABEL, Helper},
+        port_owner, process,
+    },
+    system,
+};
+
+/// The default address. It is reserved for benchmarks (RFC 2544), so no network routes it.
+pub const DEFAULT_ADDRESS: Ipv4Addr = Ipv4Addr::new(198, 18, 0, 53);
+
+const UNIT: &str = "djdns-https.service";
+pub const UNIT_FILE: &str = "/etc/systemd/system/djdns-https.service";
+const UNIT_LINK: &str = "/etc/systemd/system/multi-user.target.wants/djdns-https.service";
+
+/// How often [`start`] checks whether the helper runs, and the pause between two checks (choice: 10 s).
+const START_POLLS: usize = 500;
+const START_POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// What the machine is doing now.
+#[derive(Clone, Copy)]
+pub struct Running {
+    pub systemd: bool,
+    pub helper: bool,
+    /// The address that djdns has added to `lo`.
+    pub address: Option<Ipv4Addr>,
+}
+
+impl Running {
+    /// In the directory of a test, everything runs that the settings ask for.
+    pub fn of(root: &Root, settings: Option<&Settings>) -> Running {
+        let systemd = has_services(root);
+        if !root.is_real() {
+            let address = settings.map(|settings| settings.address);
+            return Running { systemd, helper: address.is_some(), address };
+        }
+        let address = addresses().find(|(name, _)| name == ADDRESS_LABEL).map(|(_, ip)| ip);
+        Running { systemd, helper: port_helper::is_running(Path::new(HELPER_SOCKET)), address }
+    }
+}
+
+/// The machine's IPv4 addresses, with the names of their interfaces.
+fn addresses() -> impl Iterator<Item = (String, Ipv4Addr)> {
+    let interfaces = if_addrs::get_if_addrs().unwrap_or_default().into_iter();
+    interfaces.filter_map(|interface| match interface.ip() {
+        IpAddr::V4(ip) => Some((interface.name, ip)),
+        IpAddr::V6(_) => None,
+    })
+}
+
+/// Checks that an address can be the gateway's on any machine.
+pub fn check_address(address: Ipv4Addr) -> Result<()> {
+    let why = if address.is_loopback() || address.is_link_local() {
+        "Browsers let a site at such an address read the services on 127.0.0.1"
+    } else if address.is_private() || is_shared(address) {
+        "Browsers let a site at a private address send requests to the local network"
+    } else if !(1..224).contains(&address.octets()[0]) {
+        "No interface can have such an address"
+    } else {
+        return Ok(());
+    };
+    Err(ClientError::invalid(format!(
+        "{address} cannot be the gateway's address\n{why}\nChoose an unused address such as {DEFAULT_ADDRESS}"
+    )))
+}
+
+/// Why the gateway cannot get this address and its ports now.
+pub fn obstacle(address: Ipv4Addr) -> Option<String> {
+    if let Some((name, _)) = addresses().find(|(name, ip)| *ip == address && name != ADDRESS_LABEL)
+    {
+        return Some(format!(
+            "{address} is already an address of the interface {name}\nChoose an unused address with --address"
+        ));
+    }
+    // Without root, a dry run cannot try the ports.
+    let failure = open(address).err().filter(|(_, error)| error.kind() == ErrorKind::AddrInUse);
+    failure.map(|(address, error)| explain(address, &error))
+}
+
+fn open(ip: Ipv4Addr) -> Result<[TcpListener; 2], (SocketAddr, io::Error)> {
+    let listen = |port| {
+        let address = SocketAddr::from((ip, port));
+        port_helper::listen_locally(address).map_err(|error| (address, error))
+    };
+    Ok([listen(80)?, listen(443)?])
+}
+
+fn explain(address: SocketAddr, error: &io::Error) -> String {
+    if error.kind() != ErrorKind::AddrInUse {
+        return format!("cannot listen on {address}: {error}\nRemove the cause");
+    }
+    let port = address.port();
+    let holder = port_owner::of("tcp", address);
+    let holder = holder.map_or("another program".to_owned(), |holder| holder.to_string());
+    format!(
+        "port {port} of {} is in use by {holder}\n\
+         A web server that listens on all addresses (0.0.0.0:{port} or [::]:{port}) blocks the gateway\n\
+         Make it listen on this machine's own addresses only, or stop it",
+        address.ip()
+    )
+}
+
+fn add_address(address: Ipv4Addr) -> String {
+    format!("ip address replace {address}/32 dev lo scope host label {ADDRESS_LABEL}")
+}
+
+fn remove_address(address: Ipv4Addr) -> String {
+    format!("ip address del {address}/32 dev lo")
+}
+
+fn helper_command(program: &Path, action: &str) -> Vec<String> {
+    let arguments = ["system", "https", "--ports", action].map(str::to_owned);
+    [program.display().to_string()].into_iter().chain(arguments).collect()
+}
+
+/// Adds the unit that restores the address and the helper when the machine starts.
+///
+/// The helper runs as the daemon's user, because that user may be able to replace the program.
+pub fn unit(settings: &Settings, program: &Path, plan: &mut Plan) -> Result<()> {
+    if program.to_str().is_none_or(|path| path.contains(char::is_control)) {
+        return Err(ClientError::refused(
+            "the path of djdns cannot be written in a systemd unit\nMove djdns to a path of plain text",
+        ));
+    }
+    let (add, remove) = (add_address(settings.address), remove_address(settings.address));
+    let (serve, (user, group)) =
+        (autostart::unit_command(&helper_command(program, "serve")), settings.owner);
+    let text = format!(
+        "# Written by `djdns system https`; `djdns system https --off` removes it.\n\
+         [Unit]\n\
+         Description=djdns: opens ports 80 and 443 of the gateway for the daemon\n\
+         Before=djdns.service systemd-user-sessions.service\n\
+         \n\
+         [Service]\n\
+         Type=notify\n\
+         ExecStartPre=+{add}\n\
+         ExecStart={serve}\n\
+         ExecStopPost=-+{remove}\n\
+         TimeoutStartSec=20s\n\
+         # The program may be in a home directory that is mounted at login.\n\
+         Restart=on-failure\n\
+         RestartSec=30s\n\
+         User={user}\n\
+         Group={group}\n\
+         RuntimeDirectory=djdns-https\n\
+         AmbientCapabilities=CAP_NET_BIND_SERVICE\n\
+         CapabilityBoundingSet=CAP_NET_BIND_SERVICE\n\
+         NoNewPrivileges=yes\n\
+         ProtectSystem=strict\n\
+         ProtectHome=read-only\n\
+         RestrictAddressFamilies=AF_INET AF_UNIX\n\
+         RestrictNamespaces=yes\n\
+         SystemCallFilter=@system-service\n\
+         SystemCallErrorNumber=EPERM\n\
+         \n\
+         [Install]\n\
+         WantedBy=multi-user.target\n"
+    );
+    plan.put(UNIT_FILE, text);
+    let target = Target::Text(UNIT_FILE.to_owned());
+    plan.files.push((UNIT_LINK.to_owned(), Thing::Symlink { target }));
+    Ok(())
+}
+
+/// The commands that stop the helper and remove the address.
+pub fn stop_commands(root: &Root, running: Running, program: &Path) -> Vec<Vec<String>> {
+    let mut plan = Plan::default();
+    if running.systemd && root.has(UNIT_FILE) {
+        plan.run(&format!("systemctl stop {UNIT}"));
+        return plan.commands;
+    }
+    plan.commands.extend(running.helper.then(|| helper_command(program, "stop")));
+    running.address.into_iter().for_each(|address| plan.run(&remove_address(address)));
+    plan.commands
+}
+
+/// Adds the commands that start what does not run yet.
+pub fn start_commands(address: Ipv4Addr, running: Running, program: &Path, plan: &mut Plan) {
+    if running.systemd && !running.helper {
+        return plan.run(&format!("systemctl restart {UNIT}"));
+    }
+    if running.address != Some(address) {
+        plan.run(&add_address(address));
+    }
+    plan.commands.extend((!running.helper).then(|| helper_command(program, "start")));
+}
+
+/// Runs the helper until it is stopped.
+pub fn serve() -> Result<()> {
+    let (file, socket) = (Path::new(SETTINGS_FILE), Path::new(HELPER_SOCKET));
+    let settings = Settings::load(file).map_err(|error| ClientError::file("read", file, &error))?;
+    let Some(Settings { address, data_dir, owner: (user, _), .. }) = settings else {
+        return Err(ClientError::refused(
+            "https is not set up. Run `sudo djdns system https LABEL`",
+        ));
+    };
+    let failed = |error| ClientError::file("written", socket, &error);
+    let helper = Helper::bind(socket).map_err(failed)?;
+    notify::ready(&format!("opening ports 80 and 443 of {address} for the daemon"));
+    // A daemon that started first has no ports yet. It requests them before it responds.
+    std::thread::spawn(move || daemon::call(&data_dir, gateway::calls::reload_https()));
+    let open = || open(address).map_err(|(address, error)| explain(address, &error));
+    helper.serve(user, &open).map_err(failed)
+}
+
+/// Starts the helper in the background, on a machine without systemd, and waits until it runs.
+pub fn start(program: &Path) -> Result<()> {
+    let failed = |why: &dyn std::fmt::Display| {
+        ClientError::refused(format!("cannot start the helper for ports 80 and 443: {why}"))
+    };
+    let mut command = process::detached(program);
+    command.args(&helper_command(program, "serve")[1..]).current_dir("/");
+    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    let mut child = command.spawn().map_err(|error| failed(&error))?;
+    for _ in 0..START_POLLS {
+        if port_helper::is_running(Path::new(HELPER_SOCKET)) {
+            return Ok(());
+        }
+        if let Ok(Some(status)) = child.try_wait() {
+            return Err(failed(&status));
+        }
+        system::pause(START_POLL_INTERVAL);
+    }
+    Err(failed(&"it does not respond"))
+}
+
+/// Stops the helper that [`start`] started.
+pub fn stop() -> Result<()> {
+    port_helper::stop(Path::new(HELPER_SOCKET)).map_err(|error| {
+        ClientError::refused(format!("cannot stop the helper for ports 80 and 443: {error}"))
+    })
+}

@@ -1,0 +1,282 @@
+//! Plans and applies the change from one https setup to another; safe to interrupt and repeat at any point.
+//!
+//! The order is that of [`apply`](crate::features::system::client::apply): sync a record of the old and the new files, change the
+//! files, run the commands, mark the record as done.
+
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+use zeroize::Zeroizing;
+
+use super::{
+    ports::{self, Running, UNIT_FILE},
+    trust::{self, FIREFOX_POLICIES},
+};
+use crate::{
+    client::{ClientError, Result},
+    features::{
+        gateway::daemon::https::settings::{SETTINGS_FILE, Settings, key_file},
+        system::client::{
+            apply::{Done, Run, refuse_differences},
+            files::{Content, Root, Thing},
+            plan::Plan,
+            record::{self, Change, FileState, Phase, RECORD_DIR},
+        },
+    },
+    os::permissions,
+};
+
+/// The file of the [`HttpsRecord`].
+pub const HTTPS_RECORD: &str = "/var/lib/djdns-system/https.json";
+
+/// What the record and a dry run have in place of a key. Every user can read the record.
+const KEY_PLACEHOLDER: &str = "(the intermediate's private key, for the daemon's user only)\n";
+
+/// The record of the files that `djdns system https` has changed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HttpsRecord {
+    version: u32,
+    pub phase: Phase,
+    pub settings: Settings,
+    pub changes: Vec<Change>,
+    /// Directories that were made, the innermost first.
+    directories: Vec<String>,
+}
+
+impl HttpsRecord {
+    pub fn load(root: &Root) -> Result<Option<HttpsRecord>> {
+        record::load(root, HTTPS_RECORD, |record: &HttpsRecord| record.version)
+    }
+
+    /// The state of each changed file, and its difference from what djdns wrote.
+    pub fn states(&self, root: &Root) -> Result<Vec<(&Change, FileState, Vec<String>)>> {
+        let mut states = Vec::new();
+        for change in &self.changes {
+            let now = present(root, change)?;
+            let state = change.standing(&now);
+            let difference = match state {
+                FileState::Edited => record::difference(&change.after.lines(), &now.lines()),
+                _ => Vec::new(),
+            };
+            states.push((change, state, difference));
+        }
+        Ok(states)
+    }
+
+    fn change(&self, path: &str) -> Option<&Change> {
+        self.changes.iter().find(|change| change.path == path)
+    }
+
+    /// Fails if a file of djdns was edited. Edits of the policies of Firefox are merged instead.
+    fn refuse_edits(&self, root: &Root, force: bool) -> Result<()> {
+        let mut edits = Vec::new();
+        for change in self.changes.iter().filter(|change| change.path != FIREFOX_POLICIES) {
+            let now = present(root, change)?;
+            if change.standing(&now) == FileState::Edited {
+                edits.extend(change.difference(&now));
+            }
+        }
+        // After an interruption a file may still have an earlier version of djdns.
+        refuse_differences(&edits, force || self.phase != Phase::Enabled)
+    }
+}
+
+fn is_key(path: &str) -> bool {
+    path.ends_with(".key")
+}
+
+/// The present contents of a changed file. A key is never read.
+fn present(root: &Root, change: &Change) -> Result<Thing> {
+    match (is_key(&change.path), root.has(&change.path)) {
+        (true, true) => Ok(change.after.clone()),
+        (true, false) => Ok(Thing::Absent),
+        (false, _) => root.read(&change.path),
+    }
+}
+
+/// The machine, and the options of the command.
+pub struct Machine<'a> {
+    pub root: &'a Root,
+    pub held: Option<HttpsRecord>,
+    pub running: Running,
+    pub program: &'a Path,
+    pub force: bool,
+}
+
+/// A planned change.
+pub struct Transition {
+    /// Commands to run before the files change.
+    pub stop: Vec<Vec<String>>,
+    /// The files that differ, and the commands to run afterwards.
+    pub plan: Plan,
+    /// The record during the change, with the old and the new files.
+    during: HttpsRecord,
+    /// The files that stay changed afterwards. Empty if https is turned off.
+    kept: Vec<String>,
+    /// New keys in PEM, by their paths.
+    keys: Vec<(String, Zeroizing<String>)>,
+    is_needed: bool,
+}
+
+impl Machine<'_> {
+    /// Plans the change to these settings. Settings without an authority turn https off.
+    pub fn plan(
+        &self,
+        settings: Settings,
+        keys: Vec<(String, Zeroizing<String>)>,
+    ) -> Result<Transition> {
+        let (root, held) = (self.root, self.held.as_ref());
+        held.map_or(Ok(()), |held| held.refuse_edits(root, self.force))?;
+        let previous = |path: &str| held.and_then(|held| held.change(path));
+        let firefox_base = trust::firefox_base(root, previous(FIREFOX_POLICIES))?;
+        let before = |path: &str| match previous(path) {
+            _ if path == FIREFOX_POLICIES => Ok(firefox_base.clone()),
+            _ if is_key(path) => Ok(Thing::Absent),
+            Some(change) => Ok(change.before.clone()),
+            None => root.read(path),
+        };
+        let is_on = !settings.authorities.is_empty();
+        let wanted = if is_on { self.files(&settings, &firefox_base)? } else { Plan::default() };
+        let kept: Vec<String> = wanted.files.iter().map(|(path, _)| path.clone()).collect();
+        let mut plan = Plan { notes: wanted.notes, ..Plan::default() };
+        let mut changes = Vec::new();
+        // Removals come first, and keys first among them: without its key, a root that stays somewhere is harmless.
+        for old in
+            held.iter().flat_map(|held| &held.changes).filter(|old| !kept.contains(&old.path))
+        {
+            let change = Change { before: before(&old.path)?, ..old.clone() };
+            if !present(root, &change)?.says_as(&change.before) {
+                plan.files.push((change.path.clone(), change.before.clone()));
+            }
+            changes.push(change);
+        }
+        for (path, after) in wanted.files {
+            let change = Change { before: before(&path)?, path, after };
+            if !present(root, &change)?.says_as(&change.after) {
+                plan.files.push((change.path.clone(), change.after.clone()));
+            }
+            changes.push(change);
+        }
+        let mut directories = held.map_or(Vec::new(), |held| held.directories.clone());
+        directories.extend(kept.iter().flat_map(|path| root.missing_above(path)));
+        directories.retain(|directory| directory != RECORD_DIR);
+        directories.sort_by(|a, b| (b.len(), b).cmp(&(a.len(), a)));
+        directories.dedup();
+        let stop = self.commands(&settings, &changes, &kept, &mut plan);
+        let is_needed = !(plan.files.is_empty() && plan.commands.is_empty() && stop.is_empty())
+            || held.is_none_or(|held| held.phase != Phase::Enabled || held.settings != settings);
+        let phase = if is_on { Phase::Enabling } else { Phase::Undoing };
+        let during = HttpsRecord { version: 1, phase, settings, changes, directories };
+        Ok(Transition { stop, plan, during, kept, keys, is_needed })
+    }
+
+    /// All files of a setup.
+    fn files(&self, settings: &Settings, firefox_base: &Thing) -> Result<Plan> {
+        let mut plan = Plan::default();
+        for authority in &settings.authorities {
+            let content = Content::Text(KEY_PLACEHOLDER.to_owned());
+            let key = Thing::File { content, mode: 0o600, owner: Some(settings.owner) };
+            plan.files.push((key_file(authority), key));
+        }
+        plan.files.push((SETTINGS_FILE.to_owned(), record::json(settings)?));
+        trust::system_store(self.root, &settings.authorities, &mut plan);
+        trust::chromium(self.root, &settings.authorities, &mut plan);
+        trust::firefox(self.root, firefox_base, &settings.authorities, &mut plan)?;
+        match self.running.systemd {
+            true => ports::unit(settings, self.program, &mut plan)?,
+            false => plan.note(
+                "systemd does not run here, so the gateway's address and ports end with a reboot\n\
+                 Run `djdns system resume` as root when the machine starts",
+            ),
+        }
+        Ok(plan)
+    }
+
+    /// Adds the commands that follow the files of the plan. Returns the commands that precede them.
+    fn commands(
+        &self,
+        settings: &Settings,
+        changes: &[Change],
+        kept: &[String],
+        plan: &mut Plan,
+    ) -> Vec<Vec<String>> {
+        // An interrupted change may have written a file without running its command.
+        let is_unfinished = self.held.as_ref().is_some_and(|held| held.phase != Phase::Enabled);
+        let touched: Vec<&String> = changes
+            .iter()
+            .map(|change| &change.path)
+            .filter(|path| is_unfinished || plan.files.iter().any(|(other, _)| other == *path))
+            .collect();
+        let has_new_unit = touched.iter().any(|path| *path == UNIT_FILE);
+        // The helper keeps the address with which it started, also if that was removed from `lo`.
+        let earlier = self.held.as_ref().map(|held| held.settings.address);
+        let has_moved =
+            [self.running.address, earlier].iter().flatten().any(|old| *old != settings.address);
+        let (mut running, mut stop) = (self.running, Vec::new());
+        if kept.is_empty() || has_new_unit || has_moved {
+            stop = ports::stop_commands(self.root, running, self.program);
+            running = Running { helper: false, address: None, ..running };
+        }
+        if has_new_unit && running.systemd {
+            plan.run("systemctl daemon-reload");
+        }
+        if !kept.is_empty() {
+            ports::start_commands(settings.address, running, self.program, plan);
+        }
+        // Removed files come first, and their command also applies additions.
+        if let Some(command) =
+            touched.iter().find_map(|path| trust::store_command(path, !kept.contains(path)))
+        {
+            plan.run(command);
+        }
+        stop
+    }
+}
+
+impl Transition {
+    /// Makes the change. If a command fails, the record stays unfinished, so that a second run repeats the command.
+    pub fn apply(self, root: &Root, run: Run) -> Result<Done> {
+        let Transition { stop, plan, during: mut record, kept, keys, is_needed } = self;
+        if !is_needed {
+            return Ok(Done { already: true, notes: plan.notes, failed: Vec::new() });
+        }
+        put(root, HTTPS_RECORD, &record::json(&record)?)?;
+        let mut failed = run(&stop);
+        record.changes.iter().try_for_each(|change| root.sweep(&change.path))?;
+        for (path, thing) in &plan.files {
+            match (keys.iter().find(|(of, _)| of == path), thing) {
+                (Some((_, key)), Thing::File { mode, owner, .. }) => {
+                    let content = Content::Text(key.to_string());
+                    put(root, path, &Thing::File { content, mode: *mode, owner: *owner })?;
+                }
+                // A key that is missing stays missing, and the daemon reports it.
+                (None, Thing::File { .. }) if is_key(path) => {}
+                _ => put(root, path, thing)?,
+            }
+        }
+        record.directories.iter().try_for_each(|directory| root.remove_empty(directory))?;
+        root.step().map_err(ClientError::refused)?;
+        failed.extend(run(&plan.commands));
+        if failed.is_empty() && kept.is_empty() {
+            root.put(HTTPS_RECORD, &Thing::Absent)?;
+            root.remove_empty(RECORD_DIR)?;
+        } else if failed.is_empty() {
+            record.phase = Phase::Enabled;
+            record.changes.retain(|change| kept.contains(&change.path));
+            root.put(HTTPS_RECORD, &record::json(&record)?)?;
+        }
+        Ok(Done { already: false, notes: plan.notes, failed })
+    }
+}
+
+/// Replaces a file. Browsers and the daemon can enter the directories that it needs, whatever root's umask is.
+fn put(root: &Root, path: &str, thing: &Thing) -> Result<()> {
+    let mut directories = root.missing_above(path);
+    root.put(path, thing)?;
+    directories.extend(path.starts_with(RECORD_DIR).then(|| RECORD_DIR.to_owned()));
+    for at in directories.iter().map(|directory| root.at(directory)).filter(|at| at.is_dir()) {
+        permissions::make_dir_public(&at)
+            .map_err(|error| ClientError::file("written", &at, &error))?;
+    }
+    Ok(())
+}

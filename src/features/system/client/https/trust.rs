@@ -1,0 +1,202 @@
+//! Plans the files that make Chromium, Firefox and the system's store trust the roots (W3).
+
+use serde_json::{Value, json};
+
+use crate::{
+    client::{ClientError, Result},
+    config::file,
+    features::{
+        gateway::daemon::https::authority::Authority,
+        system::client::{
+            files::{Content, Root, Thing},
+            plan::Plan,
+            record::Change,
+        },
+    },
+    limits::TEXT_FILE_BYTES_MAX,
+};
+
+/// The stores of Debian, Fedora, Arch and openSUSE: the directory of added roots, and the commands that apply an
+/// addition and a removal. Without `--fresh`, Debian's command leaves broken links.
+const STORES: [(&str, &str, &str); 4] = [
+    (
+        "/usr/local/share/ca-certificates",
+        "update-ca-certificates",
+        "update-ca-certificates --fresh",
+    ),
+    ("/etc/pki/ca-trust/source/anchors", "update-ca-trust", "update-ca-trust"),
+    ("/etc/ca-certificates/trust-source/anchors", "update-ca-trust", "update-ca-trust"),
+    ("/etc/pki/trust/anchors", "update-ca-certificates", "update-ca-certificates"),
+];
+
+/// Policy directories, each with a path that shows that its browser is installed. Chromium may be installed later.
+const CHROMIUMS: [(&str, &str); 2] = [
+    ("/etc/chromium/policies/managed", "/"),
+    ("/etc/opt/chrome/policies/managed", "/opt/google/chrome"),
+];
+const CHROMIUM_FILE: &str = "djdns.json";
+
+/// The one policy file of Firefox, which djdns shares with the administrator.
+pub const FIREFOX_POLICIES: &str = "/etc/firefox/policies/policies.json";
+/// How the paths of the roots for Firefox begin. Firefox in a snap can read only below /etc/firefox.
+const FIREFOX_ROOTS: &str = "/etc/firefox/policies/djdns-";
+/// Firefox reads these policies only while [`FIREFOX_POLICIES`] does not exist.
+const FIREFOX_DEFAULTS: [&str; 3] = [
+    "/usr/lib/firefox-esr/distribution/policies.json",
+    "/usr/lib/firefox/distribution/policies.json",
+    "/usr/lib64/firefox/distribution/policies.json",
+];
+
+/// Adds the roots to the system's store.
+pub fn system_store(root: &Root, authorities: &[Authority], plan: &mut Plan) {
+    let Some((dir, ..)) = STORES.iter().find(|(dir, ..)| root.has(dir)) else {
+        return plan.note(
+            "this system has no known certificate store, so only browsers trust the root\n\
+             Install the package ca-certificates, then run this command again",
+        );
+    };
+    for authority in authorities {
+        plan.put(&format!("{dir}/djdns-{}.crt", authority.label), authority.root_pem());
+    }
+}
+
+/// The command that applies a change of this file, if the file is in the system's store.
+pub fn store_command(path: &str, is_removal: bool) -> Option<&'static str> {
+    let (_, add, remove) = STORES.iter().find(|(dir, ..)| path.starts_with(dir))?;
+    Some(if is_removal { remove } else { add })
+}
+
+/// Adds the roots to the policies of Chromium and Chrome.
+///
+/// Chromium takes each policy from one file alone, so djdns uses a policy that no other file sets.
+pub fn chromium(root: &Root, authorities: &[Authority], plan: &mut Plan) {
+    for (dir, _) in CHROMIUMS.iter().filter(|(_, installed)| root.has(installed)) {
+        let others = root.names(dir).into_iter().filter(|name| name != CHROMIUM_FILE);
+        let others: String =
+            others.filter_map(|name| text(root, &format!("{dir}/{name}"))).collect();
+        let is_free = |policy: &str| !others.contains(&format!("\"{policy}\""));
+        let policy = if is_free("CACertificates") {
+            json!({ "CACertificates": authorities.iter().map(|one| &one.root).collect::<Vec<_>>() })
+        } else if is_free("CACertificatesWithConstraints") {
+            let entry = |one: &Authority| {
+                let constraints = json!({ "permitted_dns_names": [one.label] });
+                json!({ "certificate": one.root, "constraints": constraints })
+            };
+            let entries: Vec<Value> = authorities.iter().map(entry).collect();
+            json!({ "CACertificatesWithConstraints": entries })
+        } else {
+            plan.note(format!(
+                "the browser with policies in {dir} will not trust the root\n\
+                 Other files there set both policies for certificates, and djdns does not override them\n\
+                 Add the root from {FIREFOX_ROOTS}LABEL.crt to CACertificates yourself"
+            ));
+            continue;
+        };
+        plan.put(&format!("{dir}/{CHROMIUM_FILE}"), format!("{policy:#}\n"));
+    }
+}
+
+/// Adds the roots to the policies of Firefox. `base` is the policy file without djdns.
+pub fn firefox(
+    root: &Root,
+    base: &Thing,
+    authorities: &[Authority],
+    plan: &mut Plan,
+) -> Result<()> {
+    let unusable = || {
+        ClientError::refused(format!(
+            "nothing was changed, because the policies of Firefox cannot be read\n\
+             {FIREFOX_POLICIES} is not JSON of the form {{\"policies\": {{…}}}}. Correct or remove it"
+        ))
+    };
+    let mut policies = in_effect(root, base).ok_or_else(unusable)?;
+    let list = install_list(&mut policies).ok_or_else(unusable)?;
+    for authority in authorities {
+        let path = format!("{FIREFOX_ROOTS}{}.crt", authority.label);
+        plan.put(&path, authority.root_pem());
+        list.push(path.into());
+    }
+    plan.files.push((FIREFOX_POLICIES.to_owned(), replacement(base, &policies)));
+    Ok(())
+}
+
+/// The policy file of Firefox without the entries of djdns. `change` is what djdns last did to it.
+///
+/// This is the earlier file, byte for byte, unless the policies were edited since. Then the edits stay.
+pub fn firefox_base(root: &Root, change: Option<&Change>) -> Result<Thing> {
+    let now = root.read(FIREFOX_POLICIES)?;
+    if let Some(change) = change.filter(|change| now.says_as(&change.after)) {
+        return Ok(change.before.clone());
+    }
+    let Some(present) = in_effect(root, &now).filter(|_| matches!(now, Thing::File { .. })) else {
+        return Ok(now);
+    };
+    if !present.to_string().contains(FIREFOX_ROOTS) {
+        return Ok(now);
+    }
+    let rest = without_roots(present);
+    let is_unedited = |change: &&Change| {
+        in_effect(root, &change.before).is_some_and(|before| without_roots(before) == rest)
+    };
+    Ok(change
+        .filter(is_unedited)
+        .map_or_else(|| replacement(&now, &rest), |old| old.before.clone()))
+}
+
+/// The policies that Firefox uses while its policy file is `thing`. `None` if they are not JSON.
+fn in_effect(root: &Root, thing: &Thing) -> Option<Value> {
+    let parse = |text: &str| match text.trim_start_matches('\u{feff}').trim() {
+        "" => Some(json!({})),
+        text => serde_json::from_str(text).ok(),
+    };
+    match thing {
+        Thing::File { content, .. } => parse(&String::from_utf8(content.bytes()).ok()?),
+        Thing::Symlink { target } => {
+            let target = std::path::Path::new(FIREFOX_POLICIES).with_file_name(target.to_string());
+            parse(&text(root, target.to_str()?).unwrap_or_default())
+        }
+        Thing::Absent => {
+            let default = FIREFOX_DEFAULTS.iter().find_map(|path| parse(&text(root, path)?));
+            Some(default.unwrap_or_else(|| json!({})))
+        }
+    }
+}
+
+/// The list `policies.Certificates.Install`, which is created if it is missing.
+fn install_list(policies: &mut Value) -> Option<&mut Vec<Value>> {
+    let policies = policies.as_object_mut()?.entry("policies").or_insert(json!({}));
+    let certificates = policies.as_object_mut()?.entry("Certificates").or_insert(json!({}));
+    certificates.as_object_mut()?.entry("Install").or_insert(json!([])).as_array_mut()
+}
+
+fn without_roots(mut policies: Value) -> Value {
+    let Some(list) = install_list(&mut policies) else { return policies };
+    list.retain(|path| !path.as_str().is_some_and(|path| path.starts_with(FIREFOX_ROOTS)));
+    for (parent, key, empty) in
+        [("/policies/Certificates", "Install", json!([])), ("/policies", "Certificates", json!({}))]
+    {
+        if let Some(Value::Object(parent)) = policies.pointer_mut(parent)
+            && parent.get(key) == Some(&empty)
+        {
+            parent.remove(key);
+        }
+    }
+    policies
+}
+
+/// A file with these policies, and the mode and owner of the file that it replaces.
+fn replacement(old: &Thing, policies: &Value) -> Thing {
+    let text = format!("{policies:#}\n");
+    match old {
+        Thing::File { mode, owner, .. } => {
+            Thing::File { content: Content::Text(text), mode: *mode, owner: *owner }
+        }
+        _ => Thing::text(text),
+    }
+}
+
+/// The text of a file. Follows symbolic links.
+fn text(root: &Root, path: &str) -> Option<String> {
+    let bytes = file::read(&root.at(path), TEXT_FILE_BYTES_MAX).ok()?;
+    Some(String::from_utf8_lossy(&bytes).into_owned())
+}

@@ -1,0 +1,291 @@
+//! `djdns system` on Windows and macOS: installs the daemon as a service, and routes the suffixes of its pages to it.
+//!
+//! The daemon serves the user's own data directory without privileges. It lists its suffixes in a file, and a second, privileged
+//! service keeps the machine's routes equal to that list. This file has the actions.
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
+
+mod apply;
+mod follow;
+mod machine;
+mod plan;
+mod route_table;
+mod routes;
+mod setup;
+mod status;
+
+pub(crate) use machine::{DAEMON_LOG, Machine};
+pub(crate) use plan::Service;
+use plan::{Record, Step};
+pub(super) use status::status;
+
+use super::{NameserverOptions, SystemChange, SystemOptions, SystemPlan, files::Root};
+use crate::{
+    client::{Client, ClientError, Result},
+    features::system::daemon::is_suffix,
+    os::platform::Platform,
+    system,
+};
+
+pub(super) fn enable(
+    client: &Client,
+    machine: &Machine,
+    nameserver: &NameserverOptions,
+    options: &SystemOptions,
+) -> Result<SystemChange> {
+    let (previous, record, steps) = enabling(client, machine, nameserver, options)?;
+    let already = steps == plan::reroute(&record) && previous.as_ref() == Some(&record);
+    if let Err(error) = apply::run(client, machine, &steps) {
+        let outcome = roll_back(client, machine, previous, &record);
+        return Err(ClientError::refused(format!("{error}\n{outcome}")));
+    }
+    if !already {
+        client.note(format!("the service serves the pages in {}", record.daemon.data_dir));
+    }
+    enabled(client, machine, already)
+}
+
+pub(super) fn plan_enable(
+    client: &Client,
+    machine: &Machine,
+    nameserver: &NameserverOptions,
+    options: &SystemOptions,
+) -> Result<SystemPlan> {
+    let (previous, record, steps) = enabling(client, machine, nameserver, options)?;
+    let (table, routes) = machine.routes(system::now())?;
+    let is_done =
+        steps == plan::reroute(&record) && previous == Some(record) && table.matches(&routes.rules);
+    let notes = status::obstacles(machine, &routes);
+    Ok(SystemPlan { notes, ..shown(machine, if is_done { &[] } else { &steps }) })
+}
+
+/// The present record, the new record, and the steps between them.
+fn enabling(
+    client: &Client,
+    machine: &Machine,
+    nameserver: &NameserverOptions,
+    options: &SystemOptions,
+) -> Result<(Option<Record>, Record, Vec<Step>)> {
+    if !nameserver.addresses.is_empty() {
+        return Err(ClientError::invalid(format!(
+            "--address has no use on {}, because the routes follow `dns` in the configuration",
+            machine.platform()
+        )));
+    }
+    let previous = machine.record()?;
+    if !machine.has_traces()? && machine.is_installed(Service::Daemon)? {
+        return Err(ClientError::refused(
+            "this machine has a service named djdns that `djdns system enable` did not install\n\
+             Remove that service first",
+        ));
+    }
+    let allowed = match &previous {
+        Some(previous) if !nameserver.split && nameserver.domains.is_empty() => {
+            previous.allowed.clone()
+        }
+        _ => nameserver.domain_texts()?,
+    };
+    if let Some(domain) = allowed.iter().find(|domain| !is_suffix(domain)) {
+        return Err(ClientError::invalid(format!("`{domain}` cannot be routed")));
+    }
+    let record = Record {
+        version: 1,
+        is_complete: true,
+        daemon: setup::daemon(client, machine, previous.as_ref().map(|held| &held.daemon))?,
+        allowed,
+        paused_until: None,
+        is_table_new: previous.as_ref().is_some_and(|held| held.is_table_new)
+            || !route_table::exists(machine.platform(), &machine.root),
+    };
+    let program = program(options)?;
+    let copy = machine.root.at(&machine.layout.program());
+    let is_current = previous.as_ref().is_some_and(|held| held.is_complete)
+        && machine.is_running(Service::Routes)?
+        && machine.is_running(Service::Daemon)?
+        && !is_silent(machine)
+        && fs::read(copy).is_ok_and(|copy| fs::read(&program).is_ok_and(|bytes| bytes == copy));
+    let steps = match is_current {
+        true => plan::reroute(&record),
+        false => plan::install(&machine.layout, &record, program),
+    };
+    Ok((previous, record, steps))
+}
+
+/// Whether the running daemon is of no use for the routes, so that `enable` restarts it.
+fn is_silent(machine: &Machine) -> bool {
+    let responds = |address| {
+        routes::can_use(machine.platform(), address) && super::probe::silence(address).is_none()
+    };
+    machine.root.is_real() && !machine.suffix_list().is_some_and(|list| responds(list.address))
+}
+
+fn program(options: &SystemOptions) -> Result<PathBuf> {
+    options.program.clone().ok_or_else(|| {
+        ClientError::refused("the path of the djdns program is unknown, so it cannot be installed")
+    })
+}
+
+/// Restores the services from before a failed `enable`, or else removes them. Returns a sentence about the result.
+fn roll_back(
+    client: &Client,
+    machine: &Machine,
+    previous: Option<Record>,
+    failed: &Record,
+) -> String {
+    let (steps, outcome) = match previous.filter(|previous| previous.is_complete) {
+        Some(previous) => {
+            let kept = machine.root.at(&machine.layout.previous_program());
+            let program =
+                if kept.exists() { kept } else { machine.root.at(&machine.layout.program()) };
+            let steps = plan::install(&machine.layout, &previous, program);
+            (steps, "The service runs as before".to_owned())
+        }
+        None => {
+            let steps = plan::uninstall(machine.platform(), Some(failed));
+            (steps, format!("The changes were undone{}", restart_advice(machine)))
+        }
+    };
+    match apply::run(client, machine, &steps) {
+        Ok(()) => outcome,
+        Err(error) => format!(
+            "Undoing the changes failed too: {error}\nFix the cause and run {}, or run {}",
+            machine.command("enable"),
+            machine.command("disable")
+        ),
+    }
+}
+
+/// On Windows a daemon that this process started would have administrator rights.
+fn restart_advice(machine: &Machine) -> &'static str {
+    match machine.platform() {
+        Platform::Windows => {
+            "\nTo run your own daemon, run `djdns serve --background` without administrator rights"
+        }
+        _ => "",
+    }
+}
+
+fn enabled(client: &Client, machine: &Machine, already: bool) -> Result<SystemChange> {
+    let (table, routes) = machine.routes(system::now())?;
+    for obstacle in status::obstacles(machine, &routes) {
+        client.hint(obstacle);
+    }
+    Ok(SystemChange::Enabled { addresses: table.servers(), domains: table.suffixes(), already })
+}
+
+pub(super) fn disable(
+    client: &Client,
+    machine: &Machine,
+    options: &SystemOptions,
+) -> Result<SystemChange> {
+    let steps = disabling(machine, options)?;
+    if let Some(steps) = &steps {
+        apply::run(client, machine, steps).map_err(|error| {
+            let again = machine.command("disable");
+            ClientError::refused(format!("{error}\nFix the cause, and run {again} again"))
+        })?;
+        client.note(format!(
+            "the service is removed. Your pages and keys stay{}",
+            restart_advice(machine)
+        ));
+    }
+    Ok(SystemChange::Disabled { already: steps.is_none(), https: Vec::new() })
+}
+
+pub(super) fn plan_disable(
+    machine: &Machine,
+    options: &SystemOptions,
+) -> Result<Option<SystemPlan>> {
+    Ok(disabling(machine, options)?.map(|steps| shown(machine, &steps)))
+}
+
+fn disabling(machine: &Machine, options: &SystemOptions) -> Result<Option<Vec<Step>>> {
+    if !machine.has_traces()? {
+        return Ok(None);
+    }
+    let is_copy = |program: &Path| setup::is_same_path(program, machine.layout.program().as_ref());
+    if machine.platform() == Platform::Windows && options.program.as_deref().is_some_and(is_copy) {
+        return Err(ClientError::refused(
+            "this is the service's copy of djdns.exe, which Windows cannot remove while it runs\n\
+             Run the command with your own djdns.exe, or with a copy in another folder",
+        ));
+    }
+    let record =
+        machine.record().or_else(|error| if options.force { Ok(None) } else { Err(error) })?;
+    Ok(Some(plan::uninstall(machine.platform(), record.as_ref())))
+}
+
+/// Removes the routes until a time. The daemon keeps running.
+pub(super) fn pause(client: &Client, machine: &Machine, until: u64) -> Result<SystemChange> {
+    let Some(record) = complete_record(machine)? else {
+        return Err(ClientError::refused("nothing to pause: this machine does not use djdns"));
+    };
+    apply::run(client, machine, &plan::reroute(&Record { paused_until: Some(until), ..record }))?;
+    Ok(SystemChange::Paused { until, ending: "The service ends the pause, also after a restart" })
+}
+
+pub(super) fn plan_pause(machine: &Machine) -> Result<Option<SystemPlan>> {
+    let steps = |record| shown(machine, &[Step::Save(record), Step::RemoveRoutes]);
+    Ok(complete_record(machine)?.map(steps))
+}
+
+/// Ends a pause, if it is over or `early` is set, and updates the routes.
+pub(super) fn resume(client: &Client, machine: &Machine, early: bool) -> Result<SystemChange> {
+    let Some(record) = complete_record(machine)? else { return Ok(SystemChange::NothingDue) };
+    let now = system::now();
+    let is_paused = record.paused_until.is_some_and(|until| until > now);
+    let (table, routes) = machine.routes(now)?;
+    let is_due = if is_paused { early } else { !table.matches(&routes.rules) };
+    if !is_due {
+        return Ok(SystemChange::NothingDue);
+    }
+    apply::run(client, machine, &plan::reroute(&Record { paused_until: None, ..record }))?;
+    enabled(client, machine, false)
+}
+
+fn complete_record(machine: &Machine) -> Result<Option<Record>> {
+    Ok(machine.record()?.filter(|record| record.is_complete))
+}
+
+fn shown(machine: &Machine, steps: &[Step]) -> SystemPlan {
+    SystemPlan {
+        manager: String::new(),
+        files: Vec::new(),
+        commands: Vec::new(),
+        steps: steps.iter().map(|step| step.describe(&machine.layout).to_string()).collect(),
+        notes: Vec::new(),
+        obstacle: None,
+    }
+}
+
+/// The log of the service for the routes, and the function that runs this service.
+pub(crate) fn route_service(
+    options: &SystemOptions,
+) -> Result<(PathBuf, impl FnOnce() -> Result<()> + Send + use<>)> {
+    let Some(machine) = options.writable_machine()? else {
+        return Err(ClientError::refused("only Windows and macOS have a service for the routes"));
+    };
+    Ok((machine.root.at(&machine.layout.file("routes.log")), move || follow::run(&machine)))
+}
+
+/// Refuses a second daemon for the data directory of the service. Otherwise it could take the lock while the service restarts.
+pub(crate) fn check_not_served(data_dir: &Path) -> Result<()> {
+    let Ok(Some(machine)) = Machine::of(Root::new(Path::new("/"))) else { return Ok(()) };
+    let is_same = |record: Record| setup::is_same_path(record.daemon.data_dir.as_ref(), data_dir);
+    if !machine.record().ok().flatten().is_some_and(is_same)
+        || !machine.is_installed(Service::Daemon)?
+    {
+        return Ok(());
+    }
+    Err(ClientError::refused(format!(
+        "the system service serves this data directory\n\
+         `djdns system status` shows its state. If it has stopped, run {}",
+        machine.command("enable")
+    )))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,297 @@
+//! Carries out the steps of a plan. In the directory of a test it changes only the files below that directory.
+
+use std::{
+    fs,
+    io::{self, Write},
+    path::Path,
+    time::Duration,
+};
+
+use anyhow::{Context, bail};
+
+use super::{
+    machine::{DAEMON_LOG, Machine, run_windows_program},
+    plan::{Record, Service, Step, User},
+    route_table, routes,
+};
+use crate::{
+    client::{Client, ClientError, Options, Result},
+    config::file,
+    features::system::{
+        client::{files::Thing, probe},
+        limits::{SERVICE_POLL_INTERVAL, SERVICE_RESTART_DELAY, SERVICE_SETTLE_TIMEOUT},
+    },
+    limits::{SERVICE_CHANGE_TIMEOUT, SERVICE_LOG_BYTES_MAX},
+    os::{
+        autostart::LAUNCH_AGENT,
+        launchd::{self, launchctl},
+        permissions,
+        platform::Platform,
+        windows_services,
+    },
+    system,
+};
+
+const FIREWALL_RULE: &str = "name=djdns-service";
+
+/// Lines of the daemon's log that a failed start shows (choice: the error, and the warnings that explain it).
+const LOG_LINES_SHOWN: usize = 4;
+
+/// Stops at the first step that fails.
+pub fn run(client: &Client, machine: &Machine, steps: &[Step]) -> Result<()> {
+    steps.iter().try_for_each(|step| {
+        apply(client, machine, step).map_err(|error| {
+            // The command of a service is too long for a first line.
+            let step = step.describe(&machine.layout).to_string();
+            let step = step.split(": ").next().unwrap_or_default();
+            ClientError::refused(format!("cannot {step}\n{error:#}"))
+        })
+    })
+}
+
+fn apply(client: &Client, machine: &Machine, step: &Step) -> anyhow::Result<()> {
+    let (root, layout) = (&machine.root, &machine.layout);
+    let is_windows = machine.platform() == Platform::Windows;
+    root.step()?;
+    match step {
+        Step::Save(record) => save(machine, record)?,
+        Step::CopyProgram(program) => copy_program(machine, program)?,
+        Step::RemovePreviousProgram => remove_file(&root.at(&layout.previous_program()))?,
+        Step::CreateDaemonDir(user) => {
+            let dir = root.at(&layout.daemon_dir());
+            remove_dir(&dir)?;
+            permissions::create_private_dir(&dir)?;
+            if let Some(user) = user.as_ref().filter(|_| root.is_real()) {
+                permissions::set_owner(&dir, (user.id, user.group))?;
+            }
+        }
+        Step::Install { service, command, .. } if is_windows => {
+            let (name, description) = (service.name(), service.description());
+            let (is_privileged, delay) = (*service == Service::Routes, SERVICE_RESTART_DELAY);
+            windows_services::install(name, description, command, is_privileged, delay)?;
+        }
+        Step::Install { service, command, user } => {
+            let plist = launchd::daemon_plist(service.name(), command, user.as_deref());
+            root.put(&launchd::daemon_file(service.name()), &Thing::text(plist))?;
+        }
+        Step::Uninstall(service) if is_windows => windows_services::uninstall(service.name())?,
+        Step::Uninstall(service) => {
+            root.put(&launchd::daemon_file(service.name()), &Thing::Absent)?;
+        }
+        Step::UpdateRoutes => update_routes(machine)?,
+        Step::RemoveRoutes => machine.remove_routes()?,
+        Step::RemoveEmptyTable => route_table::remove_if_empty(machine.platform(), root)?,
+        Step::RemoveHome => remove_dir(&root.at(&layout.home))?,
+        _ if !root.is_real() => client
+            .note(format!("skipped, because this is a test directory: {}", step.describe(layout))),
+        Step::Start(service) if is_windows => windows_services::start(service.name())?,
+        Step::Start(service) => {
+            // A job stays disabled even after its file is removed, and `bootstrap` then reports only an I/O error.
+            let _ = launchctl(&["enable", &format!("system/{}", service.name())]);
+            launchctl(&["bootstrap", "system", &launchd::daemon_file(service.name())])?;
+        }
+        Step::Stop(service) => stop(is_windows, service.name())?,
+        Step::CreatePrivateDir(dir) => permissions::create_private_dirs(dir.as_ref())?,
+        Step::SetAccess(path, access) => {
+            match windows_services::set_access(Service::Daemon.name(), path.as_ref(), *access) {
+                Err(_) if access.is_none() && !Path::new(path).exists() => {}
+                set => set?,
+            }
+        }
+        Step::OpenFirewall => {
+            // The firewall may be off or replaced by another product.
+            if let Err(error) = open_firewall(&layout.program()) {
+                client.hint(format!(
+                    "no firewall rule was added, so peers may not reach this machine\n\
+                     {error}\nAllow inbound UDP for {}",
+                    layout.program()
+                ));
+            }
+        }
+        Step::CloseFirewall => close_firewall(),
+        Step::StopUserDaemon(data_dir) => stop_user_daemon(client, data_dir)?,
+        Step::StartUserDaemon(User { id, .. }) => {
+            // This fails if the user has no launch agent, or is not logged in.
+            let _ = launchctl(&["kickstart", &format!("gui/{id}/{LAUNCH_AGENT}")]);
+        }
+        Step::AwaitDaemon => {
+            await_daemon(machine).map_err(|why| anyhow::anyhow!("{why}{}", log_end(machine)))?;
+        }
+    }
+    Ok(())
+}
+
+/// Repeats a check until it is true. Returns false after the timeout.
+fn wait_until(
+    timeout: Duration,
+    mut is_done: impl FnMut() -> anyhow::Result<bool>,
+) -> anyhow::Result<bool> {
+    let start = system::ticks();
+    while !is_done()? {
+        if Duration::from_millis(system::ticks() - start) > timeout {
+            return Ok(false);
+        }
+        system::pause(SERVICE_POLL_INTERVAL);
+    }
+    Ok(true)
+}
+
+/// Repeats a change of files. Windows refuses it while a process that is ending, or a virus scanner, has a file open.
+fn retrying(change: impl Fn() -> io::Result<()>) -> anyhow::Result<()> {
+    if Platform::CURRENT == Platform::Windows
+        && wait_until(SERVICE_SETTLE_TIMEOUT, || Ok(change().is_ok()))?
+    {
+        return Ok(());
+    }
+    Ok(change()?)
+}
+
+fn unless_missing(result: io::Result<()>) -> io::Result<()> {
+    result
+        .or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
+}
+
+fn remove_file(path: &Path) -> anyhow::Result<()> {
+    retrying(|| unless_missing(fs::remove_file(path)))
+}
+
+/// Follows no link that the daemon or its user has put there.
+fn remove_dir(path: &Path) -> anyhow::Result<()> {
+    retrying(|| unless_missing(fs::remove_dir_all(path)))
+}
+
+/// Writes a file that all users can read, under a temporary name. The function that is returned gives it the name `path`.
+fn prepare<'a>(
+    path: &'a Path,
+    bytes: &[u8],
+    mode: u32,
+) -> anyhow::Result<impl Fn() -> io::Result<()> + use<'a>> {
+    let new = path.with_extension("new");
+    remove_file(&new)?;
+    let mut file = permissions::create_public(&new)?;
+    file.write_all(bytes)?;
+    permissions::set_mode(&file, mode)?;
+    file.sync_all()?;
+    Ok(move || fs::rename(&new, path))
+}
+
+fn save(machine: &Machine, record: &Record) -> anyhow::Result<()> {
+    let home = machine.root.at(&machine.layout.home);
+    permissions::create_public_dirs(&home)?;
+    if Platform::CURRENT != Platform::Windows {
+        // The umask may be stricter.
+        permissions::make_dir_public(&home)?;
+    }
+    let text = serde_json::to_string_pretty(record)? + "\n";
+    let path = machine.root.at(&machine.layout.record());
+    retrying(prepare(&path, text.as_bytes(), 0o644)?)
+}
+
+/// Copies only the bytes. The copy gets neither the permissions of a download nor its quarantine mark.
+fn copy_program(machine: &Machine, program: &Path) -> anyhow::Result<()> {
+    let bytes = fs::read(program).with_context(|| format!("cannot read {}", program.display()))?;
+    let copy = machine.root.at(&machine.layout.program());
+    if fs::read(&copy).is_ok_and(|present| present == bytes) {
+        return Ok(());
+    }
+    let previous = machine.root.at(&machine.layout.previous_program());
+    let rename = prepare(&copy, &bytes, 0o755)?;
+    retrying(|| unless_missing(fs::rename(&copy, &previous)))?;
+    retrying(rename)
+}
+
+/// Waits until the service has stopped. launchd also unloads it, so that it reads the job's file again.
+fn stop(is_windows: bool, name: &str) -> anyhow::Result<()> {
+    let mut request = Err(io::Error::other("it was not requested"));
+    let has_stopped = wait_until(SERVICE_CHANGE_TIMEOUT, || {
+        let is_there = match is_windows {
+            true => windows_services::is_running(name)? == Some(true),
+            false => launchd::is_running(name).is_some(),
+        };
+        if is_there && request.is_err() {
+            request = match is_windows {
+                true => windows_services::request_stop(name),
+                false => launchctl(&["bootout", &format!("system/{name}")]),
+            };
+        }
+        Ok(!is_there)
+    })?;
+    if !has_stopped {
+        request?;
+        bail!("It still runs after {} s", SERVICE_CHANGE_TIMEOUT.as_secs());
+    }
+    Ok(())
+}
+
+fn stop_user_daemon(client: &Client, data_dir: &str) -> Result<()> {
+    let mut own = Client::new(Options::default().data_dir(data_dir));
+    if own.daemon_runs()? {
+        own.stop_daemon()?;
+        client.note("stopped your daemon, because the service replaces it");
+    }
+    Ok(())
+}
+
+fn await_daemon(machine: &Machine) -> anyhow::Result<()> {
+    let mut last_running = system::ticks();
+    let responds = wait_until(SERVICE_CHANGE_TIMEOUT, || {
+        if let Some(list) = machine.suffix_list() {
+            if !routes::can_use(machine.platform(), list.address) {
+                bail!(
+                    "It answers at {}, but Windows sends queries only to port 53\n\
+                     Free port 53, or set `dns = [\"127.0.0.2:53\"]` in the configuration",
+                    list.address
+                );
+            }
+            return Ok(probe::ask(list.address, "localhost").is_ok());
+        }
+        if machine.is_running(Service::Daemon)? {
+            last_running = system::ticks();
+        } else if machine.daemon_file(DAEMON_LOG).exists()
+            || Duration::from_millis(system::ticks() - last_running) > SERVICE_SETTLE_TIMEOUT
+        {
+            bail!("It stopped while it was starting");
+        }
+        Ok(false)
+    })?;
+    if !responds {
+        bail!("It did not respond within {} s", SERVICE_CHANGE_TIMEOUT.as_secs());
+    }
+    Ok(())
+}
+
+/// The last lines of the daemon's log, for a message. The rollback removes the file.
+fn log_end(machine: &Machine) -> String {
+    let bytes = file::read(&machine.daemon_file(DAEMON_LOG), SERVICE_LOG_BYTES_MAX);
+    let text = String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned();
+    let lines: Vec<&str> = text.lines().collect();
+    let shown = &lines[lines.len().saturating_sub(LOG_LINES_SHOWN)..];
+    shown.iter().map(|line| format!("\n  log: {line}")).collect()
+}
+
+/// While the service for the routes runs, only that service writes them.
+fn update_routes(machine: &Machine) -> anyhow::Result<()> {
+    let are_current = || {
+        let (table, routes) = machine.routes(system::now())?;
+        Ok(table.matches(&routes.rules))
+    };
+    let is_followed = machine.root.is_real() && machine.is_installed(Service::Routes)?;
+    if !is_followed || !wait_until(SERVICE_SETTLE_TIMEOUT, are_current)? {
+        machine.update_routes(system::now())?;
+    }
+    Ok(())
+}
+
+/// The rule names the program and no port, so it also covers LAN discovery, the DHT, and a port from the configuration.
+fn open_firewall(program: &str) -> io::Result<()> {
+    close_firewall();
+    let rule = ["dir=in", "action=allow", "protocol=UDP", &format!("program={program}")];
+    let add = ["advfirewall", "firewall", "add", "rule", FIREWALL_RULE];
+    run_windows_program("netsh", &[&add[..], &rule[..]].concat())
+}
+
+fn close_firewall() {
+    // This fails if there is no such rule.
+    let _ =
+        run_windows_program("netsh", &["advfirewall", "firewall", "delete", "rule", FIREWALL_RULE]);
+}

@@ -1,0 +1,187 @@
+//! Decides which suffixes are sent to the service, and by which rules. Reads and writes nothing.
+//!
+//! The daemon's list is not trusted: its user needs no privileges to change it, and the routes apply to all users.
+
+use std::net::SocketAddr;
+
+use crate::{
+    features::system::{
+        daemon::{COMMON_SUFFIX, SuffixList},
+        limits::NRPT_RULE_NAMESPACES_MAX,
+    },
+    os::platform::Platform,
+    page::{icann, outside_use::RESERVED},
+};
+
+/// How the registry keys of the NRPT rules of djdns begin. A number follows.
+pub const RULE_PREFIX: &str = "djdns-route-";
+
+/// A file in /etc/resolver, or an NRPT rule.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Rule {
+    /// The name of the file or the registry key.
+    pub name: String,
+    /// `None` if the rule is damaged.
+    pub server: Option<SocketAddr>,
+    /// The names that it covers, as the system writes them.
+    pub namespaces: Vec<String>,
+}
+
+/// The rules that a machine has.
+#[derive(Debug, Default)]
+pub struct Table {
+    pub own: Vec<Rule>,
+    /// The suffixes of all other rules, in lower case and without dots at their ends.
+    pub foreign: Vec<String>,
+}
+
+/// The rules that a machine should have.
+#[derive(Debug, Default)]
+pub struct Routes {
+    pub rules: Vec<Rule>,
+    /// Suffixes that are left out, because they exist outside the pages and no administrator has allowed them.
+    pub public: Vec<String>,
+    /// Suffixes that are left out, because another rule has them.
+    pub taken: Vec<String>,
+}
+
+impl Routes {
+    /// `allowed` has the domains of `djdns system enable --domain`.
+    pub fn of(platform: Platform, list: &SuffixList, allowed: &[String], table: &Table) -> Routes {
+        let (mut routes, mut suffixes) = (Routes::default(), list.suffixes.clone());
+        if !can_use(platform, list.address) {
+            return routes;
+        }
+        suffixes.sort();
+        suffixes.dedup();
+        let mut routed = Vec::new();
+        for suffix in suffixes {
+            let covers = |domain: &String| format!(".{suffix}").ends_with(&format!(".{domain}"));
+            if is_public(&suffix) && !allowed.iter().any(covers) {
+                routes.public.push(suffix);
+            } else if table.foreign.contains(&suffix) {
+                routes.taken.push(suffix);
+            } else {
+                routed.push(suffix);
+            }
+        }
+        Routes { rules: rules(platform, list.address, routed), ..routes }
+    }
+}
+
+impl Table {
+    /// The names of the rules to remove, and the rules to write.
+    pub fn changes<'a>(&'a self, wanted: &'a [Rule]) -> (Vec<&'a str>, Vec<&'a Rule>) {
+        let stale = self.own.iter().filter(|own| !wanted.iter().any(|rule| rule.name == own.name));
+        let missing = wanted.iter().filter(|rule| !self.own.contains(rule));
+        (stale.map(|rule| rule.name.as_str()).collect(), missing.collect())
+    }
+
+    pub fn matches(&self, wanted: &[Rule]) -> bool {
+        let (stale, missing) = self.changes(wanted);
+        stale.is_empty() && missing.is_empty()
+    }
+
+    /// The addresses to which the rules of djdns send queries.
+    pub fn servers(&self) -> Vec<SocketAddr> {
+        let mut servers: Vec<SocketAddr> = self.own.iter().filter_map(|rule| rule.server).collect();
+        servers.dedup();
+        servers
+    }
+
+    /// The suffixes that are sent to djdns, sorted.
+    pub fn suffixes(&self) -> Vec<String> {
+        let namespaces = self.own.iter().flat_map(|rule| &rule.namespaces);
+        let mut suffixes: Vec<String> = namespaces.map(|name| suffix_of(name)).collect();
+        suffixes.sort();
+        suffixes.dedup();
+        suffixes
+    }
+}
+
+/// The suffix that a namespace or a file name stands for. Both systems ignore the case.
+pub fn suffix_of(namespace: &str) -> String {
+    namespace.trim_matches('.').to_ascii_lowercase()
+}
+
+/// Whether a rule can name this address. An NRPT rule has no port.
+pub fn can_use(platform: Platform, address: SocketAddr) -> bool {
+    platform != Platform::Windows || address.port() == 53
+}
+
+/// Whether the public DNS or a local network may have names below a suffix.
+fn is_public(suffix: &str) -> bool {
+    let top = suffix.rsplit('.').next().unwrap_or_default();
+    suffix != COMMON_SUFFIX && (icann::is_delegated(top.as_bytes()) || RESERVED.contains(&top))
+}
+
+fn rules(platform: Platform, address: SocketAddr, suffixes: Vec<String>) -> Vec<Rule> {
+    let server = Some(address);
+    if platform != Platform::Windows {
+        let file = |name: String| Rule { namespaces: vec![name.clone()], name, server };
+        return suffixes.into_iter().map(file).collect();
+    }
+    // `.a.example` is documented to cover only the names below. A single label without a dot would be a rule for a prefix.
+    let both =
+        |suffix: String| [Some(format!(".{suffix}")), suffix.contains('.').then_some(suffix)];
+    let namespaces: Vec<String> = suffixes.into_iter().flat_map(both).flatten().collect();
+    let rule = |(part, number): (&[String], u32)| Rule {
+        name: format!("{RULE_PREFIX}{number}"),
+        server,
+        namespaces: part.to_vec(),
+    };
+    namespaces.chunks(NRPT_RULE_NAMESPACES_MAX).zip(1..).map(rule).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn list(address: &str, suffixes: &str) -> SuffixList {
+        SuffixList::parse(format!("{address}\n{}", suffixes.replace(' ', "\n")).as_bytes()).unwrap()
+    }
+
+    fn routed(routes: Routes) -> Vec<String> {
+        Table { own: routes.rules, foreign: Vec::new() }.suffixes()
+    }
+
+    #[test]
+    fn public_names_need_the_administrator() {
+        let list = list("127.0.0.1:53", "ct djdns.alt com bank.com a.club.org myclub.org lan alt");
+        for platform in [Platform::MacOs, Platform::Windows] {
+            let routes = Routes::of(platform, &list, &["club.org".to_owned()], &Table::default());
+            assert_eq!(routes.public, ["alt", "bank.com", "com", "lan", "myclub.org"]);
+            assert_eq!(routed(routes), ["a.club.org", "ct", "djdns.alt"]);
+        }
+    }
+
+    #[test]
+    fn the_suffix_of_a_foreign_rule_is_left_out() {
+        let table = Table { own: Vec::new(), foreign: vec![suffix_of(".CT")] };
+        let routes = Routes::of(Platform::Windows, &list("127.0.0.1:53", "ct ff.ct"), &[], &table);
+        assert_eq!(routes.taken, ["ct"]);
+        assert_eq!(routes.rules[0].namespaces, [".ff.ct", "ff.ct"]);
+    }
+
+    #[test]
+    fn only_macos_can_use_another_port() {
+        let list = list("127.0.0.1:5300", "ct");
+        let routes = |platform| routed(Routes::of(platform, &list, &[], &Table::default()));
+        assert_eq!(routes(Platform::MacOs), ["ct"]);
+        assert!(routes(Platform::Windows).is_empty());
+    }
+
+    #[test]
+    fn nrpt_rules_have_50_names_and_stale_rules_go() {
+        let rules = |count: usize| {
+            let names: Vec<String> = (0..count).map(|number| format!("club{number:03}")).collect();
+            let list = list("127.0.0.1:53", &names.join(" "));
+            Routes::of(Platform::Windows, &list, &[], &Table::default()).rules
+        };
+        let (table, fewer) = (Table { own: rules(101), foreign: Vec::new() }, rules(51));
+        let sizes: Vec<usize> = table.own.iter().map(|rule| rule.namespaces.len()).collect();
+        assert_eq!(sizes, [50, 50, 1]);
+        assert!(table.matches(&rules(101)));
+        assert_eq!(table.changes(&fewer), (vec!["djdns-route-3"], vec![&fewer[1]]));
+    }
+}

@@ -1,0 +1,113 @@
+//! `djdns system status` on Windows and macOS.
+
+use super::{
+    machine::{DAEMON_LOG, Machine},
+    plan::Service,
+    route_table,
+    routes::Routes,
+};
+use crate::{
+    client::Result,
+    features::system::client::{
+        probe,
+        show::{ServiceStatus, SystemState, SystemStatus},
+    },
+    os::{nrpt, platform::Platform},
+};
+
+pub fn status(machine: &Machine, now: u64) -> Result<SystemStatus> {
+    let (record, (table, routes)) = (machine.record()?, machine.routes(now)?);
+    let paused_until = record.as_ref().and_then(|record| record.paused_until);
+    let paused_until = paused_until.filter(|until| *until > now);
+    let state = match &record {
+        Some(record) if record.is_complete && paused_until.is_some() => SystemState::Paused,
+        Some(record) if record.is_complete => SystemState::Enabled,
+        _ if machine.has_traces()? => SystemState::Interrupted,
+        _ => SystemState::Off,
+    };
+    let service = match record {
+        Some(record) => Some(ServiceStatus {
+            data_dir: record.daemon.data_dir.into(),
+            log: machine.daemon_file(DAEMON_LOG),
+            daemon_runs: machine.is_running(Service::Daemon)?,
+            routes_follow: machine.is_running(Service::Routes)?,
+        }),
+        None => None,
+    };
+    let addresses = table.servers();
+    let enable = machine.command("enable");
+    let mut advice = Vec::new();
+    match state {
+        SystemState::Off => advice.push(format!("{enable} installs the service")),
+        SystemState::Interrupted => advice.push(format!(
+            "a change was interrupted\nFinish it with {enable}, or undo it with {}",
+            machine.command("disable")
+        )),
+        _ if service.as_ref().is_some_and(|its| !its.daemon_runs || !its.routes_follow) => {
+            advice.push(format!("a service is not running. Start it with {enable}"));
+        }
+        SystemState::Paused => advice.push(format!("{} ends the pause", machine.command("resume"))),
+        SystemState::Enabled if addresses.is_empty() => {
+            advice.push(format!("the service has set no routes. Read its log, or run {enable}"));
+        }
+        SystemState::Enabled => {
+            let asked = addresses.iter().filter(|_| machine.root.is_real());
+            advice.extend(asked.filter_map(|address| {
+                let why = probe::silence(*address)?;
+                Some(format!("djdns does not answer at {address} ({why})\nRun {enable}"))
+            }));
+        }
+    }
+    if state != SystemState::Off {
+        advice.extend(obstacles(machine, &routes));
+    }
+    let is_routed = state == SystemState::Enabled && !addresses.is_empty();
+    Ok(SystemStatus {
+        state,
+        manager: route_table::name(machine.platform()),
+        resolv_conf: String::new(),
+        nameservers: Vec::new(),
+        points_to_djdns: is_routed && !is_overridden(machine),
+        split: true,
+        domains: table.suffixes(),
+        addresses,
+        paused_until,
+        changes: Vec::new(),
+        advice,
+        https: None,
+        service,
+    })
+}
+
+fn is_overridden(machine: &Machine) -> bool {
+    machine.platform() == Platform::Windows && nrpt::is_overridden()
+}
+
+/// Why names of pages do not reach the service.
+pub fn obstacles(machine: &Machine, routes: &Routes) -> Vec<String> {
+    let mut obstacles = Vec::new();
+    if is_overridden(machine) {
+        obstacles.push(
+            "group policy sets this machine's NRPT, so Windows ignores the rules of djdns\n\
+             Ask your administrator to add the rules that `Get-DnsClientNrptRule` shows"
+                .to_owned(),
+        );
+    }
+    if let Some(first) = routes.public.first() {
+        obstacles.push(format!(
+            "not routed, because the public DNS or a local network may have these names: {}\n\
+             To let a page replace them for all users, run {}",
+            routes.public.join(", "),
+            machine.command(&format!("enable --domain {first}"))
+        ));
+    }
+    if !routes.taken.is_empty() {
+        obstacles.push(format!(
+            "not routed, because another program or person has set a route: {}\n\
+             djdns adds its route when the other route is removed from {}",
+            routes.taken.join(", "),
+            if machine.platform() == Platform::Windows { "the NRPT" } else { "/etc/resolver" }
+        ));
+    }
+    obstacles
+}

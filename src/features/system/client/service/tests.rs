@@ -1,0 +1,191 @@
+//! The actions on a directory with the files of macOS.
+
+use std::collections::BTreeMap;
+
+use super::{plan::Daemon, *};
+use crate::{
+    client::Options,
+    features::system::{client::show::SystemState, daemon::FILE},
+};
+
+struct Mac {
+    dir: tempfile::TempDir,
+    machine: Machine,
+    options: SystemOptions,
+    client: Client,
+}
+
+impl Mac {
+    fn new() -> Mac {
+        let dir = tempfile::tempdir().unwrap();
+        let root = dir.path().join("root");
+        for below in ["System/Library/CoreServices", "Library/LaunchDaemons", "etc"] {
+            fs::create_dir_all(root.join(below)).unwrap();
+        }
+        fs::write(root.join("System/Library/CoreServices/SystemVersion.plist"), "").unwrap();
+        let program = dir.path().join("djdns");
+        fs::write(&program, "version 1").unwrap();
+        let options = SystemOptions { force: false, root: Some(root), program: Some(program) };
+        let machine = options.machine().unwrap().unwrap();
+        Mac { dir, machine, options, client: Client::new(Options::default()) }
+    }
+
+    /// The steps of a first `enable`, whose user would come from the environment.
+    fn first_steps(&self) -> Vec<Step> {
+        let user = Some(plan::User { name: "ann".to_owned(), id: 501, group: 20 });
+        let (data_dir, config) = ("/Users/ann/data".to_owned(), "/Users/ann/djdns.toml".to_owned());
+        let record = Record {
+            version: 1,
+            is_complete: true,
+            daemon: Daemon { data_dir, config, config_dir: None, user },
+            allowed: Vec::new(),
+            paused_until: None,
+            is_table_new: !self.machine.root.has("/etc/resolver"),
+        };
+        plan::install(&self.machine.layout, &record, program(&self.options).unwrap())
+    }
+
+    fn installed() -> Mac {
+        let mac = Mac::new();
+        apply::run(&mac.client, &mac.machine, &mac.first_steps()).unwrap();
+        mac
+    }
+
+    fn enable(&self) -> Result<SystemChange> {
+        self.client.system_enable(&NameserverOptions::default(), &self.options)
+    }
+
+    /// Writes the daemon's list, and returns the suffixes that are then routed at this time.
+    fn publish(&self, list: &str, now: u64) -> Vec<String> {
+        fs::write(self.machine.daemon_file(FILE), list).unwrap();
+        self.machine.update_routes(now).unwrap();
+        self.machine.table().unwrap().suffixes()
+    }
+
+    fn state(&self) -> SystemState {
+        self.client.system_status(&self.options).unwrap().state
+    }
+
+    fn text(&self, path: &str) -> String {
+        fs::read_to_string(self.machine.root.at(path)).unwrap()
+    }
+
+    /// Every path below the root, with the contents of the files.
+    fn tree(&self) -> BTreeMap<PathBuf, Option<String>> {
+        let (mut tree, mut open) = (BTreeMap::new(), vec![self.machine.root.at("/")]);
+        while let Some(path) = open.pop() {
+            open.extend(path.read_dir().into_iter().flatten().map(|entry| entry.unwrap().path()));
+            tree.insert(path.clone(), fs::read_to_string(path).ok());
+        }
+        tree
+    }
+}
+
+#[test]
+fn routes_follow_and_foreign_files_stay() {
+    let mac = Mac::new();
+    fs::create_dir(mac.machine.root.at("/etc/resolver")).unwrap();
+    fs::write(mac.machine.root.at("/etc/resolver/Vpn"), "nameserver 192.0.2.1\n").unwrap();
+    let before = mac.tree();
+    apply::run(&mac.client, &mac.machine, &mac.first_steps()).unwrap();
+    assert_eq!(mac.publish("127.0.0.1:5300\nct\nvpn\nclub1\n", 0), ["club1", "ct"]);
+    assert_eq!(mac.publish("[::1]:53\nct\n", 0), ["ct"]);
+    assert!(mac.text("/etc/resolver/ct").ends_with("\nnameserver ::1\nport 53\n"));
+    assert!(mac.publish("192.0.2.7:53\nct\n", 0).is_empty());
+    mac.publish("[::1]:53\nct\n", 0);
+    mac.client.system_disable(&mac.options).unwrap();
+    assert_eq!(mac.tree(), before);
+}
+
+#[test]
+fn a_foreign_file_can_name_another_domain() {
+    let mac = Mac::installed();
+    let text = "# domain ct\ndomain\tClub1.\nnameserver 192.0.2.1\n";
+    fs::create_dir_all(mac.machine.root.at("/etc/resolver")).unwrap();
+    fs::write(mac.machine.root.at("/etc/resolver/vpn"), text).unwrap();
+    assert_eq!(mac.publish("127.0.0.1:5300\nct\nvpn\nclub1\n", 0), ["ct"]);
+}
+
+#[test]
+fn a_pause_ends_by_itself() {
+    let (mac, list) = (Mac::installed(), "127.0.0.1:5300\nct\n");
+    mac.client.system_pause(u64::MAX, &mac.options).unwrap();
+    assert_eq!(mac.state(), SystemState::Paused);
+    assert!(mac.publish(list, u64::MAX - 1).is_empty());
+    assert_eq!(mac.publish(list, u64::MAX), ["ct"]);
+}
+
+#[test]
+fn an_interrupted_enable_is_finished_or_undone() {
+    for steps in 0.. {
+        let mac = Mac::new();
+        let (before, first) = (mac.tree(), mac.first_steps());
+        mac.machine.root.fuse.set(Some(steps));
+        if apply::run(&mac.client, &mac.machine, &first).is_ok() {
+            assert!(steps >= first.len());
+            break;
+        }
+        if steps > 0 {
+            assert_eq!(mac.state(), SystemState::Interrupted);
+        }
+        if steps % 2 == 1 {
+            mac.enable().unwrap();
+            assert_eq!(mac.state(), SystemState::Enabled);
+        }
+        mac.client.system_disable(&mac.options).unwrap();
+        assert_eq!(mac.tree(), before, "after {steps} steps");
+    }
+}
+
+#[test]
+fn an_update_replaces_the_copy_or_rolls_back() {
+    let (mac, copy) = (Mac::installed(), "/Library/djdns-service/djdns");
+    assert!(matches!(mac.enable(), Ok(SystemChange::Enabled { already: true, .. })));
+    fs::write(mac.dir.path().join("djdns"), "version 2").unwrap();
+    let before = mac.tree();
+    let (previous, record, steps) =
+        enabling(&mac.client, &mac.machine, &NameserverOptions::default(), &mac.options).unwrap();
+    let started = steps.iter().position(|step| *step == Step::AwaitDaemon).unwrap();
+    apply::run(&mac.client, &mac.machine, &steps[..started]).unwrap();
+    assert_eq!(mac.text(copy), "version 2");
+    assert_eq!(
+        roll_back(&mac.client, &mac.machine, previous, &record),
+        "The service runs as before"
+    );
+    assert_eq!(mac.tree(), before);
+    assert!(matches!(mac.enable(), Ok(SystemChange::Enabled { already: false, .. })));
+    assert_eq!(mac.text(copy), "version 2");
+}
+
+#[test]
+fn a_first_enable_that_fails_leaves_nothing() {
+    let mac = Mac::new();
+    let before = mac.tree();
+    apply::run(&mac.client, &mac.machine, &mac.first_steps()[..7]).unwrap();
+    fs::remove_file(mac.dir.path().join("djdns")).unwrap();
+    let error = mac.enable().unwrap_err().to_string();
+    assert!(error.starts_with("cannot copy this program"), "{error}");
+    assert!(error.ends_with("The changes were undone"), "{error}");
+    assert_eq!(mac.tree(), before);
+}
+
+#[test]
+fn a_foreign_service_is_not_touched() {
+    let mac = Mac::new();
+    fs::write(mac.machine.root.at("/Library/LaunchDaemons/djdns.plist"), "mine").unwrap();
+    let before = mac.tree();
+    assert!(mac.enable().unwrap_err().to_string().contains("did not install"));
+    mac.client.system_disable(&mac.options).unwrap();
+    assert_eq!(mac.tree(), before);
+}
+
+#[test]
+fn a_damaged_record_needs_force() {
+    let mac = Mac::installed();
+    mac.publish("127.0.0.1:5300\nct\n", 0);
+    fs::write(mac.machine.root.at(&mac.machine.layout.record()), "{").unwrap();
+    let error = mac.client.system_disable(&mac.options).unwrap_err().to_string();
+    assert!(error.contains("disable --force"), "{error}");
+    mac.client.system_disable(&SystemOptions { force: true, ..mac.options.clone() }).unwrap();
+    assert_eq!(mac.state(), SystemState::Off);
+}

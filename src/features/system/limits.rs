@@ -1,0 +1,20 @@
+//! Limits of the services that `djdns system enable` installs on Windows and macOS.
+
+use std::time::Duration;
+
+/// Routed suffixes (choice: a person is in a few clubs, and macOS needs a file for each suffix).
+pub const ROUTED_SUFFIXES_MAX: usize = 256;
+/// The daemon's list of suffixes: a line for each suffix, and one for the address.
+pub const SUFFIX_LIST_BYTES_MAX: u64 = (ROUTED_SUFFIXES_MAX as u64 + 1) * 256;
+/// Namespaces in one NRPT rule. Microsoft documents no limit, but Tailscale's source reports this one.
+pub const NRPT_RULE_NAMESPACES_MAX: usize = 50;
+/// Interval at which the daemon updates its list of suffixes, and the routes follow the list (choice: joining takes longer).
+pub const ROUTES_INTERVAL: Duration = Duration::from_secs(1);
+/// Intervals after which routes that another program removed are written again (choice: half a minute).
+pub const ROUTES_REPAIR_INTERVALS: u32 = 30;
+/// Time for a change that follows within moments: new routes, the start of a process, or the release of its files (choice).
+pub const SERVICE_SETTLE_TIMEOUT: Duration = Duration::from_secs(15);
+/// Pause between two checks during these times (choice: a check may start `launchctl`).
+pub const SERVICE_POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// Time until Windows restarts a service that failed (choice: the default of launchd).
+pub const SERVICE_RESTART_DELAY: Duration = Duration::from_secs(10);

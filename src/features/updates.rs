@@ -1,0 +1,277 @@
+//! Dynamic updates (RFC 2136): what a client sends, who may send it, and the result (U2).
+//!
+//! `dns` and `http` turn requests into an [`Update`], and pass it to [`Updates`], which the daemon implements.
+
+use std::{future::Future, pin::Pin, sync::Arc};
+
+use crate::page::{
+    Page,
+    entry::EntryRefusal,
+    name::{Name, Owner},
+    record::RecordType,
+};
+
+pub(crate) mod api;
+pub(crate) mod calls;
+pub(crate) mod cli;
+#[warn(missing_docs)]
+pub(crate) mod client;
+pub(crate) mod credential;
+pub(crate) mod daemon;
+pub(crate) mod dns;
+pub(crate) mod evaluate;
+pub(crate) mod handlers;
+pub(crate) mod http;
+pub(crate) mod limits;
+pub(crate) mod node;
+pub(crate) mod store;
+
+pub(crate) use credential::Credential;
+
+/// DNS classes (RFC 1035 section 3.2.4, RFC 2136 section 1.3).
+const CLASS_IN: u16 = 1;
+const CLASS_NONE: u16 = 254;
+const CLASS_ANY: u16 = 255;
+
+/// One UPDATE message. All of it is applied, or nothing.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Update {
+    /// The name in the zone section: the name of a page.
+    pub zone: Name,
+    pub prerequisites: Vec<Prerequisite>,
+    /// In the order of the message.
+    pub changes: Vec<Change>,
+}
+
+/// A record of the prerequisite or update section, as it is in the message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct WireRecord {
+    pub name: Name,
+    pub class: u16,
+    pub rtype: RecordType,
+    pub ttl: u32,
+    /// Wire form without name compression. Empty if RDLENGTH is 0.
+    pub rdata: Vec<u8>,
+}
+
+/// A condition that must hold before the changes (RFC 2136 section 2.4).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Prerequisite {
+    NameExists(Name),
+    NameAbsent(Name),
+    SetExists(Name, RecordType),
+    SetAbsent(Name, RecordType),
+    /// The record set is exactly the records that all such prerequisites give for this name and type.
+    Record(Name, RecordType, Vec<u8>),
+}
+
+/// One change (RFC 2136 section 2.5).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Change {
+    Add { name: Name, rtype: RecordType, ttl: u32, rdata: Vec<u8> },
+    DeleteSet(Name, RecordType),
+    DeleteName(Name),
+    DeleteRecord(Name, RecordType, Vec<u8>),
+}
+
+/// The result of an update that was accepted. Both mean NOERROR.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Outcome {
+    /// The new records are on disk, and are served.
+    Changed,
+    /// The page had these records already. Nothing was written.
+    Unchanged,
+}
+
+/// Why an update was not applied. Nothing has changed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum UpdateRefusal {
+    #[error("the update is malformed: {0}")]
+    Malformed(&'static str),
+    #[error("{0} is not a page on this node")]
+    NoSuchZone(Name),
+    #[error(
+        "{0} does not lead to the page of this secret: the claim is not granted, or was taken back"
+    )]
+    NotServed(Name),
+    #[error("{name} is not in the zone {zone}")]
+    NotInZone { name: Name, zone: Name },
+    #[error("{0} changes only by vote: this node has no name key that is its only participant")]
+    ChangesByVote(Name),
+    #[error("the secret is for {granted} and the names below it, not for {name}")]
+    OutsideGrant { name: Name, granted: Name },
+    #[error("the secret does not allow {0} records")]
+    TypeNotGranted(RecordType),
+    #[error("the secret was revoked, or its name was released")]
+    Revoked,
+    #[error("{0} is in a subpage, which has its own participants")]
+    InSubpage(Name),
+    #[error("prerequisite failed: {0} has no records")]
+    NameMissing(Name),
+    #[error("prerequisite failed: {0} has records")]
+    NameInUse(Name),
+    #[error("prerequisite failed: the {1} records of {0} are missing or different")]
+    SetMissing(Name, RecordType),
+    #[error("prerequisite failed: {0} has {1} records")]
+    SetInUse(Name, RecordType),
+    #[error("`{0}` cannot have these records: {1}")]
+    Entry(Owner, EntryRefusal),
+    #[error("the update changes {names} names. The limit of this page is {max}")]
+    TooManyNames { names: usize, max: usize },
+    #[error("too many updates are waiting: try again")]
+    Busy,
+    /// The disk failed, or the page cannot be changed now.
+    #[error("{0}")]
+    Failed(String),
+}
+
+/// The result of [`Updates::apply`], once it is known.
+pub(crate) type Applying = Pin<Box<dyn Future<Output = Result<Outcome, UpdateRefusal>> + Send>>;
+
+/// Applies updates. No method waits for the disk, except where it says so.
+pub(crate) trait Updates: Send + Sync {
+    /// The credential with this TSIG key name or HTTP user name.
+    fn credential(&self, id: &Name) -> Option<Arc<Credential>>;
+
+    /// Whether the credentials are lost, so that an unknown credential may be valid.
+    fn is_unavailable(&self) -> bool {
+        false
+    }
+
+    /// Queues an update whose sender has proved the credential. Updates are applied in the order of
+    /// the calls, also if the result is never awaited.
+    fn apply(&self, credential: Arc<Credential>, update: Update) -> Applying;
+
+    /// The page `zone` with its changes that are not sealed yet, for a zone transfer. Its height is
+    /// that of the newest seal, so an incremental transfer from that height is not empty. Waits
+    /// for the node's lock.
+    ///
+    /// # Errors
+    /// The credential is not for the whole of this page.
+    fn current(&self, credential: &Credential, zone: &Name) -> Result<Page, UpdateRefusal>;
+}
+
+impl Update {
+    /// Reads the sections of a message (RFC 2136 sections 3.2 and 3.4.1).
+    ///
+    /// # Errors
+    /// [`UpdateRefusal::Malformed`].
+    pub(crate) fn read(
+        zone: Name,
+        prerequisites: Vec<WireRecord>,
+        changes: Vec<WireRecord>,
+    ) -> Result<Update, UpdateRefusal> {
+        Ok(Update {
+            zone,
+            prerequisites: prerequisites
+                .into_iter()
+                .map(Prerequisite::read)
+                .collect::<Result<_, _>>()?,
+            changes: changes.into_iter().map(Change::read).collect::<Result<_, _>>()?,
+        })
+    }
+}
+
+impl Prerequisite {
+    fn read(record: WireRecord) -> Result<Prerequisite, UpdateRefusal> {
+        let WireRecord { name, class, rtype, ttl, rdata } = record;
+        if ttl != 0 {
+            return Err(UpdateRefusal::Malformed("a prerequisite has a TTL"));
+        }
+        match (class, rtype) {
+            (CLASS_IN, _) => Ok(Prerequisite::Record(name, rtype, rdata)),
+            (CLASS_ANY | CLASS_NONE, _) if !rdata.is_empty() => {
+                Err(UpdateRefusal::Malformed("a prerequisite of class ANY or NONE has data"))
+            }
+            (CLASS_ANY, RecordType::ANY) => Ok(Prerequisite::NameExists(name)),
+            (CLASS_ANY, _) => Ok(Prerequisite::SetExists(name, rtype)),
+            (CLASS_NONE, RecordType::ANY) => Ok(Prerequisite::NameAbsent(name)),
+            (CLASS_NONE, _) => Ok(Prerequisite::SetAbsent(name, rtype)),
+            _ => Err(UpdateRefusal::Malformed("a prerequisite has an unknown class")),
+        }
+    }
+
+    /// The name that it is about.
+    pub(crate) fn name(&self) -> &Name {
+        match self {
+            Prerequisite::NameExists(name)
+            | Prerequisite::NameAbsent(name)
+            | Prerequisite::SetExists(name, _)
+            | Prerequisite::SetAbsent(name, _)
+            | Prerequisite::Record(name, ..) => name,
+        }
+    }
+}
+
+impl Change {
+    fn read(record: WireRecord) -> Result<Change, UpdateRefusal> {
+        let WireRecord { name, class, rtype, ttl, rdata } = record;
+        match class {
+            CLASS_ANY | CLASS_NONE if ttl != 0 => {
+                Err(UpdateRefusal::Malformed("a deletion has a TTL"))
+            }
+            CLASS_ANY if !rdata.is_empty() => {
+                Err(UpdateRefusal::Malformed("the deletion of a record set has data"))
+            }
+            CLASS_ANY if rtype == RecordType::ANY => Ok(Change::DeleteName(name)),
+            _ if !rtype.is_data() => Err(UpdateRefusal::Malformed("a change has a query type")),
+            CLASS_IN => Ok(Change::Add { name, rtype, ttl, rdata }),
+            CLASS_ANY => Ok(Change::DeleteSet(name, rtype)),
+            CLASS_NONE => Ok(Change::DeleteRecord(name, rtype, rdata)),
+            _ => Err(UpdateRefusal::Malformed("a change has an unknown class")),
+        }
+    }
+
+    /// The name that it changes.
+    pub(crate) fn name(&self) -> &Name {
+        match self {
+            Change::Add { name, .. }
+            | Change::DeleteSet(name, _)
+            | Change::DeleteName(name)
+            | Change::DeleteRecord(name, ..) => name,
+        }
+    }
+
+    /// The type that it changes. None if it deletes all types.
+    pub(crate) fn rtype(&self) -> Option<RecordType> {
+        match self {
+            Change::Add { rtype, .. }
+            | Change::DeleteSet(_, rtype)
+            | Change::DeleteRecord(_, rtype, _) => Some(*rtype),
+            Change::DeleteName(_) => None,
+        }
+    }
+}
+
+impl UpdateRefusal {
+    /// The response code (RFC 2136 section 2.2).
+    pub(crate) fn rcode(&self) -> u16 {
+        const FORMERR: u16 = 1;
+        const SERVFAIL: u16 = 2;
+        const NXDOMAIN: u16 = 3;
+        const REFUSED: u16 = 5;
+        const YXDOMAIN: u16 = 6;
+        const YXRRSET: u16 = 7;
+        const NXRRSET: u16 = 8;
+        const NOTAUTH: u16 = 9;
+        const NOTZONE: u16 = 10;
+        match self {
+            UpdateRefusal::Malformed(_) | UpdateRefusal::Entry(_, EntryRefusal::Rdata { .. }) => {
+                FORMERR
+            }
+            UpdateRefusal::Busy | UpdateRefusal::Failed(_) => SERVFAIL,
+            UpdateRefusal::NameMissing(_) => NXDOMAIN,
+            UpdateRefusal::NameInUse(_) => YXDOMAIN,
+            UpdateRefusal::SetInUse(..) => YXRRSET,
+            UpdateRefusal::SetMissing(..) => NXRRSET,
+            UpdateRefusal::NoSuchZone(_) | UpdateRefusal::NotServed(_) => NOTAUTH,
+            UpdateRefusal::NotInZone { .. } | UpdateRefusal::InSubpage(_) => NOTZONE,
+            UpdateRefusal::ChangesByVote(_)
+            | UpdateRefusal::OutsideGrant { .. }
+            | UpdateRefusal::TypeNotGranted(_)
+            | UpdateRefusal::Revoked
+            | UpdateRefusal::Entry(..)
+            | UpdateRefusal::TooManyNames { .. } => REFUSED,
+        }
+    }
+}

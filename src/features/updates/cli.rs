@@ -1,0 +1,177 @@
+//! `djdns name secret`, `secrets` and `revoke`: the secrets with which programs update a claimed name (U2).
+
+use std::{
+    collections::BTreeMap,
+    net::{Ipv4Addr, SocketAddr},
+};
+
+use clap::Args;
+use serde::Serialize;
+
+use super::api::{NewSecret, UpdateSecret};
+use crate::{
+    cli::{
+        args,
+        context::Context,
+        output::{self, Style},
+        table::{self, Table},
+    },
+    client::{Name, RecordType, Result},
+    os::interfaces::default_routes,
+    time::date,
+};
+use recipes::Places;
+
+pub(crate) mod recipes;
+
+/// Create a secret with which a router or a program updates a claimed name.
+///
+/// The secret may change NAME and the names below it, by RFC 2136 on the DNS port and by dyndns2 on the HTTP port. It is
+/// shown only once, with lines to paste for nsupdate, ddclient, a router, lego, certbot and octoDNS.
+#[derive(Args)]
+#[command(
+    after_help = "EXAMPLE\n  djdns name claim --page homelab\n  djdns name secret nas.homelab --types A,AAAA\n  djdns name secret _acme-challenge.nas.homelab --types TXT"
+)]
+pub struct Secret {
+    /// A name that this machine has claimed, or a name below it
+    #[arg(value_name = "NAME", value_parser = args::name)]
+    name: Name,
+    /// The record types that the secret may change, such as A,AAAA. Default: all types
+    #[arg(long, value_name = "TYPES", value_delimiter = ',')]
+    types: Vec<RecordType>,
+}
+
+/// List the secrets for updates, and what each may change.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns name secrets")]
+pub struct Secrets {}
+
+/// Revoke a secret. The records that were set with it stay.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns name revoke nas-3f9a21")]
+pub struct Revoke {
+    /// The id that `djdns name secrets` shows
+    #[arg(value_name = "ID")]
+    id: String,
+}
+
+/// An [`UpdateSecret`] in JSON.
+#[derive(Serialize)]
+struct GrantJson<'a> {
+    id: &'a str,
+    name: String,
+    zone: String,
+    page_id: String,
+    /// Empty: all types.
+    types: Vec<String>,
+    created: u64,
+}
+
+#[derive(Serialize)]
+struct NewJson<'a> {
+    #[serde(flatten)]
+    grant: GrantJson<'a>,
+    secret: &'a str,
+    algorithm: &'static str,
+    dns: SocketAddr,
+    http: Option<SocketAddr>,
+    /// The lines to paste, by client.
+    clients: BTreeMap<&'static str, &'a str>,
+}
+
+impl Secret {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        // The secret is shown only once, so nothing may fail after it is created.
+        let config = context.config()?;
+        let new = context.create_secret(&self.name, &self.types)?;
+        let is_running = !new.dns.is_empty();
+        let dns = new.dns.iter().chain(&config.dns).next().copied();
+        let [route, _] = default_routes();
+        let places = Places {
+            dns: dns.unwrap_or((Ipv4Addr::LOCALHOST, 53).into()),
+            http: if is_running { new.http } else { config.http.unwrap_or_default().address() },
+            lan: route.and_then(|route| route.source),
+            router: route.and_then(|route| route.gateway),
+            config: config.file.clone(),
+        };
+        let recipes = recipes::all(&new, &places);
+        if !is_running {
+            context.note("no daemon is running, so the addresses come from the configuration");
+        }
+        if !new.is_served {
+            context.note(format!(
+                "updates are refused until the claim of {} is granted",
+                new.grant.zone
+            ));
+        }
+        if context.json {
+            return output::print_json(&NewJson {
+                grant: json(&new.grant),
+                secret: &new.secret,
+                algorithm: recipes::ALGORITHM,
+                dns: recipes::reachable(places.dns),
+                http: places.http.map(recipes::reachable),
+                clients: recipes.iter().map(|one| (one.client, one.lines.as_str())).collect(),
+            });
+        }
+        let sections = recipes.iter().map(|one| format!("\n# {}\n{}", one.heading, one.lines));
+        output::print(&(summary(&new) + &sections.collect::<String>()))
+    }
+}
+
+impl Secrets {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let secrets = context.secrets()?;
+        if context.json {
+            return output::print_json(&secrets.iter().map(json).collect::<Vec<_>>());
+        }
+        if secrets.is_empty() {
+            return output::print("There are no secrets. `djdns name secret NAME` creates one.\n");
+        }
+        let mut rows = Table::new(["ID", "NAME", "TYPES", "CREATED"]);
+        for secret in &secrets {
+            let (name, created) = (secret.name.to_string(), date(secret.created));
+            rows.row([secret.id.clone(), name, types(secret), created].map(table::text));
+        }
+        output::print(&rows.render(Style::of_stdout()))
+    }
+}
+
+impl Revoke {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let revoked = context.revoke_secret(&self.id)?;
+        if context.json {
+            return output::print_json(&json(&revoked));
+        }
+        output::print(&format!("Revoked the secret {} for {}\n", revoked.id, revoked.name))
+    }
+}
+
+fn summary(NewSecret { grant, secret, .. }: &NewSecret) -> String {
+    format!(
+        "This secret may change {} records of {} and the names below it.\n  \
+         id      {id}\n  secret  {secret}\n\
+         The secret is shown only now. To revoke it: `djdns name revoke {id}`\n",
+        types(grant),
+        recipes::host(&grant.name),
+        id = grant.id
+    )
+}
+
+fn types(secret: &UpdateSecret) -> String {
+    match &secret.types[..] {
+        [] => "all".to_owned(),
+        types => types.iter().map(ToString::to_string).collect::<Vec<_>>().join(","),
+    }
+}
+
+fn json(secret: &UpdateSecret) -> GrantJson<'_> {
+    GrantJson {
+        id: &secret.id,
+        name: secret.name.to_string(),
+        zone: secret.zone.to_string(),
+        page_id: secret.page.to_string(),
+        types: secret.types.iter().map(ToString::to_string).collect(),
+        created: secret.created,
+    }
+}

@@ -1,0 +1,292 @@
+//! Remembers the signatures of recent updates, so that no update is applied twice (U3).
+//!
+//! A signature is valid for minutes, and anyone who saw the message can send it again. Each credential has a window: the
+//! signatures of its last seconds, and a floor below which every signature time counts as seen. After a restart the
+//! floor is above the newest time on disk. The time is an argument, in seconds since 1970.
+
+use std::{collections::BTreeMap, net::IpAddr};
+
+use crate::{
+    features::updates::{
+        UpdateRefusal,
+        limits::{
+            UPDATE_KEYS_MAX, UPDATE_REORDERING, UPDATE_RETRANSMISSION, UPDATE_SIGNATURES_MAX,
+        },
+        store::Mark,
+    },
+    id::Id,
+    limits::TSIG_FUDGE,
+    page::name::Name,
+};
+
+/// The sender's address, and its port if the message came over UDP.
+pub(crate) type Origin = (IpAddr, Option<u16>);
+
+/// A valid signature.
+pub(super) struct Signature {
+    /// A hash of the key's name.
+    key: u64,
+    stamp: Stamp,
+}
+
+/// The time of a signature, and the start of its MAC.
+type Stamp = (u64, [u8; 16]);
+
+/// What a signature is to the server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Admission {
+    New,
+    /// The client has not received the response. It gets the same one again.
+    Retransmission,
+    Replay,
+    /// Too many credentials are in use.
+    Full,
+}
+
+/// The windows of all credentials. The index of a window is its slot on disk.
+pub(super) struct Replays {
+    windows: Vec<Window>,
+}
+
+#[derive(Default)]
+struct Window {
+    key: u64,
+    /// Earlier signature times are refused.
+    floor: u64,
+    /// The newest signature time.
+    newest: u64,
+    /// The newest time that is written to the file.
+    written: u64,
+    /// The newest time that is synced to disk.
+    synced: u64,
+    /// `Some` for updates over UDP, which may be retransmitted.
+    seen: BTreeMap<Stamp, Option<Box<Datagram>>>,
+    /// The signature that was admitted last.
+    last: Stamp,
+}
+
+struct Datagram {
+    source: Origin,
+    received: u64,
+    /// `None` while the update is being applied.
+    result: Option<Result<(), UpdateRefusal>>,
+}
+
+impl Signature {
+    pub(super) fn new(key: &Name, time: u64, mac: &[u8]) -> Signature {
+        let hash = Id::hash(&[key.wire()]);
+        let key = hash.as_bytes().first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes));
+        Signature { key, stamp: (time, mac.first_chunk().copied().unwrap_or_default()) }
+    }
+}
+
+impl Window {
+    /// Drops the signatures before `floor`, and refuses their times from now on.
+    fn raise_floor(&mut self, floor: u64) {
+        if floor > self.floor {
+            self.floor = floor;
+            self.seen = self.seen.split_off(&(floor, [0; 16]));
+        }
+    }
+
+    /// Whether the window protects nothing: its signatures have expired, or were accepted while the clock was far ahead.
+    fn is_obsolete(&self, now: u64) -> bool {
+        self.newest.abs_diff(now) > 2 * TSIG_FUDGE.as_secs()
+    }
+}
+
+impl Replays {
+    /// Starts with the marks on disk, which are in the order of their slots.
+    pub(super) fn new(marks: &[Mark]) -> Replays {
+        let window = |&Mark { key, time, .. }: &Mark| Window {
+            key,
+            floor: time.saturating_add(1),
+            newest: time,
+            written: time,
+            ..Window::default()
+        };
+        Replays { windows: marks.iter().map(window).collect() }
+    }
+
+    /// Classifies a signature, and remembers it if it is new.
+    pub(super) fn admit(&mut self, signature: &Signature, source: Origin, now: u64) -> Admission {
+        let Some(slot) = self.slot_for(signature.key, now) else { return Admission::Full };
+        let (window, stamp) = (&mut self.windows[slot], signature.stamp);
+        match window.seen.get(&stamp) {
+            None if stamp.0 >= window.floor => {}
+            // A client may retry from another port or over TCP, but then it has sent no other update in between.
+            Some(Some(first))
+                if first.source.0 == source.0
+                    && (first.source.1 == source.1 || window.last == stamp)
+                    && first.received.abs_diff(now) <= UPDATE_RETRANSMISSION.as_secs() =>
+            {
+                return Admission::Retransmission;
+            }
+            _ => return Admission::Replay,
+        }
+        let datagram = source.1.map(|_| Box::new(Datagram { source, received: now, result: None }));
+        window.seen.insert(stamp, datagram);
+        (window.last, window.newest) = (stamp, window.newest.max(stamp.0));
+        window.raise_floor(window.newest.saturating_sub(UPDATE_REORDERING.as_secs()));
+        self.shrink();
+        Admission::New
+    }
+
+    /// The slot of a key. A key without one gets an obsolete slot, or a new one.
+    fn slot_for(&mut self, key: u64, now: u64) -> Option<usize> {
+        let own = self.slot(key);
+        if own.is_some_and(|slot| !self.windows[slot].is_obsolete(now)) {
+            return own;
+        }
+        let obsolete = || self.windows.iter().position(|window| window.is_obsolete(now));
+        let slot = own.or_else(obsolete).unwrap_or(self.windows.len());
+        let window = Window { key, ..Window::default() };
+        match self.windows.get_mut(slot) {
+            Some(old) => *old = window,
+            None if slot < UPDATE_KEYS_MAX => self.windows.push(window),
+            None => return None,
+        }
+        Some(slot)
+    }
+
+    fn slot(&self, key: u64) -> Option<usize> {
+        self.windows.iter().position(|window| window.key == key)
+    }
+
+    /// Keeps the limit of signatures: the credential with the most loses its oldest second.
+    fn shrink(&mut self) {
+        if self.windows.iter().map(|window| window.seen.len()).sum::<usize>()
+            > UPDATE_SIGNATURES_MAX
+            && let Some(largest) = self.windows.iter_mut().max_by_key(|window| window.seen.len())
+            && let Some(&(oldest, _)) = largest.seen.keys().next()
+        {
+            largest.raise_floor(oldest + 1);
+        }
+    }
+
+    /// Keeps the result of an update for its retransmissions.
+    pub(super) fn decide(&mut self, signature: &Signature, result: &Result<(), UpdateRefusal>) {
+        let window = self.windows.iter_mut().find(|window| window.key == signature.key);
+        if let Some(Some(datagram)) = window.and_then(|it| it.seen.get_mut(&signature.stamp)) {
+            datagram.result = Some(result.clone());
+        }
+    }
+
+    /// The result for a retransmission. `None` while the update is being applied.
+    pub(super) fn result(&self, signature: &Signature) -> Option<Result<(), UpdateRefusal>> {
+        let window = self.slot(signature.key).map(|slot| &self.windows[slot]);
+        match window.and_then(|window| window.seen.get(&signature.stamp)) {
+            Some(Some(datagram)) => datagram.result.clone(),
+            // It was dropped while the retransmission waited.
+            _ => Some(Err(UpdateRefusal::Busy)),
+        }
+    }
+
+    /// The mark that has to be written before this update is applied, if the file does not cover it yet.
+    pub(super) fn unwritten(&self, signature: &Signature) -> Option<Mark> {
+        let slot = self.slot(signature.key)?;
+        let Window { key, newest, written, .. } = self.windows[slot];
+        (written < signature.stamp.0).then_some(Mark { slot, key, time: newest })
+    }
+
+    /// The written mark, if it has to be synced for this update.
+    pub(super) fn unsynced(&self, signature: &Signature) -> Option<Mark> {
+        let slot = self.slot(signature.key)?;
+        let Window { key, written, synced, .. } = self.windows[slot];
+        (synced < signature.stamp.0).then_some(Mark { slot, key, time: written })
+    }
+
+    pub(super) fn note_written(&mut self, mark: &Mark) {
+        if let Some(window) = self.windows.get_mut(mark.slot).filter(|it| it.key == mark.key) {
+            window.written = mark.time;
+        }
+    }
+
+    pub(super) fn note_synced(&mut self, mark: &Mark) {
+        if let Some(window) = self.windows.get_mut(mark.slot).filter(|it| it.key == mark.key) {
+            window.synced = window.synced.max(mark.time);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Admission::*, *};
+
+    const NOW: u64 = 1_700_000_000;
+    const HOME: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(192, 0, 2, 1));
+    const TCP: Origin = (HOME, None);
+
+    fn signature(key: &str, time: u64, mac: u128) -> Signature {
+        Signature::new(&Name::parse(key).unwrap(), time, &mac.to_be_bytes())
+    }
+
+    #[test]
+    fn a_retransmission_differs_from_a_replay() {
+        let mut replays = Replays::new(&[]);
+        let mut check = |mac, source, now, expect| {
+            assert_eq!(replays.admit(&signature("k", NOW, mac), source, now), expect, "{source:?}");
+        };
+        let udp = |port| (HOME, Some(port));
+        check(1, udp(7), NOW, New);
+        check(1, udp(7), NOW + 3, Retransmission);
+        check(1, udp(8), NOW + 3, Retransmission);
+        check(1, TCP, NOW + 3, Retransmission);
+        check(1, ([192, 0, 2, 9].into(), Some(7)), NOW, Replay);
+        check(2, TCP, NOW, New);
+        check(2, TCP, NOW, Replay);
+        check(1, udp(7), NOW + 6, Retransmission);
+        check(1, udp(8), NOW + 6, Replay);
+        check(1, udp(7), NOW + 1 + UPDATE_RETRANSMISSION.as_secs(), Replay);
+    }
+
+    #[test]
+    fn each_key_has_its_own_floor() {
+        let mut replays = Replays::new(&[]);
+        let mut admit = |key, time, mac| replays.admit(&signature(key, time, mac), TCP, NOW);
+        let oldest = NOW - UPDATE_REORDERING.as_secs();
+        assert_eq!(admit("a", NOW, 1), New);
+        assert_eq!(admit("a", oldest, 2), New);
+        assert_eq!(admit("a", oldest - 1, 3), Replay);
+        assert_eq!(admit("b", NOW - 200, 1), New);
+    }
+
+    #[test]
+    fn a_wrong_clock_does_not_block_a_key_forever() {
+        let mut replays = Replays::new(&[]);
+        let future = NOW + 86_400;
+        assert_eq!(replays.admit(&signature("k", future, 1), TCP, future), New);
+        let mark = replays.unwritten(&signature("k", future, 1)).unwrap();
+        let mut replays = Replays::new(&[mark]);
+        assert_eq!(replays.admit(&signature("k", NOW, 2), TCP, NOW), New);
+        assert_eq!(replays.unwritten(&signature("k", NOW, 2)), Some(Mark { time: NOW, ..mark }));
+    }
+
+    #[test]
+    fn a_flood_is_bounded_and_forgets_no_replay() {
+        let mut replays = Replays::new(&[]);
+        assert_eq!(replays.admit(&signature("quiet", NOW - 5, 0), TCP, NOW), New);
+        let key = signature("flood", 0, 0).key;
+        let flood = |n: usize| {
+            let time = NOW + (n * 3 / UPDATE_SIGNATURES_MAX) as u64;
+            Signature { key, stamp: (time, (n as u128).to_be_bytes()) }
+        };
+        for n in 0..UPDATE_SIGNATURES_MAX + 100 {
+            assert_eq!(replays.admit(&flood(n), TCP, NOW), New);
+        }
+        let kept: usize = replays.windows.iter().map(|window| window.seen.len()).sum();
+        assert!(kept <= UPDATE_SIGNATURES_MAX, "{kept}");
+        assert_eq!(replays.admit(&flood(0), TCP, NOW), Replay);
+        assert_eq!(replays.admit(&signature("quiet", NOW - 5, 1), TCP, NOW), New);
+    }
+
+    #[test]
+    fn slots_of_expired_keys_are_reused() {
+        let marks = (0..UPDATE_KEYS_MAX).map(|slot| Mark { slot, key: slot as u64, time: NOW });
+        let mut replays = Replays::new(&marks.collect::<Vec<_>>());
+        assert_eq!(replays.admit(&signature("k", NOW, 1), TCP, NOW), Full);
+        let later = NOW + 3600;
+        assert_eq!(replays.admit(&signature("k", later, 1), TCP, later), New);
+        assert_eq!(replays.unwritten(&signature("k", later, 1)).unwrap().slot, 0);
+    }
+}

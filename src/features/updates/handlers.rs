@@ -1,0 +1,57 @@
+//! Creates, lists and revokes the secrets for dynamic updates (U2).
+
+use std::sync::Arc;
+
+use super::{
+    Credential,
+    api::{NewSecret, SecretAnswer, SecretRequest, UpdateSecret},
+};
+use crate::{
+    control::{request::Failure, shell_word::typed},
+    daemon::{api::Api, handle::DaemonHandle},
+    page::{name::Name, record::RecordType},
+};
+
+pub(crate) fn handle(api: Api<'_>, request: SecretRequest) -> Result<SecretAnswer, Failure> {
+    Ok(match request {
+        SecretRequest::Create { name, types } => {
+            SecretAnswer::Created(Box::new(create(api, name, types)?))
+        }
+        SecretRequest::List => {
+            SecretAnswer::Secrets(api.node.credentials()?.iter().map(grant).collect())
+        }
+        SecretRequest::Revoke { id } => {
+            SecretAnswer::Secrets(vec![grant(&api.node.revoke_credential(&id)?)])
+        }
+    })
+}
+
+fn create(api: Api<'_>, name: Name, types: Vec<RecordType>) -> Result<NewSecret, Failure> {
+    let Some(key) = api.node.name_key_covering(&name)? else {
+        return Err(Failure::refused(format!(
+            "this machine has not claimed {name}\n\
+             Other names change only by vote. Claim the name first: `djdns name claim {}`",
+            typed(&name)
+        )));
+    };
+    let credential = api.node.create_credential(&key, name, types)?;
+    let page = api.node.page(&key.page());
+    Ok(NewSecret {
+        grant: grant(&credential),
+        secret: credential.password().to_string(),
+        is_served: page.is_some_and(|page| api.node.is_linked(page.page())),
+        dns: api.daemon.map(|daemon| daemon.dns.clone()).unwrap_or_default(),
+        http: api.daemon.and_then(DaemonHandle::http),
+    })
+}
+
+fn grant(credential: &Arc<Credential>) -> UpdateSecret {
+    UpdateSecret {
+        id: credential.id.to_string().trim_end_matches('.').to_owned(),
+        name: credential.name.clone(),
+        zone: credential.zone.clone(),
+        page: credential.page,
+        types: credential.types.clone(),
+        created: credential.created,
+    }
+}

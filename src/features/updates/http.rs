@@ -1,0 +1,242 @@
+//! The dyndns2 protocol, by which routers and ddclient set the addresses of a name (U2).
+//!
+//! Clients search the body for a few fixed words, so the reason for a refusal is in the header `Djdns-Reason` and in
+//! the log.
+
+use std::{
+    net::IpAddr,
+    sync::{Arc, Mutex},
+};
+
+use data_encoding::BASE64;
+use http_body_util::Full;
+use hyper::{
+    Method, Request, Response, StatusCode,
+    body::Bytes,
+    header::{self, HeaderValue},
+};
+use zeroize::Zeroizing;
+
+use super::{
+    Change, Credential, Outcome, Prerequisite, Update, UpdateRefusal, Updates,
+    limits::{DYNDNS_ADDRESSES_MAX, DYNDNS_HOSTS_MAX, DYNDNS_TTL},
+};
+use crate::{
+    http::{plain, proxy::Proxied},
+    id::Id,
+    limits::REFUSAL_SAID_EVERY,
+    mutex::lock,
+    page::{name::Name, record::RecordType},
+    rate_limiter::{Rate, RateLimiter},
+};
+
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod fuzz;
+
+/// The paths of versions 2 and 3 of the protocol.
+const PATHS: [&str; 2] = ["/nic/update", "/v3/update"];
+/// Refusals that are logged (choice: enough to set up a router, too few to fill the log).
+const LOG_RATE: Rate = Rate::one_per(16, REFUSAL_SAID_EVERY);
+
+/// Why a request changed nothing.
+#[derive(Debug, thiserror::Error)]
+enum Refusal {
+    #[error("web browsers may not send updates")]
+    Browser,
+    #[error("use GET or POST")]
+    Method,
+    #[error("the request has no Basic authentication")]
+    NoPassword,
+    #[error("the user name or password is wrong, or the secret was revoked")]
+    WrongPassword,
+    #[error("`hostname` is missing, or is not a domain name")]
+    Hostname,
+    #[error("a request may name {DYNDNS_HOSTS_MAX} hosts")]
+    TooManyHosts,
+    #[error("`myip` must list 1 to {DYNDNS_ADDRESSES_MAX} addresses, separated by commas")]
+    Address,
+    #[error("{1}")]
+    Update(usize, UpdateRefusal),
+}
+
+/// Answers dyndns2 requests.
+pub(crate) struct Dyndns {
+    updates: Arc<dyn Updates>,
+    logged: Mutex<RateLimiter>,
+    /// Milliseconds of a monotonic clock.
+    ticks: fn() -> u64,
+}
+
+impl Dyndns {
+    pub(crate) fn new(updates: Arc<dyn Updates>, ticks: fn() -> u64) -> Dyndns {
+        Dyndns { updates, logged: Mutex::new(RateLimiter::new(LOG_RATE, ticks())), ticks }
+    }
+
+    /// Whether a request is for this protocol.
+    pub(crate) fn is_for<B>(request: &Request<B>) -> bool {
+        PATHS.contains(&request.uri().path())
+    }
+
+    /// Applies the request of `client`. The password proves the request, so `Host` is not checked: HTTP/1.0 has none.
+    pub(crate) async fn answer(
+        &self,
+        request: &Request<Bytes>,
+        client: IpAddr,
+    ) -> Response<Full<Bytes>> {
+        let refusal = match self.update(request, client).await {
+            Ok(lines) => return plain(StatusCode::OK, lines),
+            Err(refusal) => refusal,
+        };
+        // Some clients send their password only after a challenge.
+        let is_challenge = matches!(refusal, Refusal::NoPassword);
+        if !is_challenge && lock(&self.logged).take((self.ticks)()) {
+            tracing::warn!(%client, "a dyndns2 update was refused: {refusal}");
+        }
+        refusal.response()
+    }
+
+    /// Sets the addresses of all hosts, or of none. Returns a line for each host.
+    async fn update(&self, request: &Request<Bytes>, client: IpAddr) -> Result<String, Refusal> {
+        if is_from_browser(request) {
+            return Err(Refusal::Browser);
+        }
+        if ![Method::GET, Method::POST].contains(request.method()) {
+            return Err(Refusal::Method);
+        }
+        let credential = self.authenticate(request)?;
+        let hosts = list(request, &["hostname"]).unwrap_or_default();
+        if hosts.len() > DYNDNS_HOSTS_MAX {
+            return Err(Refusal::TooManyHosts);
+        }
+        let hosts: Option<Vec<Name>> = hosts.iter().map(|host| Name::parse(host).ok()).collect();
+        let hosts = hosts.filter(|hosts| !hosts.is_empty()).ok_or(Refusal::Hostname)?;
+        let addresses = addresses(request, client).ok_or(Refusal::Address)?;
+        let update = update(&credential.zone, &hosts, &addresses);
+        let word = match self.updates.apply(credential, update).await {
+            Ok(Outcome::Changed) => "good",
+            Ok(Outcome::Unchanged) => "nochg",
+            Err(refusal) => return Err(Refusal::Update(hosts.len(), refusal)),
+        };
+        let addresses: Vec<String> = addresses.iter().map(ToString::to_string).collect();
+        Ok(format!("{word} {}\n", addresses.join(",")).repeat(hosts.len()))
+    }
+
+    /// The credential that the request proves (RFC 7617).
+    fn authenticate(&self, request: &Request<Bytes>) -> Result<Arc<Credential>, Refusal> {
+        let header = request.headers().get(header::AUTHORIZATION).ok_or(Refusal::NoPassword)?;
+        let proved = || {
+            let (scheme, encoded) = header.to_str().ok()?.split_once(' ')?;
+            let decoded = Zeroizing::new(BASE64.decode(encoded.trim().as_bytes()).ok()?);
+            let (user, password) = str::from_utf8(&decoded).ok()?.split_once(':')?;
+            let credential = self.updates.credential(&Name::parse(user).ok()?)?;
+            // The time for comparing hashes reveals nothing about the password.
+            let hash = |password: &str| Id::hash(&[password.as_bytes()]);
+            let is_right = hash(password) == hash(credential.password().as_str());
+            (is_right && scheme.eq_ignore_ascii_case("basic")).then_some(credential)
+        };
+        proved().ok_or_else(|| match self.updates.is_unavailable() {
+            // Clients stop for good after `badauth`.
+            true => {
+                let why = "the secrets are lost, so no password can be checked. See `djdns status`";
+                Refusal::Update(1, UpdateRefusal::Failed(why.to_owned()))
+            }
+            false => Refusal::WrongPassword,
+        })
+    }
+}
+
+/// Whether a browser sent the request. It would add a password that it remembers to the request of any web page.
+///
+/// A page can suppress `Origin` and `Referer`, and browsers send `Sec-Fetch-Site` only to HTTPS and localhost. But they
+/// always send `Accept-Language`, and a page that sets another `User-Agent` causes an `Origin`.
+fn is_from_browser<B>(request: &Request<B>) -> bool {
+    let headers = request.headers();
+    let agent = headers.get(header::USER_AGENT).map_or(&[][..], HeaderValue::as_bytes);
+    ["origin", "referer", "sec-fetch-site"].iter().any(|name| headers.contains_key(*name))
+        || agent.starts_with(b"Mozilla/5") && headers.contains_key(header::ACCEPT_LANGUAGE)
+}
+
+/// The comma-separated values of these parameters, in the query or a form. `None` if there is no such parameter.
+fn list(request: &Request<Bytes>, names: &[&str]) -> Option<Vec<String>> {
+    let query = request.uri().query().unwrap_or_default().as_bytes();
+    let parameters = form_urlencoded::parse(query).chain(form_urlencoded::parse(request.body()));
+    let mut values: Option<Vec<String>> = None;
+    for (_, value) in parameters.filter(|(name, _)| names.contains(&name.as_ref())) {
+        let items = value.split(',').map(str::trim).filter(|item| !item.is_empty());
+        values.get_or_insert_default().extend(items.map(str::to_owned));
+    }
+    values
+}
+
+/// The addresses to set, IPv4 first. Without `myip` it is the client's address, unless that is a proxy's or loopback.
+fn addresses(request: &Request<Bytes>, client: IpAddr) -> Option<Vec<IpAddr>> {
+    let Some(values) = list(request, &["myip", "myipv4", "myipv6"]) else {
+        let is_known = !client.is_loopback() && request.extensions().get::<Proxied>().is_none();
+        return is_known.then(|| vec![client]);
+    };
+    let parsed = values.iter().map(|value| Some(value.parse::<IpAddr>().ok()?.to_canonical()));
+    let mut addresses = parsed.collect::<Option<Vec<IpAddr>>>()?;
+    // Routers send zeros for a family in which they have no address.
+    addresses.retain(|address| !address.is_unspecified());
+    addresses.sort_unstable();
+    addresses.dedup();
+    (1..=DYNDNS_ADDRESSES_MAX).contains(&addresses.len()).then_some(addresses)
+}
+
+/// Replaces the record sets of the families that `addresses` has. The other family stays.
+fn update(zone: &Name, hosts: &[Name], addresses: &[IpAddr]) -> Update {
+    let record = |address: &IpAddr| match address {
+        IpAddr::V4(address) => (RecordType::A, address.octets().to_vec()),
+        IpAddr::V6(address) => (RecordType::AAAA, address.octets().to_vec()),
+    };
+    let (mut prerequisites, mut changes) = (Vec::new(), Vec::new());
+    for host in hosts {
+        // At an alias the additions would be skipped, and the client would get `nochg`.
+        prerequisites.push(Prerequisite::SetAbsent(host.clone(), RecordType::CNAME));
+        let records = || addresses.iter().map(record);
+        changes.extend(records().map(|(rtype, _)| Change::DeleteSet(host.clone(), rtype)));
+        changes.extend(records().map(|(rtype, rdata)| Change::Add {
+            name: host.clone(),
+            rtype,
+            ttl: DYNDNS_TTL,
+            rdata,
+        }));
+    }
+    Update { zone: zone.clone(), prerequisites, changes }
+}
+
+impl Refusal {
+    /// Clients read the body only with status 200 or 401.
+    fn response(&self) -> Response<Full<Bytes>> {
+        let (status, word, lines) = match self {
+            Refusal::Browser => (StatusCode::FORBIDDEN, "badagent", 1),
+            Refusal::Method => (StatusCode::METHOD_NOT_ALLOWED, "badagent", 1),
+            Refusal::NoPassword
+            | Refusal::WrongPassword
+            | Refusal::Update(_, UpdateRefusal::Revoked) => {
+                (StatusCode::UNAUTHORIZED, "badauth", 1)
+            }
+            Refusal::Hostname => (StatusCode::OK, "notfqdn", 1),
+            Refusal::TooManyHosts => (StatusCode::OK, "numhost", 1),
+            Refusal::Address => (StatusCode::OK, "badagent", 1),
+            Refusal::Update(hosts, UpdateRefusal::Busy | UpdateRefusal::Failed(_)) => {
+                (StatusCode::OK, "911", *hosts)
+            }
+            Refusal::Update(hosts, _) => (StatusCode::OK, "nohost", *hosts),
+        };
+        let mut response = plain(status, format!("{word}\n").repeat(lines));
+        let headers = response.headers_mut();
+        let reason = self.to_string();
+        if let Ok(reason) = HeaderValue::from_str(reason.lines().next().unwrap_or_default()) {
+            headers.insert("djdns-reason", reason);
+        }
+        if status == StatusCode::UNAUTHORIZED {
+            let challenge = HeaderValue::from_static("Basic realm=\"djdns\"");
+            headers.insert(header::WWW_AUTHENTICATE, challenge);
+        }
+        if status == StatusCode::METHOD_NOT_ALLOWED {
+            headers.insert(header::ALLOW, HeaderValue::from_static("GET, POST"));
+        }
+        response
+    }
+}

@@ -1,0 +1,335 @@
+//! Applies dynamic updates to the pages of name keys (U2).
+//!
+//! Updates that arrive together are evaluated in order, and are written with one ballot and one sync. The node stays
+//! locked from the first prerequisite to the new view, so no other change comes between them.
+
+use std::{sync::Arc, time::Duration};
+
+use super::{
+    Change, Credential, Outcome, Update, UpdateRefusal,
+    evaluate::{Edits, Entries},
+    limits::{
+        UPDATE_GROUP_NAMES, UPDATE_SEAL_LEAD, UPDATE_UNSEALED_MAX, UPDATE_UNSEALED_TARGET,
+        UPDATE_WAITS_MAX,
+    },
+};
+use crate::{
+    governance::{
+        Governance,
+        ballot::{Ballot, Batch, Choice},
+        operation::{self, Operation, Register, SetEntry},
+        statement::{Body, Statement},
+    },
+    id::{Id, Kind},
+    limits::{BALLOT_ROWS_MAX, BATCH_ROWS_MAX, BATCH_SLOTS, SOFT_CHAIN_MAX, UPDATE_PEER_WAIT},
+    node::{
+        Node,
+        log::{
+            append::PendingAppend,
+            replay::{Cause, Note},
+        },
+        name_keys::{NameKey, named_node},
+        select::pages_towards,
+        sentence,
+        state::State,
+        submit::check_not_forked,
+    },
+    page::{Changes, Page, name::Name},
+    store::Record,
+    system,
+};
+
+pub(crate) mod credentials;
+pub(crate) mod queue;
+#[cfg(test)]
+mod tests;
+
+/// An update, with the credential of its sender. The daemon's own updates have none.
+struct Job {
+    update: Update,
+    credential: Option<Arc<Credential>>,
+}
+
+type Applied = Result<Outcome, UpdateRefusal>;
+
+/// Why a group of updates was not written.
+enum WriteError {
+    /// The page needs a seal, which may be possible in the next second.
+    TooEarly,
+    Refused(UpdateRefusal),
+}
+
+impl From<String> for WriteError {
+    fn from(why: String) -> WriteError {
+        WriteError::Refused(UpdateRefusal::Failed(why))
+    }
+}
+
+impl Node {
+    /// Applies changes of the daemon itself, also before the page is linked. Waits for the disk.
+    ///
+    /// # Errors
+    /// [`UpdateRefusal`], with nothing changed.
+    pub(crate) fn apply_updates(&self, page: &Id, changes: Vec<Change>) -> Applied {
+        let key = self.name_key(page).ok_or(UpdateRefusal::Revoked)?;
+        let update = Update { zone: key.name().clone(), prerequisites: Vec::new(), changes };
+        self.commit_update(page, &[Job { update, credential: None }]).remove(0)
+    }
+
+    /// The page with its unsealed changes, for the holder of a credential for all of it.
+    fn current_update_page(
+        &self,
+        credential: &Credential,
+        zone: &Name,
+    ) -> Result<Page, UpdateRefusal> {
+        let state = self.state();
+        self.check_credential(&state, credential, zone)?;
+        if credential.name != *zone {
+            let (name, granted) = (zone.clone(), credential.name.clone());
+            return Err(UpdateRefusal::OutsideGrant { name, granted });
+        }
+        let page = state.page(&credential.page).cloned();
+        drop(state);
+        let page = page.ok_or_else(|| UpdateRefusal::NoSuchZone(zone.clone()))?;
+        let entries = page.soft_owners().map(|owner| {
+            let version = page.version(&Register::Entry(owner.clone()));
+            (owner.clone(), version, page.ratified(owner).0)
+        });
+        let changes = Changes { entries: entries.collect(), ..Changes::default() };
+        Ok(page.page().changed(&changes))
+    }
+
+    /// Applies as many of the first jobs as one write takes, and returns their results: at least one.
+    fn commit_update(&self, page: &Id, jobs: &[Job]) -> Vec<Applied> {
+        let mut waits = 0;
+        let refusal = loop {
+            match self.try_commit_update(page, jobs) {
+                Ok(results) => return results,
+                Err(WriteError::Refused(refusal)) => break refusal,
+                Err(WriteError::TooEarly) if waits == UPDATE_WAITS_MAX => {
+                    break UpdateRefusal::Busy;
+                }
+                Err(WriteError::TooEarly) => {
+                    waits += 1;
+                    system::pause(Duration::from_millis(1000 - self.milliseconds() % 1000));
+                }
+            }
+        };
+        vec![Err(refusal); jobs.len()]
+    }
+
+    fn try_commit_update(&self, id: &Id, jobs: &[Job]) -> Result<Vec<Applied>, WriteError> {
+        let key = self.name_key(id);
+        let key = key.ok_or(WriteError::Refused(UpdateRefusal::Revoked))?;
+        let mut state = self.state();
+        let page = self.updatable_page(&state, &key)?;
+        let slots = page.page().parameters().open_operations_max as usize;
+        let max = slots.min(BATCH_ROWS_MAX);
+        let mut edits = Edits::new(page);
+        let mut results = Vec::with_capacity(jobs.len());
+        for Job { update, credential } in jobs {
+            let credential = credential.as_deref();
+            let evaluated = credential
+                .map_or(Ok(()), |held| self.check_credential(&state, held, &update.zone))
+                .and_then(|()| edits.evaluate(update, credential));
+            results.push(match evaluated {
+                Err(refusal) => Err(refusal),
+                Ok(entries) if entries.is_empty() => Ok(Outcome::Unchanged),
+                Ok(entries) if entries.len() > max => {
+                    Err(UpdateRefusal::TooManyNames { names: entries.len(), max })
+                }
+                Ok(entries) => {
+                    let earlier = edits.name_count();
+                    if earlier > 0 && earlier + entries.len() > max.min(UPDATE_GROUP_NAMES) {
+                        break;
+                    }
+                    edits.accept(entries);
+                    Ok(Outcome::Changed)
+                }
+            });
+        }
+        let entries = edits.finish();
+        if results.iter().any(Result::is_ok)
+            && let Some(message) = self.behind_message(&state, page)
+        {
+            // A peer that is on is in step within moments of the start.
+            let uptime = Duration::from_millis(self.ticks().saturating_sub(self.opened_at));
+            return Err(if uptime < UPDATE_PEER_WAIT {
+                WriteError::TooEarly
+            } else {
+                message.into()
+            });
+        }
+        if !entries.is_empty() {
+            self.seal_if_needed(&mut state, &key, &entries)?;
+            self.write_update(&mut state, &key, entries)?;
+        }
+        Ok(results)
+    }
+
+    /// The page of a name key, if the key can change it now and alone.
+    fn updatable_page<'s>(
+        &self,
+        state: &'s State,
+        key: &NameKey,
+    ) -> Result<&'s Governance, WriteError> {
+        let (id, name) = (key.page(), key.name());
+        check_not_forked(state, &id).map_err(|failure| failure.message)?;
+        if let Some(message) = state.repair_message(&id) {
+            return Err(message.into());
+        }
+        let Some(page) = state.page(&id) else {
+            return Err(match state.pages.contains_key(&id) {
+                true => format!("{name} is still loading, or its log is damaged").into(),
+                false => WriteError::Refused(UpdateRefusal::NoSuchZone(name.clone())),
+            });
+        };
+        let roster = page.page().roster();
+        if roster.len() != 1 || roster.power(&key.public()).is_none() {
+            return Err(WriteError::Refused(UpdateRefusal::ChangesByVote(name.clone())));
+        }
+        // After a restore two machines may have the key, and would sign conflicting statements (G11).
+        match named_node(page, key) == Some(self.key()) {
+            true => Ok(page),
+            false => Err(format!("another node seals {name}: see `djdns name list`").into()),
+        }
+    }
+
+    /// Checks that a credential is still valid, and is for the page that this node serves as `zone`.
+    fn check_credential(
+        &self,
+        state: &State,
+        credential: &Credential,
+        zone: &Name,
+    ) -> Result<(), UpdateRefusal> {
+        if self.credential(&credential.id).is_none() {
+            return Err(UpdateRefusal::Revoked);
+        }
+        let served = pages_towards(state, zone).pop();
+        let served = served.filter(|id| state.name_of(id) == Some(zone));
+        match served {
+            Some(id) if id == credential.page => Ok(()),
+            _ if *zone == credential.zone => Err(UpdateRefusal::NotServed(zone.clone())),
+            None => Err(UpdateRefusal::NoSuchZone(zone.clone())),
+            Some(id) if self.name_key(&id).is_none() => {
+                Err(UpdateRefusal::ChangesByVote(zone.clone()))
+            }
+            Some(_) => {
+                let (name, granted) = (zone.clone(), credential.name.clone());
+                Err(UpdateRefusal::OutsideGrant { name, granted })
+            }
+        }
+    }
+
+    /// Seals the page before its interval has passed, when slots or a chain of unsealed changes run out (P5).
+    ///
+    /// Each seal is at least a second after the last. Seals are dated ahead of the clock only at a limit. Otherwise
+    /// they are made at half of it, which leaves capacity for the time after a start, when sealing is delayed (S5).
+    fn seal_if_needed(
+        &self,
+        state: &mut State,
+        key: &NameKey,
+        entries: &Entries,
+    ) -> Result<(), WriteError> {
+        let (id, now) = (key.page(), self.now());
+        let page = self.updatable_page(state, key)?;
+        let chains = entries.keys().map(|owner| page.chain(&Register::Entry(owner.clone())).len());
+        let chain = chains.max().unwrap_or_default();
+        let slots = page.page().parameters().open_operations_max as usize;
+        let (open, sealed_at) = (page.operation_count(), page.page().head().time);
+        let is_full = chain >= SOFT_CHAIN_MAX
+            || open >= UPDATE_UNSEALED_MAX
+            || open + entries.len() > slots
+            || entries.len() > BALLOT_ROWS_MAX && page.batches().count() >= BATCH_SLOTS as usize;
+        let is_filling =
+            chain >= SOFT_CHAIN_MAX / 2 || open >= UPDATE_UNSEALED_TARGET.min(slots.div_ceil(2));
+        if !is_full && (!is_filling || sealed_at >= now) {
+            return Ok(());
+        }
+        if sealed_at >= now + UPDATE_SEAL_LEAD.as_secs() || self.must_wait_to_seal(&id) {
+            return if is_full { Err(WriteError::TooEarly) } else { Ok(()) };
+        }
+        match self.seal_early(state, &id, now) {
+            Err(why) if is_full => {
+                Err(format!("{} takes no more changes until it is sealed: {why}", key.name())
+                    .into())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Signs the entries, appends them to the log as one change, and serves them.
+    fn write_update(
+        &self,
+        state: &mut State,
+        key: &NameKey,
+        entries: Entries,
+    ) -> Result<(), WriteError> {
+        let (id, count) = (key.page(), entries.len());
+        let page = self.updatable_page(state, key)?;
+        let mut pending = PendingAppend::new(page.clone(), state.certificates(page));
+        for statement in self.sign_update(page, key, entries)? {
+            pending.statement(&statement, false).map_err(|refusal| refusal.to_string())?;
+        }
+        let PendingAppend { page, changed, records, .. } = pending;
+        if changed.len() != count {
+            return Err(
+                format!("the name key's vote does not ratify changes of {}", key.name()).into()
+            );
+        }
+        let note = Note::new(self.now(), Cause::Submitted);
+        let records: Vec<Record> = std::iter::once(note.record()).chain(records).collect();
+        let fits = self.check_memory_for_change(state, page.page(), &records);
+        fits.map_err(|refusal| refusal.to_string())?;
+        self.store.append(&id, &records).map_err(|error| sentence(error).message)?;
+        state.of(&id).is_used = true;
+        self.replace(state, page, &changed);
+        Ok(())
+    }
+
+    /// An operation for each entry, a batch if there are several, and the ballot that ratifies all of them.
+    fn sign_update(
+        &self,
+        page: &Governance,
+        key: &NameKey,
+        entries: Entries,
+    ) -> Result<Vec<Statement>, String> {
+        let sign = |body: Body| key.sign(body).map_err(|refusal| refusal.to_string());
+        let (author, base) = (key.public(), page.base(&key.public(), self.now()));
+        // From a random slot on, the search seldom passes a taken one.
+        let [a, b, c, d, ..] = self.random();
+        let free = |kind| page.free_from(&author, kind, &base, u32::from_le_bytes([a, b, c, d]));
+        let mut slots = free(Kind::Operation);
+        let mut statements = Vec::with_capacity(entries.len() + 2);
+        for (owner, sets) in entries {
+            let slot = slots.next().ok_or("the name key has no free slot for an operation")?;
+            let parent = page.version(&Register::Entry(owner.clone()));
+            let change =
+                operation::Change::SetEntry(SetEntry { owner, parent, sets: sets.into_vec() });
+            statements.push(sign(Body::Operation(Operation {
+                author: author.raw(),
+                slot,
+                base,
+                change,
+            }))?);
+        }
+        let mut targets: Vec<Id> = statements.iter().map(Statement::id).collect();
+        targets.sort_unstable();
+        // When all batch slots are taken, the ballot names the operations itself.
+        if targets.len() > 1
+            && let Some(slot) = free(Kind::Batch).next()
+        {
+            let batch =
+                sign(Body::Batch(Batch { author: author.raw(), slot, base, operations: targets }))?;
+            targets = vec![batch.id()];
+            statements.push(batch);
+        }
+        statements.push(sign(Body::Ballot(Ballot {
+            voter: author.raw(),
+            sequence: page.next_sequence(&author).max(self.milliseconds()),
+            rows: targets.into_iter().map(|id| (id, Choice::Approve)).collect(),
+            reason: String::new(),
+        }))?);
+        Ok(statements)
+    }
+}

@@ -1,0 +1,179 @@
+//! Creates, stores and revokes the credentials for dynamic updates (U2).
+//!
+//! The file `update-secrets` is read when a credential is first needed. A damaged file is never overwritten.
+
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex},
+};
+
+use arc_swap::ArcSwapOption;
+use serde::{Deserialize, Serialize};
+use zeroize::Zeroizing;
+
+use crate::{
+    control::request::Failure,
+    features::updates::{
+        Credential, credential,
+        limits::{CREDENTIAL_TYPES_MAX, CREDENTIALS_MAX},
+    },
+    id::Id,
+    limits::NOTE_BYTES_MAX,
+    mutex::lock,
+    node::{Node, name_keys::NameKey, sentence},
+    page::{codec, entry::Rdata, name::Name, record::RecordType},
+    store::files,
+};
+
+/// A credential as the file has it.
+#[derive(Serialize, Deserialize)]
+struct Row {
+    id: Name,
+    secret: Rdata,
+    page: Id,
+    zone: Name,
+    name: Name,
+    types: Vec<RecordType>,
+    created: u64,
+}
+
+type ById = BTreeMap<Name, Arc<Credential>>;
+
+/// The credentials of a node. Listeners read them without a lock.
+#[derive(Default)]
+pub(crate) struct Cached {
+    /// `None` before the file is read.
+    all: ArcSwapOption<ById>,
+    /// Held while the file is read or replaced.
+    file: Mutex<()>,
+}
+
+impl Node {
+    /// The credential with this id, once [`Node::credentials`] has read the file.
+    pub(crate) fn credential(&self, id: &Name) -> Option<Arc<Credential>> {
+        let found = self.features.credentials.all.load().as_ref()?.get(id).cloned();
+        found.filter(|credential| self.name_key(&credential.page).is_some())
+    }
+
+    /// All credentials, in the order of their ids.
+    ///
+    /// # Errors
+    /// If a file is damaged or cannot be read.
+    pub(crate) fn credentials(&self) -> Result<Vec<Arc<Credential>>, Failure> {
+        let _file = lock(&self.features.credentials.file);
+        Ok(self.valid_credentials()?.into_values().collect())
+    }
+
+    /// Creates a credential for `name` in the page of `key`. No types: all types.
+    ///
+    /// # Errors
+    /// For a type that no update can change, at the limit, or if the file cannot be written.
+    pub(crate) fn create_credential(
+        &self,
+        key: &NameKey,
+        name: Name,
+        mut types: Vec<RecordType>,
+    ) -> Result<Arc<Credential>, Failure> {
+        types.sort_unstable();
+        types.dedup();
+        let is_fixed = |rtype: &&RecordType| {
+            !rtype.is_data() || [RecordType::SOA, RecordType::PAGE].contains(*rtype)
+        };
+        if let Some(rtype) = types.iter().find(is_fixed) {
+            return Err(Failure::refused(format!(
+                "updates cannot change {rtype} records\n\
+                 List types such as A,AAAA or TXT, or leave out --types to allow all types"
+            )));
+        }
+        if types.len() > CREDENTIAL_TYPES_MAX {
+            return Err(Failure::refused(format!(
+                "a secret can list at most {CREDENTIAL_TYPES_MAX} types\nLeave out --types to allow all types"
+            )));
+        }
+        let _file = lock(&self.features.credentials.file);
+        let mut all = self.valid_credentials()?;
+        if all.len() >= CREDENTIALS_MAX {
+            return Err(Failure::refused(format!(
+                "this node has {CREDENTIALS_MAX} secrets, which is the limit\n\
+                 `djdns name secrets` lists them, and `djdns name revoke ID` removes a secret"
+            )));
+        }
+        let random = Zeroizing::new(self.random());
+        let (id, secret) = credential::generate(&name, &random, &|id| all.contains_key(id));
+        let (page, zone, created) = (key.page(), key.name().clone(), self.now());
+        let new = Arc::new(Credential { id, secret, page, zone, name, types, created });
+        all.insert(new.id.clone(), new.clone());
+        self.replace_credentials(all)?;
+        Ok(new)
+    }
+
+    /// Removes a credential. Updates that it signed and that still wait are refused.
+    ///
+    /// # Errors
+    /// If there is no such credential, or the file cannot be written. The credential is then revoked in memory.
+    pub(crate) fn revoke_credential(&self, id: &str) -> Result<Arc<Credential>, Failure> {
+        let _file = lock(&self.features.credentials.file);
+        let mut all = self.valid_credentials()?;
+        let Some(revoked) = Name::parse(id).ok().and_then(|id| all.remove(&id)) else {
+            return Err(Failure::not_found(format!(
+                "there is no secret with the id `{id}`\n`djdns name secrets` lists the ids"
+            )));
+        };
+        let stored = self.save_closing(files::UPDATE_SECRETS, &encode(&all));
+        self.features.credentials.all.store(Some(Arc::new(all)));
+        stored.map(|()| revoked)
+    }
+
+    /// The credentials whose pages have a name key. The caller holds the file's lock.
+    fn valid_credentials(&self) -> Result<ById, Failure> {
+        let cached = &self.features.credentials.all;
+        let mut all = match cached.load_full() {
+            Some(all) => ById::clone(&all),
+            None => {
+                let all = self.read_credentials()?;
+                cached.store(Some(Arc::new(all.clone())));
+                all
+            }
+        };
+        if !all.is_empty() {
+            let keys = self.name_keys()?;
+            all.retain(|_, credential| keys.iter().any(|key| key.page() == credential.page));
+        }
+        Ok(all)
+    }
+
+    fn read_credentials(&self) -> Result<ById, Failure> {
+        let damaged = || {
+            Failure::refused(
+                "the file `update-secrets` is damaged, so all dynamic updates are refused\n\
+                 Take the file from a backup that was made with `--keys`. Or remove it, and run `djdns name secret` again",
+            )
+        };
+        let bytes = self.store.load_secret(files::UPDATE_SECRETS).map_err(Failure::refused)?;
+        if bytes.is_empty() {
+            return Ok(ById::new());
+        }
+        let rows: Vec<Row> = codec::decode(&bytes, NOTE_BYTES_MAX).map_err(|_| damaged())?;
+        let entry = |Row { id, secret, page, zone, name, types, created }| {
+            let secret = Zeroizing::new(secret.0.into_vec());
+            let credential = Credential { id, secret, page, zone, name, types, created };
+            (credential.id.clone(), Arc::new(credential))
+        };
+        Ok(rows.into_iter().map(entry).collect())
+    }
+
+    fn replace_credentials(&self, all: ById) -> Result<(), Failure> {
+        self.store.save(files::UPDATE_SECRETS, &encode(&all)).map_err(sentence)?;
+        self.features.credentials.all.store(Some(Arc::new(all)));
+        Ok(())
+    }
+}
+
+fn encode(all: &ById) -> Zeroizing<Vec<u8>> {
+    let row = |credential: &Arc<Credential>| {
+        let Credential { id, secret, page, zone, name, types, created } =
+            Credential::clone(credential);
+        Row { id, secret: Rdata(secret.as_slice().into()), page, zone, name, types, created }
+    };
+    Zeroizing::new(codec::encode(&all.values().map(row).collect::<Vec<Row>>()))
+}

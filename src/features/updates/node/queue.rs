@@ -1,0 +1,103 @@
+//! The bounded queue between the listeners and the task that writes updates (U2).
+//!
+//! Updates that arrive during a write form the next group, so several clients share one sync.
+
+use std::sync::Arc;
+
+use tokio::sync::{
+    mpsc::{self, Receiver, Sender},
+    oneshot,
+};
+
+use super::{Applied, Job};
+use crate::{
+    features::updates::{
+        Applying, Credential, Update, UpdateRefusal, Updates, limits::UPDATES_WAITING_MAX,
+    },
+    id::Id,
+    node::Node,
+    page::{Page, name::Name},
+    runtime::{Spawner, spawn_blocking},
+    store::files,
+};
+
+/// A job with its page, and the channel for its result.
+type Queued = (Id, Job, oneshot::Sender<Applied>);
+
+/// Takes the updates of all listeners. Its task ends when it is dropped.
+pub(crate) struct UpdateQueue {
+    node: Arc<Node>,
+    sender: Sender<Queued>,
+    /// Whether the node was restored without its secrets, which another backup may have.
+    were_secrets_left_out: bool,
+}
+
+impl UpdateQueue {
+    /// Starts the task, which sleeps until an update arrives.
+    pub(crate) fn start(runtime: &Spawner, node: &Arc<Node>) -> Arc<UpdateQueue> {
+        // Reads the credentials now, so that no listener waits for the disk.
+        if let Err(failure) = node.credentials()
+            && !are_secrets_lost(node)
+        {
+            node.notice(failure.message);
+        }
+        let left_out = node.old_machine().unwrap_or_default().left_out;
+        let were_secrets_left_out = left_out.iter().any(|name| name == files::UPDATE_SECRETS.name);
+        let (sender, receiver) = mpsc::channel(UPDATES_WAITING_MAX);
+        runtime.spawn(run(node.clone(), receiver));
+        Arc::new(UpdateQueue { node: node.clone(), sender, were_secrets_left_out })
+    }
+}
+
+async fn run(node: Arc<Node>, mut receiver: Receiver<Queued>) {
+    let mut waiting = Vec::new();
+    while receiver.recv_many(&mut waiting, UPDATES_WAITING_MAX).await > 0 {
+        let (node, group) = (node.clone(), std::mem::take(&mut waiting));
+        let _ = spawn_blocking(move || commit(&node, group)).await;
+    }
+}
+
+/// Writes the updates, page by page, and sends their results.
+fn commit(node: &Node, mut waiting: Vec<Queued>) {
+    while let Some(&(page, ..)) = waiting.first() {
+        let group = waiting.extract_if(.., |(id, ..)| *id == page);
+        let (jobs, senders): (Vec<Job>, Vec<_>) =
+            group.map(|(_, job, sender)| (job, sender)).unzip();
+        let (mut done, mut senders) = (0, senders.into_iter());
+        while done < jobs.len() {
+            let results = node.commit_update(&page, &jobs[done..]);
+            done += results.len();
+            for (result, sender) in results.into_iter().zip(&mut senders) {
+                // The client may be gone.
+                let _ = sender.send(result);
+            }
+        }
+    }
+}
+
+fn are_secrets_lost(node: &Node) -> bool {
+    node.store.is_lost(files::UPDATE_SECRETS) || node.store.is_lost(files::NAME_KEYS)
+}
+
+impl Updates for UpdateQueue {
+    fn credential(&self, id: &Name) -> Option<Arc<Credential>> {
+        self.node.credential(id)
+    }
+
+    fn is_unavailable(&self) -> bool {
+        are_secrets_lost(&self.node)
+            || self.were_secrets_left_out && !self.node.store.has_file(files::UPDATE_SECRETS)
+    }
+
+    fn apply(&self, credential: Arc<Credential>, update: Update) -> Applying {
+        let (sender, result) = oneshot::channel();
+        let page = credential.page;
+        // A full queue drops the sender, which ends the wait.
+        let _ = self.sender.try_send((page, Job { update, credential: Some(credential) }, sender));
+        Box::pin(async move { result.await.unwrap_or(Err(UpdateRefusal::Busy)) })
+    }
+
+    fn current(&self, credential: &Credential, zone: &Name) -> Result<Page, UpdateRefusal> {
+        self.node.current_update_page(credential, zone)
+    }
+}

@@ -1,0 +1,91 @@
+//! The newest signature time of each credential, so that a restart does not let old updates be replayed (U3).
+//!
+//! The file is an array of slots of 16 bytes: a hash of the key's name, and the time. A slot is overwritten in place. That
+//! is atomic, because no slot crosses a sector. A damaged slot matches no key, and is reused.
+
+use std::{
+    io,
+    path::{Path, PathBuf},
+    sync::{Arc, Mutex},
+};
+
+use super::limits::UPDATE_KEYS_MAX;
+use crate::{
+    mutex::lock,
+    store::disk::{Access, Disk, DiskFile},
+};
+
+const FILE: &str = "update-times";
+const SLOT_BYTES: usize = 16;
+
+/// The content of a slot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Mark {
+    pub slot: usize,
+    pub key: u64,
+    /// Seconds since 1970 (UTC), by the client's clock.
+    pub time: u64,
+}
+
+/// The file. It is created by the first write.
+pub(crate) struct SignatureTimes {
+    disk: Arc<dyn Disk>,
+    directory: PathBuf,
+    file: Mutex<Option<Box<dyn DiskFile>>>,
+    at_start: Vec<Mark>,
+}
+
+impl SignatureTimes {
+    /// Reads the file in a data directory, if it exists.
+    ///
+    /// # Errors
+    /// The disk's.
+    pub(crate) fn open(disk: Arc<dyn Disk>, directory: &Path) -> io::Result<SignatureTimes> {
+        let path = directory.join(FILE);
+        let file = disk.exists(&path)?.then(|| disk.open(&path, Access::Write)).transpose()?;
+        let mut bytes = Vec::new();
+        if let Some(file) = &file {
+            bytes.resize(UPDATE_KEYS_MAX * SLOT_BYTES, 0);
+            let length = file.read_at(0, &mut bytes)?;
+            bytes.truncate(length);
+        }
+        let mark = |(slot, bytes): (usize, &[u8; SLOT_BYTES])| {
+            let both = u128::from_be_bytes(*bytes);
+            Mark { slot, key: (both >> 64) as u64, time: both as u64 }
+        };
+        let at_start = bytes.as_chunks().0.iter().enumerate().map(mark).collect();
+        let (directory, file) = (directory.to_owned(), Mutex::new(file));
+        Ok(SignatureTimes { disk, directory, file, at_start })
+    }
+
+    /// The slots as they were when the file was opened.
+    pub(crate) fn at_start(&self) -> &[Mark] {
+        &self.at_start
+    }
+
+    /// Writes a slot. It survives a crash of the process, and after [`SignatureTimes::sync`] a power failure.
+    ///
+    /// # Errors
+    /// The disk's.
+    pub(crate) fn write(&self, mark: &Mark) -> io::Result<()> {
+        let mut open = lock(&self.file);
+        let file = match open.take() {
+            Some(file) => file,
+            None => {
+                let file = self.disk.open(&self.directory.join(FILE), Access::Create)?;
+                self.disk.sync_dir(&self.directory)?;
+                file
+            }
+        };
+        let both = u128::from(mark.key) << 64 | u128::from(mark.time);
+        open.insert(file).write_at((mark.slot * SLOT_BYTES) as u64, &both.to_be_bytes())
+    }
+
+    /// Syncs all slots.
+    ///
+    /// # Errors
+    /// The disk's.
+    pub(crate) fn sync(&self) -> io::Result<()> {
+        lock(&self.file).as_ref().map_or(Ok(()), |file| file.sync())
+    }
+}
