@@ -27,8 +27,8 @@ impl Chunks {
     pub fn push(&mut self, write: impl FnOnce(&mut Vec<u8>)) {
         let count = self.0.len();
         let size = |nth: usize| if nth <= 2 { FIRST_BYTES } else { LATER_BYTES };
-        let has_room = |chunk: &&mut Vec<u8>| chunk.len() + RECORD_BYTES <= size(count);
-        let chunk = match self.0.last_mut().filter(has_room) {
+        let has_capacity = |chunk: &&mut Vec<u8>| chunk.len() + RECORD_BYTES <= size(count);
+        let chunk = match self.0.last_mut().filter(has_capacity) {
             Some(chunk) => chunk,
             None => {
                 let capacity = if count == 0 { 0 } else { size(count + 1) };

@@ -54,7 +54,7 @@ use crate::{
     page::{apex::Nameservers, name::Name},
     text_file,
 };
-use door::HttpDoor;
+use door::HttpListen;
 use peers::Peers;
 use public_address::PublicAddress;
 use settings::Origin;
@@ -112,7 +112,7 @@ pub struct Config {
     #[serde(default)]
     pub allow_tld: Vec<TopLevel>,
     /// The address for HTTP.
-    pub http: Option<HttpDoor>,
+    pub http: Option<HttpListen>,
     /// Whether every query is logged.
     #[serde(default)]
     pub query_log: bool,
@@ -391,7 +391,7 @@ mod tests {
     use std::fs;
 
     use super::*;
-    use crate::config::peers::{Lan, PeerDoor};
+    use crate::config::peers::{Lan, PeerListen};
 
     #[test]
     fn errors_are_reported_with_their_line() {
@@ -462,14 +462,14 @@ mod tests {
     #[test]
     fn the_example_is_valid_and_has_the_defaults() {
         let example = Config::parse(EXAMPLE).unwrap();
-        let http = Some(HttpDoor::default());
-        let listen = Some(PeerDoor::default());
+        let http = Some(HttpListen::default());
+        let listen = Some(PeerListen::default());
         let (lan, port_mapping) = (Some(Lan::Both), Some(true));
-        let dht = Some(dht::DhtDoor::At(dht::USUAL));
+        let dht = Some(dht::DhtListen::At(dht::USUAL));
         let peers = Peers { listen, lan, port_mapping, dht, ..Peers::default() };
         let size = |bytes| Some(size::Size(bytes));
         let content = content::Content {
-            listen: Some(HttpDoor::At(content::USUAL)),
+            listen: Some(HttpListen::At(content::USUAL)),
             max_size: size(crate::limits::CONTENT_STORE_BYTES),
             upload: size(0),
             download: size(0),

@@ -20,8 +20,8 @@ use crate::{
     config::{
         Config,
         content::Content,
-        door::HttpDoor,
-        peers::{Contact, PeerDoor},
+        door::HttpListen,
+        peers::{Contact, PeerListen},
         public_address::{PublicAddress, PublicAddressSetting},
         relay::RelaySettings,
     },
@@ -88,9 +88,9 @@ pub struct ServeOptions {
     /// Upstream resolvers for names outside the pages. If empty, `config` decides.
     pub upstreams: Vec<Upstream>,
     /// The address for HTTP.
-    pub http: HttpDoor,
+    pub http: HttpListen,
     /// The addresses for peers.
-    pub listen: PeerDoor,
+    pub listen: PeerListen,
     /// Peers to connect to, besides those of `config` and those found automatically.
     pub peers: Vec<Contact>,
     /// The configuration. Its `dns` is already part of the field `dns`.
@@ -405,7 +405,7 @@ impl PeerSetup {
                 .port_mapping
                 .unwrap_or(true)
                 .then(crate::network::upnp::Routers::default),
-            asked_max: retention::USUAL_BOUNDS,
+            asked_max: retention::DEFAULT_BOUNDS,
             dht: peers::dht::DhtSettings::of(chosen),
         };
         Some(PeerSetup {

@@ -120,7 +120,7 @@ pub struct Http {
     pub(crate) routes: Routes,
 }
 
-/// What a server handles before its site.
+/// The routes that a server handles before its site.
 #[derive(Clone, Default)]
 pub(crate) struct Routes {
     pub(crate) names: ProxyNames,

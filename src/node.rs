@@ -168,7 +168,7 @@ pub struct Node {
     last_queried: Mutex<LastQueried>,
     /// Verified beacons of pages. Lock nothing else while this is locked.
     verified: Mutex<Verified>,
-    /// What was found in the logs. Lock nothing else while this is locked.
+    /// The results of lookups in the logs. Lock nothing else while this is locked.
     log_lookups: Mutex<log::lookups::Lookups>,
     /// When the node was opened, in milliseconds of the monotonic clock.
     pub(crate) opened_at: u64,
@@ -415,14 +415,14 @@ impl Node {
         self.secondaries.set(listener).is_ok()
     }
 
-    pub(crate) fn tell_change(&self, page: &Id) {
+    pub(crate) fn notify_change(&self, page: &Id) {
         if let Some(listener) = self.listener.get() {
             listener(page);
         }
-        self.tell_secondaries(page);
+        self.notify_secondaries(page);
     }
 
-    pub(crate) fn tell_secondaries(&self, page: &Id) {
+    pub(crate) fn notify_secondaries(&self, page: &Id) {
         if let Some(listener) = self.secondaries.get() {
             listener(page);
         }
@@ -567,7 +567,7 @@ impl Node {
         let id = page.page().id();
         self.put(state, page);
         self.keep_fresh(state, &id, self.now());
-        self.tell_change(&id);
+        self.notify_change(&id);
     }
 }
 

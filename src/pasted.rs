@@ -61,7 +61,7 @@ pub(crate) fn key(text: &str) -> String {
     if is_key { format!("{head}{letters}") } else { text.to_owned() }
 }
 
-/// What may be the rest of a code that begins with `head`, in a text that has other words too.
+/// The possible ends of a code that begins with `head`, in a text that has other words too.
 ///
 /// The end of a wrapped code is unknown. So each occurrence of `head`, in any letter case, yields the rest of its word,
 /// then that with the next word, and so on, until a candidate has more than `bytes_max`. The caller's parser decides.

@@ -115,7 +115,7 @@ pub struct Progress {
     pub total_bytes: u64,
 }
 
-/// What [`Store::verify`] has read without finding a fault.
+/// The data that [`Store::verify`] has read without finding a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub struct Verified {
     pub changes: u64,
@@ -267,7 +267,7 @@ impl Store {
         nonce: [u8; 8],
         records: impl IntoIterator<Item = Record>,
     ) -> Result<(), StoreError> {
-        self.note_room(self.try_found(page, nonce, records))
+        self.note_disk_space(self.try_found(page, nonce, records))
     }
 
     fn try_found(
@@ -317,7 +317,7 @@ impl Store {
             return Err(StoreError::NoSuchPage(*page));
         }
         let offset = log.end().offset;
-        self.note_room(log.append(&*self.disk, records))?;
+        self.note_disk_space(log.append(&*self.disk, records))?;
         let end = log.end();
         found.acknowledged()?.store(end.offset, Ordering::Release);
         let named = (0u32..).zip(records).filter(|(_, record)| record.is_named());
@@ -492,7 +492,7 @@ impl Store {
         self.disk.free(&self.dir).is_ok_and(|free| free < crate::limits::DISK_FREE_BYTES_MIN)
     }
 
-    fn note_room<T>(&self, done: Result<T, StoreError>) -> Result<T, StoreError> {
+    fn note_disk_space<T>(&self, done: Result<T, StoreError>) -> Result<T, StoreError> {
         if let Some(owner) = &self.owner {
             match &done {
                 Ok(_) => owner.is_full.store(false, Ordering::Relaxed),

@@ -484,7 +484,7 @@ pub trait Replica {
         News::None
     }
 
-    /// What a peer is missing about the next seal of a page. It counts as told from now on.
+    /// The messages that a peer is missing about the next seal of a page. It counts as told from now on.
     fn round_request(&self, _page: &Id, _peer: &PublicKey) -> Option<RoundMessages> {
         None
     }

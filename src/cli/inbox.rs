@@ -226,7 +226,7 @@ pub fn removed(one: &Removed, known: &Acquaintances) -> String {
     .replace('\n', " ")
 }
 
-/// What to do before a page of peers is trusted.
+/// The advice to follow before a page of peers is trusted.
 const COMPARE: &str = "compare the id with the other participants before you join: anyone can found a page with \
                        any name and any keys";
 

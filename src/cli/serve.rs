@@ -19,10 +19,10 @@ use crate::{
         session::{LOCK_PAUSE, LOCK_TRIES, daemon_status},
     },
     config::{
-        dht::{DhtArguments, DhtDoor, DhtNode},
-        door::HttpDoor,
+        dht::{DhtArguments, DhtListen, DhtNode},
+        door::HttpListen,
         errors,
-        peers::{Contact, Listen, PeerDoor},
+        peers::{Contact, Listen, PeerListen},
         public_address::{PublicAddress, PublicAddressSetting},
     },
     control::{report::Status, request::FailureKind},
@@ -70,14 +70,14 @@ pub struct Serve {
     upstreams: Vec<Upstream>,
     /// Address for HTTP, with metrics and health, or `off` [default: the configuration, or else 127.0.0.1:8053]
     #[arg(long, value_name = "ADDR")]
-    http: Option<HttpDoor>,
+    http: Option<HttpListen>,
     /// Address for music players, or `off` [default: the configuration, or else 127.0.0.1:8054]
     #[arg(long, value_name = "ADDR")]
-    content: Option<HttpDoor>,
+    content: Option<HttpListen>,
     /// Address at which browsers open sites as NAME.localhost, or `off` [default: the configuration, or else port
     /// 8055 of localhost, unless HTTP is off]
     #[arg(long, value_name = "ADDR")]
-    web: Option<HttpDoor>,
+    web: Option<HttpListen>,
     /// Address for peers, or `off`; may be repeated [default: the configuration, or else [::]:31415]
     #[arg(long, value_name = "ADDR")]
     listen: Vec<Listen>,
@@ -91,7 +91,7 @@ pub struct Serve {
     /// Address for the DHT, which finds nodes on other networks, or `off` [default: the configuration,
     /// or else 0.0.0.0:31417]
     #[arg(long, value_name = "ADDR")]
-    dht: Option<DhtDoor>,
+    dht: Option<DhtListen>,
     /// Join the DHT through this node instead of the public bootstrap nodes; may be repeated
     #[arg(long, value_name = "ADDR")]
     dht_bootstrap: Vec<DhtNode>,
@@ -223,7 +223,7 @@ impl Serve {
         let http = self.http.or(config.http).unwrap_or_default();
         let listen = match &self.listen[..] {
             [] => config.peers.listen.clone().unwrap_or_default(),
-            said => PeerDoor::of(said).map_err(ClientError::invalid)?,
+            said => PeerListen::of(said).map_err(ClientError::invalid)?,
         };
         let (peers, recent) = (self.peers, context.recent.clone());
         let options =

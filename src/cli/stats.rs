@@ -74,7 +74,7 @@ fn render(stats: &Report, style: Style) -> String {
     out + &pages(stats, style)
 }
 
-/// What was sent and received of the tracks that pages list; empty if they list none.
+/// The bytes sent and received of the tracks that pages list; empty if they list none.
 fn music(content: &ContentStats, style: Style) -> String {
     if content.tracks == 0 {
         return String::new();

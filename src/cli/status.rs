@@ -235,7 +235,7 @@ fn machine(
         row("https", format!("for names below {}, at {address}", labels.join(", ")));
     }
     if let Some(forwarding) = &status.forwarding {
-        row("other names", usual_upstreams(forwarding));
+        row("other names", default_upstreams(forwarding));
         for rule in &forwarding.rules {
             row(&rule.domain, format!("sent to {}", listed(&rule.upstreams)));
         }
@@ -326,7 +326,7 @@ fn secondaries(mirrors: &[Mirror]) -> String {
 const SECONDARIES_SHOWN: usize = 3;
 
 /// The resolvers for names outside the pages, and the file that names them.
-fn usual_upstreams(forwarding: &Forwarding) -> String {
+fn default_upstreams(forwarding: &Forwarding) -> String {
     match &forwarding.usual[..] {
         [] => "not resolved: no upstream resolver is known".to_owned(),
         usual => format!("sent to {} (from {})", listed(usual), forwarding.from),

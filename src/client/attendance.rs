@@ -64,7 +64,7 @@ pub struct Attendee {
     pub contact: NodeContact,
 }
 
-/// What this node knows about the node of a participant.
+/// This node's contact with the node of a participant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum NodeContact {
@@ -114,7 +114,7 @@ fn is_users_page(page: &PageSummary) -> bool {
     !page.demonstration && page.kept.is_none_or(Kept::is_users_choice)
 }
 
-/// What this machine knows about keys and nodes.
+/// This machine's view of keys and nodes.
 struct Observer {
     node: Option<String>,
     own_keys: Vec<PublicKey>,

@@ -52,7 +52,7 @@ pub struct BackupOptions {
     pub force: bool,
 }
 
-/// What a backup contains.
+/// The contents of a backup.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct BackupContents {
@@ -119,7 +119,7 @@ impl Client {
 /// A backup that was written.
 struct Written {
     contents: BackupContents,
-    /// What else it has, what it leaves out, and what is damaged or missing.
+    /// Notes about further contents, and about files that are left out, damaged or missing.
     notes: Vec<String>,
     is_damaged: bool,
 }
@@ -191,7 +191,7 @@ impl Selection {
         Ok(Written { contents, notes, is_damaged: !damage.is_empty() })
     }
 
-    /// What the data directory has and the backup lacks.
+    /// The parts of the data directory that the backup lacks.
     fn left_out(&self) -> Vec<String> {
         let is_left_out = |file: &&Declared| {
             !self.keys && file.class == Class::Secret && self.dir.join(file.name).exists()
@@ -207,7 +207,7 @@ impl Selection {
     }
 }
 
-/// What this machine has beside its files. A daemon first mends its files from memory.
+/// Describes the set-up of this machine that is not in its files. A daemon first mends its files from memory.
 fn describe_machine(client: &mut Client, dir: &Path) -> OldMachine {
     let had_daemon = client.daemon_runs().unwrap_or(false);
     let mut had_https = false;
@@ -264,7 +264,7 @@ impl From<Unwritten> for Failed {
 struct Saving<'a> {
     writer: Writer<'a>,
     contents: BackupContents,
-    /// What it has beside the [`BackupContents`].
+    /// The contents beside the [`BackupContents`].
     also: Vec<&'static str>,
     /// A message for everything that is damaged or missing.
     damage: Vec<String>,

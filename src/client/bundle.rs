@@ -15,7 +15,7 @@ use crate::{
 pub struct ImportedBundle {
     /// The id of the bundle's page.
     pub page_id: Id,
-    /// What the import changed.
+    /// The outcome of the import.
     pub outcome: ImportOutcome,
     /// The number of statements that are new on this machine.
     pub statements: usize,
@@ -24,7 +24,7 @@ pub struct ImportedBundle {
     pub(crate) report: Carried,
 }
 
-/// What the import of a bundle changed.
+/// The outcome of the import of a bundle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ImportOutcome {

@@ -14,8 +14,8 @@ use super::{
 use crate::{
     config::{
         self, content,
-        dht::{self, DhtDoor},
-        door::HttpDoor,
+        dht::{self, DhtListen},
+        door::HttpListen,
         public_address::PublicAddress,
         relay::RelaySettings,
         settings::{Origin, Settings},
@@ -164,7 +164,7 @@ fn report(
     row("peers.lan", vec![peers.lan.unwrap_or_default().to_string()], &origin(peers.lan.is_some()));
     let port_mapping = vec![peers.port_mapping.unwrap_or(true).to_string()];
     row("peers.port-mapping", port_mapping, &origin(peers.port_mapping.is_some()));
-    let dht = peers.dht.unwrap_or(DhtDoor::At(dht::USUAL)).to_string();
+    let dht = peers.dht.unwrap_or(DhtListen::At(dht::USUAL)).to_string();
     row("peers.dht", vec![dht], &origin(peers.dht.is_some()));
     let first = &peers.dht_bootstrap;
     row("peers.dht-bootstrap", texts(first), &origin(!first.is_empty()));
@@ -183,7 +183,7 @@ fn report(
         row(&format!("peers.{name}"), size.into_iter().collect(), &origin(is_set));
     }
     let content = &config.content;
-    let listen = content.listen.unwrap_or(HttpDoor::At(content::USUAL)).to_string();
+    let listen = content.listen.unwrap_or(HttpListen::At(content::USUAL)).to_string();
     row("content.listen", vec![listen], &origin(content.listen.is_some()));
     let max_size = content.max_size.unwrap_or(Size(CONTENT_STORE_BYTES));
     let sizes = [

@@ -63,14 +63,14 @@ pub enum ClientError {
     #[error("{message}")]
     #[non_exhaustive]
     OnlyCopy {
-        /// What would be lost, and how to make a copy.
+        /// The data that would be lost, and how to make a copy.
         message: String,
     },
     /// A file cannot be used.
     #[error("{} cannot be {action}: {cause}", path.display())]
     #[non_exhaustive]
     File {
-        /// What was attempted: "read", "written", "made" or "removed".
+        /// The attempted action: "read", "written", "made" or "removed".
         action: String,
         /// The file or directory.
         path: PathBuf,
@@ -134,7 +134,7 @@ pub enum ClientError {
     NoFreeSlot {
         /// The number of slots that each participant has.
         slots: u32,
-        /// What occupies the slots, and how to get more.
+        /// The statements that occupy the slots, and how to get more slots.
         message: String,
     },
     /// The name already has the requested records.

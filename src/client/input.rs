@@ -18,7 +18,7 @@ pub struct Limit<'a> {
     pub bytes: u64,
     /// The kind of input, as in "the limit for a message".
     pub of: &'a str,
-    /// What the user can do, as a sentence.
+    /// The remedy, as a sentence.
     pub remedy: &'a str,
 }
 

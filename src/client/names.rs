@@ -83,7 +83,7 @@ pub struct Release {
     pub proposal: Option<Proposal>,
 }
 
-/// What voters read if the user gives no reason.
+/// The reason that voters read if the user gives none.
 const DEFAULT_REASON: &str = "a name that my machine keeps current";
 
 impl ClaimedName {

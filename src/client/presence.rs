@@ -311,7 +311,7 @@ fn shares(report: &PageReport) -> Shares {
     Shares::of(report.roster.iter().map(|seat| seat.power))
 }
 
-/// What a participant who moves to another node has to know: the previous node signs until the next seal (S2).
+/// A note for a participant who moves to another node: the previous node signs until the next seal (S2).
 fn handover(report: &PageReport, participant: &str) -> Option<String> {
     let seat = report.roster.iter().find(|seat| seat.key == participant)?;
     let (old, new) = (seat.voting_node.as_ref()?, seat.node.as_ref()?);

@@ -49,7 +49,7 @@ pub struct Proposal {
     pub votes: Vec<Vote>,
     /// Some of the proposals that cannot become final together with this one.
     pub conflicts: Vec<Id>,
-    /// What participants should know before it takes effect.
+    /// A warning for the participants, before the change takes effect.
     pub warning: Option<String>,
     pub(crate) report: OperationReport,
 }

@@ -60,7 +60,7 @@ pub struct RestoreOptions {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Restored {
-    /// What was restored.
+    /// The restored contents.
     pub contents: BackupContents,
     /// The data directory that now has the pages.
     pub data_dir: PathBuf,
@@ -166,7 +166,7 @@ impl Client {
     }
 }
 
-/// What has been read so far.
+/// The part that has been read so far.
 struct Arriving<'a> {
     client: &'a Client,
     /// The backup's name in messages.
@@ -174,7 +174,7 @@ struct Arriving<'a> {
     same_node: bool,
     machine: OldMachine,
     settings: Option<String>,
-    /// What the user has to know about settings that come from another system.
+    /// Notes about settings that come from another system.
     settings_notes: Vec<String>,
     people: Option<String>,
     keys: Vec<(String, KeyFile)>,

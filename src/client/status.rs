@@ -139,7 +139,7 @@ impl Client {
     }
 }
 
-/// What the daemon serves by https, if anything.
+/// The daemon's report on https, if it has one.
 pub(crate) fn https(client: &mut Client) -> Option<HttpsReport> {
     client.require_daemon().ok()?;
     client.call_optional(gateway::calls::https()).filter(|https| https.address.is_some())
@@ -168,7 +168,7 @@ fn own_key_problems(client: &mut Client, status: &mut report::Status) -> Vec<Pro
     problems
 }
 
-/// What no daemon reports: a `~` in the directory of an option or variable, and the configuration while none runs.
+/// The notices that no daemon reports: a `~` in the directory of an option or variable, and the configuration while none runs.
 fn unused_settings(client: &Client, status: &report::Status) -> Vec<String> {
     let (config, dir) = (client.config(), Path::new(&status.data_dir));
     let mut notices = Vec::new();

@@ -4,7 +4,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 
 use serde::Deserialize;
 
-use super::{door::HttpDoor, size::Size};
+use super::{door::HttpListen, size::Size};
 use crate::limits::CONTENT_STORE_BYTES;
 
 /// The section `[content]`.
@@ -12,7 +12,7 @@ use crate::limits::CONTENT_STORE_BYTES;
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Content {
     /// The address for players; [`USUAL`] if it is not set.
-    pub listen: Option<HttpDoor>,
+    pub listen: Option<HttpListen>,
     /// Bytes that all content may take.
     pub max_size: Option<Size>,
     /// Bytes per second to all peers together.
@@ -21,7 +21,7 @@ pub struct Content {
     pub download: Option<Size>,
     /// The address from the command line, which comes before [`Content::listen`].
     #[serde(skip)]
-    pub argument: Option<HttpDoor>,
+    pub argument: Option<HttpListen>,
 }
 
 /// The address for players, unless another one is set.
@@ -29,7 +29,7 @@ pub const USUAL: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOC
 
 impl Content {
     /// The address for players, if one is set.
-    pub fn door(&self) -> Option<HttpDoor> {
+    pub fn door(&self) -> Option<HttpListen> {
         self.argument.or(self.listen)
     }
 

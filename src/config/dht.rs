@@ -13,7 +13,7 @@ use crate::{limits::DHT_PORT, page::name::Name};
 
 /// The address for the DHT, or `off`. In a file `false` means the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum DhtDoor {
+pub enum DhtListen {
     Off,
     At(SocketAddrV4),
 }
@@ -30,7 +30,7 @@ pub enum DhtNode {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DhtArguments {
     /// Replaces the address of the configuration.
-    pub door: Option<DhtDoor>,
+    pub door: Option<DhtListen>,
     /// Nodes besides those of the configuration.
     pub nodes: Vec<DhtNode>,
 }
@@ -38,13 +38,13 @@ pub struct DhtArguments {
 /// The address without a setting.
 pub const USUAL: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, DHT_PORT);
 
-impl FromStr for DhtDoor {
+impl FromStr for DhtListen {
     type Err = String;
 
-    fn from_str(text: &str) -> Result<DhtDoor, String> {
+    fn from_str(text: &str) -> Result<DhtListen, String> {
         match text {
-            "off" => Ok(DhtDoor::Off),
-            _ => text.parse().map(DhtDoor::At).map_err(|_| {
+            "off" => Ok(DhtListen::Off),
+            _ => text.parse().map(DhtListen::At).map_err(|_| {
                 format!(
                     "`{text}` cannot be used for the DHT\nWrite an IPv4 address with a port, such as {USUAL}, or off"
                 )
@@ -72,8 +72,8 @@ impl FromStr for DhtNode {
     }
 }
 
-impl<'de> Deserialize<'de> for DhtDoor {
-    fn deserialize<D: Deserializer<'de>>(reader: D) -> Result<DhtDoor, D::Error> {
+impl<'de> Deserialize<'de> for DhtListen {
+    fn deserialize<D: Deserializer<'de>>(reader: D) -> Result<DhtListen, D::Error> {
         reader.deserialize_any(Door)
     }
 }
@@ -81,17 +81,17 @@ impl<'de> Deserialize<'de> for DhtDoor {
 struct Door;
 
 impl de::Visitor<'_> for Door {
-    type Value = DhtDoor;
+    type Value = DhtListen;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "an IPv4 address with a port, such as \"{USUAL}\", or \"off\"")
     }
 
-    fn visit_bool<E: de::Error>(self, yes: bool) -> Result<DhtDoor, E> {
-        Ok(if yes { DhtDoor::At(USUAL) } else { DhtDoor::Off })
+    fn visit_bool<E: de::Error>(self, yes: bool) -> Result<DhtListen, E> {
+        Ok(if yes { DhtListen::At(USUAL) } else { DhtListen::Off })
     }
 
-    fn visit_str<E: de::Error>(self, text: &str) -> Result<DhtDoor, E> {
+    fn visit_str<E: de::Error>(self, text: &str) -> Result<DhtListen, E> {
         text.parse().map_err(E::custom)
     }
 }
@@ -104,11 +104,11 @@ impl TryFrom<String> for DhtNode {
     }
 }
 
-impl fmt::Display for DhtDoor {
+impl fmt::Display for DhtListen {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            DhtDoor::Off => f.write_str("off"),
-            DhtDoor::At(address) => address.fmt(f),
+            DhtListen::Off => f.write_str("off"),
+            DhtListen::At(address) => address.fmt(f),
         }
     }
 }
@@ -122,6 +122,10 @@ impl fmt::Display for DhtNode {
     }
 }
 
+#[doc(hidden)]
+#[deprecated(note = "renamed to `DhtListen`")]
+pub type DhtDoor = DhtListen;
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -130,18 +134,18 @@ mod tests {
     #[test]
     fn the_dht_has_an_ipv4_address_or_is_off() {
         for text in ["off", "0.0.0.0:31417", "192.0.2.7:1"] {
-            assert_eq!(text.parse::<DhtDoor>().unwrap().to_string(), text);
+            assert_eq!(text.parse::<DhtListen>().unwrap().to_string(), text);
         }
         for text in ["", "on", "192.0.2.7", "[::]:1", "31417"] {
             assert!(
-                text.parse::<DhtDoor>().unwrap_err().contains("IPv4 address with a port"),
+                text.parse::<DhtListen>().unwrap_err().contains("IPv4 address with a port"),
                 "{text}"
             );
         }
         let read = |text: &str| Config::parse(&format!("[peers]\ndht = {text}"));
         let door = |text: &str| read(text).map(|read| read.peers.dht);
-        assert_eq!(door("false"), Ok(Some(DhtDoor::Off)));
-        assert_eq!(door("true"), Ok(Some(DhtDoor::At(USUAL))));
+        assert_eq!(door("false"), Ok(Some(DhtListen::Off)));
+        assert_eq!(door("true"), Ok(Some(DhtListen::At(USUAL))));
         assert!(door("5").unwrap_err().1.contains("\"off\""));
     }
 

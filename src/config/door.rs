@@ -11,7 +11,7 @@ use serde::Deserialize;
 /// The address for HTTP, or `off`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
-pub enum HttpDoor {
+pub enum HttpListen {
     Off,
     At(SocketAddr),
 }
@@ -23,52 +23,56 @@ pub enum HttpDoor {
 )]
 pub struct HttpDoorRefusal(String);
 
-impl HttpDoor {
+impl HttpListen {
     /// The default address.
     const USUAL: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 8053);
 
     /// The address; `None` for `off`.
     pub fn address(self) -> Option<SocketAddr> {
         match self {
-            HttpDoor::Off => None,
-            HttpDoor::At(address) => Some(address),
+            HttpListen::Off => None,
+            HttpListen::At(address) => Some(address),
         }
     }
 }
 
-impl Default for HttpDoor {
-    fn default() -> HttpDoor {
-        HttpDoor::At(HttpDoor::USUAL)
+impl Default for HttpListen {
+    fn default() -> HttpListen {
+        HttpListen::At(HttpListen::USUAL)
     }
 }
 
-impl FromStr for HttpDoor {
+impl FromStr for HttpListen {
     type Err = HttpDoorRefusal;
 
-    fn from_str(text: &str) -> Result<HttpDoor, HttpDoorRefusal> {
+    fn from_str(text: &str) -> Result<HttpListen, HttpDoorRefusal> {
         match text {
-            "off" => Ok(HttpDoor::Off),
-            _ => text.parse().map(HttpDoor::At).map_err(|_| HttpDoorRefusal(text.to_owned())),
+            "off" => Ok(HttpListen::Off),
+            _ => text.parse().map(HttpListen::At).map_err(|_| HttpDoorRefusal(text.to_owned())),
         }
     }
 }
 
-impl TryFrom<String> for HttpDoor {
+impl TryFrom<String> for HttpListen {
     type Error = HttpDoorRefusal;
 
-    fn try_from(text: String) -> Result<HttpDoor, HttpDoorRefusal> {
+    fn try_from(text: String) -> Result<HttpListen, HttpDoorRefusal> {
         text.parse()
     }
 }
 
-impl fmt::Display for HttpDoor {
+impl fmt::Display for HttpListen {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            HttpDoor::Off => f.write_str("off"),
-            HttpDoor::At(address) => address.fmt(f),
+            HttpListen::Off => f.write_str("off"),
+            HttpListen::At(address) => address.fmt(f),
         }
     }
 }
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `HttpListen`")]
+pub type HttpDoor = HttpListen;
 
 #[cfg(test)]
 mod tests {
@@ -76,16 +80,16 @@ mod tests {
 
     #[test]
     fn http_is_an_address_or_off() {
-        let check = |text: &str, expect: Option<HttpDoor>| {
-            let read = text.parse::<HttpDoor>();
+        let check = |text: &str, expect: Option<HttpListen>| {
+            let read = text.parse::<HttpListen>();
             assert_eq!(read.clone().ok(), expect, "{text}");
             if let Ok(read) = read {
                 assert_eq!(read.to_string(), text);
             }
         };
-        check("off", Some(HttpDoor::Off));
-        check("127.0.0.1:8053", Some(HttpDoor::default()));
-        check("[::1]:80", Some(HttpDoor::At("[::1]:80".parse().unwrap())));
+        check("off", Some(HttpListen::Off));
+        check("127.0.0.1:8053", Some(HttpListen::default()));
+        check("[::1]:80", Some(HttpListen::At("[::1]:80".parse().unwrap())));
         for text in ["", "Off", "8053", "127.0.0.1", "localhost:8053"] {
             check(text, None);
         }

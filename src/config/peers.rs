@@ -11,7 +11,7 @@ use std::{
 use serde::{Deserialize, Deserializer, de};
 
 use super::{
-    dht::{DhtArguments, DhtDoor, DhtNode},
+    dht::{DhtArguments, DhtListen, DhtNode},
     errors,
 };
 use crate::{
@@ -26,7 +26,7 @@ use crate::{
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Peers {
     /// The addresses for peers.
-    pub listen: Option<PeerDoor>,
+    pub listen: Option<PeerListen>,
     /// Peers to connect to, besides those that are found.
     pub contact: Vec<Contact>,
     /// How peers on the same network are found.
@@ -34,17 +34,17 @@ pub struct Peers {
     /// Whether the router is asked to forward the port. The default is yes.
     pub port_mapping: Option<bool>,
     /// The address for the DHT; [`dht::USUAL`](super::dht::USUAL) if it is not set.
-    pub dht: Option<DhtDoor>,
+    pub dht: Option<DhtListen>,
     /// Nodes of the DHT that are asked first.
     pub dht_bootstrap: Vec<DhtNode>,
-    /// What the command line says about the DHT.
+    /// The DHT options of the command line.
     #[serde(skip)]
     pub dht_arguments: DhtArguments,
 }
 
 /// The addresses at which peers reach this node over QUIC, or `off`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum PeerDoor {
+pub enum PeerListen {
     /// No connections to peers, in either direction.
     Off,
     /// One or more addresses.
@@ -94,7 +94,7 @@ pub enum Contact {
 
 impl Peers {
     /// The address for the DHT, if one is set.
-    pub fn dht_door(&self) -> Option<DhtDoor> {
+    pub fn dht_door(&self) -> Option<DhtListen> {
         self.dht_arguments.door.or(self.dht)
     }
 
@@ -104,12 +104,12 @@ impl Peers {
     }
 }
 
-impl PeerDoor {
+impl PeerListen {
     /// The addresses; empty for `off`.
     pub fn addresses(&self) -> &[SocketAddr] {
         match self {
-            PeerDoor::Off => &[],
-            PeerDoor::At(addresses) => addresses,
+            PeerListen::Off => &[],
+            PeerListen::At(addresses) => addresses,
         }
     }
 
@@ -117,11 +117,11 @@ impl PeerDoor {
     ///
     /// # Errors
     /// [`DoorRefusal`].
-    pub fn of(said: &[Listen]) -> Result<PeerDoor, DoorRefusal> {
+    pub fn of(said: &[Listen]) -> Result<PeerListen, DoorRefusal> {
         let addresses: Vec<SocketAddr> = said.iter().filter_map(|one| one.address()).collect();
         match (said.len(), addresses.len()) {
             (0, _) => return Err(DoorRefusal::Nothing),
-            (_, 0) => return Ok(PeerDoor::Off),
+            (_, 0) => return Ok(PeerListen::Off),
             (all, some) if some < all => return Err(DoorRefusal::OffAndOn),
             _ => {}
         }
@@ -131,7 +131,7 @@ impl PeerDoor {
         };
         match addresses.iter().enumerate().find(twice) {
             Some((_, address)) => Err(DoorRefusal::Twice(*address)),
-            None => Ok(PeerDoor::At(addresses)),
+            None => Ok(PeerListen::At(addresses)),
         }
     }
 }
@@ -147,9 +147,9 @@ impl Lan {
 }
 
 /// All addresses of this machine, of both families.
-impl Default for PeerDoor {
-    fn default() -> PeerDoor {
-        PeerDoor::At(vec![SocketAddr::new(IpAddr::V6(Ipv6Addr::UNSPECIFIED), PEERS_PORT)])
+impl Default for PeerListen {
+    fn default() -> PeerListen {
+        PeerListen::At(vec![SocketAddr::new(IpAddr::V6(Ipv6Addr::UNSPECIFIED), PEERS_PORT)])
     }
 }
 
@@ -230,7 +230,7 @@ fn usable(address: SocketAddr, text: &str) -> Result<SocketAddr, String> {
     }
 }
 
-impl fmt::Display for PeerDoor {
+impl fmt::Display for PeerListen {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.addresses() {
             [] => f.write_str("off"),
@@ -253,8 +253,8 @@ impl fmt::Display for Contact {
     }
 }
 
-impl<'de> Deserialize<'de> for PeerDoor {
-    fn deserialize<D: Deserializer<'de>>(reader: D) -> Result<PeerDoor, D::Error> {
+impl<'de> Deserialize<'de> for PeerListen {
+    fn deserialize<D: Deserializer<'de>>(reader: D) -> Result<PeerListen, D::Error> {
         reader.deserialize_any(Lines)
     }
 }
@@ -286,23 +286,23 @@ impl<'de> Deserialize<'de> for Contact {
 struct Lines;
 
 impl<'de> de::Visitor<'de> for Lines {
-    type Value = PeerDoor;
+    type Value = PeerListen;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "a list of addresses, such as [\"[::]:{PEERS_PORT}\"], or \"off\"")
     }
 
-    fn visit_str<E: de::Error>(self, text: &str) -> Result<PeerDoor, E> {
+    fn visit_str<E: de::Error>(self, text: &str) -> Result<PeerListen, E> {
         let one = text.parse().map_err(E::custom)?;
-        PeerDoor::of(&[one]).map_err(E::custom)
+        PeerListen::of(&[one]).map_err(E::custom)
     }
 
-    fn visit_seq<A: de::SeqAccess<'de>>(self, mut list: A) -> Result<PeerDoor, A::Error> {
+    fn visit_seq<A: de::SeqAccess<'de>>(self, mut list: A) -> Result<PeerListen, A::Error> {
         let mut said = Vec::new();
         while let Some(text) = list.next_element::<String>()? {
             said.push(text.parse().map_err(de::Error::custom)?);
         }
-        PeerDoor::of(&said).map_err(de::Error::custom)
+        PeerListen::of(&said).map_err(de::Error::custom)
     }
 }
 
@@ -330,6 +330,10 @@ impl de::Visitor<'_> for OneLan {
         }
     }
 }
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `PeerListen`")]
+pub type PeerDoor = PeerListen;
 
 #[cfg(test)]
 mod tests {
@@ -360,7 +364,7 @@ mod tests {
         check("[]", Err("Write \"off\""));
         check("[\"127.0.0.1\"]", Err("write 127.0.0.1:31415"));
         check("5", Err("[\"[::]:31415\"], or \"off\""));
-        assert_eq!(PeerDoor::default().to_string(), "[::]:31415");
+        assert_eq!(PeerListen::default().to_string(), "[::]:31415");
     }
 
     #[test]

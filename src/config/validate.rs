@@ -1,6 +1,6 @@
 //! Checks that addresses for other machines come with a list of allowed clients.
 
-use super::{Config, ConfigError, door::HttpDoor, errors, file};
+use super::{Config, ConfigError, door::HttpListen, errors, file};
 use crate::dns::Access;
 
 impl Config {
@@ -11,8 +11,9 @@ impl Config {
     /// [`ConfigError::Wrong`], with the line that has the address.
     pub fn check_reach(&self) -> Result<(), ConfigError> {
         let access = Access::new(self.allow.clone());
-        let http: Vec<_> = self.http.and_then(HttpDoor::address).into_iter().collect();
-        let players: Vec<_> = self.content.listen.and_then(HttpDoor::address).into_iter().collect();
+        let http: Vec<_> = self.http.and_then(HttpListen::address).into_iter().collect();
+        let players: Vec<_> =
+            self.content.listen.and_then(HttpListen::address).into_iter().collect();
         let doors = [
             ("dns", &self.dns),
             ("dot", &self.dot),

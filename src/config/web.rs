@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use serde::Deserialize;
 
-use super::{Config, ConfigError, door::HttpDoor, file};
+use super::{Config, ConfigError, door::HttpListen, file};
 
 /// The name of the setting.
 pub(crate) const NAME: &str = "web";
@@ -18,23 +18,23 @@ const DEFAULT: [SocketAddr; 2] = [
 ];
 
 /// The addresses for a setting. Without one, `http = "off"` turns the gateway's port off, too.
-pub(crate) fn addresses(web: Option<HttpDoor>, http: HttpDoor) -> Vec<SocketAddr> {
+pub(crate) fn addresses(web: Option<HttpListen>, http: HttpListen) -> Vec<SocketAddr> {
     match (web, http) {
         (Some(web), _) => web.address().into_iter().collect(),
-        (None, HttpDoor::Off) => Vec::new(),
-        (None, HttpDoor::At(_)) => DEFAULT.to_vec(),
+        (None, HttpListen::Off) => Vec::new(),
+        (None, HttpListen::At(_)) => DEFAULT.to_vec(),
     }
 }
 
 /// Reads the setting from the file of a configuration.
-pub(crate) fn load(config: &Config) -> Result<Option<HttpDoor>, ConfigError> {
+pub(crate) fn load(config: &Config) -> Result<Option<HttpListen>, ConfigError> {
     file::load_settings(config, parse)
 }
 
-pub(super) fn parse(text: &str) -> Result<Option<HttpDoor>, toml::de::Error> {
+pub(super) fn parse(text: &str) -> Result<Option<HttpListen>, toml::de::Error> {
     #[derive(Deserialize)]
     struct File {
-        web: Option<HttpDoor>,
+        web: Option<HttpListen>,
     }
     Ok(toml::from_str::<File>(text)?.web)
 }

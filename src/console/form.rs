@@ -68,7 +68,7 @@ impl Form {
         self.refused.is_some()
     }
 
-    /// What the user entered in a field of the refused form, or else `default`.
+    /// The user's input in a field of the refused form, or else `default`.
     pub fn value<'a>(&'a self, field: &str, default: &'a str) -> &'a str {
         self.refused.as_ref().map_or(default, |form| form.input.exact(field))
     }

@@ -32,7 +32,7 @@ fn section(route: Route) -> Route {
     }
 }
 
-/// What is shown around a view.
+/// The frame around a view.
 #[derive(Default)]
 pub struct Frame<'a> {
     pub route: Option<Route>,

@@ -73,7 +73,7 @@ pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
     Ok(View::new("Home", main))
 }
 
-/// What waits for the user's vote.
+/// The proposals that wait for the user's vote.
 fn votes(console: &mut Console<'_>, has_seat: bool) -> Markup {
     match inbox::waiting(console) {
         0 if has_seat => {

@@ -1,4 +1,4 @@
-//! What waits for the user's vote, the user's own votes, and the user's requests.
+//! Proposals that wait for the user's vote, the user's own votes, and the user's requests.
 
 use std::collections::HashSet;
 
@@ -47,7 +47,7 @@ pub fn waiting(console: &mut Console<'_>) -> usize {
     console.call(calls::count_waiting(viewers)).unwrap_or(0)
 }
 
-/// What waits on one page for any of the user's keys.
+/// The items that wait on one page for any of the user's keys.
 struct Waiting<'i> {
     page: &'i InboxPage,
     items: Vec<Item<'i>>,
@@ -151,7 +151,7 @@ fn of_page(console: &mut Console<'_>, waiting: &Waiting<'_>) -> Markup {
     }
 }
 
-/// What a key should know besides proposals: hosting, replaced proposals, and removals.
+/// Notices for a key, besides proposals: hosting, replaced proposals, and removals.
 fn notices(console: &mut Console<'_>, inbox: &InboxReport) -> Markup {
     let own: Vec<OwnKey> =
         own_keys(console).iter().filter(|own| own.key == inbox.key).cloned().collect();
@@ -247,7 +247,7 @@ fn own_requests(console: &mut Console<'_>, requests: &[PetitionReport]) -> Marku
     html! { @if !requests.is_empty() { (card("Your requests", html! {}, body)) } }
 }
 
-/// What became of a request that this user made.
+/// The outcome of a request that this user made.
 fn own_request(console: &mut Console<'_>, one: &PetitionReport) -> Markup {
     use OperationState::{Open, Passed, Ratified, Sealed};
     let (reviews, voice) =

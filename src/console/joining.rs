@@ -83,7 +83,7 @@ enum Step {
 /// How far a request has come.
 struct Progress {
     step: Step,
-    /// What the step waits for, or why it has failed.
+    /// The event that the step waits for, or why the step has failed.
     words: String,
     has_failed: bool,
 }
@@ -256,7 +256,7 @@ pub fn steps_view(console: &mut Console<'_>, query: &Fields) -> Result<View, Fai
     Ok(View::new(title, main))
 }
 
-/// What the user can do at this step.
+/// The user's options at this step.
 fn next(
     console: &Console<'_>,
     join: &PendingJoin,

@@ -27,7 +27,7 @@ use crate::{
 /// it as present for a minute).
 const JUST_LEFT_SECONDS: u64 = 60;
 
-/// What this machine knows about the machines of pages. Empty where a daemon is missing or too old.
+/// This machine's view of the machines of pages. Empty where a daemon is missing or too old.
 pub struct Network {
     pub machines: Machines,
     /// `None` without peers.

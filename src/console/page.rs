@@ -61,7 +61,7 @@ impl OpenPage {
         link("page", &[("id", self.id()), ("show", show)])
     }
 
-    /// What the user's buttons do.
+    /// The verb on the user's buttons.
     fn verb(&self) -> &'static str {
         if self.seats.is_empty() { "Request" } else { "Propose" }
     }

@@ -125,7 +125,7 @@ pub fn notice(tone: Tone, title: &str, body: Markup) -> Markup {
     }
 }
 
-/// What a list shows while it is empty, with the buttons for the next step.
+/// The placeholder of an empty list, with the buttons for the next step.
 pub fn empty(symbol: Icon, title: &str, text: &str, next: Markup) -> Markup {
     html! {
         div .empty {

@@ -50,7 +50,7 @@ pub fn demonstration_card() -> Markup {
     ui::card("Demonstration", html! {}, body)
 }
 
-/// What to try in the demonstration.
+/// Suggestions to try in the demonstration.
 pub fn demonstration_view(console: &mut Console<'_>) -> Result<View, Failure> {
     let pages = console.call(calls::pages())?;
     let page = pages.iter().find(|page| page.demonstration && page.name == DEMONSTRATION_PAGE);

@@ -1,4 +1,4 @@
-//! What the buttons of the console do. Each part parses its own forms, and performs them with a client.
+//! The actions of the console's buttons. Each part parses its own forms, and performs them with a client.
 
 mod names;
 mod people;

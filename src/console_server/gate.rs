@@ -11,7 +11,7 @@ use hyper::{
 
 use crate::system;
 
-/// What a request may do.
+/// The access that a request gets.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Passage {
     /// It has the token: give it the cookie, and lead it to the folder.

@@ -12,7 +12,7 @@ use crate::{
 /// The directories in which `sudo` finds a program on every distribution.
 const ROOT_PATH: [&str; 2] = ["/usr/bin", "/usr/sbin"];
 
-/// What decides the commands.
+/// The set-up on which the commands depend.
 struct Setup {
     platform: Platform,
     /// How root starts this program.

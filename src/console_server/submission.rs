@@ -17,10 +17,10 @@ use crate::{
     console::{Fields, link},
 };
 
-/// What a valid form does. It returns the result in plain sentences, one on each line.
+/// The action of a valid form. It returns the result in plain sentences, one on each line.
 pub type Action = Box<dyn FnOnce(&mut Client, &mut Submission<'_>) -> Result<String, Refusal>>;
 
-/// What a part of the console makes of a form. `None`: the form's `act` belongs to another part.
+/// A form as one part of the console has parsed it. `None`: the form's `act` belongs to another part.
 pub type Parsed = Result<Option<Action>, Refusal>;
 
 /// Accepts a form.

@@ -36,7 +36,7 @@ struct Peer {
     has: Pieces,
     /// Requests without an answer.
     asked: usize,
-    /// What a piece usually takes, in milliseconds; 0 before the first.
+    /// The typical time for a piece, in milliseconds; 0 before the first.
     pace: u64,
     rests_until: u64,
     false_pieces: u32,
@@ -51,7 +51,7 @@ pub struct Ask {
     pub count: u32,
 }
 
-/// What became of a request.
+/// The outcome of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// So many of the pieces are stored, from the first on. The others stay open.

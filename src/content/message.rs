@@ -51,7 +51,7 @@ tagged! {
 /// A request for content.
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub enum Request {
-/// What the node has of a content: a [`Holding`].
+/// The node's pieces of a content: a [`Holding`].
         14 => Holding(HoldingOf),
 /// Some pieces: a [`PieceAnswer`].
         15 => Piece(PieceOf),
@@ -60,7 +60,7 @@ tagged! {
     }
 }
 
-/// What a node has of a content.
+/// A node's pieces of a content.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Holding {
     /// Bytes of the content; 0 if the node has nothing of it.

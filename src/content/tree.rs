@@ -19,7 +19,7 @@ pub struct Tree {
     root: Id,
 }
 
-/// What names a content and proves it.
+/// The hashes that name and prove a content.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Digested {
     /// SHA-256 of all bytes.

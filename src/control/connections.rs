@@ -34,7 +34,7 @@ pub struct Route {
     pub key: String,
     /// Participants of stored pages who named this node with `djdns host`. Long lists are cut.
     pub participants: Vec<String>,
-    /// What this user calls the node or its participants. The client fills it in, since it has the key ring.
+    /// This user's name for the node or its participants. The client fills it in, since it has the key ring.
     pub name: Option<String>,
     /// The node that forwards the packets. `None` for a direct connection.
     pub relay: Option<String>,

@@ -1,4 +1,4 @@
-//! What a daemon has counted in each hour of the last day, for the console's charts.
+//! A daemon's counters for each hour of the last day, for the console's charts.
 
 use std::collections::BTreeMap;
 
@@ -35,7 +35,7 @@ impl HourReport {
         self.sources.values().sum()
     }
 
-    /// What was counted between these totals and later totals.
+    /// The difference between these totals and later totals.
     pub(crate) fn until(&self, later: &HourReport) -> HourReport {
         let since = |(word, count): (&String, &u64)| {
             (word.clone(), count.saturating_sub(self.responses(&[word])))

@@ -29,7 +29,7 @@ impl ExcerptOf {
     }
 }
 
-/// What an excerpt shows.
+/// The subject of an excerpt.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub enum Subject {
     /// The page's report, names and signers.

@@ -21,7 +21,7 @@ pub enum FilesRequest {
     Dismiss,
 }
 
-/// What is wrong with the stored files.
+/// The problems of the stored files.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct FilesReport {
@@ -29,11 +29,11 @@ pub struct FilesReport {
     pub troubles: Vec<String>,
     /// The files that may be taken from a backup, each with the hash that a key must have.
     pub wanted: Vec<(String, Option<Id>)>,
-    /// What does not work yet after a restore, except the choice of the new node.
+    /// The steps that are left after a restore, except the choice of the new node.
     pub steps: Vec<String>,
 }
 
-/// What the machine of a backup had, beside the files in the backup.
+/// The set-up of a backup's machine, beside the files in the backup.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct OldMachine {

@@ -28,7 +28,7 @@ pub enum LightAnswer {
     Chosen {
         /// The earlier choice. True: a light copy.
         before: Option<bool>,
-        /// What happened, as a sentence.
+        /// The event, as a sentence.
         words: String,
     },
 }
@@ -42,7 +42,7 @@ pub struct LightReport {
     pub following: Following,
 }
 
-/// What only a light copy reports.
+/// The facts that only a light copy reports.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct LightFacts {
     pub seal: String,

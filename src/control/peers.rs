@@ -153,7 +153,7 @@ pub struct Neighbourhood {
     /// How the DHT is doing, as a clause. `None` if it is off.
     #[serde(default)]
     pub dht: Option<String>,
-    /// What nodes that are no peers can learn about this one, as clauses.
+    /// The facts that nodes that are no peers can learn about this node, as clauses.
     #[serde(default)]
     pub strangers: Vec<String>,
 }

@@ -346,7 +346,7 @@ pub struct OperationReport {
     #[serde(default)]
     pub votes_needed: Option<usize>,
     pub state: String,
-    /// What is missing, or why the operation does not count, as a sentence.
+    /// The reason why the operation is not ratified yet or does not count, as a sentence.
     pub reason: String,
     /// Height of the seal at which it ended.
     pub height: Option<u64>,

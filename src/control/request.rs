@@ -76,7 +76,7 @@ pub enum Request {
     ContentsAt { page: PageSelector, height: u64, after: Option<Owner> },
     /// A part of the page's bundle: from 0, or from the place that the last answer named.
     Bundle { page: PageSelector, from: u64 },
-    /// What a signer needs to create operations or ballots.
+    /// The data that a signer needs to create operations or ballots.
     Draft { page: PageSelector, author: RawKey, owners: Vec<Owner>, slots: usize },
     /// A part of a page's open operations, after the first `after`. A batch counts as one. `all` includes
     /// ended operations.
@@ -85,7 +85,7 @@ pub enum Request {
     Proposal { page: PageSelector, prefix: String },
     /// All operations of a batch, by id prefix.
     Batch { page: PageSelector, prefix: String },
-    /// What an operation or a batch has changed, by id prefix: a part, after its first `after` operations.
+    /// The changes that an operation or a batch has made, by id prefix: a part, after its first `after` operations.
     Effect { page: PageSelector, prefix: String, after: usize },
     /// Open operations that propose the same as new ones would. Changes are named by their
     /// [`fingerprint`](super::effect::fingerprint).
@@ -287,7 +287,7 @@ pub enum Answer {
     /// `None` if the page would replace no other page.
     Compared(Option<Comparison>),
     EnteredDht {
-        /// What the user has to be told, once.
+        /// A notice that the user has to see once.
         notice: Option<String>,
         is_joined: bool,
     },
@@ -339,7 +339,7 @@ pub struct WishChange {
     pub announce: Option<bool>,
 }
 
-/// What a signer needs (see [`Request::Draft`]).
+/// The data that a signer needs (see [`Request::Draft`]).
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Draft {
     pub page: Id,
@@ -386,7 +386,7 @@ pub struct Draft {
 #[error("{message}")]
 pub struct Failure {
     pub kind: FailureKind,
-    /// What happened, why, and what to do.
+    /// The failure, its cause and its remedy.
     pub message: String,
 }
 

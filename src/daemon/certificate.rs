@@ -104,7 +104,7 @@ pub struct Certificate {
     fault: Mutex<Option<String>>,
 }
 
-/// What clients need to know about a certificate.
+/// The facts about a certificate that clients need.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CertificateInfo {
     pub file: PathBuf,

@@ -29,7 +29,7 @@ pub(super) async fn run(node: Arc<Node>, peers: Arc<PeersHandle>) {
     }
 }
 
-/// What the interfaces and the peers say about this machine's addresses.
+/// This machine's addresses according to the interfaces and the peers.
 pub(super) fn evidence(peers: Option<&Peers>) -> Evidence {
     let outside = peers.map(Peers::address_evidence).unwrap_or_default();
     Evidence { interfaces: discovery::lasting_addresses(), ..outside }

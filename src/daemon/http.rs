@@ -19,7 +19,7 @@ use super::{
     log_output,
 };
 use crate::{
-    config::door::HttpDoor,
+    config::door::HttpListen,
     control::{
         people,
         running::{Mirror, MirrorStats, PageStats, PeerStats, Stats, Times, UpstreamReport},
@@ -46,7 +46,7 @@ struct StatusSource {
 ///
 /// # Errors
 /// The address is reachable from other machines and no access list covers it.
-pub fn bind(door: HttpDoor, access: &Access) -> anyhow::Result<(Option<Http>, Option<String>)> {
+pub fn bind(door: HttpListen, access: &Access) -> anyhow::Result<(Option<Http>, Option<String>)> {
     let Some(address) = door.address() else { return Ok((None, None)) };
     if !access.covers(address) {
         bail!(

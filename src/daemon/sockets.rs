@@ -12,7 +12,7 @@ use anyhow::{Context, anyhow};
 use super::{ServeOptions, http, log_output};
 use crate::{
     api::problem::{Problem, ProblemArea, ProblemKind},
-    config::{self, door::HttpDoor},
+    config::{self, door::HttpListen},
     dns::{Access, Encrypted, ListenError, Listeners, is_present},
     features::{gateway, music},
     http::Http,
@@ -30,7 +30,7 @@ pub struct BoundSockets {
     /// For the gateway's `NAME.localhost`.
     pub(super) web: Vec<TcpListener>,
     pub(super) peers: Vec<UdpSocket>,
-    /// What failed, what is used instead, and what to do, as sentences.
+    /// Each failure with its fallback and remedy, as sentences.
     pub notes: Vec<String>,
     /// Whether the first note says that port 53 could not be bound.
     lacks_default_port: bool,
@@ -57,7 +57,7 @@ pub fn open(options: &ServeOptions) -> anyhow::Result<BoundSockets> {
 /// [`open`] with the argument `--web`, for which the released [`ServeOptions`] has no field.
 pub(crate) fn open_with(
     options: &ServeOptions,
-    web: Option<HttpDoor>,
+    web: Option<HttpListen>,
 ) -> anyhow::Result<BoundSockets> {
     let mut doors = BoundSockets::bind_dns(options)?;
     let access = Access::new(options.config.allow.clone());

@@ -6,16 +6,16 @@ use std::{env, net::SocketAddr};
 
 use super::ServeOptions;
 use crate::{
-    config::{Config, door::HttpDoor, unused, web},
+    config::{Config, door::HttpListen, unused, web},
     node::Node,
     page::name::Name,
 };
 
-/// What a daemon was started with. A reload changes none of it.
+/// The options with which a daemon was started. A reload changes none of it.
 pub(super) struct Start {
     pub config: Config,
     /// The setting `web`, which is no field of `config`.
-    web: Option<HttpDoor>,
+    web: Option<HttpListen>,
     /// Whether other machines can reach a listener for clients.
     is_reachable: bool,
     is_encrypted: bool,
@@ -35,7 +35,7 @@ impl Start {
     /// `bound` are the addresses for plain DNS, including sockets from systemd, and for sites.
     pub fn new(options: &ServeOptions, bound: &[SocketAddr]) -> Start {
         let http = [Some(options.http), options.config.content.door()];
-        let http = http.into_iter().flatten().filter_map(HttpDoor::address);
+        let http = http.into_iter().flatten().filter_map(HttpListen::address);
         let mut listeners = bound.iter().copied().chain(options.encrypted.all()).chain(http);
         let peers = options.peers.iter().filter_map(unused::contact);
         Start {

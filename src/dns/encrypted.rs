@@ -120,7 +120,7 @@ impl Handshaker {
         session: &Session,
     ) -> Option<TlsStream<S>> {
         let handshake = timeout(DNS_TLS_HANDSHAKE, TlsAcceptor::from(config).accept(stream));
-        match self.while_there_is_room(handshake, session).await? {
+        match self.unless_evicted(handshake, session).await? {
             Ok(Ok(stream)) => Some(stream),
             Ok(Err(error)) => {
                 tracing::debug!(%error, from = %session.client.address, "TLS handshake failed");
@@ -131,7 +131,7 @@ impl Handshaker {
     }
 
     /// Waits for a handshake, unless the connection is evicted or the server shuts down.
-    pub(super) async fn while_there_is_room<T>(
+    pub(super) async fn unless_evicted<T>(
         &self,
         handshake: impl Future<Output = T>,
         session: &Session,

@@ -70,7 +70,7 @@ pub(super) enum FastPathOutcome {
     TooLong,
 }
 
-/// What a page has for a name.
+/// A page's data for a name.
 enum Said<'v> {
     Records(Prebuilt<'v>),
     /// NODATA or NXDOMAIN.

@@ -1,6 +1,6 @@
 //! An answer as a hickory message, cut to the length that the client accepts.
 //!
-//! What does not fit is left out record by record, and TC is set. Additional records are left out first, as whole sets.
+//! Records that do not fit are left out one by one, and TC is set. Additional records are left out first, as whole sets.
 
 use hickory_proto::{
     ProtoError,

@@ -63,7 +63,7 @@ pub enum Reply {
     Later,
 }
 
-/// What a transport has to do with a message.
+/// A transport's next step with a message.
 pub(super) enum Begun {
     /// Nothing, for this reason.
     Silence(&'static str),
@@ -88,7 +88,7 @@ pub(super) enum Via {
     Call,
 }
 
-/// What a response depends on, apart from the query.
+/// The inputs of a response, apart from the query.
 pub(super) struct Exchange {
     client: Client,
     signing: Signing,

@@ -161,7 +161,7 @@ struct State {
     owed: bool,
 }
 
-/// What the server expects from the client.
+/// The server's expectation of the client.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Patience {
     /// Nothing: the client is waiting for an answer, or no more queries are read.

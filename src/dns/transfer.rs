@@ -56,7 +56,7 @@ pub use self::{
 };
 
 use ixfr::Diff;
-use metrics::Course;
+use metrics::RunningTransfer;
 use refusal::Refusal;
 use tsig::{Fault, Malformed, Signed, Signer, Signing};
 
@@ -238,12 +238,12 @@ impl Transfers {
         &self,
         query: &Query<'_>,
         client: Client,
-    ) -> Result<Course, Box<Answer<'static>>> {
+    ) -> Result<RunningTransfer, Box<Answer<'static>>> {
         let slot = self.slots.clone().try_acquire_owned().map_err(|_| {
             self.refuse(client, query, &Refusal::Busy);
             Answer::failed(Rcode::SERVFAIL, EDE_OTHER, "too many transfers: try again later")
         })?;
-        Ok(Course::new(self.seen.clone(), client.address, slot))
+        Ok(RunningTransfer::new(self.seen.clone(), client.address, slot))
     }
 
     /// Starts the transfer of the records of `page` that a credential may change. IXFR gets the whole page too, because
@@ -254,7 +254,7 @@ impl Transfers {
         page: &Page,
         credential: Arc<Credential>,
         signer: Signer,
-        course: Course,
+        course: RunningTransfer,
     ) -> Transfer {
         // A zone's serial has 32 bits and wraps around (RFC 1982).
         let state = Sealed { serial: page.height() as u32, state: page.state().clone() };
@@ -358,7 +358,7 @@ impl Transfers {
 
     /// Answers with the newest SOA alone.
     fn soa(&self, client: Client, zone: &ZoneHistory) -> Answer<'static> {
-        self.seen.told_serial(client.address, zone.name(), zone.now().serial);
+        self.seen.count_serial_answer(client.address, zone.name(), zone.now().serial);
         let servers = self.servers(zone);
         let rdata = servers.soa_rdata(zone.name(), zone.now().serial);
         let part = Part::made(None, RecordType::SOA, apex::MADE_TTL, &rdata);

@@ -54,7 +54,7 @@ pub(super) fn count() -> usize {
     thread::available_parallelism().map_or(1, usize::from).min(DNS_WORKERS_MAX)
 }
 
-/// What a worker needs for queries that must wait.
+/// A worker's context for queries that must wait.
 #[derive(Clone)]
 pub(super) struct WorkerContext {
     pub(super) service: Service,

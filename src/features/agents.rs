@@ -56,7 +56,7 @@ pub use task::TaskState;
 
 use rows::{Handover, HeldMessage, KnownCard, Relay, decode, encode, id_of};
 
-/// What a node keeps of agents.
+/// All state of agents on a node.
 #[derive(Clone, Default)]
 pub struct Agents {
     own: OrdMap<PublicKey, Arc<OwnAgent>>,
@@ -103,7 +103,7 @@ pub struct Agents {
 const DAY: u64 = 86_400;
 
 impl Agents {
-    /// What has to be stored since the last call.
+    /// The changes to store since the last call.
     pub fn take_changes(&mut self) -> Vec<Change> {
         let mut changes = std::mem::take(&mut self.changes);
         // Both ends of a task between two agents of this node refer to the same files.

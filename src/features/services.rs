@@ -99,7 +99,7 @@ impl Refusal {
         }
     }
 
-    /// What the refusal means for this caller.
+    /// The refusal as an error for this caller.
     pub fn error(self, caller: Caller) -> ServiceError {
         match (self, caller) {
             (Refusal::NotShared, _) => ServiceError::NotShared,

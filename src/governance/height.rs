@@ -53,7 +53,7 @@ struct Candidate {
     is_judged: bool,
 }
 
-/// What a step has led to.
+/// The result of a step.
 #[derive(Default)]
 pub struct Stepped {
     /// Whether there is something new to send.
@@ -99,7 +99,7 @@ pub struct OpenRounds {
     pub version: u64,
 }
 
-/// What a peer is missing.
+/// The messages that a peer is missing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum News {
     None,
@@ -109,7 +109,7 @@ pub enum News {
     Own,
 }
 
-/// What a node stores of an open height.
+/// The stored state of an open height.
 #[derive(Serialize, Deserialize)]
 struct Journal {
     place: PageHeight,
@@ -182,7 +182,7 @@ impl OpenHeight {
         codec::decode::<Journal>(journal, usize::MAX).ok().map(|stored| stored.place.height)
     }
 
-    /// What to store before anything is sent.
+    /// The bytes to store before anything is sent.
     pub fn journal(&self) -> Vec<u8> {
         let Memory { round, locked, valid } = self.rounds.memory();
         let me = self.rounds.me();
@@ -222,7 +222,7 @@ impl OpenHeight {
         &self.electorate
     }
 
-    /// What the exchange with peers needs to know. None: no seal is being decided.
+    /// The state that the exchange with peers needs. None: no seal is being decided.
     pub fn open_rounds(&self) -> Option<OpenRounds> {
         // It has to ask its peers before it can join a height that other nodes have opened.
         let is_open = self.is_open() || self.is_silent() && !self.votes.is_empty();
@@ -461,10 +461,10 @@ impl OpenHeight {
             == (self.place.page, self.place.height, self.place.previous);
         let is_named = self.proposals.values().any(|proposal| proposal.seal == id)
             || self.votes.values().any(|vote| vote.seal == id);
-        let has_room = is_named || self.candidates.len() < CANDIDATES_MAX;
+        let has_capacity = is_named || self.candidates.len() < CANDIDATES_MAX;
         if !follows
             || seal.contents != contents.root()
-            || !has_room
+            || !has_capacity
             || self.candidates.contains_key(&id)
         {
             return false;
@@ -745,7 +745,7 @@ fn place_above(page: &Governance) -> PageHeight {
     PageHeight { page: page.page().id(), height: head.height + 1, previous: head.seal }
 }
 
-/// What a node finds about a proposed seal, and the page under it. None: statements that it lists are not here.
+/// A node's judgement of a proposed seal, and the page under that seal. None: statements that it lists are not here.
 fn judged(
     page: &Governance,
     value: &Value,

@@ -56,7 +56,7 @@ pub struct Proposed {
     pub seal: Id,
 }
 
-/// What this node found about a proposed seal (S4).
+/// This node's judgement of a proposed seal (S4).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Judgement {
     /// It can never be applied.
@@ -67,7 +67,7 @@ pub enum Judgement {
     Fresh,
 }
 
-/// What this node says.
+/// A message that this node sends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Action {
     Vote(Vote),
@@ -90,7 +90,7 @@ enum Phase {
     Decided,
 }
 
-/// What a node must remember for as long as the height is open, besides its own votes (S5).
+/// The state that a node must keep for as long as the height is open, besides its own votes (S5).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Memory {
     pub round: u32,
@@ -185,7 +185,7 @@ impl Rounds {
         Rounds { round, locked, valid, ..Rounds::new(me) }
     }
 
-    /// What to store before anything is sent.
+    /// The bytes to store before anything is sent.
     pub fn memory(&self) -> Memory {
         Memory { round: self.round, locked: self.locked, valid: self.valid }
     }
@@ -555,7 +555,7 @@ impl Rounds {
         self.judged.get(seal).is_some_and(|judged| *judged >= Judgement::Replays)
     }
 
-    /// What a quorum has voted for in a step, if it has: a seal, or none.
+    /// The value that a quorum has voted for in a step, if there is one: a seal, or none.
     fn with_quorum(&self, round: u32, step: Step, electorate: &Electorate) -> Option<Option<Id>> {
         let slot = self.votes.get(&(round, step))?;
         if electorate.power(slot.keys()) < electorate.quorum {

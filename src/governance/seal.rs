@@ -47,7 +47,7 @@ pub struct Contents {
     pub presences: Vec<Id>,
     /// In the order in which they apply.
     pub operations: Vec<Id>,
-    /// What the operations rest on: batches and ballots, sorted.
+    /// The statements that the operations rest on: batches and ballots, sorted.
     pub batches: Vec<Id>,
     pub ballots: Vec<Id>,
 }

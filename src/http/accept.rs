@@ -147,7 +147,7 @@ const BUSY: u8 = 1;
 /// The end of the response is in the write buffer.
 const FLUSHING: u8 = 2;
 
-/// What one connection is doing.
+/// The activity of one connection.
 #[derive(Default)]
 pub(crate) struct Activity {
     state: AtomicU8,

@@ -41,7 +41,7 @@ pub const DHT_LOOK_LEAST: Duration = Duration::from_millis(250);
 /// Interval at which nodes of the DHT are remembered (choice).
 pub const DHT_SAVED_EVERY: Duration = Duration::from_secs(3600);
 
-/// What this node stores for others, if it can be reached: keys, addresses for each, and items of up to 1000 bytes
+/// The values that this node stores for other nodes, if it can be reached: keys, addresses for each, and items of up to 1000 bytes
 /// (choice: 5 MB in all).
 pub const DHT_SERVED_KEYS_MAX: usize = 500;
 pub const DHT_SERVED_ADDRESSES_MAX: usize = 100;

@@ -32,7 +32,7 @@ pub(crate) struct Tool {
     pub(crate) run: fn(&mut Call) -> Result<Value>,
 }
 
-/// What a tool changes. An assistant decides by this whether to ask its user first.
+/// The effect of a tool. An assistant decides by this whether to ask its user first.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Effect {
     Reads,

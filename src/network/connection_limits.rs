@@ -36,7 +36,7 @@ pub(crate) fn neighbourhood(address: IpAddr) -> Neighbourhood {
     }
 }
 
-/// What to do with an inbound handshake.
+/// The verdict on an inbound handshake.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     /// Continue it.
@@ -162,7 +162,7 @@ impl ConnectionLimits {
         } else {
             (taken.inbound, bounds.inbound)
         };
-        if count >= most || !taken.room_for(neighbourhood, bounds.per_address) {
+        if count >= most || !taken.has_capacity_for(neighbourhood, bounds.per_address) {
             return None;
         }
         *taken.count(outbound, false) += 1;
@@ -196,7 +196,7 @@ impl ConnectionLimits {
 }
 
 impl Taken {
-    fn room_for(&self, neighbourhood: Neighbourhood, most: usize) -> bool {
+    fn has_capacity_for(&self, neighbourhood: Neighbourhood, most: usize) -> bool {
         neighbourhood.is_none_or(|ip| self.by_neighbourhood.get(&ip).is_none_or(|n| *n < most))
     }
 

@@ -254,16 +254,16 @@ async fn call(
         let later = NETWORK_NEXT_ADDRESS * at as u32;
         calls.spawn(async move { call_one(&shared, address, later).await });
     }
-    let mut most_telling = None;
+    let mut most_specific = None;
     while let Some(done) = calls.join_next().await {
         match done {
             Ok(Ok(connected)) => return Ok(connected),
-            Ok(Err(error)) => most_telling = Some(more_telling(most_telling, error)),
+            Ok(Err(error)) => most_specific = Some(more_specific(most_specific, error)),
             // The runtime shuts down.
             Err(_) => {}
         }
     }
-    Err(most_telling.unwrap_or(ConnectError::Closed))
+    Err(most_specific.unwrap_or(ConnectError::Closed))
 }
 
 async fn call_one(
@@ -292,7 +292,7 @@ async fn call_one(
 }
 
 /// Chooses the more specific of two errors.
-fn more_telling(one: Option<ConnectError>, other: ConnectError) -> ConnectError {
+fn more_specific(one: Option<ConnectError>, other: ConnectError) -> ConnectError {
     let rank = |error: &ConnectError| match error {
         ConnectError::Unreachable { .. } => 0,
         ConnectError::TimedOut { .. } => 1,

@@ -91,7 +91,7 @@ impl Network {
         self.0.relaying.switch.is_own(key)
     }
 
-    /// What this node has forwarded.
+    /// The traffic that this node has forwarded.
     pub(crate) fn relay_stats(&self) -> RelayStats {
         self.0.relaying.switch.stats()
     }

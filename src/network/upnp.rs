@@ -60,7 +60,7 @@ impl Default for Routers {
 const SSDP: Ipv4Addr = Ipv4Addr::new(239, 255, 255, 250);
 const SSDP_PORT: u16 = 1900;
 
-/// What stays the same while a [`Mapping`] runs.
+/// The settings that stay the same while a [`Mapping`] runs.
 pub(crate) struct Settings {
     pub routers: Routers,
     /// The external port of an earlier run. It is requested first.
@@ -72,7 +72,7 @@ pub(crate) struct Settings {
     pub ticks: fn() -> u64,
 }
 
-/// What to map in the machine's current network.
+/// The addresses to map in the machine's current network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Targets {
     pub v4: Option<Target>,

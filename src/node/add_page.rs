@@ -123,7 +123,7 @@ impl Node {
         self.put(&mut state, page);
         self.restore_late(&mut state, &id);
         self.keep_fresh(&mut state, &id, self.now());
-        self.tell_change(&id);
+        self.notify_change(&id);
         drop(state);
         self.replace_by_whole(&id);
     }

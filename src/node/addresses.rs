@@ -32,7 +32,7 @@ use crate::{
 /// The types of address records, in the order of [`Addresses::of`].
 pub(crate) const ADDRESS_TYPES: [RecordType; 2] = [RecordType::A, RecordType::AAAA];
 
-/// What is known about one address of this machine.
+/// The evidence for one address of this machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Reading {
     Known(IpAddr),
@@ -69,7 +69,7 @@ impl Addresses {
     }
 }
 
-/// What all sources say about this machine's addresses.
+/// The evidence of all sources for this machine's addresses.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Evidence {
     /// The lasting addresses of the interfaces, the best first.

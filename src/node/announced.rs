@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, sync::Mutex};
 use super::{Node, sentence};
 use crate::{control::request::Failure, id::Id, limits::WISHES_MAX, mutex::lock, store::files};
 
-/// What a person said about announcing each page; `None` before the file is read.
+/// The user's setting for announcing each page; `None` before the file is read.
 #[derive(Default)]
 pub struct Announced(Mutex<Option<BTreeMap<Id, bool>>>);
 
@@ -23,7 +23,7 @@ impl Node {
         said.unwrap_or_else(|| held.is_some_and(|held| self.is_hosted(&held)))
     }
 
-    /// What a person said about announcing a page, if anything.
+    /// The user's setting for announcing a page, if there is one.
     pub(super) fn announce_setting(&self, page: &Id) -> Option<bool> {
         self.with_announced(|rows| rows.get(page).copied())
     }

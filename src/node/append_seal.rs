@@ -22,7 +22,7 @@ use crate::{
     store::Record,
 };
 
-/// What is known about a seal before it is appended.
+/// The facts that are known about a seal before it is appended.
 pub(super) enum SealOrigin<'a> {
     /// This node has judged it, and counted its precommits.
     Decided(&'a SealProposal),

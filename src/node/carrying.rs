@@ -8,7 +8,7 @@ use crate::{
     store::page_files::PageFile,
 };
 
-/// What the file `carried` of a page holds.
+/// The contents of a page's file `carried`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Stored {
     /// It has not been read since the start.

@@ -75,7 +75,7 @@ impl Node {
             held.height = Some(height);
             // The others are to be asked what they know.
             if is_due && !is_alone {
-                self.tell_change(id);
+                self.notify_change(id);
             }
             return false;
         }
@@ -119,7 +119,7 @@ impl Node {
         let has_opened = !was_open && height.is_open();
         state.of(id).height = Some(height);
         if has_spoken || has_opened {
-            self.tell_change(id);
+            self.notify_change(id);
         }
         false
     }
@@ -292,7 +292,7 @@ impl Node {
         height.map_or(News::None, |height| height.news_for(peer))
     }
 
-    /// What a peer lacks, as a request.
+    /// The messages that a peer lacks, as a request.
     pub(crate) fn round_request(&self, id: &Id, peer: &PublicKey) -> Option<RoundMessages> {
         let mut state = self.state();
         let height = state.of(id).height.as_mut()?;
@@ -333,7 +333,7 @@ impl Node {
             let is_sealed = self.step_height(&mut state, id, false, self.now());
             // Nodes that are not connected to this peer get its votes through this node.
             if !is_sealed && !is_answer {
-                self.tell_change(id);
+                self.notify_change(id);
             }
         }
         let Some(height) = state.of(id).height.as_mut().filter(|_| !is_answer) else {

@@ -1,4 +1,4 @@
-//! What a node remembers about the DHT between runs: whether it may enter, known nodes, and its public address (D3, D9).
+//! The DHT state that a node keeps between runs: whether it may enter, known nodes, and its public address (D3, D9).
 //!
 //! The file has one line for each fact. Older versions read the lines that are addresses, and ignore the rest.
 

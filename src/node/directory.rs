@@ -28,7 +28,7 @@ pub(crate) struct Directory {
     changed: BTreeSet<Id>,
 }
 
-/// What the indexes have of one page.
+/// The index entries of one page.
 struct Listed {
     name: Name,
     people: Vec<(RawKey, String)>,

@@ -7,7 +7,7 @@ use crate::{
     page::{Page, entry::RecordSets, name::Owner, record::RecordType, trie::Trie},
 };
 
-/// What to find. An [`EntryIndex`] is always used with the same filter.
+/// The entries to find. An [`EntryIndex`] is always used with the same filter.
 pub(super) struct Filter<'a> {
     /// An entry without a record of these types is not decoded.
     pub types: &'a [RecordType],

@@ -42,7 +42,7 @@ pub fn keep_evidence(
     page.forks = Some(forks);
     page.open_set = None;
     node.show_trouble(state, id);
-    node.tell_change(id);
+    node.notify_change(id);
     Ok(true)
 }
 

@@ -95,7 +95,7 @@ impl Node {
     fn attestations_changed(&self, state: &mut State, id: &Id, now: u64) {
         state.open_set_changed(id);
         self.refresh_page(state, id, now);
-        self.tell_change(id);
+        self.notify_change(id);
     }
 
     /// Serves a page as fresh or stale. A forked page is always stale, and so is one that waits for

@@ -403,11 +403,11 @@ impl Node {
         };
         if let Some(id) = id.filter(|id| !is_stored(id)) {
             let mut state = self.state();
-            state.update(id, |page| page.lacks_room = false);
+            state.update(id, |page| page.lacks_disk_space = false);
             state.drop_download(id);
             // Kept only for trusted pages, which `djdns status` reports.
             if is_full && state.anchors.values().any(|page| page == id) {
-                state.of(id).lacks_room = true;
+                state.of(id).lacks_disk_space = true;
             }
             drop(state);
             if let Err(error) = self.store.forget(id)
@@ -430,7 +430,7 @@ impl Node {
 
     /// Whether the disk was full when this trusted page was fetched last.
     pub(crate) fn is_out_of_space(&self, id: &Id) -> bool {
-        self.state().pages.get(id).is_some_and(|page| page.lacks_room)
+        self.state().pages.get(id).is_some_and(|page| page.lacks_disk_space)
     }
 
     /// The fetched parts of a page's state, with which a restarted download goes on.

@@ -24,7 +24,7 @@ impl Node {
             || awake.min(connected.unwrap_or_default()) >= HEARD_CONNECTED_MIN
     }
 
-    /// What to ask a peer that holds a page. None if all nodes of the page were heard of lately.
+    /// The request for a peer that holds a page. None if all nodes of the page were heard of lately.
     pub(crate) fn heard_request(&self, id: &Id, peer: &PublicKey) -> Option<Request> {
         let (page, own) = (self.page(id)?, self.key());
         let nodes = page.speakers().map(|speaker| speaker.node);

@@ -46,7 +46,7 @@ const OWN_KEYS: &str = "users";
 /// The part of the light copies that is outside the node's state.
 #[derive(Default)]
 pub(crate) struct LightFiles {
-    /// What is on disk. Lock it before the node's state, never after.
+    /// The copies as they are on disk. Lock it before the node's state, never after.
     saved: Mutex<BTreeMap<Id, Saved>>,
     /// Notified when a light copy has changed or was removed.
     pub changed: Notify,
@@ -113,7 +113,7 @@ impl Node {
         own.extend(keys);
         own.drain(..own.len().saturating_sub(LIGHT_OWN_KEYS_MAX));
         let bytes: Vec<u8> = own.iter().flat_map(|key| *key.as_bytes()).collect();
-        state.light.copies.keys().for_each(|id| self.tell_change(id));
+        state.light.copies.keys().for_each(|id| self.notify_change(id));
         drop(state);
         self.store.set_light_file(OWN_KEYS, &bytes).map_err(sentence)
     }
@@ -160,7 +160,7 @@ impl Node {
         was_forbidden == is_allowed
     }
 
-    /// What the user chose for a page. True: a light copy.
+    /// The user's choice for a page. True: a light copy.
     pub(crate) fn light_choice(&self, id: &Id) -> Option<bool> {
         self.state().light.choices.get(id).copied()
     }
@@ -241,7 +241,7 @@ impl Node {
             self.view.store(Arc::new(self.view.load().without_trouble(id)));
             self.show_trouble(&state, id);
         }
-        self.tell_change(id);
+        self.notify_change(id);
         drop(state);
         self.light.changed.notify_waiters();
         self.save_light_copy(id);
@@ -300,7 +300,7 @@ impl Node {
             self.show_light_copy(&mut state, copy, now);
         }
         if is_new {
-            self.tell_change(&id);
+            self.notify_change(&id);
         }
         drop(state);
         self.light.changed.notify_waiters();

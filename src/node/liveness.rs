@@ -18,7 +18,7 @@ const SEAL_OVERDUE_AFTER: Duration = Duration::from_secs(60);
 /// How late the renewal of an attestation may arrive (choice: nodes check each minute, and clocks differ).
 const RENEWAL_DELAY: Duration = Duration::from_secs(600);
 
-/// What the nodes of one page have signed lately.
+/// The recent signatures of the nodes of one page.
 #[derive(Clone, Debug)]
 pub(crate) struct Liveness {
     attestations: Attestations,
@@ -54,7 +54,7 @@ impl Liveness {
 }
 
 impl Node {
-    /// What the nodes of a page have signed lately.
+    /// The recent signatures of the nodes of a page.
     pub(crate) fn liveness(&self, page: &Governance) -> Liveness {
         let now = self.now();
         let earlier = now.saturating_sub(SEAL_OVERDUE_AFTER.as_secs());

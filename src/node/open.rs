@@ -49,7 +49,7 @@ enum LogContents {
     TooLarge(TooLarge),
 }
 
-/// What a log lacks.
+/// The gaps of a log.
 #[derive(Default)]
 struct Defects {
     repair: Option<Repair>,

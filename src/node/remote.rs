@@ -334,7 +334,7 @@ impl Node {
                         Verdict::New
                     }
                     Err(Refusal::Known) => Verdict::Known,
-                    Err(_) if state.is_listed(id, &statement) => Verdict::New,
+                    Err(_) if state.keep_if_listed(id, &statement) => Verdict::New,
                     Err(refusal) => {
                         has_refused = true;
                         Verdict::NotNow(refusal.to_string())
@@ -393,7 +393,7 @@ impl Node {
         held.governance = Some(page);
         self.keep_fresh(state, &id, self.now());
         self.note_site_change(id);
-        self.tell_change(&id);
+        self.notify_change(&id);
     }
 
     /// Appends statements of a peer to the log, durably.

@@ -40,10 +40,10 @@ impl Node {
         }
         let damage = state.remove(id).and_then(|page| page.damage);
         self.hide_page(&state, id);
-        self.tell_secondaries(id);
+        self.notify_secondaries(id);
         // A thread that holds one of the locks below may wait for the state.
         drop(state);
-        self.tell_change(id);
+        self.notify_change(id);
         self.inboxes.forget(id);
         self.outboxes.forget(id);
         self.last_queried().forget(id);

@@ -36,7 +36,7 @@ use last_queried::LastQueried;
 use policy::{Bounds, Reason, Row};
 
 /// How many pages and bytes may be kept only for queries.
-pub const USUAL_BOUNDS: Bounds = Bounds { pages: ASKED_PAGES_MAX, bytes: ASKED_BYTES_MAX };
+pub const DEFAULT_BOUNDS: Bounds = Bounds { pages: ASKED_PAGES_MAX, bytes: ASKED_BYTES_MAX };
 
 /// The pages that are removed last only because their seats name this node (choice: the pages of many friends, and most of
 /// the space stays free for queries).
@@ -316,9 +316,9 @@ mod tests {
         limit_sealed(rows.iter_mut().collect(), Some(5));
         assert_eq!(rows.iter().filter(|row| row.is_hosted).count(), SEALED_BOUNDS.pages);
         assert!(!rows[0].is_hosted);
-        assert_eq!(policy::to_remove(&rows, USUAL_BOUNDS, Some(5)), []);
+        assert_eq!(policy::to_remove(&rows, DEFAULT_BOUNDS, Some(5)), []);
         rows.push(row(100, false, 9));
-        let gone = policy::to_remove(&rows, Bounds { pages: 100, ..USUAL_BOUNDS }, Some(5));
+        let gone = policy::to_remove(&rows, Bounds { pages: 100, ..DEFAULT_BOUNDS }, Some(5));
         assert!(matches!(gone[..], [(page, Reason::Room)] if page != rows[100].page));
     }
 }

@@ -17,7 +17,7 @@ use crate::{
     store::{Store, files},
 };
 
-/// What a node knows about its clocks.
+/// The state of a node's clocks.
 pub(super) struct ClockState {
     /// How long the wall clock has run without a jump.
     run: Mutex<ClockRun>,

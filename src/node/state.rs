@@ -58,13 +58,13 @@ pub(crate) struct PageState {
     pub below: Option<Page>,
     /// Why its log cannot be read.
     pub damage: Option<Damage>,
-    /// What it has yet to regain after its log was damaged (T3).
+    /// The data that it has yet to regain after its log was damaged (T3).
     pub repair: Option<Repair>,
     /// Ballots and batches that stored seals list and that its log lacks.
     pub gaps: BTreeSet<Id>,
     /// Seals that contradict those held, and the operator's decisions between them (T4).
     pub forks: Option<Arc<Forks>>,
-    /// What nodes attest as the newest seal (T6).
+    /// The nodes' attestations of the newest seal (T6).
     pub attestations: Attestations,
     /// The attestations, added up.
     pub count: Count,
@@ -74,11 +74,11 @@ pub(crate) struct PageState {
     pub next_seal: Option<u64>,
     /// Why this node does not seal it although it could.
     pub held_back: Option<String>,
-    /// What the nodes of its seats say about its next seal (S3).
+    /// The votes of the nodes of its seats on its next seal (S3).
     pub height: Option<OpenHeight>,
-    /// What is stored of that (S9).
+    /// The stored part of `height` (S9).
     pub carried: Stored,
-    /// When that may be stored again, in ticks.
+    /// When `height` may be stored again, in ticks.
     pub carried_pause: u64,
     /// The connected peers that hold it.
     pub peers: PagePeers,
@@ -99,7 +99,7 @@ pub(crate) struct PageState {
     pub shortened_bytes: u64,
     /// Nodes that voted for two seals, with the last height of that.
     pub contradicting: BTreeMap<PublicKey, u64>,
-    /// Whether it has changed since that was looked at.
+    /// Whether the page has changed since this flag was last cleared.
     pub is_changed: bool,
     /// When it was loaded or last changed, in seconds since 1970 (UTC).
     pub changed_at: u64,
@@ -114,8 +114,8 @@ pub(crate) struct PageState {
     /// Parts of a state that is being fetched.
     pub download: Option<PartialState>,
     /// Whether the disk was full when it was fetched last. Only kept of trusted pages.
-    pub lacks_room: bool,
-    /// What is served until its log is read.
+    pub lacks_disk_space: bool,
+    /// The image that is served until its log is read.
     pub image: Option<PageView>,
 }
 
@@ -185,8 +185,8 @@ impl State {
         }
     }
 
-    /// Keeps a statement that does not count, if the next seal may apply it all the same (S4).
-    pub fn is_listed(&mut self, id: &Id, statement: &Statement) -> bool {
+    /// Keeps a statement that does not count, if the next seal may apply it all the same (S4). Returns whether it is kept.
+    pub fn keep_if_listed(&mut self, id: &Id, statement: &Statement) -> bool {
         let Some(page) = self.pages.get_mut(id) else { return false };
         let is_listed = page.height.as_mut().is_some_and(|height| height.take_listed(statement));
         if is_listed {
@@ -207,7 +207,7 @@ impl State {
         held.unwrap_or_else(|| CertificateChain::new(page.page()))
     }
 
-    /// What nodes attest of a page (T6).
+    /// The nodes' attestations of a page (T6).
     pub fn attestations(&self, id: &Id) -> Attestations {
         self.pages.get(id).map(|page| page.attestations.clone()).unwrap_or_default()
     }

@@ -1,4 +1,4 @@
-//! What a node does about its small files: it checks them, and reports those that are lost or not stored yet.
+//! The care of a node's small files: it checks them, and reports those that are lost or not stored yet.
 
 use super::{Node, sentence};
 use crate::{
@@ -26,7 +26,7 @@ impl Node {
         !choices.iter().any(|file| self.store.is_lost(file))
     }
 
-    /// What the machine of a restored backup had, until all of it works here or the user dismisses it.
+    /// The set-up of the machine of a restored backup, until all of it works here or the user dismisses it.
     pub(crate) fn old_machine(&self) -> Option<OldMachine> {
         serde_json::from_slice(&self.store.load(files::OLD_MACHINE)).ok()
     }

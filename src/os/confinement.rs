@@ -19,7 +19,7 @@ pub(crate) use linux::*;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
 pub(crate) use portable::*;
 
-/// What a program may do.
+/// The permissions of a program.
 pub(crate) struct Rules {
     pub files: FileAccess,
     pub has_network: bool,
@@ -53,7 +53,7 @@ pub(crate) enum Ending {
     Signal(i32),
 }
 
-/// What the processes use at one moment.
+/// The resources that the processes use at one moment.
 #[derive(Debug, Default)]
 pub(crate) struct Usage {
     pub processes: usize,

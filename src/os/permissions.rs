@@ -19,7 +19,7 @@ pub(crate) use windows::*;
 
 use super::platform::Platform;
 
-/// What a message adds about the [`exposed_mode`] of a file. Windows has no modes.
+/// A note about the [`exposed_mode`] of a file, for a message. Windows has no modes.
 pub(crate) fn mode_note(mode: u32) -> String {
     match Platform::CURRENT {
         Platform::Linux | Platform::MacOs => format!(" (mode {mode:04o})"),

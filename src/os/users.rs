@@ -16,7 +16,7 @@ pub(crate) use portable::all;
 #[cfg(windows)]
 pub(crate) use windows::{all, effective_id, effective_id as real_id, name};
 
-/// What stands for a user: a number on Unix, a security identifier on Windows. It is `Copy`, `Ord`, `Hash` and `Display`.
+/// The id of a user: a number on Unix, a security identifier on Windows. It is `Copy`, `Ord`, `Hash` and `Display`.
 #[cfg(unix)]
 pub(crate) type UserId = u32;
 #[cfg(windows)]

@@ -1,4 +1,4 @@
-//! What the Windows variants of the other modules share: strings, errors, handles, accounts and security descriptors.
+//! Code that the Windows variants of the other modules share: strings, errors, handles, accounts and security descriptors.
 
 mod security;
 mod sid;

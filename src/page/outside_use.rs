@@ -19,7 +19,7 @@ pub(crate) const RESERVED: [&str; 12] = [
     "test",
 ];
 
-/// What a name is used for outside the pages.
+/// The use of a name outside the pages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum OutsideUse {
     /// It is at or below a top-level domain of the public DNS.

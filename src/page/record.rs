@@ -127,7 +127,7 @@ impl fmt::Debug for RecordType {
 #[error("`{word}` is not a record type: {hint}", word = .0, hint = instead(.0))]
 pub struct UnknownType(pub String);
 
-/// What to write instead of a name that providers show in place of a type.
+/// The type to write instead of a name that providers show in place of a type.
 fn instead(word: &str) -> &'static str {
     match &*word.to_ascii_uppercase() {
         "ALIAS" | "ANAME" => {

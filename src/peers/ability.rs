@@ -35,7 +35,7 @@ pub enum Family {
 /// Whether a peer understands a family; `None` before its first answer, for which all other requests wait.
 type Ability = Arc<tokio::sync::Mutex<Option<bool>>>;
 
-/// What is known of the connected peers.
+/// The known abilities of the connected peers.
 #[derive(Default)]
 pub struct Abilities(Mutex<HashMap<(PublicKey, Family), Ability>>);
 

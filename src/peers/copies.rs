@@ -28,7 +28,7 @@ use crate::{
     system,
 };
 
-/// What the peers had of a page's content when they were asked last.
+/// The content of a page that the peers had when they were asked last.
 #[derive(Default)]
 struct Known {
     peers: BTreeMap<PublicKey, Had>,

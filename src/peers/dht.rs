@@ -27,7 +27,7 @@ use crate::{
     beacon::Short,
     config::{
         self,
-        dht::{DhtDoor, DhtNode},
+        dht::{DhtListen, DhtNode},
     },
     discovery::dht::{Dht, Role, agenda::Agenda, is_public},
     id::Id,
@@ -59,8 +59,8 @@ impl DhtSettings {
     /// The settings of the section `[peers]`. `None` if the DHT is off.
     pub fn of(peers: &config::peers::Peers) -> Option<DhtSettings> {
         let (address, is_chosen) = match peers.dht_door() {
-            Some(DhtDoor::Off) => return None,
-            Some(DhtDoor::At(address)) => (address, true),
+            Some(DhtListen::Off) => return None,
+            Some(DhtListen::At(address)) => (address, true),
             None => (config::dht::USUAL, false),
         };
         Some(DhtSettings { address, is_chosen, nodes: peers.dht_nodes() })
@@ -216,7 +216,7 @@ impl DhtService {
         })
     }
 
-    /// What strangers can learn from the DHT, as a clause.
+    /// The facts that strangers can learn from the DHT, as a clause.
     pub fn seen_by_strangers(&self) -> Option<String> {
         let State { dht, announced, sought, .. } = self.state();
         dht?;

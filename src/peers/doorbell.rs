@@ -353,7 +353,7 @@ impl Shared {
         });
     }
 
-    /// What a person can do about nodes that were found and not reached, while a page has no peer.
+    /// Advice about nodes that were found and not reached, while a page has no peer.
     pub(super) fn unreached(&self) -> Vec<String> {
         let failed = self.doorbell.last_failed(system::ticks()).filter(|_| self.dht.is_isolated());
         failed.map(|address| advice(address, &self.reachability())).into_iter().collect()

@@ -22,8 +22,8 @@ impl LogLimiter {
     pub fn count(&self, what: &str) -> Option<u64> {
         let mut counts = lock(&self.0);
         let kind: String = what.chars().take(KIND_LETTERS).collect();
-        let has_room = counts.len() < COMPLAINTS_KINDS_MAX || counts.contains_key(&kind);
-        let count = counts.entry(if has_room { kind } else { String::new() }).or_default();
+        let has_capacity = counts.len() < COMPLAINTS_KINDS_MAX || counts.contains_key(&kind);
+        let count = counts.entry(if has_capacity { kind } else { String::new() }).or_default();
         *count += 1;
         (*count <= COMPLAINTS_SAID || count.is_power_of_two()).then_some(*count)
     }

@@ -55,8 +55,9 @@ impl MissingPages {
     /// Registers a waiting query. Returns `None` if waiting makes no sense or there is no room.
     /// Every successful call needs a call of [`MissingPages::leave`].
     pub fn enter(&mut self, page: &Id, now: u64) -> Option<watch::Receiver<Option<bool>>> {
-        let has_room = self.waiting < MISS_WAITING_MAX;
-        let search = self.pages.get_mut(page).filter(|search| has_room && search.may_wait(now))?;
+        let has_capacity = self.waiting < MISS_WAITING_MAX;
+        let search =
+            self.pages.get_mut(page).filter(|search| has_capacity && search.may_wait(now))?;
         search.waiting += 1;
         self.waiting += 1;
         Some(search.outcome.subscribe())

@@ -122,7 +122,7 @@ pub(crate) async fn changed(watched: &mut Option<watch::Receiver<State>>) {
     }
 }
 
-/// What to map in this machine's current network.
+/// The addresses to map in this machine's current network.
 fn targets(listening: &[SocketAddr], routers: &Routers) -> Targets {
     // A search at one address is for a router of a test, which is not the gateway.
     let is_real = routers.search_at.ip().is_multicast();
@@ -212,7 +212,7 @@ mod tests {
         let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
         socket.set_nonblocking(true).unwrap();
         let port = socket.local_addr().unwrap().port();
-        let asked_max = crate::node::retention::USUAL_BOUNDS;
+        let asked_max = crate::node::retention::DEFAULT_BOUNDS;
         let (node, contacts) = (node(), Vec::new());
         let known = remembered(&node);
         let options = Options { contacts, lan: Lan::Off, port_mapping, asked_max, dht: None };

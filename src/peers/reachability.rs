@@ -38,7 +38,7 @@ tagged! {
     }
 }
 
-/// What is known about this node as the internet sees it.
+/// This node as the internet sees it.
 #[derive(Default)]
 pub(super) struct Outside {
     state: Mutex<State>,
@@ -83,7 +83,7 @@ pub(crate) struct Reachability {
     pub(super) port: u16,
 }
 
-/// What lies between this node and the internet.
+/// The kind of router between this node and the internet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Way {
     /// The machine has the public address itself, or the user has configured it.

@@ -32,7 +32,7 @@ impl Peers {
         self.shared.network().inspect(|network| network.set_relay_limits(limits));
     }
 
-    /// What this node has relayed, and how many of its own peers are relayed.
+    /// The traffic that this node has relayed, and how many of its own peers are relayed.
     pub(crate) fn relay_stats(&self) -> (RelayStats, usize) {
         let of = |network: &Network| {
             (network.relay_stats(), network.peers().iter().filter(|look| look.is_relayed()).count())
@@ -68,7 +68,7 @@ impl Retry {
     }
 }
 
-/// What [`Shared::maintain_relaying`] remembers.
+/// The state of [`Shared::maintain_relaying`].
 #[derive(Default)]
 struct Upgrades {
     retries: BTreeMap<PublicKey, Retry>,

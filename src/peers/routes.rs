@@ -36,7 +36,7 @@ impl Peers {
         Connections { reachability, in_dht: self.shared.dht.is_joined(), routes }
     }
 
-    /// What to do on a machine that has only IPv6, and has found no peer.
+    /// Advice for a machine that has only IPv6, and has found no peer.
     pub(super) fn ipv4_advice(&self) -> Option<&'static str> {
         (self.shared.has_only_ipv6() && self.stats().connected == 0).then_some(
             "this machine has no IPv4, so it needs a reachable node with IPv6, and has found none\n\

@@ -8,7 +8,7 @@ use std::{
 use socket2::{Domain, Protocol, Socket, Type};
 
 use crate::{
-    config::peers::PeerDoor,
+    config::peers::PeerListen,
     limits::NETWORK_UDP_BUFFER_BYTES,
     os::{
         platform::Platform,
@@ -21,14 +21,14 @@ use crate::{
 #[derive(Debug, Default)]
 pub struct PeerSockets {
     pub sockets: Vec<UdpSocket>,
-    /// What failed and what to do, as sentences.
+    /// Each failure with its remedy, as sentences.
     pub notes: Vec<String>,
 }
 
 impl PeerSockets {
     /// Binds as many addresses as possible. A node without peers still answers the pages that it
     /// has.
-    pub fn open(door: &PeerDoor) -> PeerSockets {
+    pub fn open(door: &PeerListen) -> PeerSockets {
         let mut doors = PeerSockets::default();
         for address in door.addresses() {
             match bind(*address) {
@@ -97,7 +97,7 @@ mod tests {
     fn a_taken_port_is_explained_and_others_open() {
         let taken = UdpSocket::bind("127.0.0.1:0").unwrap();
         let at = taken.local_addr().unwrap();
-        let doors = PeerSockets::open(&PeerDoor::At(vec![at, "127.0.0.1:0".parse().unwrap()]));
+        let doors = PeerSockets::open(&PeerListen::At(vec![at, "127.0.0.1:0".parse().unwrap()]));
         assert_eq!(doors.sockets.len(), 1);
         let [note] = &doors.notes[..] else { panic!("{:?}", doors.notes) };
         let pid = std::process::id().to_string();
@@ -107,7 +107,7 @@ mod tests {
 
     #[test]
     fn the_ipv6_wildcard_accepts_ipv4() {
-        let doors = PeerSockets::open(&PeerDoor::At(vec!["[::]:0".parse().unwrap()]));
+        let doors = PeerSockets::open(&PeerListen::At(vec!["[::]:0".parse().unwrap()]));
         let port = doors.sockets[0].local_addr().unwrap().port();
         let from = UdpSocket::bind("127.0.0.1:0").unwrap();
         from.send_to(b"x", (Ipv4Addr::LOCALHOST, port)).unwrap();
@@ -119,7 +119,7 @@ mod tests {
 
     #[test]
     fn off_opens_no_socket_without_a_notice() {
-        let doors = PeerSockets::open(&PeerDoor::Off);
+        let doors = PeerSockets::open(&PeerListen::Off);
         assert!(doors.sockets.is_empty() && doors.notes.is_empty());
     }
 }

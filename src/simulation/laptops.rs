@@ -44,7 +44,7 @@ pub(crate) enum Rule {
     Released,
 }
 
-/// What is simulated.
+/// The setting of the simulation.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(crate) struct Setting {
     pub participants: u32,
@@ -232,7 +232,7 @@ impl World {
         }
     }
 
-    /// What the liars tell one machine in its round: they agree with it, vote for no seal, or say nothing.
+    /// The messages that the liars send to one machine in its round: they agree with it, vote for no seal, or say nothing.
     fn lies(&self, liars: &[usize], to: usize) -> Vec<Message> {
         let (round, proposed) = self.machines[to].round_and_proposal();
         let mut chance = Chance::new(self.seed ^ ((to as u64) << 32) ^ (u64::from(round) << 40));

@@ -45,7 +45,7 @@ pub struct Report {
     pub again: String,
 }
 
-/// What the network costs its nodes while all are honest.
+/// The costs of the network for its nodes while all are honest.
 #[derive(Clone, Debug, Serialize)]
 pub struct Costs {
     /// Connections of a node: on average, and at most.

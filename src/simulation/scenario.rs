@@ -34,7 +34,7 @@ pub const EMBEDDED: [(&str, &str); 22] = [
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scenario {
-    /// What it demonstrates, in one line.
+    /// Its purpose, in one line.
     pub about: String,
     /// Virtual duration in seconds.
     pub seconds: u64,

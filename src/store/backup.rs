@@ -45,7 +45,7 @@ const VOTES: &str = "votes";
 const CONTENT: &str = "content";
 const NODE_KEY: &str = files::NODE_KEY.name;
 
-/// What the first start of a node makes, and what it learns by itself.
+/// The files that the first start of a node makes, and the files that it fills by itself.
 const NEW: [&str; 6] = ["anchors", "asked", "peers", "met", "dht", NODE_KEY];
 
 /// The files at the top of a data directory that these backups have.
@@ -316,7 +316,7 @@ impl Restored {
     }
 }
 
-/// What a data directory with data may have at its top. A restore moves `pages` last: they make it count as used.
+/// The names that a data directory with data may have at its top. A restore moves `pages` last: they make it count as used.
 fn top_names() -> impl Iterator<Item = &'static str> {
     let saved = [Saved::Always, Saved::WithKeys, Saved::SameNode].into_iter().flat_map(saved_names);
     saved.chain([VOTES, files::RECALL.name, files::BEHIND.name, CONTENT, SITES, INDEX, PAGES])

@@ -616,7 +616,7 @@ struct Whole {
 }
 
 impl Whole {
-    /// What follows if these are the bytes of a piece. `None` if they are not.
+    /// The next state if these are the bytes of a piece. `None` if they are not.
     fn proved_by(&self, tree: &Tree, piece: u32, bytes: &[u8]) -> Option<Whole> {
         let mut after = self.clone();
         let is_next = self.pieces == piece;

@@ -34,7 +34,7 @@ pub enum Operation {
     Remove(PathBuf),
 }
 
-/// What is left of unsynced data after a crash.
+/// The unsynced data that survives a crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Survival {
     pub bytes: Bytes,

@@ -17,7 +17,7 @@ pub(crate) use self::table::*;
 use super::atomic_file::{self, Magic};
 use crate::{id::Id, text_file};
 
-/// What happens when a file is damaged or missing.
+/// The handling of a file that is damaged or missing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Class {
     /// The file stays as it is, and its feature stops. No older copy is used unasked: it could revive a revoked secret.

@@ -15,7 +15,7 @@ use crate::{id::Id, key::RawKey, limits::JOURNAL_KEYS_MAX, mutex::lock};
 
 const VOTES: &str = "votes";
 const MAGIC: Magic = *b"djdnsvo2";
-/// What a key has said at the height that it votes on. The content is opaque.
+/// The votes of a key at the height that it votes on. The content is opaque.
 const MAGIC_HEIGHT: Magic = *b"djdnshe1";
 /// A single vote without a key, which counts as a vote of the key that asks.
 const MAGIC_KEYLESS: Magic = *b"djdnsvo1";
@@ -37,7 +37,7 @@ impl Store {
         Ok(votes.into_iter().find(|(signer, _)| signer == key).map(|(_, vote)| vote))
     }
 
-    /// What a key has stored about the height of a page on which it voted last, if anything.
+    /// A key's stored state of the height of a page on which it voted last, if there is any.
     ///
     /// # Errors
     /// [`StoreError::JournalDamaged`], or a disk error.

@@ -28,7 +28,7 @@ pub struct Log {
     poisoned: bool,
 }
 
-/// What [`Log::open`] found besides the log.
+/// The findings of [`Log::open`] besides the log.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Opened {
     /// Octets after the end, left by an unfinished write.

@@ -31,7 +31,7 @@ impl Store {
         nonce: [u8; 8],
         records: impl IntoIterator<Item = Record>,
     ) -> Result<(), StoreError> {
-        self.note_room(self.try_replace(page, nonce, records, Reason::Rewritten))
+        self.note_disk_space(self.try_replace(page, nonce, records, Reason::Rewritten))
     }
 
     /// [`Store::replace`] for a log that is shortened again and again. It also removes the checkpoint. A full disk does not

@@ -75,7 +75,7 @@ impl Store {
             // Frees the space on a full disk.
             let _ = self.disk.remove(&copy);
         }
-        self.note_room(copied.and_then(|()| {
+        self.note_disk_space(copied.and_then(|()| {
             self.try_replace(page, nonce, records, super::replace::Reason::Damaged)
         }))?;
         for number in earlier.into_iter().rev().skip(DAMAGED_LOGS_KEPT - 1) {

@@ -23,7 +23,7 @@ pub enum StateFile {
     Asked,
     /// The pages of whose content copies are kept.
     Keeps,
-    /// What a person said about announcing each page.
+    /// The user's setting for announcing each page.
     Announced,
     /// Nodes of the DHT.
     Dht,
@@ -75,7 +75,7 @@ impl Store {
     /// [`StoreError`]. The old anchors are still there.
     pub fn set_anchors(&self, anchors: &[u8]) -> Result<(), StoreError> {
         self.owner()?;
-        self.note_room(self.save(files::ANCHORS, anchors))
+        self.note_disk_space(self.save(files::ANCHORS, anchors))
     }
 
     /// The stored agents, or nothing.

@@ -52,7 +52,8 @@ pub fn announce(
             state.news = None;
             continue;
         }
-        let can_wait = n >= NEWS_AT_ONCE && giver != Some(peer) || manager.has_told_much(peer);
+        let can_wait =
+            n >= NEWS_AT_ONCE && giver != Some(peer) || manager.has_sent_many_notices(peer);
         if can_wait && !needs_seal {
             let waiting = Waiting { at: waits_until, seal, open: open.clone() };
             let at = state.news.get_or_insert(waiting).at;
@@ -75,7 +76,7 @@ pub fn run(held: &LocalPage, page: &mut PageContext, manager: &mut PeerManager) 
     for (peer, state) in &mut page.peers {
         match state.news.take_if(|news| news.at <= now || state.standing == standing) {
             Some(before) if state.standing != standing => {
-                let ids = match manager.has_told_much(peer) {
+                let ids = match manager.has_sent_many_notices(peer) {
                     true => Vec::new(),
                     false => new_ids(before.seal, &before.open, held),
                 };

@@ -11,7 +11,7 @@ use super::{
     delta_codec::statement_id,
     fork_search,
     future_seals::hold,
-    message::{Above, Named, Request},
+    message::{CertificatesRequest, Request, StatementsRequest},
     peer_manager::PeerManager,
     peer_state::{PeerState, is_due},
     seal_delta,
@@ -34,7 +34,7 @@ pub struct CatchUp {
     overtaken: BTreeSet<PublicKey>,
 }
 
-/// What [`CatchUp::step`] has done.
+/// The result of [`CatchUp::step`].
 pub enum Step {
     /// It waits for an answer, or there is nothing to fetch.
     Wait,
@@ -82,7 +82,7 @@ impl Batch {
     }
 
     /// Whether it waits for the answer of this peer.
-    fn awaits(&self, peer: &PublicKey, above: Above) -> bool {
+    fn awaits(&self, peer: &PublicKey, above: CertificatesRequest) -> bool {
         self.is_asked && self.peer == *peer && self.above == above.height
     }
 
@@ -212,7 +212,7 @@ impl CatchUp {
     pub fn on_seals(
         &mut self,
         peer: &PublicKey,
-        above: Above,
+        above: CertificatesRequest,
         items: Option<Vec<Rdata>>,
         page: &mut PageContext,
         manager: &mut PeerManager,
@@ -255,7 +255,7 @@ impl CatchUp {
     }
 
     /// Ends a request whose answer is of no use, because the page has moved on since.
-    pub fn on_outdated(&mut self, peer: &PublicKey, above: Above) {
+    pub fn on_outdated(&mut self, peer: &PublicKey, above: CertificatesRequest) {
         self.batch.take_if(|batch| batch.awaits(peer, above));
         self.overtaken.remove(peer);
     }
@@ -391,8 +391,10 @@ impl CatchUp {
                 }
                 return page.wake(now + 1000);
             };
-            let request =
-                Request::Statements(Named { page: page.id, ids: [for_seal, &ids].concat() });
+            let request = Request::Statements(StatementsRequest {
+                page: page.id,
+                ids: [for_seal, &ids].concat(),
+            });
             if !page.ask(&peer, request, manager) {
                 return page.wake(now + 1000);
             }
@@ -405,7 +407,7 @@ impl CatchUp {
     pub fn on_statements(
         &mut self,
         peer: &PublicKey,
-        asked: &Named,
+        asked: &StatementsRequest,
         came: Vec<(Id, Vec<u8>)>,
         is_answer: bool,
         manager: &mut PeerManager,

@@ -1,4 +1,4 @@
-//! What all parts of the sync of one page share: standings of this node and its peers, and requests (N2, N3, N8).
+//! The state that all parts of the sync of one page share: standings of this node and its peers, and requests (N2, N3, N8).
 //!
 //! Requests pass through here, so that the page's limits on bytes and rate hold for each of them, and so that
 //! a peer that was of no use is left alone for a while.
@@ -208,7 +208,7 @@ impl PageContext {
 
     /// Ends a download that this node cannot store. A page that a person wants is fetched again later, with
     /// longer pauses each time, unless it is too large for this machine.
-    pub fn out_of_room(&mut self, why: String, manager: &mut PeerManager) {
+    pub fn out_of_disk_space(&mut self, why: String, manager: &mut PeerManager) {
         let may_fit = !why.contains(TOO_LARGE);
         let lookup = self.lookup.as_mut().filter(|lookup| may_fit && lookup.why != Want::Resolve);
         let Some(lookup) = lookup else { return self.fail(why, manager) };

@@ -120,7 +120,8 @@ impl SyncEngine {
     /// When the driver is to send [`Input::Wake`], in ticks.
     pub fn wake_at(&self) -> Option<u64> {
         let pages = self.timers.next().into_iter();
-        let peers = self.manager.peers.values().map(|peer| peer.tell_again.min(peer.greet_again));
+        let peers =
+            self.manager.peers.values().map(|peer| peer.standings_again.min(peer.greet_again));
         let clock = (!self.manager.peers.is_empty()).then_some(self.clock_at);
         let next = pages.chain(peers).chain(clock).chain([self.connect_at]);
         let next = next.chain(self.manager.next_deadline());
@@ -164,7 +165,7 @@ impl SyncEngine {
                 self.parted(&peer);
             }
             Input::Told { peer, notice } => self.told(&peer, &notice, replica),
-            Input::Untold { peer } => self.manager.tell_soon(&peer),
+            Input::Untold { peer } => self.manager.send_standings_soon(&peer),
             Input::Unheard { peer } => self.unheard(&peer),
             Input::Answered { ask, answer } => self.answered(ask, answer, replica),
             Input::Misbehaved { peer, .. } => self.manager.charge(&peer, Charge::Misbehaved),
@@ -214,7 +215,7 @@ impl SyncEngine {
         }
         self.wake_seat_calls(&key);
         self.greet(&key, address, true);
-        self.tell_standings(&key);
+        self.send_standings(&key);
         let wanted = self.pages.iter().filter(|(_, page)| page.context.local.is_none());
         let wanted: Vec<Id> = wanted.map(|(id, _)| *id).take(FOLLOW_ROWS_MAX).collect();
         if !wanted.is_empty() {
@@ -268,7 +269,7 @@ impl SyncEngine {
     }
 
     /// Sends a peer the standings of this node on all its pages.
-    fn tell_standings(&mut self, key: &PublicKey) {
+    fn send_standings(&mut self, key: &PublicKey) {
         for live in [true, false] {
             let pages = self.pages.values().map(|page| &page.context);
             let pages = pages.filter(|page| (page.wish.pace == Pace::Live) == live);
@@ -484,7 +485,7 @@ impl SyncEngine {
         page.wish = wish;
         let live = wish.pace == Pace::Live;
         if let Some(ours) = page.standing().filter(|_| live != was_live) {
-            self.manager.tell_all(&Notice::Follow(Follow { live, standings: vec![ours] }));
+            self.manager.notify_all(&Notice::Follow(Follow { live, standings: vec![ours] }));
         }
     }
 
@@ -496,14 +497,14 @@ impl SyncEngine {
         self.dirty.clone().into_iter().for_each(|id| self.schedule(id));
         let is_due = |id: &Id| self.pages.get(id).is_some_and(|page| page.context.look_at <= now);
         self.dirty.extend(self.timers.due(now).into_iter().filter(is_due));
-        let again = self.manager.peers.iter().filter(|(_, peer)| peer.tell_again <= now);
+        let again = self.manager.peers.iter().filter(|(_, peer)| peer.standings_again <= now);
         let again: Vec<PublicKey> = again.map(|(key, _)| *key).collect();
         for key in again {
             let at = self.manager.after(TELL_AGAIN);
             if let Some(peer) = self.manager.peers.get_mut(&key) {
-                peer.tell_again = at;
+                peer.standings_again = at;
             }
-            self.tell_standings(&key);
+            self.send_standings(&key);
         }
         self.greet_again();
         self.check_clock(replica);
@@ -553,7 +554,7 @@ impl SyncEngine {
     fn look(&mut self, id: &Id, replica: &dyn Replica) {
         let Some(page) = self.pages.get_mut(id) else { return };
         page.look(&mut self.manager, replica);
-        let is_kept = page.has_wish() || page.light.is_held();
+        let is_kept = page.has_policy() || page.light.is_held();
         let page = &page.context;
         // From a random one on: peers with small keys are not handed out more often.
         let count = page.peers.len();
@@ -638,7 +639,7 @@ impl SyncEngine {
         let rests = |address| self.manager.book.rests(key, address, self.manager.now);
         how == How::Told
             || how == How::Dht
-                && self.has_room_for_found(key, addresses)
+                && self.has_capacity_for_found(key, addresses)
                 && !addresses.iter().all(rests)
     }
 
@@ -655,9 +656,9 @@ impl SyncEngine {
     }
 
     /// Adds a beacon to the address book.
-    pub(crate) fn hear(&mut self, beacon: &Beacon, how: How, teller: Option<PublicKey>) {
+    pub(crate) fn hear(&mut self, beacon: &Beacon, how: How, referrer: Option<PublicKey>) {
         let now = self.manager.now;
-        let heard = self.manager.book.hear(beacon, Source { how, teller }, now);
+        let heard = self.manager.book.hear(beacon, Source { how, referrer }, now);
         if matches!(heard, BeaconOutcome::New | BeaconOutcome::Newer) {
             self.wake_seat_calls(&beacon.key());
         }

@@ -7,7 +7,7 @@
 use super::{
     Event, LocalPage, Replica, Verdict,
     context::PageContext,
-    message::{Above, Request},
+    message::{CertificatesRequest, Request},
     peer_manager::PeerManager,
     peer_state::PeerState,
     seals::is_ancestor,
@@ -66,7 +66,7 @@ pub fn ask_evidence(
         return;
     }
     state.evidence = Some(seal);
-    let above = Above { page: page.id, height: height - 1 };
+    let above = CertificatesRequest { page: page.id, height: height - 1 };
     page.ask(peer, Request::Seals(above.into()), manager);
 }
 
@@ -85,7 +85,7 @@ pub fn avoid(peer: &PublicKey, why: &str, page: &mut PageContext, manager: &mut 
 /// peer is left alone for a while.
 pub fn on_evidence(
     peer: &PublicKey,
-    above: Above,
+    above: CertificatesRequest,
     items: Vec<Rdata>,
     page: &mut PageContext,
     manager: &mut PeerManager,
@@ -160,7 +160,7 @@ pub fn on_evidence(
 /// operator is told.
 fn ask_deeper(
     peer: &PublicKey,
-    above: Above,
+    above: CertificatesRequest,
     why: String,
     page: &mut PageContext,
     manager: &mut PeerManager,
@@ -169,7 +169,7 @@ fn ask_deeper(
     let ours = page.standing().map_or(0, |ours| ours.height);
     let deepest = theirs.min(ours).saturating_sub(SEALS_REPLAYED_MAX as u64);
     let lower = above.height.saturating_sub(1);
-    let further = Request::Seals(Above { page: page.id, height: lower }.into());
+    let further = Request::Seals(CertificatesRequest { page: page.id, height: lower }.into());
     if (deepest..above.height).contains(&lower) && page.ask(peer, further, manager) {
         page.peers.get_mut(peer).into_iter().for_each(|state| state.unproved = Some(why.clone()));
         return;

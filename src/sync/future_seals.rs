@@ -1,6 +1,6 @@
 //! Holds back seals that are not due yet (T7), and fetches what they list in the meantime.
 //!
-//! What such a seal lists is still open at the height of this node, so its statements are requested as if they had
+//! The statements that such a seal lists are still open at the height of this node, so they are requested as if they had
 //! been announced as news. Those that do not count at this height are refused as "not now" (N3).
 
 use std::collections::VecDeque;
@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use super::{
     Moment, Replica,
     context::PageContext,
-    message::{Above, Request},
+    message::{CertificatesRequest, Request},
     peer_manager::PeerManager,
     peer_state::{FutureSeal, is_due},
     seals::{listed, read_seals},
@@ -107,7 +107,7 @@ pub fn look(page: &mut PageContext, manager: &mut PeerManager) {
         page.wake(ticks + left);
     }
     for (peer, height) in asks {
-        let above = Above { page: page.id, height };
+        let above = CertificatesRequest { page: page.id, height };
         let is_asked = page.ask(&peer, Request::Seals(above.into()), manager);
         let again_at = manager.after(EARLY_AGAIN);
         if let Some(future_seal) = future_seal(&peer, page) {
@@ -119,7 +119,7 @@ pub fn look(page: &mut PageContext, manager: &mut PeerManager) {
 /// Takes the answer to a request of [`look`]; `items` is none after a failure. Returns whether it was one.
 pub fn on_seals(
     peer: &PublicKey,
-    above: Above,
+    above: CertificatesRequest,
     items: Option<&[Rdata]>,
     page: &mut PageContext,
     want_list: &mut WantList,

@@ -234,7 +234,7 @@ pub struct Calls {
     made: usize,
 }
 
-/// What to do about an introduced node.
+/// The next step with an introduced node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
     Call,

@@ -13,7 +13,7 @@ use super::{
     Event, Pace, Replica,
     context::PageContext,
     light_copy::{CopyPolicy, LightCopy, LightStore, WILDCARD},
-    message::{Above, Named, OpenAnswer, Part, Parts, Request},
+    message::{CertificatesRequest, OpenAnswer, Part, Parts, Request, StatementsRequest},
     page_lookup::PageLookup,
     peer_manager::{Charge, PeerManager},
     peer_state::is_due,
@@ -60,7 +60,7 @@ pub struct Offer<'s> {
     pub fetched_bytes: u64,
 }
 
-/// What the snapshot does next.
+/// The next step of the snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NextStep {
     Continue,
@@ -415,7 +415,12 @@ impl LightSync {
             return;
         };
         let height = if self.from_genesis.contains(&peer) { 0 } else { held };
-        if self.ask(peer, Request::Chain(Above { page: page.id, height }), page, manager) {
+        if self.ask(
+            peer,
+            Request::Chain(CertificatesRequest { page: page.id, height }),
+            page,
+            manager,
+        ) {
             self.checks_seal = false;
         }
     }
@@ -557,7 +562,12 @@ impl LightSync {
             Err(why) => return manager.lied(peer, format!("invalid part of the open set: {why}")),
         };
         if ids.is_empty()
-            || self.ask(*peer, Request::Statements(Named { page: page.id, ids }), page, manager)
+            || self.ask(
+                *peer,
+                Request::Statements(StatementsRequest { page: page.id, ids }),
+                page,
+                manager,
+            )
         {
             self.attest_at = manager.after(LIGHT_ATTEST_PAUSE);
         }
@@ -630,7 +640,7 @@ impl LightSync {
     fn on_chain(
         &mut self,
         peer: &PublicKey,
-        above: Above,
+        above: CertificatesRequest,
         items: &[Rdata],
         page: &mut PageContext,
         manager: &mut PeerManager,

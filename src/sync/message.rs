@@ -112,14 +112,14 @@ tagged! {
 
 /// A request for the certificates from a height to the newest seal (T1).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Above {
+pub struct CertificatesRequest {
     pub page: Id,
     pub height: u64,
 }
 
 /// A request for the next seals above a height.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Next {
+pub struct SealsRequest {
     pub page: Id,
     pub height: u64,
     /// Whether the statements that they list are wanted as well, as far as they fit: the requester has none of them.
@@ -152,14 +152,14 @@ pub struct Part {
 
 /// A request for the window of a seal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct At {
+pub struct WindowRequest {
     pub page: Id,
     pub seal: Id,
 }
 
 /// A request for statements by their ids.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Named {
+pub struct StatementsRequest {
     pub page: Id,
     /// Sorted; at most [`STATEMENTS_IDS_MAX`]. [`Id::ZERO`] among them is none: a seal lists the others, so operations
     /// may come without their signatures (S1). Version 0.1 ignores it.
@@ -168,7 +168,7 @@ pub struct Named {
 
 /// A request for the state of a petition (G13).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Fate {
+pub struct PetitionStateRequest {
     pub page: Id,
     pub petition: Id,
 }
@@ -182,18 +182,18 @@ tagged! {
 /// The genesis of a page: none or one.
         2 => Genesis(Id),
 /// [`crate::governance::chain::ChainProof`]s, each starting at the end of the last one.
-        3 => Chain(Above),
+        3 => Chain(CertificatesRequest),
 /// Parts of the sealed state: for each row the part, or nothing if the node does not have it. As many rows as
         /// fit.
         4 => Subtrees(Parts),
         /// The seals that operations may name, up to this one: none or one.
-        5 => Window(At),
+        5 => Window(WindowRequest),
 /// The records of the next seals above a height, in order, as many as fit: an octet with a bit for each of the
         /// named batches that the node has too, and the [packed](super::delta_codec) records.
-        6 => Seals(Next),
+        6 => Seals(SealsRequest),
 /// Statements and seals that the node has, as many as fit, and the operations of each batch among them;
         /// [packed](super::delta_codec).
-        7 => Statements(Named),
+        7 => Statements(StatementsRequest),
         /// Parts of the open set: an [`OpenAnswer`].
         8 => Open(Parts),
 /// Beacons of nodes that hold a page (D5).
@@ -203,8 +203,8 @@ tagged! {
         /// A petition in its envelope (G13): a [`PetitionAnswer`].
         11 => Petition(Rdata),
 /// The state of a petition: a [`PetitionAnswer`].
-        12 => Fate(Fate),
-/// What the node says about the next seal of a page (S3). The answer is the same of the peer: none or one.
+        12 => Fate(PetitionStateRequest),
+/// The node's messages about the next seal of a page (S3). The answer is the same of the peer: none or one.
         13 => Rounds(RoundMessages),
     }
 }
@@ -259,24 +259,24 @@ impl Address {
     }
 }
 
-impl Named {
+impl StatementsRequest {
     /// Whether the requester takes covered operations.
     pub(crate) fn is_for_seal(&self) -> bool {
         self.ids.first() == Some(&Id::ZERO)
     }
 }
 
-impl Next {
+impl SealsRequest {
     /// The page and the height.
-    pub fn above(&self) -> Above {
-        Above { page: self.page, height: self.height }
+    pub fn above(&self) -> CertificatesRequest {
+        CertificatesRequest { page: self.page, height: self.height }
     }
 }
 
-impl From<Above> for Next {
+impl From<CertificatesRequest> for SealsRequest {
     /// A request for the seals alone, without batches.
-    fn from(above: Above) -> Next {
-        Next { page: above.page, height: above.height, whole: false, batches: Vec::new() }
+    fn from(above: CertificatesRequest) -> SealsRequest {
+        SealsRequest { page: above.page, height: above.height, whole: false, batches: Vec::new() }
     }
 }
 
@@ -510,6 +510,26 @@ fn check_rows<T: Ord>(rows: &[T], max: usize) -> Result<(), MessageRefusal> {
     }
     Ok(())
 }
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `CertificatesRequest`")]
+pub type Above = CertificatesRequest;
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `SealsRequest`")]
+pub type Next = SealsRequest;
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `WindowRequest`")]
+pub type At = WindowRequest;
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `StatementsRequest`")]
+pub type Named = StatementsRequest;
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `PetitionStateRequest`")]
+pub type Fate = PetitionStateRequest;
 
 #[cfg(test)]
 mod tests;

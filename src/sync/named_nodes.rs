@@ -27,7 +27,7 @@ pub struct NamedNodes(Arc<RwLock<Names>>);
 #[derive(Default)]
 struct Names {
     pages: BTreeMap<Id, PageNodes>,
-    /// What the user named, oldest first.
+    /// The keys that the user named, oldest first.
     user_keys: VecDeque<PublicKey>,
     user_addresses: VecDeque<SocketAddr>,
     /// The IP addresses that named peers had, oldest first.

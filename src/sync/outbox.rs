@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::message::{Fate, PetitionAnswer, Request};
+use super::message::{PetitionAnswer, PetitionStateRequest, Request};
 use crate::{
     forwarding::retries::{Pauses, Retries},
     governance::petition::{Petition, PetitionRefusal, Refusal},
@@ -288,7 +288,9 @@ impl Sent {
             None | Some(PetitionAnswer::Unknown(_) | PetitionAnswer::NotTaken(_)) => {
                 Some(Request::Petition(Rdata(self.petition.bytes().into())))
             }
-            Some(PetitionAnswer::Waiting(_)) => Some(Request::Fate(Fate { page, petition })),
+            Some(PetitionAnswer::Waiting(_)) => {
+                Some(Request::Fate(PetitionStateRequest { page, petition }))
+            }
             Some(_) => None,
         }
     }

@@ -11,7 +11,10 @@ use super::{
     deferred::Deferred,
     fork_search, future_seals,
     light::{LightSync, NextStep, light_store},
-    message::{Above, Follow, Named, News, Notice, OpenAnswer, Parts, Request, Standing},
+    message::{
+        CertificatesRequest, Follow, News, Notice, OpenAnswer, Parts, Request, Standing,
+        StatementsRequest,
+    },
     peer_manager::PeerManager,
     peer_state::{LocalState, PeerState},
     reconcile::Reconciliation,
@@ -76,7 +79,7 @@ impl Page {
     }
 
     /// Whether the operator chose how the page is followed.
-    pub fn has_wish(&self) -> bool {
+    pub fn has_policy(&self) -> bool {
         self.context.wish != PageContext::new(self.context.id).wish
     }
 
@@ -292,7 +295,7 @@ impl Page {
         }
         let live = self.context.wish.pace == Pace::Live;
         let follow = Notice::Follow(Follow { live, standings: vec![standing] });
-        manager.tell_all(&follow);
+        manager.notify_all(&follow);
     }
 
     /// Tells peers that follow the page about the new standing, with the ids of new statements.
@@ -568,14 +571,14 @@ impl Page {
     }
 
     /// Ends a request for seals above one that is no longer the newest here.
-    pub fn on_outdated_seals(&mut self, peer: &PublicKey, above: Above) {
+    pub fn on_outdated_seals(&mut self, peer: &PublicKey, above: CertificatesRequest) {
         self.catch_up.on_outdated(peer, above);
     }
 
     fn on_seals(
         &mut self,
         peer: &PublicKey,
-        above: Above,
+        above: CertificatesRequest,
         items: Option<Vec<Rdata>>,
         manager: &mut PeerManager,
         replica: &dyn Replica,
@@ -596,7 +599,7 @@ impl Page {
     fn on_statements(
         &mut self,
         peer: &PublicKey,
-        asked: &Named,
+        asked: &StatementsRequest,
         items: Option<Vec<Rdata>>,
         manager: &mut PeerManager,
         replica: &dyn Replica,

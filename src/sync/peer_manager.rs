@@ -62,9 +62,9 @@ pub struct Peer {
     /// Bytes of notices that it may still send.
     notice_bytes: RateLimiter,
     /// The same limit for the notices that it gets from this node.
-    told_bytes: RateLimiter,
+    sent_notice_bytes: RateLimiter,
     /// When it gets the standings and the greeting of this node again.
-    pub tell_again: u64,
+    pub standings_again: u64,
     pub greet_again: u64,
 }
 
@@ -186,7 +186,7 @@ impl Peer {
         if is_past { 0 } else { self.silences }
     }
 
-    fn has_room(&self) -> bool {
+    fn has_capacity(&self) -> bool {
         self.in_flight < self.share
     }
 
@@ -260,28 +260,28 @@ impl PeerManager {
     pub fn tell(&mut self, peer: &PublicKey, notice: &Notice) {
         let Some(found) = self.peers.get_mut(peer) else { return };
         let notice = notice.encode();
-        if found.told_bytes.has(notice.len() as u64, self.now.ticks) {
-            found.told_bytes.spend(notice.len() as u64);
+        if found.sent_notice_bytes.has(notice.len() as u64, self.now.ticks) {
+            found.sent_notice_bytes.spend(notice.len() as u64);
         }
         self.push(Output::Tell { peer: *peer, notice });
     }
 
     /// Whether this node has used half of the bytes of notices that a peer accepts.
-    pub fn has_told_much(&mut self, peer: &PublicKey) -> bool {
+    pub fn has_sent_many_notices(&mut self, peer: &PublicKey) -> bool {
         let now = self.now.ticks;
-        self.peers.get_mut(peer).is_some_and(|peer| !peer.told_bytes.is_over_half_full(now))
+        self.peers.get_mut(peer).is_some_and(|peer| !peer.sent_notice_bytes.is_over_half_full(now))
     }
 
-    pub fn tell_all(&mut self, notice: &Notice) {
+    pub fn notify_all(&mut self, notice: &Notice) {
         let peers: Vec<PublicKey> = self.peers.keys().copied().collect();
         peers.iter().for_each(|peer| self.tell(peer, notice));
     }
 
     /// Sends a peer the standings of this node soon.
-    pub fn tell_soon(&mut self, peer: &PublicKey) {
+    pub fn send_standings_soon(&mut self, peer: &PublicKey) {
         let at = self.after(UNTOLD_AGAIN);
         if let Some(peer) = self.peers.get_mut(peer) {
-            peer.tell_again = peer.tell_again.min(at);
+            peer.standings_again = peer.standings_again.min(at);
         }
     }
 
@@ -292,7 +292,7 @@ impl PeerManager {
         request: Request,
         answer_bytes_max: usize,
     ) -> Option<AskId> {
-        let found = self.peers.get_mut(peer).filter(|peer| peer.has_room())?;
+        let found = self.peers.get_mut(peer).filter(|peer| peer.has_capacity())?;
         found.in_flight += 1;
         let at = self.now.ticks;
         let late_at = at + found.late_after();
@@ -371,7 +371,7 @@ impl PeerManager {
         }
         self.left(&key);
         let now = self.now;
-        let (tell_again, greet_again) = (self.after(TELL_AGAIN), self.after(GREET_AGAIN));
+        let (standings_again, greet_again) = (self.after(TELL_AGAIN), self.after(GREET_AGAIN));
         let peer = Peer {
             address,
             outbound,
@@ -393,8 +393,8 @@ impl PeerManager {
             usual: None,
             silent_at: 0,
             notice_bytes: RateLimiter::new(NOTICE_RATE, now.ticks),
-            told_bytes: RateLimiter::new(NOTICE_RATE, now.ticks),
-            tell_again,
+            sent_notice_bytes: RateLimiter::new(NOTICE_RATE, now.ticks),
+            standings_again,
             greet_again,
         };
         self.peers.insert(key, peer);
@@ -578,7 +578,7 @@ impl PeerManager {
         let mut rows: Vec<(PublicKey, Rank)> = Vec::new();
         for key in of {
             let Some(peer) = self.peers.get(&key) else { continue };
-            if peer.has_room() {
+            if peer.has_capacity() {
                 let silences = peer.silent_of_late(self.now.ticks);
                 let credit = Reverse(peer.credit / 10);
                 rows.push((key, (late.contains_key(&key), silences, credit, peer.in_flight)));

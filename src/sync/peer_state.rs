@@ -1,4 +1,4 @@
-//! What is known about one peer on one page: its standing, and what it was of no use for (N3, T4, T7).
+//! The state of one peer on one page: its standing, and what it was of no use for (N3, T4, T7).
 
 use std::{collections::BTreeSet, sync::Arc};
 

@@ -9,7 +9,7 @@ use std::collections::{BTreeSet, HashMap};
 use super::{
     LocalPage, Replica,
     delta_codec::{self, Common, Versions},
-    message::{MessageRefusal, Next, Request},
+    message::{MessageRefusal, Request, SealsRequest},
     seals::operations_of,
 };
 use crate::{
@@ -27,7 +27,7 @@ use crate::{
 };
 
 /// The request for the seals above the newest one of a page. It names the largest open batches.
-pub fn request(open: &Governance) -> Next {
+pub fn request(open: &Governance) -> SealsRequest {
     let page = open.page();
     let sizes = open.batches().filter_map(|batch| {
         let operations = batch.as_batch()?.operations.len();
@@ -39,11 +39,16 @@ pub fn request(open: &Governance) -> Next {
     batches.extend(sizes.iter().rev().map(|(_, id)| id));
     batches.truncate(SEALS_BATCHES_MAX);
     batches.sort_unstable();
-    Next { page: page.id(), height: page.height(), whole: open.operation_count() == 0, batches }
+    SealsRequest {
+        page: page.id(),
+        height: page.height(),
+        whole: open.operation_count() == 0,
+        batches,
+    }
 }
 
 /// Whether the page has left the base of a [`request`], so that the answer cannot be read.
-pub fn is_outdated(next: &Next, page: Option<&Page>) -> bool {
+pub fn is_outdated(next: &SealsRequest, page: Option<&Page>) -> bool {
     !next.batches.is_empty() && page.is_none_or(|page| bit(next, &page.seal()) == 0)
 }
 
@@ -51,7 +56,7 @@ pub fn is_outdated(next: &Next, page: Option<&Page>) -> bool {
 pub fn read(
     answer: &[u8],
     peer: &PublicKey,
-    next: &Next,
+    next: &SealsRequest,
     page: Option<Page>,
     replica: &dyn Replica,
 ) -> Result<Vec<Rdata>, MessageRefusal> {
@@ -66,7 +71,7 @@ pub fn read(
 }
 
 /// Writes the next seals, each after its statements that the requester is missing. None: they are not all stored.
-pub fn write(held: &LocalPage, next: &Next, replica: &dyn Replica) -> Option<Vec<u8>> {
+pub fn write(held: &LocalPage, next: &SealsRequest, replica: &dyn Replica) -> Option<Vec<u8>> {
     let records = records(held, next, replica)?;
     let base_seal = records.first()?.seal.previous;
     let base = bit(next, &base_seal);
@@ -95,7 +100,11 @@ pub fn write(held: &LocalPage, next: &Next, replica: &dyn Replica) -> Option<Vec
 }
 
 /// The records of the seals right above the requested height, lowest first.
-fn records(held: &LocalPage, next: &Next, replica: &dyn Replica) -> Option<Vec<SealRecord>> {
+fn records(
+    held: &LocalPage,
+    next: &SealsRequest,
+    replica: &dyn Replica,
+) -> Option<Vec<SealRecord>> {
     let newest = held.governance.page().head();
     // A peer that is further behind fetches the state. As evidence of a fork (T4), the seals right above the height are
     // needed.
@@ -116,7 +125,7 @@ fn records(held: &LocalPage, next: &Next, replica: &dyn Replica) -> Option<Vec<S
 fn encoded(
     record: &SealRecord,
     newest: Option<(&Seal, &Certificate)>,
-    next: &Next,
+    next: &SealsRequest,
 ) -> Option<Vec<u8>> {
     if !record.certificate.is_short() || next.batches.first() == Some(&Id::ZERO) {
         return Some(record.encode());
@@ -128,7 +137,7 @@ fn encoded(
 /// Chooses the statements that go with the seals of one answer.
 struct Sender<'a> {
     held: &'a LocalPage,
-    next: &'a Next,
+    next: &'a SealsRequest,
     replica: &'a dyn Replica,
     /// Whether the requester named its base, and so reads covered operations.
     has_base: bool,
@@ -201,13 +210,13 @@ fn replaced(statements: &[Statement], applied: &BTreeSet<&Id>) -> Versions {
 }
 
 /// The bit of an id that the request names in the first octet of the answer; 0 for other ids.
-fn bit(next: &Next, id: &Id) -> u8 {
+fn bit(next: &SealsRequest, id: &Id) -> u8 {
     next.batches.iter().take(SEALS_BATCHES_MAX).position(|named| named == id).map_or(0, |n| 1 << n)
 }
 
 /// The context that both sides know for compression: the named batches that are stored here and have their bit set.
 /// Also returns the bits of these batches.
-fn common(next: &Next, replica: &dyn Replica, bits: u8) -> (Common, u8) {
+fn common(next: &SealsRequest, replica: &dyn Replica, bits: u8) -> (Common, u8) {
     let (mut common, mut here) = (Common::page(&next.page), 0);
     for id in next.batches.iter().filter(|id| bit(next, id) & bits != 0) {
         if let Some(operations) = replica.stored(&next.page, id).and_then(|it| operations_of(&it)) {
@@ -247,7 +256,7 @@ mod tests {
             certificate: certificate.clone(),
         };
         let short = record(&certificate(Vec::new()));
-        let next = |batches| Next { page: id, height: 2, whole: false, batches };
+        let next = |batches| SealsRequest { page: id, height: 2, whole: false, batches };
         let check =
             |newest: Option<(&Seal, &Certificate)>, batches, expect: Option<&SealRecord>| {
                 let found = encoded(&short, newest, &next(batches));

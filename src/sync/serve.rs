@@ -12,7 +12,10 @@ use std::{
 use super::{
     LocalPage, Replica,
     delta_codec::{self, Common},
-    message::{Above, At, Named, OpenAnswer, Parts, Request, Standing, write_items},
+    message::{
+        CertificatesRequest, OpenAnswer, Parts, Request, Standing, StatementsRequest,
+        WindowRequest, write_items,
+    },
     named_nodes::NamedNodes,
     seal_delta,
     seals::{kind_of, operations_of},
@@ -108,7 +111,7 @@ fn standings(pages: &[Id], replica: &dyn Replica) -> Vec<u8> {
     codec::encode(&held.map(|held| Standing::of(&held)).collect::<Vec<_>>())
 }
 
-fn chain(held: Option<LocalPage>, above: &Above) -> Vec<u8> {
+fn chain(held: Option<LocalPage>, above: &CertificatesRequest) -> Vec<u8> {
     let proofs = held.map(|held| held.ladder.above(above.height)).unwrap_or_default();
     write_items(proofs.iter().map(ChainProof::encode), CHAIN_PROOF_BYTES_MAX)
 }
@@ -144,7 +147,7 @@ fn open(held: Option<LocalPage>, parts: &Parts) -> Vec<u8> {
 }
 
 /// The window of seals below this one, if it is the newest.
-fn window(at: &At, replica: &dyn Replica) -> Option<Vec<u8>> {
+fn window(at: &WindowRequest, replica: &dyn Replica) -> Option<Vec<u8>> {
     if replica.held(&at.page)?.governance.page().seal() != at.seal {
         return None;
     }
@@ -155,7 +158,7 @@ fn window(at: &At, replica: &dyn Replica) -> Option<Vec<u8>> {
 
 /// The statements with these ids, and the operations of each batch among them. Operations come first, because the
 /// other statements depend on them.
-fn statements(is_held: bool, named: &Named, replica: &dyn Replica) -> Vec<u8> {
+fn statements(is_held: bool, named: &StatementsRequest, replica: &dyn Replica) -> Vec<u8> {
     let mut room = ANSWER_BYTES_MAX - 64;
     let mut fits = |bytes: &Vec<u8>| {
         let left = room.checked_sub(bytes.len() + 64);

@@ -14,7 +14,7 @@ use super::{
     future_seals::postpone,
     in_flight::InFlight,
     light::Offer,
-    message::{Above, At, Part, Parts, Request},
+    message::{CertificatesRequest, Part, Parts, Request, WindowRequest},
     page_lookup::read_genesis,
     peer_manager::{Charge, PeerManager},
     peer_state::{PeerState, is_due},
@@ -221,7 +221,7 @@ impl SnapshotSync {
         }
         if let Err(why) = replica.stash(&page.id, Some(&bytes), &[]) {
             self.download = None;
-            return page.out_of_room(why, manager);
+            return page.out_of_disk_space(why, manager);
         }
         download.genesis = Some(genesis);
         page.reward(peer, manager);
@@ -258,7 +258,7 @@ impl SnapshotSync {
         if height(&peer) == 0 {
             return download.aim_at_genesis(&peer, page, manager);
         }
-        let above = Above { page: page.id, height: from };
+        let above = CertificatesRequest { page: page.id, height: from };
         let late_at = manager.late_at(&peer);
         if page.ask(&peer, Request::Chain(above), manager) {
             download.target_asked.ask(late_at, page);
@@ -269,7 +269,7 @@ impl SnapshotSync {
     pub fn on_chain(
         &mut self,
         peer: &PublicKey,
-        above: Above,
+        above: CertificatesRequest,
         items: Option<Vec<Rdata>>,
         page: &mut PageContext,
         manager: &mut PeerManager,
@@ -447,7 +447,7 @@ impl SnapshotSync {
         }
         if let Err(why) = stored {
             self.download = None;
-            return page.out_of_room(why, manager);
+            return page.out_of_disk_space(why, manager);
         }
         if let Some(max) = page.bytes_max().filter(|max| done > *max) {
             self.download = None;
@@ -459,7 +459,7 @@ impl SnapshotSync {
     pub fn on_window(
         &mut self,
         peer: &PublicKey,
-        asked: At,
+        asked: WindowRequest,
         items: Option<Vec<Rdata>>,
         page: &mut PageContext,
         manager: &mut PeerManager,
@@ -532,7 +532,7 @@ impl SnapshotSync {
             }
             Err(Refused::Here(why)) => {
                 self.download = None;
-                page.out_of_room(why, manager);
+                page.out_of_disk_space(why, manager);
             }
         }
         None
@@ -700,7 +700,11 @@ impl Download {
             return;
         };
         let late_at = manager.late_at(&peer);
-        if page.ask(&peer, Request::Window(At { page: page.id, seal: head.seal }), manager) {
+        if page.ask(
+            &peer,
+            Request::Window(WindowRequest { page: page.id, seal: head.seal }),
+            manager,
+        ) {
             self.window_asked.ask(late_at, page);
         }
     }

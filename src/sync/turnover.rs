@@ -176,7 +176,11 @@ fn lowest<R: Ord>(peers: impl Iterator<Item = (R, PublicKey)>, turn: u64) -> Opt
 impl SyncEngine {
     /// Whether a node of the DHT, where any machine can announce some, is called now. Beyond the default places that is a
     /// named node, a missing helper, or any node while a page has no source.
-    pub(super) fn has_room_for_found(&self, key: Option<&PublicKey>, at: &[SocketAddr]) -> bool {
+    pub(super) fn has_capacity_for_found(
+        &self,
+        key: Option<&PublicKey>,
+        at: &[SocketAddr],
+    ) -> bool {
         let Some(address) = at.first() else { return false };
         let taken = self.manager.outbound() + self.connecting.len();
         if taken < OUTBOUND_WANTED

@@ -9,7 +9,7 @@ use super::{
     context::PageContext,
     deferred::Deferred,
     delta_codec::statement_id,
-    message::{Named, Request},
+    message::{Request, StatementsRequest},
     peer_manager::{Charge, PeerManager},
     seals::operations_of,
 };
@@ -146,9 +146,9 @@ impl WantList {
             if !self.is_lacking(id, page, replica) {
                 return true;
             }
-            let has_room = self.insert(*id, peer);
+            let has_capacity = self.insert(*id, peer);
             self.rows.get_mut(id).into_iter().for_each(|row| row.may_be_gone = true);
-            has_room
+            has_capacity
         })
     }
 
@@ -242,7 +242,8 @@ impl WantList {
             }
             let mut ids = requestable.get(&peer).cloned().unwrap_or_default();
             ids.truncate(page.rows_max(STATEMENT_BYTES_LIKELY, STATEMENTS_IDS_MAX));
-            let request = Request::Statements(Named { page: page.id, ids: ids.clone() });
+            let request =
+                Request::Statements(StatementsRequest { page: page.id, ids: ids.clone() });
             if !page.ask(&peer, request, manager) {
                 return;
             }
@@ -261,7 +262,7 @@ impl WantList {
     pub fn on_statements(
         &mut self,
         peer: &PublicKey,
-        asked: &Named,
+        asked: &StatementsRequest,
         items: Option<Vec<Rdata>>,
         page: &mut PageContext,
         manager: &mut PeerManager,

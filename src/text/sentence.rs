@@ -52,7 +52,7 @@ impl From<&str> for Text {
     }
 }
 
-/// What the reader calls people.
+/// The reader's names for people.
 #[derive(Clone, Copy)]
 pub struct Reader<'a> {
     /// The name for a key.
@@ -144,7 +144,7 @@ impl Clause {
         Clause { subject: subject.into(), verb: verb.to_owned(), rest }
     }
 
-    /// What follows "wants".
+    /// The words after "wants".
     fn wish(&self) -> Text {
         let to = if self.subject.is_empty() { "to " } else { " to " };
         words![self.subject.clone(), to, &*self.verb, " ", self.rest.clone()]
@@ -238,7 +238,7 @@ impl Description {
         text
     }
 
-    /// What follows "the proposal": "to make wiki.ourclub point to …".
+    /// The words after "the proposal": "to make wiki.ourclub point to …".
     pub fn aim(&self) -> Text {
         let summary = self.summary();
         let clauses = if summary.is_some() { summary.as_slice() } else { &self.clauses };

@@ -52,7 +52,7 @@ use djdns::{
     sync::{
         Book,
         delta_codec::{self, Common},
-        message::{self as peer, Above, Fate, Named, Notice, Part, Parts},
+        message::{self as peer, CertificatesRequest, PetitionStateRequest, StatementsRequest, Notice, Part, Parts},
         outbox::Sent,
         trie_codec,
     },
@@ -161,16 +161,16 @@ pub fn sync_message(bytes: &[u8]) {
         assert!(request.answer_items_max() > 0);
     }
     let page = Id::ZERO;
-    let named = Named { page, ids: vec![page] };
+    let named = StatementsRequest { page, ids: vec![page] };
     let asked = [
         peer::Request::Statements(named),
-        peer::Request::Seals(Above { page, height: 0 }.into()),
+        peer::Request::Seals(CertificatesRequest { page, height: 0 }.into()),
         peer::Request::Open(Parts {
             page,
             parts: vec![Part { path: trie::Path::ROOT, hash: page, bytes_max: 0 }],
         }),
         peer::Request::Standings(vec![page]),
-        peer::Request::Fate(Fate { page, petition: page }),
+        peer::Request::Fate(PetitionStateRequest { page, petition: page }),
     ];
     for request in asked {
         let items = request.read_items(bytes).map_or(0, |items| items.len());

@@ -34,7 +34,7 @@ use djdns::{
     store::{Cursor, PetitionBox, Record},
     sync::{
         delta_codec::Common,
-        message::{Named, Notice, Part, Parts, PetitionAnswer, Request},
+        message::{StatementsRequest, Notice, Part, Parts, PetitionAnswer, Request},
         outbox::Sent,
         trie_codec,
     },
@@ -95,7 +95,7 @@ pub fn message(bytes: &[u8]) -> String {
     if let Ok(standings) = Request::Standings(two.clone()).read_standings(bytes) {
         line(&mut out, "standings", format!("{standings:?}"));
     }
-    let named = Request::Statements(Named { page: Id::ZERO, ids: two });
+    let named = Request::Statements(StatementsRequest { page: Id::ZERO, ids: two });
     if let Ok(items) = Request::Forks(Id::ZERO).read_items(bytes) {
         line(&mut out, "items", format!("{items:?}"));
     }

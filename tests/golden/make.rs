@@ -43,7 +43,7 @@ use djdns::{
     sync::{
         delta_codec,
         message::{
-            Above, Address, At, Fate, Follow, Hello, Named, News, Next, Notice, OpenAnswer, Part,
+            CertificatesRequest, Address, WindowRequest, PetitionStateRequest, Follow, Hello, StatementsRequest, News, SealsRequest, Notice, OpenAnswer, Part,
             Parts, PetitionAnswer, Request, Standing, VERSION, write_items,
         },
         outbox::Outbox,
@@ -378,15 +378,15 @@ pub fn messages() -> Vec<Sample> {
         beacon: vec![Rdata(b"a beacon".as_slice().into())],
         seen_as,
     };
-    let above = Above { page, height: 69_999 };
+    let above = CertificatesRequest { page, height: 69_999 };
     let part = |path, word, bytes_max| Part { path, hash: id(word), bytes_max };
     let below = trie::Path::of(&id("key"), 3);
     let parts = vec![part(trie::Path::ROOT, "root", 0), part(below, "part", 65_536)];
     let parts = Parts { page, parts };
-    let named = Named { page, ids: ids.clone() };
+    let named = StatementsRequest { page, ids: ids.clone() };
     let shown = Rdata(b"a part".as_slice().into());
     let open = OpenAnswer { root: id("open"), parts: vec![shown, Rdata([].into())] };
-    let fate = Fate { page, petition: id("petition") };
+    let fate = PetitionStateRequest { page, petition: id("petition") };
     let notice = |name, what, notice: Notice| Sample { name, what, bytes: notice.encode() };
     let request = |name, what, request: Request| Sample { name, what, bytes: request.encode() };
     let answer =
@@ -396,7 +396,7 @@ pub fn messages() -> Vec<Sample> {
     let news = News { standing, ids: ids.clone() };
     let petition = Rdata(b"a petition".as_slice().into());
     let refusal = Rdata(b"a refusal".as_slice().into());
-    let next = Next { page, height: 7, whole: true, batches: vec![page] };
+    let next = SealsRequest { page, height: 7, whole: true, batches: vec![page] };
     let golden = self::page().0;
     let said = [(); 2].map(|()| entries_change(&Governance::new(golden.clone())));
     let common = delta_codec::Common::page(&golden.id());
@@ -413,7 +413,7 @@ pub fn messages() -> Vec<Sample> {
         request(
             "request-window",
             "what goes with a seal",
-            Request::Window(At { page, seal: page }),
+            Request::Window(WindowRequest { page, seal: page }),
         ),
         request("request-seals", "the next seals", Request::Seals(next)),
         request("request-statements", "statements by their ids", Request::Statements(named)),

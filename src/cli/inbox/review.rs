@@ -27,7 +27,7 @@ struct Item {
     page: String,
     id: Id,
     is_petition: bool,
-    /// What the item is, in a line or two.
+    /// A description of the item, in a line or two.
     description: String,
 }
 

@@ -71,7 +71,7 @@ fn sentence(Chosen { page, at, gone }: &Chosen) -> String {
     }
 }
 
-/// What the user can do next, if anything is left.
+/// The user's next step, if there is one.
 fn hint(Chosen { page, at, .. }: &Chosen) -> Option<String> {
     if page.forked.is_some() {
         let (name, page) = (&page.name, typed(&page.name));

@@ -30,7 +30,7 @@ use crate::{
 const ABOUT: &str = "djdns-backup";
 const CHECKSUM: &str = "checksum";
 pub const SETTINGS: &str = "settings/djdns.toml";
-/// What the machine had beside its files, as JSON.
+/// The set-up of the machine that is not in its files, as JSON.
 pub const MACHINE: &str = "machine";
 pub const PEOPLE: &str = "people";
 pub const KEYS: &str = "keys/";
@@ -315,7 +315,7 @@ pub fn read(
 }
 
 fn read_about(backup: &str, text: &str) -> Result<About, Refusal> {
-    /// What every format has.
+    /// The fields that every format has.
     #[derive(Deserialize)]
     struct Any {
         format: u32,

@@ -78,7 +78,7 @@ fn confirm_loss(client: &mut Client, page: &str) -> Result<()> {
     }
 }
 
-/// What would be lost with a page, and how to make a copy; `None` if other nodes have all of it.
+/// The data that would be lost with a page, and how to make a copy; `None` if other nodes have all of it.
 fn lost(client: &mut Client, page: &str) -> Result<Option<(String, String)>> {
     let report = match client.call(calls::page(page)) {
         Ok(report) => report.summary,

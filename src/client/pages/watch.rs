@@ -24,7 +24,7 @@ const DAEMON_PAUSE: Duration = Duration::from_millis(500);
 /// lock).
 const DIRECT_PAUSE: Duration = Duration::from_secs(2);
 
-/// What [`Client::watch_page`] reports. A batch counts as one proposal.
+/// A change that [`Client::watch_page`] reports. A batch counts as one proposal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum PageChange {

@@ -9,7 +9,7 @@ use crate::{
     page::name::{Name, Owner},
 };
 
-/// What an edit became.
+/// The result of submitting an edit.
 pub(crate) enum Submitted {
     Proposal(Id),
     Petition(Id),

@@ -72,7 +72,7 @@ impl Proposer {
 pub struct Approved {
     /// These changes.
     pub entries: Vec<Differing>,
-    /// What the ballot names: their batch, or each of them.
+    /// The targets of the ballot: their batch, or each of them.
     pub targets: Vec<Id>,
     pub operations: Vec<Id>,
     pub batch: Option<Id>,

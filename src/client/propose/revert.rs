@@ -152,7 +152,7 @@ struct Kept {
     owner: Owner,
     /// The later changes, newest first.
     later: Vec<Rival>,
-    /// What undoing would lose: the records as they were left, and as they are.
+    /// The records that undoing would lose: the records as they were left, and as they are.
     lost: Differing,
 }
 

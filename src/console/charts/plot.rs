@@ -14,7 +14,7 @@ const LABEL_EVERY: usize = 6;
 /// The share of an hour's width that its bar fills.
 const BAR_WIDTH: f64 = 0.7;
 
-/// What values measure. Times are drawn as lines on a logarithmic axis, and other values as stacked bars.
+/// The unit of a chart's values. Times are drawn as lines on a logarithmic axis, and other values as stacked bars.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unit {
     Queries,
@@ -65,7 +65,7 @@ pub struct Series {
 }
 
 pub struct Chart<'c> {
-    /// What the vertical axis shows.
+    /// The caption of the vertical axis.
     pub caption: &'static str,
     pub unit: Unit,
     /// The start of each hour, oldest first.

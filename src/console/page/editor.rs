@@ -96,7 +96,7 @@ pub(super) fn add_view(console: &Console<'_>, page: &OpenPage, query: &Fields) -
     View::new(title, main)
 }
 
-/// What stands in place of a form if the user has no key here.
+/// The text in place of a form if the user has no key here.
 pub(super) fn cannot_sign(console: &Console<'_>) -> Markup {
     html! {
         @if console.keys.is_some() { div .card { (crate::console::welcome::new_key("pages")) } } @else {

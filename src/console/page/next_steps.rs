@@ -1,4 +1,4 @@
-//! What a page still needs of this user: trust, a request to join, a host.
+//! The steps that a page still needs from this user: trust, a request to join, a host.
 
 use maud::{Markup, html};
 
@@ -13,7 +13,7 @@ use crate::{
     control::report::{PageReport, PageSummary},
 };
 
-/// What the page still needs of this user: trust on this machine, and a node that signs for the user's seat.
+/// The steps that the page still needs from this user: trust on this machine, and a node that signs for the user's seat.
 pub fn missing(page: &PageReport, console: &Console<'_>, seats: &[OwnKey]) -> Markup {
     let summary = &page.summary;
     let name = bare(&summary.name);

@@ -21,7 +21,7 @@ use crate::{
     time::left,
 };
 
-/// What the cards of one page share.
+/// The data that the cards of one page share.
 pub struct Cards<'c, 's> {
     pub console: &'c Console<'s>,
     pub place: Place<'c>,

@@ -1,4 +1,4 @@
-//! What a proposal contains besides its sentence: its parts and consequences, albums, sites, and records.
+//! The contents of a proposal besides its sentence: its parts and consequences, albums, sites, and records.
 
 use maud::{Markup, html};
 

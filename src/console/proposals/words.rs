@@ -15,7 +15,7 @@ use crate::{
     },
 };
 
-/// What the console calls people. A user with one key is "you".
+/// The names by which the console calls people. A user with one key is "you".
 #[derive(Clone, Copy)]
 pub struct Voice<'v> {
     people: &'v People,

@@ -27,7 +27,7 @@ use crate::{
 /// another room).
 const THERE_SECONDS: u64 = 60;
 
-/// What this node knows about the other nodes that vote on seals.
+/// This node's view of the other nodes that vote on seals.
 #[derive(Clone)]
 pub struct Attendance<'n> {
     own: PublicKey,
@@ -38,7 +38,7 @@ pub struct Attendance<'n> {
     new_pages: OrdSet<Id>,
     /// This node, if other nodes' signatures can arrive because a peer is connected.
     connected: Option<&'n Node>,
-    /// What the nodes of each page have signed. Read when a node of the page is not connected.
+    /// The recent signatures of the nodes of each page. Read when a node of the page is not connected.
     liveness: RefCell<BTreeMap<Id, Liveness>>,
     /// This node, if it has a daemon that looks for peers.
     node: Option<&'n Node>,

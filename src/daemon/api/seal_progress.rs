@@ -17,7 +17,7 @@ use crate::{
 /// Participants that are listed by name (choice: one line).
 const NAMED_MAX: usize = 3;
 
-/// What a node knows about the next seal.
+/// A node's view of the next seal.
 pub struct SealStatus<'a> {
     pub progress: Progress,
     pub own: RawKey,

@@ -19,7 +19,7 @@ use crate::{
 #[derive(Default)]
 pub struct SealedNodes {
     nodes: BTreeMap<RawKey, RawKey>,
-    /// What statements change once a seal lists them: a participant, and its node if it has one then.
+    /// The changes that statements make once a seal lists them: a participant, and its node if it has one then.
     changes: HashMap<Id, (RawKey, Option<RawKey>)>,
 }
 

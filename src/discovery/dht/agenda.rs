@@ -89,7 +89,7 @@ impl Agenda {
         Agenda { id, phase, appears_at, announced, published, searches, is_reachable, retries }
     }
 
-    /// What is to be done now: about `room` tasks at most. They count as done.
+    /// The work that is due now: about `room` tasks at most. They count as done.
     pub fn next(&mut self, now: Moment, facts: &Facts, room: usize) -> Vec<Task> {
         for (task, _) in self.retries.extract_if(.., |(_, at)| *at <= now.ticks) {
             match task {

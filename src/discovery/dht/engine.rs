@@ -24,7 +24,7 @@ use crate::{
     rate_limiter::{Rate, RateLimiter},
 };
 
-/// What a node does for other nodes.
+/// A node's role towards other nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Role {
     /// It answers no queries (BEP 43).
@@ -45,7 +45,7 @@ pub(crate) enum Priority {
 
 pub(crate) type JobId = u64;
 
-/// What the driver has to do.
+/// An action for the driver.
 #[derive(Debug)]
 pub(crate) enum Output {
     Send(SocketAddr, Vec<u8>),

@@ -2,7 +2,7 @@
 
 use crate::{id::Id, limits::DHT_SLOT};
 
-/// What nodes announce in the DHT.
+/// A topic that nodes announce in the DHT.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Topic {
     /// They have this page.

@@ -109,7 +109,7 @@ async fn begin(
         .max_concurrent_reset_streams(DNS_STREAMS_MAX as usize);
     let cork = stream.get_ref().0.cork();
     let handshake = timeout(DNS_TCP_MESSAGE, builder.handshake(WriteTimeout::new(stream)));
-    let handshake = cork.send_after(handshaker.while_there_is_room(handshake, session));
+    let handshake = cork.send_after(handshaker.unless_evicted(handshake, session));
     Some((handshake.await?.ok()?.ok()?, cork))
 }
 

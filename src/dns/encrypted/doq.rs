@@ -132,7 +132,7 @@ struct Violation(&'static str);
 async fn serve(mut session: Session, incoming: Incoming, handshaker: Handshaker) {
     let Ok(connecting) = incoming.accept_with(Arc::new(server_config(&handshaker))) else { return };
     let handshake = timeout(DNS_TLS_HANDSHAKE, connecting);
-    let Some(Ok(Ok(line))) = handshaker.while_there_is_room(handshake, &session).await else {
+    let Some(Ok(Ok(line))) = handshaker.unless_evicted(handshake, &session).await else {
         return;
     };
     let streams = Streams::of(&session, DNS_QUIC_TURNS);

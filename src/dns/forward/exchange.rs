@@ -303,7 +303,7 @@ impl Plain {
         }
         match self.knows_edns.load(Ordering::Relaxed) {
             true => {
-                self.without_edns(self.ask_usually(question, draw).await?, question, draw).await
+                self.without_edns(self.ask_with_edns(question, draw).await?, question, draw).await
             }
             false => Box::pin(self.ask_both_ways(question, draw)).await,
         }
@@ -331,7 +331,7 @@ impl Plain {
         question: &Question,
         draw: Draw<'_>,
     ) -> Result<Kept, ExchangeError> {
-        let mut usual = pin!(self.ask_usually(question, draw));
+        let mut usual = pin!(self.ask_with_edns(question, draw));
         if let Ok(kept) = timeout(EDNS_PATIENCE, &mut usual).await {
             return self.without_edns(kept?, question, draw).await;
         }
@@ -353,7 +353,7 @@ impl Plain {
     }
 
     /// Asks with EDNS, and in random letter case where the server keeps it.
-    async fn ask_usually(
+    async fn ask_with_edns(
         &self,
         question: &Question,
         draw: Draw<'_>,
@@ -413,7 +413,7 @@ fn bare_refusal(response: &[u8], asked: &Asked) -> Option<Kept> {
     is_it.then(|| Kept { rcode, ..Kept::default() })
 }
 
-/// What came back over UDP.
+/// The outcome of an exchange over UDP.
 enum UdpOutcome {
     Answer(Kept),
     /// TCP is necessary: the answer does not fit, or forged ones arrive.

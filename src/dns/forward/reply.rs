@@ -348,11 +348,11 @@ fn has_its_size(rtype: RecordType, octets: usize) -> bool {
 }
 
 /// Octets that most names have at most (choice).
-const USUAL_NAME: usize = 48;
+const TYPICAL_NAME_BYTES: usize = 48;
 
 /// Reads a name and returns the offset after it. Pointers have to lead backwards, which rules out loops.
 fn read_name(message: &[u8], at: usize) -> Option<(Vec<u8>, usize)> {
-    let (mut name, mut next, mut from) = (Vec::with_capacity(USUAL_NAME), None, at);
+    let (mut name, mut next, mut from) = (Vec::with_capacity(TYPICAL_NAME_BYTES), None, at);
     let mut lowest = at;
     loop {
         let len = usize::from(*message.get(from)?);

@@ -27,7 +27,7 @@ use crate::{
     },
 };
 
-/// What becomes of a message.
+/// The way in which a message is handled.
 pub(super) enum Route {
     /// It is answered like any query.
     Query,

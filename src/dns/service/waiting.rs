@@ -20,7 +20,7 @@ use crate::{
         shutdown::Shutdown,
         transfer::{
             Transfer, Transfers,
-            metrics::Course,
+            metrics::RunningTransfer,
             tsig::{Signer, Signing},
         },
     },
@@ -40,7 +40,7 @@ pub(in crate::dns) struct Waiting {
     work: Work,
 }
 
-/// What a message waits for.
+/// The work that a message waits for.
 pub(super) enum Work {
     /// The hosts file, a missing page, or an upstream resolver.
     Query,
@@ -54,10 +54,10 @@ pub(super) struct PendingTransfer {
     pub(super) transfers: Transfers,
     pub(super) credential: Arc<Credential>,
     pub(super) signer: Signer,
-    pub(super) course: Course,
+    pub(super) course: RunningTransfer,
 }
 
-/// What has to be sent for a message that has waited.
+/// The response to a message that has waited.
 pub(in crate::dns) enum Finished {
     Response(Vec<u8>, Source),
     /// Only for [`Via::Stream`](super::Via::Stream).

@@ -42,7 +42,7 @@ struct Past {
     bytes: usize,
 }
 
-/// What a client with an older serial has to receive.
+/// The changes that a client with an older serial has to receive.
 pub enum Diff {
     Nothing,
     /// The client's state, and the keys of the entries that differ from it.
@@ -103,7 +103,7 @@ impl ZoneHistory {
         &self.now
     }
 
-    /// What a client with this serial lacks.
+    /// The changes that a client with this serial lacks.
     pub fn since(&self, serial: u32) -> Diff {
         // RFC 1995 section 2: nothing if the client's serial is the same or newer.
         if serial == self.now.serial || is_newer(serial, self.now.serial) {

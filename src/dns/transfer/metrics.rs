@@ -93,7 +93,7 @@ impl TransferMetrics {
     }
 
     /// Counts an answer that has the SOA alone: the client asked for no more, or is up to date.
-    pub(super) fn told_serial(&self, from: IpAddr, page: &Name, serial: u32) {
+    pub(super) fn count_serial_answer(&self, from: IpAddr, page: &Name, serial: u32) {
         add(&self.ends[End::Serial as usize], 1);
         tracing::debug!("{} queried the SOA of {page}: serial {serial}", from.to_canonical());
     }
@@ -130,7 +130,7 @@ impl TransferMetrics {
 }
 
 /// A running transfer, which holds one of the limited slots until it ends.
-pub struct Course {
+pub struct RunningTransfer {
     seen: Arc<TransferMetrics>,
     to: IpAddr,
     /// Page, serial and kind of the transfer, once it has begun.
@@ -140,14 +140,21 @@ pub struct Course {
     _slot: OwnedSemaphorePermit,
 }
 
-impl Course {
+impl RunningTransfer {
     /// Creates a transfer that has not sent anything.
     pub(super) fn new(
         seen: Arc<TransferMetrics>,
         to: IpAddr,
         slot: OwnedSemaphorePermit,
-    ) -> Course {
-        Course { seen, to: to.to_canonical(), what: None, records: 0, bytes: 0, _slot: slot }
+    ) -> RunningTransfer {
+        RunningTransfer {
+            seen,
+            to: to.to_canonical(),
+            what: None,
+            records: 0,
+            bytes: 0,
+            _slot: slot,
+        }
     }
 
     /// Sets what is transferred.
@@ -174,7 +181,7 @@ impl Course {
     }
 }
 
-impl Drop for Course {
+impl Drop for RunningTransfer {
     fn drop(&mut self) {
         let Some((page, serial, end)) = self.what.take().filter(|_| self.records > 0) else {
             return;
@@ -192,3 +199,7 @@ impl Drop for Course {
 fn add(number: &AtomicU64, more: u64) {
     number.fetch_add(more, Ordering::Relaxed);
 }
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `RunningTransfer`")]
+pub type Course = RunningTransfer;

@@ -43,7 +43,7 @@ impl Pending {
     }
 }
 
-/// What a received message means.
+/// The meaning of a received message.
 #[derive(Debug, PartialEq, Eq)]
 pub enum NotifyOutcome {
     /// It answers no pending notification.

@@ -53,7 +53,7 @@ pub struct Secondaries {
 #[deprecated(note = "renamed to `Secondaries`")]
 pub type Told = Secondaries;
 
-/// What is known about one secondary.
+/// The state of one secondary.
 #[derive(Default)]
 struct Secondary {
     /// Answers per stored page.
@@ -71,7 +71,7 @@ struct Secondary {
     reported_since: u64,
 }
 
-/// What a secondary answered for a page.
+/// A secondary's answer for a page.
 #[derive(Clone, Copy, Debug, Default)]
 struct PageAnswer {
     answered: Option<Rcode>,

@@ -14,7 +14,7 @@ use hickory_proto::{
 
 use super::{
     ixfr::{Sealed, ZoneHistory},
-    metrics::{Course, End},
+    metrics::{End, RunningTransfer},
     records::{Contents, Item, nameservers, soa},
     tsig::Signer,
 };
@@ -44,7 +44,7 @@ pub struct Transfer {
     grant: Option<Arc<Credential>>,
     signer: Signer,
     /// Holds a transfer slot until the end.
-    course: Course,
+    course: RunningTransfer,
 }
 
 /// How far the transfer has got.
@@ -74,7 +74,7 @@ impl Transfer {
         query: &Query<'_>,
         (zone, servers): (Arc<ZoneHistory>, Nameservers),
         signer: Signer,
-        course: Course,
+        course: RunningTransfer,
     ) -> Self {
         let now = zone.now();
         let mut items = VecDeque::from([soa(&servers, zone.name(), now.serial)]);
@@ -90,7 +90,7 @@ impl Transfer {
         (zone, servers): (Arc<ZoneHistory>, Nameservers),
         (old, keys): (Sealed, Arc<[Id]>),
         signer: Signer,
-        course: Course,
+        course: RunningTransfer,
     ) -> Self {
         let reaches_down = |sealed: &Sealed| {
             let contents = Contents::new(zone.name(), &sealed.state, &servers);
@@ -111,7 +111,7 @@ impl Transfer {
         items: VecDeque<Item>,
         stage: Stage,
         signer: Signer,
-        mut course: Course,
+        mut course: RunningTransfer,
     ) -> Transfer {
         let is_whole = query.question.as_ref().is_some_and(|q| q.qtype == RecordType::AXFR);
         let end = match (is_whole, &stage) {

@@ -235,7 +235,7 @@ fn id(message: &[u8]) -> u16 {
     message.first_chunk().map_or(0, |id| u16::from_be_bytes(*id))
 }
 
-/// What a MAC covers: the previous MAC of the exchange if there is one, the message with its original id, and the
+/// The bytes that a MAC covers: the previous MAC of the exchange if there is one, the message with its original id, and the
 /// variables (RFC 8945 section 4.3).
 fn covered(previous: &[u8], id: u16, message: &[u8], variables: &[u8]) -> Vec<u8> {
     let length = (previous.len() as u16).to_be_bytes();

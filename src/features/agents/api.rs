@@ -62,7 +62,7 @@ pub enum AgentRequest {
         name: String,
         new: Option<Policy>,
     },
-    /// What is known about these senders of messages and tasks.
+    /// The known facts about these senders of messages and tasks.
     Senders(Vec<RawKey>),
 }
 
@@ -122,11 +122,11 @@ pub enum AgentAnswer {
     Senders(Vec<SenderReport>),
 }
 
-/// What the tasks of an agent may do.
+/// The permissions of an agent's tasks.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct PolicyReport {
     pub policy: Policy,
-    /// What this machine cannot confine.
+    /// Warnings about access that this machine cannot confine.
     pub warnings: Vec<String>,
 }
 
@@ -165,7 +165,7 @@ pub struct Offer {
     pub agent: String,
     pub page: String,
     pub capabilities: Vec<String>,
-    /// What it says about itself; may be empty.
+    /// Its description of itself; may be empty.
     pub words: String,
     /// Whether it is an agent of this node.
     pub is_own: bool,

@@ -126,14 +126,14 @@ impl Agents {
             };
             next.retain(|one| !tried(one));
             // An agent of this node gets it when its inbox has space.
-            let has_room = |one: &Recipient| {
+            let has_capacity = |one: &Recipient| {
                 let agent = PublicKey::admitted_before(one.agent);
-                !self.own.contains_key(&agent) || self.has_room_for_job(asked.from)
+                !self.own.contains_key(&agent) || self.has_capacity_for_job(asked.from)
             };
-            if !next.is_empty() && !next.iter().any(has_room) {
+            if !next.is_empty() && !next.iter().any(has_capacity) {
                 continue;
             }
-            next.retain(has_room);
+            next.retain(has_capacity);
             // First those whose nodes answer. Each task begins at another one, so that all get some.
             next.sort_by_key(|one| {
                 let place = Id::hash(&[asked.id.as_bytes(), &one.agent.0]);

@@ -277,7 +277,7 @@ impl Agent {
             Action::Send { to, text, from } => send(context, &to, text, from.name.as_deref()),
             Action::Inbox { agent, clear: true, .. } => {
                 let count = context.clear_messages(agent.as_deref())?;
-                tell_removed(context, count, "message")
+                print_removed(context, count, "message")
             }
             Action::Inbox { agent, all, .. } => inbox(context, agent.as_deref(), all),
             Action::Ask { capability, input, output, to, within, no_wait, from } => {
@@ -308,7 +308,7 @@ impl Agent {
             }
             Action::Tasks { clear: true } => {
                 let count = context.clear_tasks()?;
-                tell_removed(context, count, "task")
+                print_removed(context, count, "task")
             }
             Action::Tasks { clear: false } => tasks(context),
             Action::Result { id, output } => {
@@ -342,7 +342,7 @@ fn check_output(path: Option<&Path>) -> Result<()> {
 }
 
 /// Says how many things are removed.
-fn tell_removed(context: &Context, count: usize, what: &str) -> Result<()> {
+fn print_removed(context: &Context, count: usize, what: &str) -> Result<()> {
     if context.json {
         return output::print_json(&serde_json::json!({ "removed": count }));
     }
@@ -420,7 +420,7 @@ fn remove(context: &mut Context, name: &str, yes: bool) -> Result<()> {
         context.note(format!("{page} still lists the agent as {name}\nTo propose its removal:"));
         context.suggest(&format!("djdns propose {} delete {} AGENT", typed(page), typed(owner)));
     }
-    tell_removed(context, 1, "agent")
+    print_removed(context, 1, "agent")
 }
 
 fn find(context: &mut Context, capability: Option<&str>) -> Result<()> {

@@ -39,7 +39,7 @@ pub struct Agent {
     pub key: PublicKey,
     /// Its domain names in pages.
     pub listed_as: Vec<String>,
-    /// What it can do.
+    /// Its capabilities.
     pub capabilities: Vec<String>,
     /// The program that runs its tasks.
     pub program: Option<PathBuf>,
@@ -58,7 +58,7 @@ pub struct AgentOffer {
     pub key: PublicKey,
     /// The name of the page that lists it.
     pub page: String,
-    /// What it can do.
+    /// Its capabilities.
     pub capabilities: Vec<String>,
     /// Its description of itself. May be empty.
     pub description: String,
@@ -73,7 +73,7 @@ pub struct AgentOffer {
 pub struct AgentOptions {
     /// The page that is to list the agent: its name or id prefix.
     pub page: Option<String>,
-    /// What the agent can do. Default: `message`.
+    /// The agent's capabilities. Default: `message`.
     pub capabilities: Vec<String>,
     /// A description for people.
     pub description: String,
@@ -93,7 +93,7 @@ pub struct AgentProgram {
     pub memory: u64,
     /// The size limit in bytes, for the input and for everything that the program writes.
     pub max_size: u64,
-    /// What its tasks may do, and who may give them.
+    /// The permissions of its tasks, and who may give tasks.
     pub permissions: AgentPermissions,
 }
 

@@ -30,7 +30,7 @@ use crate::{
 pub(crate) mod policy;
 
 /// The name of the agent that is made for a user without one.
-const USUAL_NAME: &str = "me";
+const DEFAULT_NAME: &str = "me";
 
 /// The id of the requesting user.
 #[derive(Clone, Copy)]
@@ -362,7 +362,7 @@ fn choose_sender(
     }
     let is_person = |agent: &&OwnAgent| agent.program.is_none() && user.stands_for(agent.owner);
     let own: Vec<&OwnAgent> = agents.own().filter(is_person).collect();
-    match (&own[..], own.iter().find(|agent| agent.name == USUAL_NAME)) {
+    match (&own[..], own.iter().find(|agent| agent.name == DEFAULT_NAME)) {
         ([], _) => {}
         ([agent], _) | (_, Some(agent)) => return Ok(agent.public()),
         (several, None) => {
@@ -374,8 +374,9 @@ fn choose_sender(
             )));
         }
     }
-    let is_taken = agents.named(USUAL_NAME).is_ok();
-    let name = if is_taken { format!("{USUAL_NAME}-{}", user.0) } else { USUAL_NAME.to_owned() };
+    let is_taken = agents.named(DEFAULT_NAME).is_ok();
+    let name =
+        if is_taken { format!("{DEFAULT_NAME}-{}", user.0) } else { DEFAULT_NAME.to_owned() };
     let agent = OwnAgent::new(name, user.0, seed, now);
     let key = agent.public();
     agents.add(agent).map_err(Failure::refused)?;

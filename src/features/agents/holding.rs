@@ -108,10 +108,10 @@ impl Agents {
         let card = newer.map_or(card, |known| known.card.clone());
         let is_new = known.as_ref().is_none_or(|known| !known.is_kept);
         let source = Source::Address(client.address);
-        if is_new && !is_listed && !self.has_room_for_guest(source, now) {
+        if is_new && !is_listed && !self.has_capacity_for_guest(source, now) {
             return Verdict::Later;
         }
-        if known.is_none() && !self.make_room_for_card(now) {
+        if known.is_none() && !self.evict_for_card(now) {
             return Verdict::Later;
         }
         let source = Rdata(source.octets().into());
@@ -120,7 +120,7 @@ impl Agents {
     }
 
     /// Whether one more agent that no page here lists fits, from this address.
-    fn has_room_for_guest(&self, source: Source, now: u64) -> bool {
+    fn has_capacity_for_guest(&self, source: Source, now: u64) -> bool {
         let octets = source.octets();
         let guests = || self.cards.values().filter(|known| known.is_active_guest(now));
         guests().filter(|known| *known.source.0 == *octets).count() < CARDS_PER_ADDRESS_MAX
@@ -128,7 +128,7 @@ impl Agents {
     }
 
     /// Frees space for a card. Cards that are stored only for sending are evicted first, least recent first.
-    fn make_room_for_card(&mut self, now: u64) -> bool {
+    fn evict_for_card(&mut self, now: u64) -> bool {
         if self.cards.len() < CARDS_MAX {
             return true;
         }
@@ -154,7 +154,7 @@ impl Agents {
         if counting.is_some_and(|known| known.body().issued >= card.body().issued) {
             return;
         }
-        if known.is_none() && !self.make_room_for_card(now) {
+        if known.is_none() && !self.evict_for_card(now) {
             return;
         }
         let new = match known {

@@ -54,7 +54,7 @@ impl Agents {
             let names = own.capabilities.iter().any(|one| one.name == order.capability);
             own.program.is_some() && names
         });
-        if !self.has_room_for_job(from) {
+        if !self.has_capacity_for_job(from) {
             return Verdict::Later;
         }
         let refusal = match () {
@@ -90,7 +90,7 @@ impl Agents {
     }
 
     /// Whether a further task of this giver may wait here.
-    pub(super) fn has_room_for_job(&self, giver: RawKey) -> bool {
+    pub(super) fn has_capacity_for_job(&self, giver: RawKey) -> bool {
         let waiting = || self.jobs.values().filter(|job| !job.state.is_final());
         waiting().count() < JOBS_MAX
             && waiting().filter(|job| job.from == giver).count() < JOBS_PER_SENDER_MAX

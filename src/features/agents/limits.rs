@@ -98,7 +98,7 @@ pub const TASK_AWAY_PATIENCE: Duration = Duration::from_secs(3);
 pub const TASK_TIME: Duration = Duration::from_secs(3600);
 /// The least memory and the least size of files that a program gets (choice: with less nothing starts).
 pub const JOB_BYTES_MIN: u64 = MIB as u64;
-/// What a program may use for a task, unless its owner says otherwise: time, memory and output (choice).
+/// The resources that a program may use for a task, unless its owner says otherwise: time, memory and output (choice).
 pub const JOB_TIME: Duration = Duration::from_secs(600);
 pub const JOB_MEMORY: u64 = 1024 * MIB as u64;
 pub const JOB_OUTPUT: u64 = 64 * MIB as u64;

@@ -38,14 +38,14 @@ pub(crate) const MAIL_INFO: &[u8] = b"djdns/1/message";
 const ENCAPSULATED_BYTES: usize = 32;
 
 tagged! {
-    /// What a message says.
+    /// The body of a message.
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub enum Body {
         /// A text for people.
         1 => Text(String),
         /// A task.
         2 => Task(Order),
-        /// What became of one.
+        /// The outcome of a task.
         3 => Report(Report),
         /// The giver of this task needs it no longer.
         4 => Cancel(Id),

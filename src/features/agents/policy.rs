@@ -1,4 +1,4 @@
-//! What the tasks of an own agent may do (A7), and who may give them (A8).
+//! The permissions of the tasks of an own agent (A7), and who may give tasks (A8).
 
 use std::path::PathBuf;
 

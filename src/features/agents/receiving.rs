@@ -16,7 +16,7 @@ use crate::{
     page::entry::Rdata,
 };
 
-/// What the sender of a message to a removed agent is told.
+/// The reason that the sender of a message to a removed agent gets.
 const GONE: &str = "the agent was removed";
 
 /// The name of a message here: two senders may choose the same id.

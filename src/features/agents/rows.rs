@@ -1,4 +1,4 @@
-//! What a node stores of agents, row by row, and why something is refused.
+//! The rows that a node stores of agents, and the reasons for refusals.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -44,7 +44,7 @@ pub enum Change {
     Own,
     /// A content is not needed any longer.
     Forget(Id),
-    /// What was removed must not stay readable on the disk.
+    /// Removed data must not stay readable on the disk.
     Erase,
 }
 
@@ -183,7 +183,7 @@ pub(super) struct Sealed {
     pub(super) message: Rdata,
 }
 
-/// What this node and a node that keeps messages for its agents have told each other.
+/// The state of the exchange with a node that keeps messages for this node's agents.
 #[derive(Clone, Debug, Default)]
 pub struct Relay {
     /// When the card of each agent was issued that it got last, and whether it keeps it.

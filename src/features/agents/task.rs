@@ -19,7 +19,7 @@ pub struct Order {
     pub deadline: u64,
 }
 
-/// What became of a task.
+/// The outcome of a task.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Report {
     /// The message with the task.

@@ -1,4 +1,4 @@
-//! What the daemon reports about its web gateway (W2).
+//! The daemon's report on its web gateway (W2).
 
 use std::net::SocketAddr;
 

@@ -2,7 +2,7 @@
 
 use crate::page::name::Name;
 
-/// What a host below `localhost` stands for.
+/// The target of a host below `localhost`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Target {
     /// `djdns.localhost`.

@@ -120,7 +120,7 @@ pub struct TrackRow {
     pub state: String,
 }
 
-/// What is known about an album in addition to its [`AlbumRow`].
+/// The details of an album in addition to its [`AlbumRow`].
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct AlbumDetails {
@@ -135,7 +135,7 @@ pub struct AlbumDetails {
     pub songs: Vec<SongDetails>,
 }
 
-/// What is known about a track in addition to its [`TrackRow`].
+/// The details of a track in addition to its [`TrackRow`].
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct SongDetails {

@@ -24,7 +24,7 @@ use crate::{
 mod get;
 mod list;
 
-/// What to do about albums that did not fit.
+/// The advice for albums that did not fit.
 const AGAIN: &str =
     "run this again when the other albums are final, or after a vote for more slots";
 

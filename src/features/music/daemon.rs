@@ -18,7 +18,7 @@ use super::{
     listening::PlayerFile,
 };
 use crate::{
-    config::{content::USUAL, door::HttpDoor},
+    config::{content::USUAL, door::HttpListen},
     daemon::handle::DaemonHandle,
     dns::Access,
     http::{Http, Serving},
@@ -161,11 +161,11 @@ impl Host for NodeLibrary {
 
 /// Binds the socket for players, if one is configured. Returns a notice if that fails. The usual address may be taken by
 /// another node on this machine, which is none.
-pub fn bind(door: Option<HttpDoor>, access: &Access) -> (Option<Http>, Option<String>) {
+pub fn bind(door: Option<HttpListen>, access: &Access) -> (Option<Http>, Option<String>) {
     let address = match door {
         None => return (Http::bind(USUAL).ok(), None),
-        Some(HttpDoor::Off) => return (None, None),
-        Some(HttpDoor::At(address)) => address,
+        Some(HttpListen::Off) => return (None, None),
+        Some(HttpListen::At(address)) => address,
     };
     if !access.covers(address) {
         let notice = format!(

@@ -46,7 +46,7 @@ impl Place {
     }
 }
 
-/// What TAGS records say about one track. Each track keeps what its own file says about the album, so that the album does not
+/// The details of one track in TAGS records. Each track keeps what its own file says about the album, so that the album does not
 /// depend on the order in which the files were added.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Details {

@@ -4,7 +4,7 @@
 const DISC_WORDS: [&str; 6] = ["cd", "disc", "disk", "disque", "lp", "vinyl"];
 const NUMBER_WORDS: [&str; 10] =
     ["one", "two", "three", "four", "five", "six", "seven", "eight", "nine", "ten"];
-/// What stands between the parts of a name.
+/// The separators between the parts of a name.
 const SEPARATORS: [char; 14] =
     [' ', '-', '–', '—', '_', '.', ',', ':', '(', ')', '[', ']', '{', '}'];
 

@@ -30,7 +30,7 @@ impl File {
     }
 }
 
-/// What tells two tracks of an album apart: the place, and the file's name if there is no number.
+/// The key that distinguishes two tracks of an album: the place, and the file's name if there is no number.
 pub(super) type Slot<'d> = (Place, &'d str);
 
 pub(super) fn slot(details: &Details) -> Slot<'_> {
@@ -128,7 +128,7 @@ fn is_without_rivals<'f>(mut files: impl Iterator<Item = &'f File>) -> bool {
     files.all(|file| taken.insert(slot(&file.details)))
 }
 
-/// What the tracks of an album say about it.
+/// The facts about an album that follow from its tracks.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Summary {
     pub title: String,

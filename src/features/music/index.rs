@@ -17,7 +17,7 @@ use super::{
 };
 use crate::id::Id;
 
-/// What an id stands for.
+/// The item that an id names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Item {
     Artist(usize),
@@ -36,14 +36,14 @@ pub(crate) struct Artist {
     pub songs: Vec<usize>,
 }
 
-/// What the index adds to a [`Release`].
+/// The data that the index adds to a [`Release`].
 pub(crate) struct AlbumEntry {
     /// At least one.
     pub artists: Vec<usize>,
     pub songs: Range<usize>,
 }
 
-/// What the index adds to a [`Song`].
+/// The data that the index adds to a [`Song`].
 pub(crate) struct SongEntry {
     /// The id that players see. Earlier versions gave them the content hash, and players keep their downloads under it. So
     /// the hash remains the id of a song until its album gains TAGS records.
@@ -208,7 +208,7 @@ impl Index {
         at
     }
 
-    /// What an id stands for. Ids that earlier versions or earlier listings gave out are accepted too.
+    /// The item that an id names. Ids that earlier versions or earlier listings gave out are accepted too.
     pub(crate) fn find(&self, id: &Id) -> Option<Item> {
         self.items.get(id).or_else(|| self.items.get(&self.shelf.song(id)?.1.id)).copied()
     }

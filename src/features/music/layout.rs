@@ -44,7 +44,7 @@ pub(crate) fn parts(album: &ListedAlbum) -> Vec<&[Item]> {
     parts
 }
 
-/// What the ALBUM records of an album with several entries keep of its title.
+/// The part of its title that the ALBUM records of an album with several entries keep.
 pub(super) fn part_title(title: &str) -> &str {
     &title[..title.floor_char_boundary(PART_TITLE_BYTES_MAX)]
 }

@@ -1,4 +1,4 @@
-//! What players save on this machine: stars and ratings, play counts, playlists, the play queue and bookmarks.
+//! The data that players save on this machine: stars and ratings, play counts, playlists, the play queue and bookmarks.
 //!
 //! Items are stored by [`Index::key`]. An item that no page lists any more stays saved, and returns with its album. Times are
 //! seconds since 1970. The files hold these types as MessagePack arrays, so the order of the fields is a disk format.

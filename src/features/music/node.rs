@@ -55,7 +55,7 @@ pub struct Library {
     keeps: Mutex<Option<BTreeMap<Id, Keep>>>,
 }
 
-/// What the pages list, and the shelf made of it.
+/// The records that the pages list, and the shelf made of these records.
 #[derive(Default)]
 struct Listings {
     pages: BTreeMap<Id, Listing>,
@@ -193,7 +193,7 @@ impl Node {
         agents
     }
 
-    /// What the pages list, as they are now.
+    /// The current listings of the pages.
     fn music_listings(&self) -> MutexGuard<'_, Listings> {
         let mut listings = lock(&self.features.music.listings);
         let Listings { pages: known, shelf } = &mut *listings;
@@ -239,7 +239,7 @@ impl Node {
         Ok(password)
     }
 
-    /// What players have saved in a file. It is empty if the file does not exist, or was set aside.
+    /// The data that players have saved in a file. It is empty if the file does not exist, or was set aside.
     pub(crate) fn player_file(&self, file: PlayerFile) -> Vec<u8> {
         self.store.load(declared(file))
     }

@@ -4,7 +4,7 @@ use unicode_normalization::{UnicodeNormalization, char::is_combining_mark};
 
 use crate::limits::MUSIC_SEARCH_WORDS_MAX;
 
-/// What a person typed into a search field.
+/// The text that a person typed into a search field.
 #[derive(Clone, Debug)]
 pub(crate) struct Query {
     /// Each word in its spellings: `Jay-Z` is `jayz` or `jay z`.

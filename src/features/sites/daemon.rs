@@ -38,7 +38,7 @@ pub(crate) enum SiteError {
 }
 
 impl SiteError {
-    /// What the visitor can do.
+    /// The remedy for the visitor.
     pub(crate) fn advice(&self) -> &'static str {
         match self {
             SiteError::Unavailable(_) => {

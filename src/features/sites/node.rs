@@ -25,7 +25,7 @@ use crate::{
     store::files,
 };
 
-/// What a node knows about sites.
+/// A node's state of sites.
 #[derive(Default)]
 pub(crate) struct SiteState {
     /// Opened at the first use: most commands never need it.
@@ -49,7 +49,7 @@ struct PageSites {
 
 struct Kept {
     versions: Vec<Version>,
-    /// What the store was last told to keep.
+    /// The priorities that the store was given last.
     priorities: Option<Vec<(SiteRecord, Priority)>>,
 }
 

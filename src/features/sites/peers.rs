@@ -25,7 +25,7 @@ use crate::{
     system,
 };
 
-/// What the fetches of parts share.
+/// The state that the fetches of parts share.
 #[derive(Default)]
 pub(crate) struct PartSources {
     /// The peer that sent the last part, and when.

@@ -36,7 +36,7 @@ pub(crate) struct Version {
     pub unused_since: u64,
 }
 
-/// What gives way when the disk space for sites is used up: the lowest priority first.
+/// The order of eviction when the disk space for sites is used up: the lowest priority first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Priority {
     /// It was fetched for a visitor.

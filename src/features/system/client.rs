@@ -95,7 +95,7 @@ pub enum SystemChange {
     Paused {
         /// The end of the pause, in seconds since 1970 (UTC).
         until: u64,
-        /// What ends the pause, as a sentence.
+        /// The event that ends the pause, as a sentence.
         ending: &'static str,
     },
     /// There was nothing to resume.

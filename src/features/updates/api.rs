@@ -31,7 +31,7 @@ pub enum SecretAnswer {
     Secrets(Vec<UpdateSecret>),
 }
 
-/// What the holder of a secret may change. The secret itself is returned only when it is created.
+/// The changes that the holder of a secret may make. The secret itself is returned only when it is created.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct UpdateSecret {
@@ -53,7 +53,7 @@ pub struct UpdateSecret {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct NewSecret {
-    /// What the secret allows.
+    /// The changes that the secret allows.
     pub grant: UpdateSecret,
     /// The TSIG secret in base64, and the password for dyndns2.
     pub secret: String,

@@ -58,7 +58,7 @@ impl OpenHeight {
         (self.has_messages() || wait.is_some()).then_some(revision)
     }
 
-    /// What to store. If not everything fits, newer votes and proposed seals come first.
+    /// The bytes to store. If not everything fits, newer votes and proposed seals come first.
     pub(crate) fn carried(&self) -> Vec<u8> {
         let mut messages = RoundMessages::new(self.place);
         let votes = self.votes.values().rev().filter(|vote| vote.node != self.rounds.me());

@@ -30,7 +30,7 @@ pub struct Joining {
 }
 
 impl Joining {
-    /// What a petition with this request asks for.
+    /// The change that a petition with this request asks for.
     pub fn asking(&self, author: RawKey, created: u64) -> Asking {
         let words = format!("{} {}", operation::write_acceptance(&self.acceptance), self.name);
         let owner = joining_owner();

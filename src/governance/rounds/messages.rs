@@ -44,7 +44,7 @@ pub struct Value {
     pub contents: Contents,
 }
 
-/// What a node has to say about a height, as a request and as the answer to it.
+/// A node's messages about a height, as a request and as the response to it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RoundMessages {
     pub place: PageHeight,

@@ -4,7 +4,7 @@
 //! have said, and the shipped [`Rounds`] tell what it does. This needs no network: a message that came before can come
 //! again, and one that never does is lost. The faulty node says whatever helps, and all turns to propose are its own.
 //!
-//! What a node can do depends on its own history only, so the engine runs once for each history, not for each state.
+//! A node's options depend on its own history only, so the engine runs once for each history, not for each state.
 //! Three rounds take a minute in an optimised build: `DJDNS_FULL=1 cargo test --release --lib model`.
 
 use std::{
@@ -17,7 +17,7 @@ use stateright::{Checker, HasDiscoveries, Model, Property};
 use super::*;
 use crate::limits::ROUND_LONG_TIME_MAX;
 
-/// What a vote can say: none, or one of two seals.
+/// The values of a vote: none, or one of two seals.
 const WORDS: [Option<Id>; 3] = [None, Some(Id::from_bytes([1; 32])), Some(Id::from_bytes([2; 32]))];
 const STEPS: [Step; 2] = [Step::Prevote, Step::Precommit];
 const LIAR: RawKey = RawKey([255; 32]);
@@ -30,7 +30,7 @@ enum Fault {
     ValidRoundNotCompared,
 }
 
-/// What an honest node has stored (S5).
+/// The stored state of an honest node (S5).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Stored {
     round: u32,
@@ -54,10 +54,10 @@ struct Mail {
     proposals: Vec<Option<Proposed>>,
 }
 
-/// What one node did up to some moment, and what can follow. Histories go by number.
+/// One node's actions up to some moment, and the actions that can follow. Histories go by number.
 struct History {
     stored: Stored,
-    /// What it said in each step, as a place in [`WORDS`].
+    /// Its vote in each step, as an index into [`WORDS`].
     said: Vec<Option<usize>>,
     next: Vec<(RequiredVotes, usize)>,
     /// The seals that it can decide, as places in [`WORDS`].
@@ -274,7 +274,7 @@ fn all_online(electorate: &Electorate) -> Online {
     Online { nodes: electorate.power.keys().copied().collect(), is_settled: true }
 }
 
-/// What may reach a node together: the votes of one step in every mixture, and any proposal that refers to them.
+/// The sets of messages that may reach a node together: the votes of one step in every mixture, and any proposal that refers to them.
 ///
 /// If all nodes have the same power, it does not matter which of them is the faulty node.
 fn mails(rounds: u32, others: usize, is_equal: bool) -> Vec<Mail> {
@@ -312,7 +312,7 @@ fn mails(rounds: u32, others: usize, is_equal: bool) -> Vec<Mail> {
     mails
 }
 
-/// What others may say in one step: how many of them each of [`WORDS`], and the faulty node.
+/// The votes that other nodes may cast in one step: how many of them each of [`WORDS`], and the faulty node.
 fn mixtures(others: usize) -> impl Iterator<Item = ([usize; 3], Option<Option<Id>>)> {
     let count = others + 1;
     let all = (0..count.pow(3)).map(move |n| [n % count, n / count % count, n / count / count]);
@@ -409,7 +409,7 @@ impl Height {
         rest.clone().decide(&apart_online()) && rest.decide(&together)
     }
 
-    /// What each node has said.
+    /// The votes of each node.
     fn story(&self, state: &[usize]) -> String {
         let votes = |history: &usize| {
             let votes = self.histories[*history].stored.votes.iter();

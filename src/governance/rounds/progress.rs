@@ -11,7 +11,7 @@ pub(crate) struct Progress {
     pub awaited: Awaited,
 }
 
-/// What a round waits for.
+/// The event that a round waits for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Awaited {
     /// The proposal of this node, or of a seat without a node. The turn passes on after `until`, in seconds since 1970.

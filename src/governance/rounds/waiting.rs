@@ -1,4 +1,4 @@
-//! What the timers of a round depend on, besides its messages (S3).
+//! The inputs of a round's timers, besides its messages (S3).
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::key::RawKey;
 
-/// What a node knows about the nodes that are online.
+/// A node's view of the nodes that are online.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Online {
     /// Peers, and nodes whose signatures have just arrived through peers.

@@ -410,7 +410,7 @@ fn ended_unseen(alice: &Governance, page: &Governance, statement: &Statement) ->
 
 /// The history for a copy that misses some statements until after each seal. With honest authors
 /// any statement may be late, otherwise only those that a seal lists or leaves open.
-fn told_late(history: &History, salt: u64) -> Governance {
+fn delivered_late(history: &History, salt: u64) -> Governance {
     let mut page = founded();
     let mut alice = founded();
     let mut late: Vec<&Statement> = Vec::new();
@@ -504,7 +504,7 @@ proptest! {
         prop_assert_eq!(&reopened.sealed_presences, &history.page.sealed_presences);
         invariants(&reopened);
 
-        let mut late = told_late(&history, salt);
+        let mut late = delivered_late(&history, salt);
         let is_seen = |s: &&Statement| !ended_unseen(&history.page, &late, s);
         let offered: Vec<_> = history.said.iter().filter(is_seen).cloned().collect();
         let mut alice = history.page.clone();
@@ -525,7 +525,7 @@ proptest! {
     ) {
         let mut history = History::new(true);
         deeds.iter().for_each(|deed| history.act(deed));
-        let mut late = told_late(&history, salt);
+        let mut late = delivered_late(&history, salt);
         let mut alice = history.page.clone();
         offer(&mut late, history.said.iter());
         offer(&mut alice, history.said.iter().rev());

@@ -188,7 +188,7 @@ fn read_page(call: &mut Call) -> Result<Value> {
     }))
 }
 
-/// What a proposal or a batch does, in the sentences of `djdns inbox`. `None` if the daemon is too old for that.
+/// The effect of a proposal or a batch, in the sentences of `djdns inbox`. `None` if the daemon is too old for that.
 fn sentences(id: Id, reviews: &Reviews, people: &Acquaintances) -> Option<Vec<String>> {
     let reader = Reader { name: &|key| people.short(key), own: None };
     reviews.get(&id.to_string()).map(|review| review.lines(reader))

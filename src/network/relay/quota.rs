@@ -25,7 +25,7 @@ pub(crate) struct RelayLimits {
     pub stranger_daily: u64,
 }
 
-/// What a relay has forwarded since its start.
+/// The traffic that a relay has forwarded since its start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct RelayStats {
     /// Pairs for which it forwards now.
@@ -36,7 +36,7 @@ pub(crate) struct RelayStats {
     pub dropped_bytes: u64,
 }
 
-/// What happens to a packet.
+/// The verdict on a packet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     Forward,

@@ -52,7 +52,7 @@ pub(super) enum End {
     Callee,
 }
 
-/// What a message means.
+/// The kind of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     /// To a relay: a packet for the node with the key, which is this end.

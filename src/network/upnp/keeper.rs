@@ -49,7 +49,7 @@ pub(super) async fn run(
     tokio::join!(v4.delete(), v6.delete());
 }
 
-/// What the keepers of both families share.
+/// The state that the keepers of both families share.
 #[derive(Default)]
 struct Signals {
     /// Each is notified when the router may have lost its mappings.

@@ -7,7 +7,7 @@ use crate::{
     store::{Store, files},
 };
 
-/// What the user said about the history of pages, and which logs have grown.
+/// The user's settings for the history of pages, and which logs have grown.
 #[derive(Default)]
 pub(crate) struct Settings {
     /// Whether each page keeps its whole history.

@@ -69,7 +69,7 @@ impl Node {
         held.window = Some(Arc::new(window));
         held.shortened_bytes = snapshot_bytes as u64;
         // The page may be below its size limit again.
-        self.tell_change(&id);
+        self.notify_change(&id);
         Ok(())
     }
 

@@ -9,7 +9,7 @@ use crate::{
     governance::chain::ChainProof,
     key::SecretKey,
     limits::{BUCKET_BYTES_MAX, LIGHT_ABOVE_BYTES},
-    node::retention::{USUAL_BOUNDS, policy::Bounds},
+    node::retention::{DEFAULT_BOUNDS, policy::Bounds},
     page::{codec, entry::Rdata, record::RecordType},
     peers::{Options, Peers, remembered},
     sync::{Event, Input, Pace, Want, Wish, message::Request},
@@ -441,7 +441,7 @@ fn a_query_waits_for_its_bucket_over_the_network() {
             contacts,
             lan: Lan::Off,
             port_mapping: None,
-            asked_max: USUAL_BOUNDS,
+            asked_max: DEFAULT_BOUNDS,
             dht: None,
         };
         (

@@ -34,7 +34,7 @@ use crate::{
 /// between releases.
 const FORMAT: &str = concat!(env!("CARGO_PKG_VERSION"), " 1");
 
-/// What the records of a log lead to.
+/// The state that the records of a log lead to.
 pub(crate) struct Checkpoint {
     pub replayed: Replayed,
     pub origin: Origin,

@@ -20,7 +20,7 @@ const SALVAGED: u8 = 1;
 /// See [`Repair::is_incomplete`].
 const INCOMPLETE: u8 = 2;
 
-/// What a page has to regain after its log was damaged.
+/// The data that a page has to regain after its log was damaged.
 #[derive(Clone, Default)]
 pub(crate) struct Repair {
     /// The highest height in the damaged log.

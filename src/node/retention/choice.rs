@@ -81,7 +81,7 @@ impl Node {
     /// Wakes the tasks that act on the choice of a page. The node may be locked.
     pub(crate) fn choice_changed(&self, id: &Id) {
         self.note_site_change(*id);
-        self.tell_change(id);
+        self.notify_change(id);
     }
 
     fn is_small_subpage_of_hosted(&self, state: &State, page: &Governance) -> bool {

@@ -45,7 +45,7 @@ use crate::os::{
 /// The group of all users.
 pub(super) const EVERYONE: Sid = Sid::new(1, &[0]);
 
-/// What one entry of a list grants.
+/// The access that one entry of a list grants.
 #[derive(Clone, Copy)]
 pub(super) struct Grant {
     rights: u32,

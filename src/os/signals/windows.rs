@@ -1,4 +1,4 @@
-//! What Windows has instead of signals: named events, the events of a console, and the end of the user's session.
+//! The replacements of signals on Windows: named events, the events of a console, and the end of the user's session.
 //!
 //! A program that loads user32.dll, as djdns does, learns of a logoff or shutdown only through a window. So the daemon has a hidden
 //! window. `taskkill` without `/F` closes that window, which stops the daemon too.

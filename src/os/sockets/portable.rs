@@ -1,4 +1,4 @@
-//! What other systems do in place of the socket options and calls of Linux.
+//! The replacements of Linux's socket options and calls on other systems.
 
 use std::{fs::File, io, net::SocketAddr};
 

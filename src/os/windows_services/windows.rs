@@ -192,7 +192,7 @@ fn ignoring(code: u32, result: io::Result<()>) -> io::Result<()> {
 
 type Work = Box<dyn FnOnce() -> bool + Send>;
 
-/// What [`service_main`] needs. Windows passes it no pointer.
+/// The arguments of [`service_main`]. Windows passes it no pointer.
 static WORK: Mutex<Option<(&'static str, Work)>> = Mutex::new(None);
 static STATUS: OnceLock<ServiceStatusHandle> = OnceLock::new();
 static HAS_SUCCEEDED: AtomicBool = AtomicBool::new(false);

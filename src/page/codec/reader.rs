@@ -347,7 +347,7 @@ impl<'de, const NAMED: bool> Deserializer<'de> for &mut Reader<'de, NAMED> {
     }
 }
 
-/// What is left of a list or map.
+/// The remaining elements of a list or map.
 struct Elements<'a, 'de, const NAMED: bool> {
     reader: &'a mut Reader<'de, NAMED>,
     len: u32,
@@ -539,7 +539,7 @@ mod tests {
             }
         }
 
-        /// What is read from damaged bytes is what `rmp_serde` reads from them.
+        /// Damaged bytes are read as `rmp_serde` reads them.
         #[test]
         fn damage_is_refused_or_read_alike(sample in sample(), at: prop::sample::Index, byte: u8) {
             let mut bytes = rmp_serde::to_vec_named(&sample).unwrap();

@@ -99,7 +99,7 @@ fn lowest_key(top: u64) -> Id {
     Id::from_bytes(octets)
 }
 
-/// What peers have shown of the trie with one root. All of it is verified.
+/// The parts that peers have sent of the trie with one root. All of it is verified.
 pub struct PartialTrie {
     root: Id,
     /// Subtrees of which only the hash is known. Every key is below one of them, among `leaves`, or absent.

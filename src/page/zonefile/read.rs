@@ -38,7 +38,7 @@ pub(super) struct Reader<'a> {
     /// The first owner that is not below the page, and whether the current one is not.
     stranger: Option<Located>,
     is_stranger: bool,
-    /// What the current owner means, if its text suggests something else.
+    /// The meaning of the current owner, if its text suggests something else.
     doubt: Option<String>,
     /// The first TTL over the limit.
     long_ttl: Option<(u32, usize)>,

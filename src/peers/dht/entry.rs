@@ -30,7 +30,7 @@ use crate::{
     system,
 };
 
-/// What the user is told once, when the node enters the public DHT.
+/// The notice that the user gets once, when the node enters the public DHT.
 const NOTICE: &str = "this node now uses BitTorrent's public DHT to find friends on other networks\n\
                       Strangers can see its address and key there. To forbid this, set `dht = \"off\"` below [peers]";
 

@@ -26,7 +26,7 @@ use crate::{
     },
 };
 
-/// What a backup takes of a file.
+/// A backup's verdict on a file.
 pub(crate) enum Verdict {
     /// These verified bytes.
     Bytes(Zeroizing<Vec<u8>>),

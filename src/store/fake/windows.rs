@@ -1,4 +1,4 @@
-//! What Windows refuses, for [`FakeDisk::with_windows_rules`](super::FakeDisk::with_windows_rules).
+//! The operations that Windows refuses, for [`FakeDisk::with_windows_rules`](super::FakeDisk::with_windows_rules).
 //!
 //! These are the rules without POSIX semantics, as on FAT and network shares. NTFS allows more. Microsoft documents them here:
 //!

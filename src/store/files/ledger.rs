@@ -28,7 +28,7 @@ pub(in crate::store) const REPAIRED: &str = ".repaired";
 
 type Bytes = Zeroizing<Vec<u8>>;
 
-/// What a process knows about the small files.
+/// A process's record of the small files.
 #[derive(Default)]
 pub(in crate::store) struct Ledger {
     inventory: Inventory,

@@ -36,7 +36,7 @@ fn parts(count: usize) -> Parts {
 }
 
 fn named(count: usize) -> Request {
-    Request::Statements(Named { page: id(0), ids: ids(count) })
+    Request::Statements(StatementsRequest { page: id(0), ids: ids(count) })
 }
 
 #[track_caller]
@@ -101,10 +101,11 @@ fn the_rows_of_requests_are_limited() {
 fn requests_without_rows_round_trip() {
     let (page, height) = (id(0), 7);
     check_request(Request::Genesis(page), Ok(()));
-    check_request(Request::Chain(Above { page, height }), Ok(()));
-    check_request(Request::Window(At { page, seal: id(1) }), Ok(()));
-    check_request(Request::Seals(Above { page, height }.into()), Ok(()));
-    let seals = |count| Request::Seals(Next { page, height, whole: true, batches: ids(count) });
+    check_request(Request::Chain(CertificatesRequest { page, height }), Ok(()));
+    check_request(Request::Window(WindowRequest { page, seal: id(1) }), Ok(()));
+    check_request(Request::Seals(CertificatesRequest { page, height }.into()), Ok(()));
+    let seals =
+        |count| Request::Seals(SealsRequest { page, height, whole: true, batches: ids(count) });
     check_request(seals(SEALS_BATCHES_MAX), Ok(()));
     let more = SEALS_BATCHES_MAX + 1;
     check_request(
@@ -114,7 +115,7 @@ fn requests_without_rows_round_trip() {
     check_request(Request::Peers(page), Ok(()));
     check_request(Request::Forks(page), Ok(()));
     check_request(Request::Petition(Rdata([0; PETITION_BYTES_MAX].into())), Ok(()));
-    check_request(Request::Fate(Fate { page, petition: id(1) }), Ok(()));
+    check_request(Request::Fate(PetitionStateRequest { page, petition: id(1) }), Ok(()));
 }
 
 /// N6 refuses: any message above the maximum length.
@@ -141,7 +142,7 @@ fn unsorted_rows_are_refused() {
     reversed.reverse();
     check_notice(Notice::Leave(reversed.clone()), Err(MessageRefusal::NotSorted));
     check_request(
-        Request::Statements(Named { page: id(0), ids: reversed }),
+        Request::Statements(StatementsRequest { page: id(0), ids: reversed }),
         Err(MessageRefusal::NotSorted),
     );
     let mut parts = parts(2);
@@ -215,7 +216,7 @@ fn the_largest_answers_fit_their_limits() {
     let part = Rdata([1; OPEN_PIECE_BYTES].into());
     let answer = OpenAnswer { root: id(1), parts: vec![part; SUBTREES_ROWS_MAX] };
     assert_eq!(asked.read_open(&codec::encode(&answer)), Ok(answer));
-    let asked = Request::Fate(Fate { page: id(0), petition: id(1) });
+    let asked = Request::Fate(PetitionStateRequest { page: id(0), petition: id(1) });
     let answer = PetitionAnswer::Refused(Rdata([1; REFUSAL_BYTES_MAX + 200].into()));
     assert_eq!(asked.read_petition(&codec::encode(&answer)), Ok(answer));
 }

@@ -153,7 +153,7 @@ fn the_engine_is_deterministic() {
         town.mesh();
         town.run(60_000);
         let told: Vec<(usize, usize)> =
-            town.houses.iter().map(|house| (house.told_bytes, house.asked)).collect();
+            town.houses.iter().map(|house| (house.sent_notice_bytes, house.asked)).collect();
         let events: Vec<Vec<Event>> =
             town.houses.iter().map(|house| house.events.clone()).collect();
         (told, events)

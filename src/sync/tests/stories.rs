@@ -73,10 +73,14 @@ fn idle_pages_cost_little() {
     town.join(0, 1);
     town.run(60_000);
     let before: Vec<(usize, usize)> =
-        town.houses.iter().map(|house| (house.told_bytes, house.asked)).collect();
+        town.houses.iter().map(|house| (house.sent_notice_bytes, house.asked)).collect();
     town.run(3_600_000);
     for (house, (told, asked)) in town.houses.iter().zip(before) {
-        assert!(house.told_bytes - told <= 60 * 16, "{} bytes", house.told_bytes - told);
+        assert!(
+            house.sent_notice_bytes - told <= 60 * 16,
+            "{} bytes",
+            house.sent_notice_bytes - told
+        );
         assert!(house.asked - asked <= 6, "{} requests", house.asked - asked);
     }
 }
@@ -179,13 +183,13 @@ fn peers_that_do_not_follow_get_no_news() {
     town.line();
     town.join(0, 2);
     town.run(5000);
-    let told = town.houses[0].told_bytes;
+    let told = town.houses[0].sent_notice_bytes;
     let wish = Wish { pace: Pace::Paused, bytes_max: None, bytes_per_second_max: None };
     town.input(2, Input::Wish { page: id, wish });
     town.run(1000);
     say(&mut town, 0, &proposal(&page, 0, 0, "brick", 9));
     town.run(5000);
-    assert_eq!(town.houses[0].told_bytes, told, "no peer follows the page live");
+    assert_eq!(town.houses[0].sent_notice_bytes, told, "no peer follows the page live");
     assert!(!is_in(&town, 2, &page, "brick"));
 }
 

@@ -36,7 +36,7 @@ pub struct House {
     pub asked: usize,
     /// The time, size and request of each answer that it got.
     pub came_bytes: Vec<(u64, u64)>,
-    pub told_bytes: usize,
+    pub sent_notice_bytes: usize,
     pub closed: Vec<(usize, String)>,
     /// Seconds by which its clock is ahead.
     pub clock_off: i64,
@@ -95,7 +95,7 @@ impl Town {
                 came: BTreeMap::new(),
                 asked: 0,
                 came_bytes: Vec::new(),
-                told_bytes: 0,
+                sent_notice_bytes: 0,
                 closed: Vec::new(),
                 clock_off: 0,
             }
@@ -182,7 +182,7 @@ impl Town {
             Output::Tell { peer, notice } => {
                 let to = self.who(&peer);
                 assert!(Notice::decode(&notice).is_ok());
-                self.houses[at].told_bytes += notice.len();
+                self.houses[at].sent_notice_bytes += notice.len();
                 if self.is_linked(at, to) && self.chance(800) >= self.lost {
                     let delay = 10 + self.chance(70);
                     let peer = self.houses[at].key.public();

@@ -222,7 +222,7 @@ pub(super) fn voted(
     Ok(pages)
 }
 
-/// What the keys have voted on, newest vote first. Open proposals are found even if the vote is older than the tail.
+/// The proposals that the keys have voted on, newest vote first. Open proposals are found even if the vote is older than the tail.
 fn voted_on(page: &Governance, tail: &Tail, keys: &[PublicKey]) -> Vec<Id> {
     let mut newest: HashMap<Id, u64> = HashMap::new();
     for (target, voters) in &tail.ballots {

@@ -13,7 +13,7 @@ use crate::{
     features::agents::client::permissions::AgentPermissions,
 };
 
-/// What an agent's tasks may do, and who may give them.
+/// The permissions of an agent's tasks, and who may give tasks.
 #[derive(Args)]
 pub struct Permissions {
     /// Let tasks also read this file or folder; may be repeated

@@ -14,7 +14,7 @@ use crate::{
 /// The word for the participants of an agent's page.
 const PARTICIPANTS: &str = "participants";
 
-/// What the tasks of an agent may do, and who may give them.
+/// The permissions of an agent's tasks, and who may give tasks.
 ///
 /// By default a task reads the system and its program's folder, writes its own folder and uses the network, and anyone may
 /// give tasks. No setting gives it the keys and data of djdns.

@@ -28,7 +28,7 @@ pub const INPUT: &str = "input";
 pub const OUTPUT: &str = "output";
 pub const ERRORS: &str = "errors";
 
-/// What one task may use.
+/// The resources that one task may use.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
     pub time: Duration,
@@ -38,7 +38,7 @@ pub struct Limits {
     pub files: u64,
 }
 
-/// What one task may reach, besides the system and its own folder.
+/// The access of one task, besides the system and its own folder.
 #[derive(Clone, Debug)]
 pub struct Reach {
     pub read: Vec<PathBuf>,

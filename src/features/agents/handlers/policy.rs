@@ -84,7 +84,7 @@ pub(crate) fn problems(node: &Node) -> Vec<Problem> {
     warnings(node).iter().map(|warning| Problem::other(ProblemArea::General, warning)).collect()
 }
 
-/// What this machine cannot confine, if it has an agent with a program.
+/// Warnings about access that this machine cannot confine, if it has an agent with a program.
 pub(crate) fn warnings(node: &Node) -> Vec<String> {
     let has_program = || node.with_agents(|agents| agents.own().any(|own| own.program.is_some()));
     match node.has_agents() && has_program().unwrap_or(false) {
@@ -93,7 +93,7 @@ pub(crate) fn warnings(node: &Node) -> Vec<String> {
     }
 }
 
-/// What is known about the senders of messages and tasks.
+/// The known facts about the senders of messages and tasks.
 pub(crate) fn senders(node: &Node, senders: &[RawKey]) -> Result<Vec<SenderReport>, Failure> {
     let pages = node.pages();
     node.with_agents(|agents| {

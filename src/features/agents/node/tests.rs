@@ -26,7 +26,7 @@ mod absence;
 
 const NOW: u64 = 1_800_000_000;
 
-/// What a node does with messages of others instead of keeping them.
+/// The way in which a node mishandles the messages of other nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Cheat {
     /// It says that it keeps them, and forgets them.

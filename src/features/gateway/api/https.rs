@@ -12,7 +12,7 @@ pub enum HttpsRequest {
     Reload,
 }
 
-/// What the daemon serves on the gateway's address.
+/// The daemon's listeners on the gateway's address.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HttpsReport {
     /// The address on whose ports 80 and 443 the daemon listens.

@@ -1,4 +1,4 @@
-//! What the gateway needs from the daemon: lookups in the pages, the files of sites, and connections to services.
+//! The gateway's interface to the daemon: lookups in the pages, the files of sites, and connections to services.
 
 use std::sync::Arc;
 

@@ -53,7 +53,7 @@ pub(super) struct Connection {
     stall: Option<Pin<Box<Sleep>>>,
 }
 
-/// What follows the status line of the response to a request that cannot be parsed.
+/// The text after the status line of the response to a request that cannot be parsed.
 const UNPARSED: &str = "\r\nconnection: close\r\ncontent-type: text/plain\r\ncontent-length: 39\r\n\
     content-security-policy: default-src 'none'; sandbox\r\n\r\n\
     The request is malformed or too large.\n";

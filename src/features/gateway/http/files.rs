@@ -147,7 +147,7 @@ impl Reader {
     }
 }
 
-/// What a path names.
+/// The target of a path.
 enum Found {
     File(File, &'static str),
     /// A folder with an index, but the final slash is missing.

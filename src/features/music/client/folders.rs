@@ -37,7 +37,7 @@ pub struct Source {
     pub has_picture: bool,
 }
 
-/// What the folders around a file say about it.
+/// The facts about a file that follow from the folders around it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Location {
     /// The folder of the album. For `Box CD1` and `Box CD2` it is `Box`, which does not exist.

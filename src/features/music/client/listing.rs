@@ -40,7 +40,7 @@ pub struct Listing {
     pub free_bytes: Option<u64>,
 }
 
-/// What has to be proposed.
+/// The changes to propose.
 #[derive(Default)]
 pub struct Changes {
     /// The changed entries of each album. Albums with fewer entries come first, so that a box does not hold up the rest.

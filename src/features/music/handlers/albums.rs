@@ -18,7 +18,7 @@ use crate::{
     store::content::{ContentStore, Pin},
 };
 
-/// What TAGS records add to an album's row.
+/// The details that TAGS records add to an album's row.
 pub(crate) fn details(album: &Release) -> AlbumDetails {
     let song = |song: &Song| SongDetails {
         disc: song.disc,

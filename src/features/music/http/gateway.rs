@@ -45,7 +45,7 @@ use crate::{
     runtime::Spawner,
 };
 
-/// What the server shows.
+/// The music that the server shows.
 pub trait Library: Send + Sync + 'static {
     /// Albums and tracks of all pages.
     fn shelf(&self) -> Arc<Shelf>;

@@ -17,7 +17,7 @@ use crate::{
 const DURATION_SLACK: u32 = 3;
 /// Seconds from which equal durations identify a recording whose title was corrected (choice: shorter tracks often
 /// have equal durations by chance).
-const DURATION_TELLING: u32 = 30;
+const DURATION_DISTINCTIVE: u32 = 30;
 
 /// How the files of a folder relate to the tracks of an album.
 pub(super) struct Pairing<'a> {
@@ -148,7 +148,7 @@ impl<'a> Pairing<'a> {
             let (new, here) = (&file.track, slot(&file.details));
             // Another order of the same recordings can be another album, unless the folder has some of the album's bytes.
             let may_move = self.shared > 0 || !self.slots.contains(&Some(here));
-            if !file.is_added || !may_move || new.duration < DURATION_TELLING {
+            if !file.is_added || !may_move || new.duration < DURATION_DISTINCTIVE {
                 continue;
             }
             let is_it = |track: &usize| {
@@ -318,6 +318,6 @@ fn is_as_long(listed: &Track, new: &Track) -> bool {
 fn is_same_recording(listed: &Track, new: &Track) -> bool {
     match fold(&listed.title) == fold(&new.title) {
         true => is_as_long(listed, new),
-        false => listed.duration == new.duration && new.duration >= DURATION_TELLING,
+        false => listed.duration == new.duration && new.duration >= DURATION_DISTINCTIVE,
     }
 }

@@ -28,7 +28,7 @@ pub struct Pipe {
     name: Name,
 }
 
-/// What a copying thread reports.
+/// The result of a copying thread.
 enum Ended {
     Input,
     Output,

@@ -42,7 +42,7 @@ use crate::{
 /// For the refusal on other systems.
 pub(crate) const COMMAND: &str = "`djdns system https`";
 
-/// What [`Client::system_https`] enables.
+/// The options of [`Client::system_https`].
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct HttpsOptions {

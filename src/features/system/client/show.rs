@@ -37,7 +37,7 @@ pub struct SystemStatus {
     pub paused_until: Option<u64>,
     /// The files that djdns changed.
     pub changes: Vec<ChangedFile>,
-    /// What the user can do next, as sentences.
+    /// The user's next steps, as sentences.
     pub advice: Vec<String>,
     /// The setup of `djdns system https`, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]

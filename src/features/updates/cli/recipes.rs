@@ -7,7 +7,7 @@ use std::{
 
 use crate::{
     client::{Name, RecordType},
-    config::door::HttpDoor,
+    config::door::HttpListen,
     features::updates::api::NewSecret,
 };
 
@@ -103,7 +103,7 @@ pub(crate) fn all(new: &NewSecret, places: &Places) -> Vec<Recipe> {
 fn dyndns(new: &NewSecret, places: &Places, [has_v4, has_v6]: [bool; 2]) -> [Recipe; 3] {
     let (id, secret, host) = (&new.grant.id, &new.secret, host(&new.grant.name));
     // The default is an address.
-    let default = HttpDoor::default().address().unwrap_or((Ipv4Addr::LOCALHOST, 0).into());
+    let default = HttpListen::default().address().unwrap_or((Ipv4Addr::LOCALHOST, 0).into());
     let http = places.http.unwrap_or(default);
     let port = http.port();
     let ddclient = Recipe {

@@ -32,7 +32,7 @@ pub(super) struct Signature {
 /// The time of a signature, and the start of its MAC.
 type Stamp = (u64, [u8; 16]);
 
-/// What a signature is to the server.
+/// The server's verdict on a signature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Admission {
     New,

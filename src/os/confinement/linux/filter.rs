@@ -50,7 +50,7 @@ older_calls! {
     SYS_FUTIMESAT = SYS_futimesat or -15,
 }
 
-/// What the filter has to cover.
+/// The system calls that the filter has to cover.
 pub(super) struct Needs {
     /// The version of Landlock; 0 without it.
     pub landlock: u32,
@@ -249,7 +249,7 @@ impl Filter {
         }
     }
 
-    /// What Landlock does not cover, and what its rules cannot express.
+    /// Covers the access that Landlock does not cover, or that its rules cannot express.
     fn cover_files(&mut self, needs: &Needs) {
         /// TIOCSTI, FS_IOC_SETFLAGS, FS_IOC_FSSETXATTR, FS_IOC_ENABLE_VERITY and FS_IOC_SET_ENCRYPTION_POLICY.
         const CHANGES: [u32; 5] = [0x5412, 0x4008_6602, 0x401c_5820, 0x4080_6685, 0x800c_6613];

@@ -24,7 +24,7 @@ use super::{
 /// Connections that are being made at a time, each by a thread (choice: more than a download manager makes).
 const CONNECTING_MAX: usize = 128;
 
-/// What the supervisor permits.
+/// The access that the supervisor permits.
 pub(super) struct Rules {
     pub files: FileAccess,
     pub open_ports: Vec<u16>,

@@ -50,7 +50,7 @@ impl Support {
         })
     }
 
-    /// What tasks can do here that confinement should prevent, with cause and remedy. One text for each missing means.
+    /// The access that tasks have here although confinement should prevent it, with cause and remedy. One text for each missing means.
     pub fn warnings(&self) -> Vec<String> {
         let files = match self.landlock {
             Some(_) => None,

@@ -23,7 +23,7 @@ use djdns::{
     sync::{
         delta_codec::{self, Common},
         message::{
-            Above, Follow, Named, News, Notice, OpenAnswer, Part, Parts, Request, Standing,
+            CertificatesRequest, Follow, StatementsRequest, News, Notice, OpenAnswer, Part, Parts, Request, Standing,
             write_items,
         },
     },
@@ -199,7 +199,7 @@ pub async fn asker(target: &Target) {
 /// Asks without end for a thousand statements that do not exist.
 pub async fn searcher(target: &Target) {
     let Some(stranger) = target.stranger().await else { return };
-    let named = Named { page: target.page, ids: ids(0, STATEMENTS_IDS_MAX) };
+    let named = StatementsRequest { page: target.page, ids: ids(0, STATEMENTS_IDS_MAX) };
     let request = framed(&Request::Statements(named));
     while let Some((mut send, mut recv)) = stranger.begin(&request).await {
         let _ = send.finish();
@@ -358,7 +358,7 @@ pub async fn forger(target: &Target) {
 /// Sends the first seals of the page as the next ones.
 pub async fn repeater(target: &Target) {
     climb(target, async |stranger, standing| {
-        let request = Request::Seals(Above { page: standing.page, height: 0 }.into());
+        let request = Request::Seals(CertificatesRequest { page: standing.page, height: 0 }.into());
         let common = Common::page(&standing.page);
         let answer = stranger.ask(&request).await?;
         let seals = request.read_packed(&answer, |_| Some(common)).ok()?;

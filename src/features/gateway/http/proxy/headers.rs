@@ -52,7 +52,7 @@ pub(super) struct Addresses {
     pub scheme: &'static str,
     /// The name in the visitor's address, without a final dot.
     pub host: String,
-    /// What follows the name there, such as `.localhost:8055`. Often empty.
+    /// The suffix after the name there, such as `.localhost:8055`. Often empty.
     pub suffix: String,
     pub is_service: bool,
 }

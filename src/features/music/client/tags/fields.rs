@@ -7,7 +7,7 @@ use lofty::tag::{ItemKey, Tag};
 use super::{Tags, plain};
 use crate::limits::MUSIC_TAG_VALUES_MAX;
 
-/// What separates artists in one text. `AC/DC`, `Simon & Garfunkel` and `Tyler, the Creator` are one artist each.
+/// The separators of artists in one text. `AC/DC`, `Simon & Garfunkel` and `Tyler, the Creator` are one artist each.
 const BETWEEN_ARTISTS: [&str; 6] = [";", " / ", " feat. ", " Feat. ", " ft. ", " featuring "];
 
 /// Takes each field from the first of a file's tags that has it.

@@ -13,7 +13,7 @@ use crate::limits::MUSIC_TAGS_BYTES_MAX;
 /// Chunks that are looked at (choice: files have fewer than twenty).
 const CHUNKS_MAX: usize = 1000;
 
-/// What the chunks of a file say.
+/// The facts in the chunks of a file.
 #[derive(Default)]
 struct Chunks {
     /// The start of the chunk that describes the samples.

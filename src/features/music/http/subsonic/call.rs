@@ -21,7 +21,7 @@ pub(super) struct Call<'a> {
     /// Seconds since 1970.
     pub now: u64,
     is_head: bool,
-    /// What lists show with each item. A damaged file counts as empty here, so that the music can still be browsed.
+    /// The stars that lists show with each item. A damaged file counts as empty here, so that the music can still be browsed.
     stars: OnceCell<Arc<Stars>>,
     history: OnceCell<Arc<History>>,
     resume: OnceCell<Arc<Resume>>,
@@ -39,7 +39,7 @@ impl<'a> Call<'a> {
         Call { query, index, state, now, is_head, stars, history, resume }
     }
 
-    /// What the parameter `id` stands for.
+    /// The item that the parameter `id` names.
     pub(super) fn item(&self) -> Result<Item, Refusal> {
         self.find(self.query.required("id")?).ok_or_else(|| Refusal::not_found("item"))
     }

@@ -1,4 +1,4 @@
-//! What the API keeps between requests: the index of the library, the saved files, and each player's session.
+//! The state that the API keeps between requests: the index of the library, the saved files, and each player's session.
 
 use std::{
     collections::BTreeMap,
@@ -35,7 +35,7 @@ pub(crate) trait Host: Send + Sync {
 #[derive(Default)]
 pub(super) struct Slot<T>(Mutex<Option<(Arc<T>, u64)>>);
 
-/// What is remembered of one player until djdns stops.
+/// The state of one player, which is kept until djdns stops.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Session {
     /// The player's id in `getNowPlaying`.

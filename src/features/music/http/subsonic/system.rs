@@ -10,7 +10,7 @@ use super::{
 const EXTENSIONS: [&str; 4] =
     ["apiKeyAuthentication", "formPost", "indexBasedQueue", "topSongsByArtistId"];
 
-/// What the user may do. `commentRole` covers ratings, and `coverArtRole` means changing covers.
+/// The user's permissions. `commentRole` covers ratings, and `coverArtRole` means changing covers.
 const ROLES: [(&str, bool); 12] = [
     ("adminRole", false),
     ("settingsRole", false),

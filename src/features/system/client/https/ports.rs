@@ -46,7 +46,7 @@ const UNIT_LINK: &str = "/etc/systemd/system/multi-user.target.wants/djdns-https
 const START_POLLS: usize = 500;
 const START_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// What the machine is doing now.
+/// The current state of the machine.
 #[derive(Clone, Copy)]
 pub struct Running {
     pub systemd: bool,

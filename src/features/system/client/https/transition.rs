@@ -29,7 +29,7 @@ use crate::{
 /// The file of the [`HttpsRecord`].
 pub const HTTPS_RECORD: &str = "/var/lib/djdns-system/https.json";
 
-/// What the record and a dry run have in place of a key. Every user can read the record.
+/// The placeholder for a key in the record and in a dry run. Every user can read the record.
 const KEY_PLACEHOLDER: &str = "(the intermediate's private key, for the daemon's user only)\n";
 
 /// The record of the files that `djdns system https` has changed.

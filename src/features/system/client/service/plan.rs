@@ -66,7 +66,7 @@ impl Layout {
     }
 }
 
-/// What `djdns system enable` has set up. All users can read it.
+/// The record of the changes of `djdns system enable`. All users can read it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
     pub version: u32,

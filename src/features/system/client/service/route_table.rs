@@ -14,7 +14,7 @@ const RESOLVERS: &str = "/etc/resolver";
 /// The first line of the files that djdns may change and remove.
 const MARK: &str = "# Written by djdns. `djdns system disable` removes this file.";
 
-/// What holds the routes, for messages.
+/// The name of the place that holds the routes, for messages.
 pub fn name(platform: Platform) -> &'static str {
     if platform == Platform::Windows { "NRPT rules" } else { RESOLVERS }
 }
