@@ -1,6 +1,6 @@
 //! Keeps the agents of this node, and messages for other nodes' agents, on disk (A1 to A6).
 //!
-//! [`crate::features::agents`] decides. This module reads the files when agents are first needed, and stores every change before it
+//! [`super::Agents`] decides. This module reads the files when agents are first needed, and stores every change before it
 //! counts. A node without agents has no files for them.
 
 use std::{

@@ -118,7 +118,8 @@ fn news_of_a_busy_page_stays_within_the_budget() {
         lone.house.shelf.say(&host(&page, 0, sequence));
         outputs.extend(lone.input(Input::Changed { page: id }));
     }
-    lone.ticks += NEWS_PAUSE.as_millis() as u64;
+    // The pause has a jitter of a quarter.
+    lone.ticks += NEWS_PAUSE.as_millis() as u64 * 5 / 4;
     outputs.extend(lone.input(Input::Wake));
     let (mut bytes, mut newest) = (0, None);
     for output in outputs {
