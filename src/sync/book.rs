@@ -65,7 +65,7 @@ pub struct Known {
 pub struct Source {
     pub how: How,
     /// The peer that passed on its beacon, if any.
-    pub referrer: Option<PublicKey>,
+    pub teller: Option<PublicKey>,
 }
 
 /// Failed connection attempts since the last success.
@@ -228,7 +228,7 @@ impl Book {
             }
             return;
         }
-        let source = Source { how: How::Told, referrer: None };
+        let source = Source { how: How::Told, teller: None };
         let place = self.places.get_mut(&address);
         let how = place.map_or(source.how, |place| {
             (place.key, place.tries.next) = (Some(key), 0);
@@ -359,7 +359,7 @@ impl Book {
         while chosen.len() < count && !rows.is_empty() {
             let best = (0..rows.len()).min_by_key(|at| spread.rank(&rows[*at]));
             let Some(row) = best.map(|best| rows.swap_remove(best)) else { break };
-            spread.count(row.how, row.group, row.referrer);
+            spread.count(row.how, row.group, row.teller);
             chosen.push(Candidate { key: row.key, addresses: row.addresses });
         }
         chosen
@@ -404,7 +404,7 @@ impl Book {
         let group = Some(Group::of(&link.address));
         let known = link.key.and_then(|key| self.get(&key));
         let how = known.map_or(How::Told, Known::how);
-        spread.count(how, group, known.and_then(|known| known.source.referrer));
+        spread.count(how, group, known.and_then(|known| known.source.teller));
     }
 
     /// The nodes that can be tried now.
@@ -427,7 +427,7 @@ impl Book {
                     key: Some(*key),
                     how: known.how(),
                     group: addresses.first().map(Group::of),
-                    referrer: known.source.referrer,
+                    teller: known.source.teller,
                     expired,
                     // Choices alternate between nodes that were reached before and new ones.
                     later: (known.met > 0) == (self.turns.is_multiple_of(2)),
@@ -445,7 +445,7 @@ impl Book {
                 key: None,
                 how: place.how,
                 group: Some(Group::of(address)),
-                referrer: None,
+                teller: None,
                 expired: false,
                 later: false,
                 failures: place.tries.failures,
@@ -458,8 +458,8 @@ impl Book {
 
     /// Whether the peer that passed on a beacon has quota for another beacon.
     fn has_capacity(&self, source: &Source) -> bool {
-        let Some(referrer) = source.referrer else { return true };
-        let told = self.heard.values().filter(|known| known.source.referrer == Some(referrer));
+        let Some(teller) = source.teller else { return true };
+        let told = self.heard.values().filter(|known| known.source.teller == Some(teller));
         told.count() < BOOK_HEARD_PER_TELLER_MAX
     }
 
@@ -618,7 +618,7 @@ struct Row {
     key: Option<PublicKey>,
     how: How,
     group: Option<Group>,
-    referrer: Option<PublicKey>,
+    teller: Option<PublicKey>,
     expired: bool,
     later: bool,
     failures: u32,
@@ -631,15 +631,15 @@ struct Row {
 struct Spread {
     hows: BTreeMap<How, usize>,
     groups: BTreeMap<Option<Group>, usize>,
-    referrers: BTreeMap<Option<PublicKey>, usize>,
+    tellers: BTreeMap<Option<PublicKey>, usize>,
 }
 
 impl Spread {
-    fn count(&mut self, how: How, group: Option<Group>, referrer: Option<PublicKey>) {
+    fn count(&mut self, how: How, group: Option<Group>, teller: Option<PublicKey>) {
         *self.hows.entry(how).or_default() += 1;
         *self.groups.entry(group).or_default() += 1;
-        if referrer.is_some() {
-            *self.referrers.entry(referrer).or_default() += 1;
+        if teller.is_some() {
+            *self.tellers.entry(teller).or_default() += 1;
         }
     }
 
@@ -647,8 +647,8 @@ impl Spread {
     fn rank(&self, row: &Row) -> impl Ord + use<> {
         let hows = self.hows.get(&row.how).copied().unwrap_or(0);
         let groups = self.groups.get(&row.group).copied().unwrap_or(0);
-        let referrers = self.referrers.get(&row.referrer).copied().unwrap_or(0);
-        (hows, referrers, groups, row.expired, row.later, row.failures, row.chance)
+        let tellers = self.tellers.get(&row.teller).copied().unwrap_or(0);
+        (hows, tellers, groups, row.expired, row.later, row.failures, row.chance)
     }
 }
 

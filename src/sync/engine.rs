@@ -656,9 +656,9 @@ impl SyncEngine {
     }
 
     /// Adds a beacon to the address book.
-    pub(crate) fn hear(&mut self, beacon: &Beacon, how: How, referrer: Option<PublicKey>) {
+    pub(crate) fn hear(&mut self, beacon: &Beacon, how: How, teller: Option<PublicKey>) {
         let now = self.manager.now;
-        let heard = self.manager.book.hear(beacon, Source { how, referrer }, now);
+        let heard = self.manager.book.hear(beacon, Source { how, teller }, now);
         if matches!(heard, BeaconOutcome::New | BeaconOutcome::Newer) {
             self.wake_seat_calls(&beacon.key());
         }

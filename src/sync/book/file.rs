@@ -51,7 +51,7 @@ struct NodeRow {
     hints: Vec<Rdata>,
     /// The first discovery method, the peer that passed on the beacon (one or none), and all methods.
     how: u8,
-    referrer: Vec<RawKey>,
+    teller: Vec<RawKey>,
     hows: Vec<u8>,
     found: u64,
     met: u64,
@@ -123,14 +123,13 @@ impl NodeRow {
         let key = PublicKey::admit(self.key)?;
         let beacon = self.beacon.first().map(|beacon| Beacon::admit(&beacon.0)).transpose()?;
         let hints = self.hints.iter().take(BOOK_HINTS_MAX).map(address);
-        let referrer =
-            self.referrer.first().map(|referrer| PublicKey::admit(*referrer)).transpose()?;
+        let teller = self.teller.first().map(|teller| PublicKey::admit(*teller)).transpose()?;
         let hows = self.hows.iter().map(|how| way(*how));
         let known = Known {
             beacon: beacon.filter(|beacon| beacon.key() == key),
             hints: hints.collect::<Result<_, _>>()?,
             hows: hows.collect::<Result<BTreeSet<_>, _>>()?,
-            source: Source { how: way(self.how)?, referrer },
+            source: Source { how: way(self.how)?, teller },
             found: self.found,
             met: self.met,
             tries: Tries::default(),
@@ -145,7 +144,7 @@ fn row(key: &PublicKey, known: &Known) -> NodeRow {
         beacon: known.beacon.iter().map(|beacon| Rdata(beacon.bytes().into())).collect(),
         hints: known.hints.iter().map(raw).collect(),
         how: number(known.source.how),
-        referrer: known.source.referrer.iter().map(PublicKey::raw).collect(),
+        teller: known.source.teller.iter().map(PublicKey::raw).collect(),
         hows: known.hows.iter().map(|how| number(*how)).collect(),
         found: known.found,
         met: known.met,
