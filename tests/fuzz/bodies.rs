@@ -52,7 +52,10 @@ use djdns::{
     sync::{
         Book,
         delta_codec::{self, Common},
-        message::{self as peer, CertificatesRequest, PetitionStateRequest, StatementsRequest, Notice, Part, Parts},
+        message::{
+            self as peer, CertificatesRequest, Notice, Part, Parts, PetitionStateRequest,
+            StatementsRequest,
+        },
         outbox::Sent,
         trie_codec,
     },

@@ -34,7 +34,7 @@ use djdns::{
     store::{Cursor, PetitionBox, Record},
     sync::{
         delta_codec::Common,
-        message::{StatementsRequest, Notice, Part, Parts, PetitionAnswer, Request},
+        message::{Notice, Part, Parts, PetitionAnswer, Request, StatementsRequest},
         outbox::Sent,
         trie_codec,
     },

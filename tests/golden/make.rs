@@ -43,8 +43,9 @@ use djdns::{
     sync::{
         delta_codec,
         message::{
-            CertificatesRequest, Address, WindowRequest, PetitionStateRequest, Follow, Hello, StatementsRequest, News, SealsRequest, Notice, OpenAnswer, Part,
-            Parts, PetitionAnswer, Request, Standing, VERSION, write_items,
+            Address, CertificatesRequest, Follow, Hello, News, Notice, OpenAnswer, Part, Parts,
+            PetitionAnswer, PetitionStateRequest, Request, SealsRequest, Standing,
+            StatementsRequest, VERSION, WindowRequest, write_items,
         },
         outbox::Outbox,
         trie_codec,

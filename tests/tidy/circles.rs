@@ -5,7 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{layers::as_core, source::{Module, Named, Source, named, reexported, test_modules}};
+use super::{
+    layers::as_core,
+    source::{Module, Named, Source, named, reexported, test_modules},
+};
 
 /// Files that may import each other in a circle (choice: two or three can be read together).
 const FILES_MAX: usize = 3;
@@ -22,7 +25,8 @@ pub fn check(sources: &[Source]) -> Vec<String> {
     for (file, targets) in &reached {
         let back = targets.iter().filter(|target| is_reached(target, file));
         let circle: BTreeSet<&Module> = back.chain([file]).collect();
-        let folders: BTreeSet<Option<&str>> = circle.iter().map(|file| as_core(file).first().copied()).collect();
+        let folders: BTreeSet<Option<&str>> =
+            circle.iter().map(|file| as_core(file).first().copied()).collect();
         if circle.len() > FILES_MAX || folders.len() > 1 {
             circles.insert(circle);
         }
@@ -56,7 +60,8 @@ fn imports(sources: &[Source]) -> Imports {
         let all = named(&source.tokens_outside_tests(), &here, &modules);
         let used = all.iter().filter(|named| !offered[&here].contains(named));
         let targets = used.filter_map(|named| defining(&named.segments, &modules, &offered));
-        let targets = targets.filter(|target| !as_core(target).is_empty() && !target.starts_with(&here));
+        let targets =
+            targets.filter(|target| !as_core(target).is_empty() && !target.starts_with(&here));
         imports.entry(here.clone()).or_default().extend(targets);
     }
     imports

@@ -59,7 +59,8 @@ pub fn check(sources: &[Source]) -> Vec<String> {
             refusals.push(format!("{}:{line}: `{what}` {why}", source.path));
         };
         for named in named(&tokens, &here, &modules) {
-            let path = [vec![named.segments[0].as_str()], layers::as_core(&named.segments[1..])].concat();
+            let path =
+                [vec![named.segments[0].as_str()], layers::as_core(&named.segments[1..])].concat();
             let is_stream = matches!(path[..], ["io", stream] if STREAMS.contains(&stream));
             if is_raw(&module, &path) {
                 refuse(named.line, &path.join("::"), RAW);

@@ -18,7 +18,8 @@ pub const EXCEPTIONS: &str = "\
 /// Refuses a file of the core that names a feature, and an exception that is no longer needed.
 pub fn check(sources: &[Source], exceptions: &str) -> Vec<String> {
     let (modules, tests) = (layers::modules(sources), test_modules(sources));
-    let is_feature = |path: &[String]| path.len() > 2 && path[1] == "features" && modules.contains(&path[1..3]);
+    let is_feature =
+        |path: &[String]| path.len() > 2 && path[1] == "features" && modules.contains(&path[1..3]);
     let mut refusals = Vec::new();
     for source in sources.iter().filter(|source| !tests.contains(&source.module())) {
         let here = source.module();
@@ -26,8 +27,12 @@ pub fn check(sources: &[Source], exceptions: &str) -> Vec<String> {
         let all = named(&source.tokens_outside_tests(), &here, &modules);
         let is_exception = exceptions.split(' ').any(|file| file == here.join("/"));
         match all.iter().find(|named| is_core && is_feature(&named.segments)) {
-            Some(Named { line, .. }) if !is_exception => refusals.push(format!("{}:{line}: use the list in src/features.rs", source.path)),
-            None if is_exception => refusals.push(format!("{}: remove it from EXCEPTIONS", source.path)),
+            Some(Named { line, .. }) if !is_exception => {
+                refusals.push(format!("{}:{line}: use the list in src/features.rs", source.path))
+            }
+            None if is_exception => {
+                refusals.push(format!("{}: remove it from EXCEPTIONS", source.path))
+            }
             _ => {}
         }
     }
@@ -36,7 +41,16 @@ pub fn check(sources: &[Source], exceptions: &str) -> Vec<String> {
 
 #[test]
 fn a_feature_in_the_core_is_refused() {
-    let count = |text, exceptions| check(&[Source::new("src/node.rs", text), Source::new("src/features/a.rs", "")], exceptions).len();
-    assert_eq!(["", "node"].map(|exceptions| count("use crate::features::a::A;", exceptions)), [1, 0]);
-    assert_eq!(["", "node"].map(|exceptions| count("use crate::features::State;", exceptions)), [0, 1]);
+    let count = |text, exceptions| {
+        check(&[Source::new("src/node.rs", text), Source::new("src/features/a.rs", "")], exceptions)
+            .len()
+    };
+    assert_eq!(
+        ["", "node"].map(|exceptions| count("use crate::features::a::A;", exceptions)),
+        [1, 0]
+    );
+    assert_eq!(
+        ["", "node"].map(|exceptions| count("use crate::features::State;", exceptions)),
+        [0, 1]
+    );
 }

@@ -50,7 +50,12 @@ const CONTROL: [&str; 3] = ["control", "api", "text"];
 
 /// The only files that may use the released reports: the dispatcher of the control socket, the two sources of the status
 /// as JSON, and a released path.
-const COMPAT_USERS: [&str; 4] = ["src/daemon/api/session.rs", "src/daemon/api/status.rs", "src/client/status.rs", "src/daemon/api/beacon.rs"];
+const COMPAT_USERS: [&str; 4] = [
+    "src/daemon/api/session.rs",
+    "src/daemon/api/status.rs",
+    "src/client/status.rs",
+    "src/daemon/api/beacon.rs",
+];
 
 /// The layer of a top-level module.
 pub fn layer_of(module: &str) -> Option<usize> {
@@ -67,7 +72,9 @@ pub fn as_core(path: &[String]) -> Vec<&str> {
         ["features", feature, "api", rest @ ..] => (&["control"], feature, rest),
         ["features", feature, "calls", rest @ ..] => (&["api", "calls"], feature, rest),
         ["features", feature, "handlers", rest @ ..] => (&["daemon", "api"], feature, rest),
-        ["features", feature, part, rest @ ..] if layer_of(part).is_some() => (&[*part], feature, rest),
+        ["features", feature, part, rest @ ..] if layer_of(part).is_some() => {
+            (&[*part], feature, rest)
+        }
         _ => return path,
     };
     [top, &[*feature], rest].concat()
@@ -109,7 +116,9 @@ fn refusal(from: &str, to: &str) -> Option<String> {
     let layer = layer_of(from)?;
     match layer_of(to) {
         None => Some(format!("`{from}` imports `{to}`, which has no layer: list it in LAYERS")),
-        Some(_) if to == "compat" && from != to => Some("only COMPAT_USERS may use `compat`".to_owned()),
+        Some(_) if to == "compat" && from != to => {
+            Some("only COMPAT_USERS may use `compat`".to_owned())
+        }
         Some(above) if above > layer => Some(format!(
             "{from} (layer {layer}) imports {to} (layer {above}): \
              move the import up to layer {above}, or the imported item down to layer {layer}"
@@ -158,7 +167,8 @@ pub fn check_cycles(sources: &[Source]) -> Vec<String> {
     let modules = modules(sources);
     let tests = test_modules(sources);
     let pure = |module: &Module| {
-        as_core(module).first().and_then(|name| layer_of(name)) == Some(0) && !tests.contains(module)
+        as_core(module).first().and_then(|name| layer_of(name)) == Some(0)
+            && !tests.contains(module)
     };
     let parts = parts(sources);
     let mut imports: BTreeMap<Module, BTreeSet<Module>> = BTreeMap::new();
@@ -302,7 +312,9 @@ mod tests {
 
     #[test]
     fn a_map_that_differs_from_the_layers_is_refused() {
-        let row = |(n, modules): (usize, &&[&str])| format!("//! layer {n}  {}  text\n", modules.join(",  a\n//!  "));
+        let row = |(n, modules): (usize, &&[&str])| {
+            format!("//! layer {n}  {}  text\n", modules.join(",  a\n//!  "))
+        };
         let map: String = LAYERS.iter().enumerate().map(row).collect();
         assert_eq!(check_map(&format!("//! Text.\n{map}//! ```\n//! layer 1  other\n")), [""; 0]);
         assert_eq!(check_map(&map.replace("cli,", ",")).len(), 1);

@@ -35,7 +35,10 @@ pub fn check(sources: &[Source]) -> Vec<String> {
     let mut refusals = Vec::new();
     for source in sources.iter().filter(|source| !tests.contains(&source.module())) {
         let here = source.module();
-        let Some(layer) = layers::as_core(&here).first().and_then(|name| layers::layer_of(name)) else { continue };
+        let Some(layer) = layers::as_core(&here).first().and_then(|name| layers::layer_of(name))
+        else {
+            continue;
+        };
         let tokens = source.tokens_outside_tests();
         let mut refuse = |line: usize, what: &str| {
             refusals.push(format!("{}:{line}: layer {layer} has no {what}", source.path));

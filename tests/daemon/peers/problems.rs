@@ -97,7 +97,9 @@ fn a_site_with_missing_parts_is_a_problem() {
     }
     node.run(&[]);
     let problem = node.reports("hosts the site www.club., but lacks some of its files");
-    assert!(matches!(problem.kind, ProblemKind::SiteIncomplete { site, .. } if site == name("www.club")));
+    assert!(
+        matches!(problem.kind, ProblemKind::SiteIncomplete { site, .. } if site == name("www.club"))
+    );
     node.types(&[&publish[..], &["--as", "demo:alice"]].concat());
     assert!(node.types(&["status"]).contains(WELL));
 }
@@ -112,7 +114,10 @@ fn a_service_without_its_program_is_a_problem() {
     node.says(&["status"], WELL);
     drop(program);
     let problem = node.reports("but no program listens there");
-    assert_eq!(problem.kind, ProblemKind::ServiceNotListening { service: name("films.club"), port });
+    assert_eq!(
+        problem.kind,
+        ProblemKind::ServiceNotListening { service: name("films.club"), port }
+    );
     assert_eq!(problem.remedy.expect("a remedy").to_string(), "djdns unshare films.club");
     node.types(&["unshare", "films.club", "--as", "demo:alice"]);
     assert!(!node.types(&["status"]).contains("no program listens"));

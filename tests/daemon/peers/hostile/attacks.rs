@@ -23,8 +23,8 @@ use djdns::{
     sync::{
         delta_codec::{self, Common},
         message::{
-            CertificatesRequest, Follow, StatementsRequest, News, Notice, OpenAnswer, Part, Parts, Request, Standing,
-            write_items,
+            CertificatesRequest, Follow, News, Notice, OpenAnswer, Part, Parts, Request, Standing,
+            StatementsRequest, write_items,
         },
     },
     system,
