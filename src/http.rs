@@ -25,7 +25,7 @@ use hyper::{
     service::service_fn,
 };
 use hyper_util::rt::{TokioIo, TokioTimer};
-use tokio::{task::AbortHandle, time::timeout};
+use tokio::{sync::Semaphore, task::AbortHandle, time::timeout};
 
 pub(crate) mod accept;
 pub mod metrics;
@@ -40,7 +40,7 @@ use crate::{
         HTTP_HEAD_TIME, HTTP_HEADERS_MAX, HTTP_REQUEST_BYTES_MAX,
     },
     os::sockets::{allow_absent_address, for_listening},
-    runtime::{SharedRuntime, Spawner, spawn_blocking},
+    runtime::{SharedRuntime, Spawner, run_limited},
 };
 use accept::{Client, Connections, Server};
 use metrics::Family;
@@ -269,7 +269,8 @@ async fn ask(
     if let Some(dyndns) = dyndns.filter(|_| Dyndns::is_for(&request)) {
         return dyndns.answer(&request, client).await;
     }
-    let answered = spawn_blocking(move || site.answer(&request, here)).await;
+    static RUNNING: Semaphore = Semaphore::const_new(HTTP_CONNECTIONS_MAX);
+    let answered = run_limited(&RUNNING, move || site.answer(&request, here)).await;
     answered.unwrap_or_else(|error| {
         tracing::error!(%error, "an HTTP request failed");
         let words = "The response could not be created. See `djdns logs` for the cause.\n";

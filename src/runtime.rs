@@ -10,7 +10,8 @@ use std::{io, ops::Deref, thread};
 use futures_util::future::BoxFuture;
 use tokio::{
     runtime::{Builder, Handle, Runtime},
-    task::JoinHandle,
+    sync::Semaphore,
+    task::{JoinError, JoinHandle},
 };
 
 use crate::limits::{BLOCKING_THREAD_KEEP_ALIVE, SHARED_WORKERS_MAX};
@@ -99,4 +100,37 @@ pub(crate) fn spawn_blocking<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> JoinHandle<T> {
     Spawner::current().spawn_blocking(work)
+}
+
+/// [`spawn_blocking`] for the work of a request, which holds a permit of `limit` until it ends.
+///
+/// The work continues if its client disconnects. Without a limit, such work could fill the pool that seals and updates need.
+pub(crate) async fn run_limited<T: Send + 'static>(
+    limit: &'static Semaphore,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, JoinError> {
+    let permit = limit.acquire().await;
+    spawn_blocking(move || {
+        let _permit = permit;
+        work()
+    })
+    .await
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{sync::mpsc, time::Duration};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn abandoned_work_keeps_its_permit() {
+        static LIMIT: Semaphore = Semaphore::const_new(1);
+        let (finish, finished) = mpsc::channel::<()>();
+        let work = run_limited(&LIMIT, move || finished.recv());
+        assert!(tokio::time::timeout(Duration::from_millis(20), work).await.is_err());
+        assert_eq!(LIMIT.available_permits(), 0);
+        drop(finish);
+        assert_eq!(run_limited(&LIMIT, || 7).await.unwrap(), 7);
+    }
 }

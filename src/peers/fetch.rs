@@ -168,6 +168,18 @@ impl Peers {
         self.shared.fetch_anchors();
     }
 
+    /// The pages among these that no connected peer has. Empty if the sync engine is too busy to say.
+    pub(crate) fn without_peer(&self, mut pages: Vec<Id>) -> Vec<Id> {
+        if pages.is_empty() {
+            return pages;
+        }
+        let found = self.shared.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
+            pages.retain(|page| engine.progress(page).is_none_or(|it| it.peers.is_empty()));
+            pages
+        });
+        found.unwrap_or_default()
+    }
+
     /// The progress of a page.
     pub fn progress(&self, page: &Id) -> Option<sync::Progress> {
         let page = *page;

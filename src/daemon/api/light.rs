@@ -204,15 +204,22 @@ fn report(api: Api<'_>, copy: &LightCopy) -> LightReport {
 /// The light copies whose answers may be out of date, or that cannot fetch the names that they lack.
 pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     let (api, mut problems) = (survey.api, Vec::new());
-    for copy in api.node.light_copies() {
+    let copies = api.node.light_copies();
+    // Any query can bring a copy of a stranger's page, whose peers do not concern the user.
+    let chosen = copies.iter().map(LightCopy::id).filter(|id| api.node.page_choice(id).is_chosen());
+    let without_peer = match (api.peers(), api.daemon) {
+        (Some(peers), _) => peers.without_peer(chosen.collect()),
+        (None, Some(_)) => chosen.collect(),
+        (None, None) => Vec::new(),
+    };
+    for copy in &copies {
         let page = || copy.name.clone();
         if let Some(reason) = copy.staleness(api.node.now()) {
             let kind = ProblemKind::LightCopyStale { page: page(), reason: reason.to_string() };
             let remedy = copy.forked.map(|_| Remedy::FetchWholePage { page: page() });
             problems.push(Problem::new(kind).with(remedy));
         }
-        let progress = api.peers().and_then(|peers| peers.progress(&copy.id()));
-        if api.daemon.is_some() && progress.is_none_or(|progress| progress.peers.is_empty()) {
+        if without_peer.contains(&copy.id()) {
             let kind = ProblemKind::LightCopyWithoutPeer { page: page() };
             problems.push(Problem::new(kind).with(Remedy::ShowPeers));
         }

@@ -8,6 +8,7 @@ use std::{
 
 use arc_swap::ArcSwap;
 use bytes::Bytes;
+use tokio::sync::Semaphore;
 
 use super::{
     http::{
@@ -29,7 +30,7 @@ use crate::{
     node::Node,
     page::rdata::Track,
     peers::content::Transfer,
-    runtime::spawn_blocking,
+    runtime::{run_limited, spawn_blocking},
     store::content::Pin,
     system,
 };
@@ -112,7 +113,11 @@ impl Library for NodeLibrary {
             let Some(peers) = self.daemon.peers() else {
                 return Vec::new();
             };
-            let shelf = self.node.shelf();
+            static READING: Semaphore = Semaphore::const_new(1);
+            let node = self.node.clone();
+            let Ok(shelf) = run_limited(&READING, move || node.shelf()).await else {
+                return Vec::new();
+            };
             let tracks = shelf.all().iter().map(|listed| &listed.track);
             let tracks: Vec<Track> =
                 tracks.filter(|track| is_audio(&track.media_type)).cloned().collect();

@@ -7,7 +7,7 @@ use hyper::{
     body::Incoming,
     header::{self, HeaderValue},
 };
-use tokio::time::timeout;
+use tokio::{sync::Semaphore, time::timeout};
 
 use super::{
     backend::{Backend, SiteFailure},
@@ -30,7 +30,7 @@ use crate::{
     limits::MISS_PATIENCE,
     mutex::lock,
     page::{name::Name, rdata::SiteRecord},
-    runtime::spawn_blocking,
+    runtime::{run_limited, spawn_blocking},
 };
 
 /// How the hosts of a connection name sites.
@@ -171,8 +171,9 @@ impl Router {
                 }
             },
             Target::Introduction if request.uri().path() == "/" => {
+                static LISTING: Semaphore = Semaphore::const_new(1);
                 let backend = self.backend.clone();
-                let names = spawn_blocking(move || backend.list()).await.unwrap_or_default();
+                let names = run_limited(&LISTING, move || backend.list()).await.unwrap_or_default();
                 introduction::page(&names, port, &|name| self.backend.is_enabled(name))
             }
             Target::Introduction => {
