@@ -28,10 +28,10 @@ pub fn check(sources: &[Source], exceptions: &str) -> Vec<String> {
         let is_exception = exceptions.split(' ').any(|file| file == here.join("/"));
         match all.iter().find(|named| is_core && is_feature(&named.segments)) {
             Some(Named { line, .. }) if !is_exception => {
-                refusals.push(format!("{}:{line}: use the list in src/features.rs", source.path))
+                refusals.push(format!("{}:{line}: use the list in src/features.rs", source.path));
             }
             None if is_exception => {
-                refusals.push(format!("{}: remove it from EXCEPTIONS", source.path))
+                refusals.push(format!("{}: remove it from EXCEPTIONS", source.path));
             }
             _ => {}
         }
