@@ -69,7 +69,6 @@ fn main() {
     }
     show("attested, one by one", begun.elapsed() / few.len() as u32);
     let begun = Instant::now();
-    #[expect(deprecated, reason = "no other public function does only this work")]
     let picture = node.picture(&held);
     show("one picture", begun.elapsed());
     assert_eq!(picture.attested, seats as u64);

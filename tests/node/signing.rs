@@ -28,9 +28,7 @@ fn host(home: &mut Home, raw: RawPage) -> Vec<u64> {
 }
 
 fn held(home: &Home) -> String {
-    #[expect(deprecated, reason = "the released method must keep working")]
-    let held_back = home.node.held();
-    held_back.into_iter().map(|(_, why)| why).collect()
+    home.node.held().into_iter().map(|(_, why)| why).collect()
 }
 
 /// S5 accepts: the seal of a height at which this node signed nothing.

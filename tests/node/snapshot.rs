@@ -1,7 +1,5 @@
 //! Pages that are installed from a snapshot: interrupted, restarted, handed on, and continued.
 
-#![expect(deprecated, reason = "the released methods for snapshots must keep working")]
-
 use std::{path::Path, sync::Arc};
 
 use super::{
