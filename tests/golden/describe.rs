@@ -88,7 +88,17 @@ pub fn message(bytes: &[u8]) -> String {
         line(&mut out, "notice", format!("{notice:?}"));
     }
     if let Ok(request) = Request::decode(bytes) {
-        line(&mut out, "request", format!("{request:?}"));
+        // The frozen files have the names that these types had in version 0.1.
+        let renamed = [
+            ("CertificatesRequest", "Above"),
+            ("SealsRequest", "Next"),
+            ("WindowRequest", "At"),
+            ("StatementsRequest", "Named"),
+            ("PetitionStateRequest", "Fate"),
+        ];
+        let text =
+            renamed.iter().fold(format!("{request:?}"), |text, (new, old)| text.replace(new, old));
+        line(&mut out, "request", text);
         line(&mut out, "answer-bytes-max", request.answer_bytes_max());
     }
     let two = vec![Id::ZERO, Id::hash(&[b"other"])];
