@@ -129,7 +129,7 @@ impl DaemonHandle {
         }
     }
 
-    /// Runs all tasks besides those of DNS on this runtime.
+    /// Runs all tasks except the DNS tasks on this runtime.
     pub(super) fn with_runtime(self, runtime: &Spawner) -> DaemonHandle {
         DaemonHandle { runtime: runtime.clone(), ..self }
     }

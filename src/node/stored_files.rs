@@ -1,4 +1,4 @@
-//! The care of a node's small files: it checks them, and reports those that are lost or not stored yet.
+//! Checks a node's small files, and reports the files that are lost or not stored yet.
 
 use super::{Node, sentence};
 use crate::{
@@ -50,7 +50,7 @@ impl Node {
         })
     }
 
-    /// Goes on without a lost file.
+    /// Continues without a lost file.
     ///
     /// # Errors
     /// If no such file is lost, or the disk fails.
