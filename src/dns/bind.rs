@@ -72,35 +72,34 @@ const TCP_BACKLOG: i32 = 1024;
 const PORT_TRIES: usize = 16;
 
 pub(super) fn bind_both(address: SocketAddr) -> Result<(Vec<UdpSocket>, TcpListener), ListenError> {
-    for _ in 1..PORT_TRIES {
+    let bind = || {
         let (udp, port) = bind_udp(address)?;
-        match bind_tcp(SocketAddr::new(address.ip(), port)) {
+        Ok((udp, bind_tcp(SocketAddr::new(address.ip(), port))?))
+    };
+    for _ in 1..PORT_TRIES {
+        match bind() {
             // This process can have the TCP port too, and Windows reserves other ranges for TCP than for UDP.
             Err(
                 ListenError::Taken { .. } | ListenError::Twice { .. } | ListenError::NotAllowed(_),
             ) if address.port() == 0 => {}
-            tcp => return Ok((udp, tcp?)),
+            bound => return bound,
         }
     }
-    let (udp, port) = bind_udp(address)?;
-    Ok((udp, bind_tcp(SocketAddr::new(address.ip(), port))?))
+    bind()
 }
 
 /// Binds one socket for each worker, all on the same port, or a single socket where the system cannot spread clients.
 fn bind_udp(address: SocketAddr) -> Result<(Vec<UdpSocket>, u16), ListenError> {
+    let (exclusive, port) = bind_one_udp(address, false)?;
     if !sockets::CAN_SHARE_PORT {
-        return bind_one_udp(address, false).map(|(socket, port)| (vec![socket], port));
+        return Ok((vec![exclusive], port));
     }
-    // Workers share the port (SO_REUSEPORT). The first bind does not share it, and so fails if another
-    // program has the port. Another djdns is found by its TCP port.
-    drop(bind_one_udp(address, false)?);
-    let (first, port) = bind_one_udp(address, true)?;
-    let same = SocketAddr::new(address.ip(), port);
-    let mut sockets = vec![first];
-    for _ in 1..workers::count() {
-        sockets.push(bind_one_udp(same, true)?.0);
-    }
-    Ok((sockets, port))
+    // Workers share the port (SO_REUSEPORT). The exclusive socket has shown that no other program has the port. It also has to
+    // choose the port: for a shared socket, Linux may choose another server's port, and give us that server's queries.
+    drop(exclusive);
+    let address = SocketAddr::new(address.ip(), port);
+    let sockets = (0..workers::count()).map(|_| Ok(bind_one_udp(address, true)?.0));
+    Ok((sockets.collect::<Result<_, ListenError>>()?, port))
 }
 
 pub(super) fn bind_one_udp(
@@ -197,6 +196,16 @@ mod tests {
         for _ in 0..400 {
             let (udp, tcp) = bind_both(any).unwrap();
             assert_eq!(udp[0].local_addr().unwrap(), tcp.local_addr().unwrap());
+        }
+    }
+
+    #[test]
+    fn port_0_avoids_ports_that_other_servers_share() {
+        let any = SocketAddr::from(([127, 0, 0, 1], 0));
+        let servers: Vec<_> = (0..100).map(|_| bind_one_udp(any, true).unwrap()).collect();
+        for _ in 0..2000 {
+            let port = bind_both(any).unwrap().1.local_addr().unwrap().port();
+            assert!(servers.iter().all(|(_, taken)| *taken != port));
         }
     }
 

@@ -273,7 +273,8 @@ async fn serve_https(
             }
             let response = http::Response::builder().status(status);
             let response = response.header("content-type", content_type).body(()).unwrap();
-            let mut body = respond.send_response(response, false).unwrap();
+            // The client may have given up.
+            let Ok(mut body) = respond.send_response(response, false) else { return };
             let _ = body.send_data(Bytes::from(bytes), !matches!(act, Act::Half));
         });
         if matches!(act, Act::Close) {
