@@ -4,13 +4,10 @@ import json
 import pathlib
 import shutil
 import subprocess
-import sys
-
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent / "web"))
 
 import lab
 
+HERE = pathlib.Path(__file__).resolve().parent
 USER = "www-data"
 
 

@@ -1,6 +1,6 @@
 """Messages and tasks between laptops that are not on together."""
 
-from machine import lab
+import lab
 
 CAT = "#!/bin/sh\ncat input\n"
 

@@ -3,7 +3,8 @@
 import json
 import socket
 
-from machine import Machine, lab, older_kernel
+import lab
+from machine import Machine, older_kernel
 
 ABSTRACT = "test-of-agents"
 

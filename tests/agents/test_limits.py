@@ -1,6 +1,7 @@
 """Limits measure what they say, the giver learns which one ended a task, and the daemon survives each."""
 
-from machine import Machine, lab
+import lab
+from machine import Machine
 
 PRELUDE = """import mmap, os, signal, subprocess, threading, time
 MIB = 1 << 20

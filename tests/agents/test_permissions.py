@@ -4,7 +4,8 @@ import hashlib
 import json
 import socket
 
-from machine import Machine, lab, older_kernel
+import lab
+from machine import Machine, older_kernel
 
 CHANGES = """set -e
 cd {folder}

@@ -1,6 +1,7 @@
 """`--only-from`, and the names of senders: Ann and Ben are participants, and Eve only follows their page."""
 
-from machine import Machine, lab
+import lab
+from machine import Machine
 
 
 class Senders(lab.Test):

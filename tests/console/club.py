@@ -9,7 +9,7 @@ SETUP names a faster djdns for the commands that set the club up. The daemons an
 import os
 import subprocess
 
-from people import lab
+import lab
 
 NAMES = [
     ("nas", "A", "192.0.2.10"),

@@ -8,10 +8,14 @@ The console uses the system's font. A server has only DejaVu, so this script giv
 import os
 import pathlib
 import subprocess
+import sys
 import tempfile
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+
+import lab
 from club import LivedIn
-from people import HEIGHTS, Person, lab
+from people import HEIGHTS, Person
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 FONTS = """<fontconfig>

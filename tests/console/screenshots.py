@@ -6,11 +6,15 @@ An address is relative to the console, such as `inbox` or `page?id=ourclub`. The
 """
 
 import os
+import pathlib
 import re
 import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+
+import lab
 from club import LivedIn
-from people import Person, lab
+from people import Person
 
 if "SHOTS" not in os.environ:
     sys.exit(__doc__)

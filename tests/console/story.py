@@ -5,8 +5,9 @@ No home has a daemon, a key or a data directory at the start, and all settings a
 
 import os
 
+import lab
 from club import site
-from people import Person, lab
+from people import Person
 
 # The most clicks of each person. Reaching a field counts as a click, and so does dropping the folder.
 CLICKS_MAX = {"ann": 12, "ben": 7, "cleo": 6}

@@ -4,7 +4,8 @@ import re
 import socket
 import threading
 
-from people import Person, lab
+import lab
+from people import Person
 
 TIP = "return [...document.querySelectorAll('.tip')].find(tip => tip.checkVisibility())?.innerText.replace(/\\s+/g, ' ')"
 

@@ -2,8 +2,9 @@
 
 import os
 
+import lab
 from club import LivedIn, album
-from people import Person, lab
+from people import Person
 
 AUDIO = "const audio = document.querySelector('#player audio');"
 PART = "return document.querySelector(`#player [data-part=${args[0]}]`).textContent"

@@ -6,8 +6,9 @@ The views are found by following links, so a new view is checked as soon as a li
 import re
 import urllib.parse
 
+import lab
 from club import LivedIn
-from people import Person, lab
+from people import Person
 
 LOOKS = ((1280, "light"), (1280, "dark"), (390, "dark"), (390, "light"))
 # The views of a first visit, to which a member's console has few links.

@@ -1,7 +1,8 @@
 """People and machines by name: on, last seen, direct or relayed, how far a seal is, and lent votes."""
 
+import lab
 from club import Home
-from people import Person, lab
+from people import Person
 
 
 class Machines(lab.Test):

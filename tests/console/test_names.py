@@ -1,6 +1,7 @@
 """Names in the console: adding, searching, changing and removing them, and leaving a page."""
 
-from people import Person, lab
+import lab
+from people import Person
 
 
 class Names(lab.Test):

@@ -1,6 +1,7 @@
 """Approving a request changes only what was requested."""
 
-from people import Person, lab
+import lab
+from people import Person
 
 
 class Requests(lab.Test):

@@ -1,7 +1,8 @@
 """The first steps where they leave the straight way: bad input, a refusal, a closed console, a passphrase, and the line for root."""
 
+import lab
 from club import site
-from people import Person, lab
+from people import Person
 
 # Begins with a new second, so that both requests have the same id.
 JOIN_CANCEL_JOIN = """

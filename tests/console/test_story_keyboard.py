@@ -1,6 +1,6 @@
 """The story of story.py, with the keyboard alone."""
 
-from people import lab
+import lab
 from story import story
 
 Story = story(1280, keyboard=True, checked=())

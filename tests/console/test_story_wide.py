@@ -1,6 +1,6 @@
 """The story of story.py, 1280 px wide."""
 
-from people import lab
+import lab
 from story import story
 
 Story = story(1280)

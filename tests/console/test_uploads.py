@@ -5,8 +5,9 @@ import pathlib
 import random
 import tempfile
 
+import lab
 from club import album, site
-from people import Person, lab
+from people import Person
 
 
 class Uploads(lab.Test):

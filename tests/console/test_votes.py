@@ -3,8 +3,9 @@
 import os
 import re
 
+import lab
 from club import LivedIn
-from people import Person, lab
+from people import Person
 
 
 class Voting(lab.Test):

@@ -4,13 +4,10 @@ import fnmatch
 import pathlib
 import re
 import shutil
-import sys
-
-sys.dont_write_bytecode = True
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent / "web"))
 
 import lab
+
+HERE = pathlib.Path(__file__).resolve().parent
 
 # A test of the library keeps this table equal to the declarations.
 CLASSES = dict(re.findall(r"^\| `(\S+)` \| (\w+) \|", (HERE.parents[1] / "docs/files.md").read_text(), re.M))

@@ -1,4 +1,4 @@
-"""Homes of tests/web/lab.py that run djdns of another platform, under qemu or wine, with its default settings.
+"""Homes of tests/support/lab.py that run djdns of another platform, under qemu or wine, with its default settings.
 
 PACKAGES is the directory of packaging/build, PORTABLE a Linux program with the feature `portable`, and WINEPREFIX a prefix of
 tests/platforms/wine-prefix.
@@ -8,15 +8,12 @@ import os
 import pathlib
 import random
 import signal
-import sys
 import wave
-
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path += [str(HERE.parent / "web"), str(HERE.parent / "console")]
 
 import lab
 import story
 
+HERE = pathlib.Path(__file__).resolve().parent
 FILES = {"armv7": "djdns-linux-armv7", "aarch64": "djdns-linux-aarch64", "windows": "djdns-windows-x86_64.exe"}
 
 

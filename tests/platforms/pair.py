@@ -2,7 +2,8 @@
 
 import time
 
-from machines import Machine, story
+import story
+from machines import Machine
 from people import Person
 from site_helpers import FILM, publish
 

@@ -1,6 +1,6 @@
 """32-bit ARM under qemu together with x86-64 Linux."""
 
-from machines import lab
+import lab
 from pair import Pair
 
 

@@ -2,7 +2,9 @@
 
 import shutil
 
-from machines import Machine, lab, story
+import lab
+import story
+from machines import Machine
 from site_helpers import publish
 
 # Between 64 and 32 bits, and between Windows and Unix, in both directions.

@@ -1,6 +1,6 @@
 """The portable variant, which macOS runs too, together with x86-64 Linux."""
 
-from machines import lab
+import lab
 from pair import Pair
 
 

@@ -1,6 +1,6 @@
 """Windows under wine together with x86-64 Linux."""
 
-from machines import lab
+import lab
 from pair import Pair
 
 

@@ -7,7 +7,9 @@ import shutil
 import subprocess
 import termios
 
-from machines import HERE, Machine, lab, story
+import lab
+import story
+from machines import HERE, Machine
 
 
 class Terminal:

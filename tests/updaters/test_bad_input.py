@@ -6,7 +6,8 @@ import re
 import socket
 
 import dns.rcode
-from updaters import LOCALHOST, Secret, claim, data_dir, lab, log_bytes, records
+import lab
+from updaters import LOCALHOST, Secret, claim, data_dir, log_bytes, records
 
 HOME = "home.ourclub"
 

@@ -7,7 +7,8 @@ import socket
 import subprocess
 import sys
 
-from updaters import LOCALHOST, Secret, claim, lab, records
+import lab
+from updaters import LOCALHOST, Secret, claim, records
 
 ACME = "https://localhost:14000/dir"
 ADDRESS_SERVICE = f"http://{LOCALHOST}:8000/address"

@@ -2,7 +2,7 @@
 
 import time
 
-from updaters import lab
+import lab
 
 
 def public_address(home):

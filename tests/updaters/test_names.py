@@ -3,7 +3,8 @@
 import pathlib
 import tarfile
 
-from updaters import Secret, lab
+import lab
+from updaters import Secret
 
 
 def addresses(home, name):

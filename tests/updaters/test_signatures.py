@@ -7,7 +7,8 @@ from unittest import mock
 
 import dns.query
 import dns.rcode
-from updaters import LOCALHOST, Secret, lab, records
+import lab
+from updaters import LOCALHOST, Secret, records
 
 BADTIME = 18
 

@@ -1,11 +1,7 @@
-"""What the tests of updates share: the lab of tests/web, secrets as `djdns name secret` prints them, and a DNS client."""
+"""What the tests of updates share: secrets as `djdns name secret` prints them, and a DNS client."""
 
 import pathlib
 import re
-import sys
-
-sys.dont_write_bytecode = True
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "web"))
 
 import dns.message
 import dns.query

@@ -175,7 +175,7 @@ class Gateway(lab.Test):
             self.assertEqual(browser.open(WWW).title, "Club")
 
     def test_the_local_addresses_of_the_docs_open(self):
-        texts = "".join(path.read_text() for path in (ROOT / "README.md", *ROOT.glob("docs/*.md")))
+        texts = "".join(path.read_text() for path in (ROOT / "README.md", *ROOT.glob("docs/**/*.md")))
         addresses = set(re.findall(r"http://(?:127\.0\.0\.1:8053|(?:djdns|www\.ourclub)\.localhost:8055)/[a-z]*(?![\w/])", texts))
         self.assertLessEqual({WWW, INTRODUCTION, "http://127.0.0.1:8053/"}, addresses)
         for address in addresses:

@@ -1,6 +1,7 @@
-"""People who use the console in Chromium, with real mouse and key events, in the homes of tests/web/lab.py.
+"""People who use the console in Chromium, with real mouse and key events, in the homes of lab.py.
 
-    from people import Person, lab
+    import lab
+    from people import Person
 
     class Story(lab.Test):
         def test_a_vote(self):
@@ -16,19 +17,14 @@
     lab.main()
 
 Every method waits until its target is visible. With `keyboard=True` the same methods use only Tab, Enter and Space.
-Run one file, as root, with `tests/console/run PROGRAM test_x.py`, or with
-`DJDNS=PROGRAM /usr/bin/python3 -B tests/console/test_x.py [-k WORD] [-f]` once axe.py has run.
+`faults` and `violations` need axe-core, which axe.py installs.
 """
 
 import base64
 import os
 import pathlib
 import subprocess
-import sys
 import time
-
-sys.dont_write_bytecode = True
-sys.path += [str(pathlib.Path(__file__).resolve().parents[2] / folder) for folder in ("tests/web", "benches")]
 
 import axe
 import browsers
