@@ -213,6 +213,7 @@ impl LightSeal {
 
     /// The keys of the leaves that [`LightSeal::with_seats`] needs. Empty if there is nothing to fetch.
     pub fn missing_seats(&self) -> Vec<Id> {
+        // A seal with more signers than the limit gets no seats at all, and is checked by its signers under the seal below.
         let signers = &self.signers.seats;
         if self.newest.height == 0 || !self.fetched.is_empty() || signers.len() > LIGHT_SEATS_MAX {
             return Vec::new();

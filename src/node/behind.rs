@@ -2,6 +2,8 @@
 //!
 //! After a restore, a peer may have later seals and statements of this node. The same holds when a log ends below a seal in
 //! the vote journal. A new seal would fork the page, and a new change would be dropped. The page is still served.
+//!
+//! The node still takes presences, so that participants can name a node.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,7 @@
 //! Tracks the peers of one page, for the timers of its next seal (S3). Callers pass the time.
+//!
+//! A node that waits by the long timer attests again and again. So nodes that are connected only through other nodes find
+//! out that they hold a quorum.
 
 use std::{collections::BTreeSet, time::Duration};
 

@@ -2,6 +2,9 @@
 //!
 //! The vote journal of a restored or copied data directory may lack the last votes of its key.
 //! Peers that have these votes show them when they are asked.
+//!
+//! Only a peer's own response counts. Votes that a peer forwards do not show which votes of this node their signers hold.
+//! The responses are stored, so the peers need not be online together.
 
 use std::{collections::BTreeMap, path::Path, time::Duration};
 

@@ -3,6 +3,10 @@
 //! The seal clock is kept as its *lag*: the seconds by which the machine's clock is ahead of it. The lag changes only when
 //! the machine's clock jumps or is confirmed. It is negative after a jump back, so that a machine that starts in 1970 and
 //! then sets its clock has no leap. Callers pass the time.
+//!
+//! A gap of up to a day counts in full. A longer gap counts only as far as is needed for the next seal to be due. The seal
+//! clock is stored, so a page that is quiet for months on a running node has no gap. A confirmation (`djdns clock confirm`,
+//! or the time of the peers) holds for all pages, until the next leap.
 
 use std::collections::{BTreeMap, BTreeSet};
 

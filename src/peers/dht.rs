@@ -2,6 +2,8 @@
 //!
 //! One task joins the DHT, once that is permitted, and then does what [`Agenda`] decides. Only pages that a person uses are
 //! looked for, and never because of a DNS query: the DHT shows strangers who looks for what.
+//!
+//! Nodes with a public address also serve the DHT, so djdns nodes can form a DHT of their own.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},

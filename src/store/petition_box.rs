@@ -2,6 +2,10 @@
 //!
 //! Petitions are not part of the page: bundles do not include them. They are removed with the page. The
 //! caller limits their number and interprets them.
+//!
+//! A file has 8 octets of magic, the SHA-256 of the rest, and a P1 array. In the outbox that array is
+//! `[kept, petition, [[host, when, answer]]]`, and in the inbox `[received, source, petition, verdict]`. Petitions and
+//! refusals are `bin`, in their envelopes.
 
 use std::{
     path::PathBuf,

@@ -3,6 +3,10 @@
 //! A node does not announce a light copy, so it gets no news of the page and no requests for it. It asks peers for
 //! their standing, for the proof of a newer seal, and for subtrees. The snapshot fetches the genesis and the first
 //! proof, and [`LightSync::decide`] then chooses between the whole page and a light copy.
+//!
+//! The root page is always whole, because queries for names outside the pages pass through it. A light copy does not request
+//! the window (N5), which lists the statements of up to 30 days. It looks for attestations only in the first piece of a
+//! peer's open set, so it can be stale if that set is large.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

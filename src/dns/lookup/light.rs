@@ -3,6 +3,9 @@
 //! The lookup goes down label by label, and ends at the first missing bucket. So no bucket is fetched for a name
 //! below a link, a delegation or a DNAME. A bucket shows which owners have entries, but not whether names exist below
 //! an owner. So an empty non-terminal looks like an absent name, and neither of them gets NXDOMAIN.
+//!
+//! If the name has no entry, the lookup tries the wildcard below each name above it, from the closest name up to the first
+//! name that has an entry.
 
 use super::{At, Search};
 use crate::{

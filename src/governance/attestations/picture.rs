@@ -1,4 +1,7 @@
 //! Combines the attestations of a page at one time: support, strength, coherence, freshness (T6).
+//!
+//! Agreeing sources add up, conflicting sources cancel, and a source that repeats itself counts once. This is DMCT's idea of
+//! interference, in integers.
 
 use std::collections::BTreeMap;
 

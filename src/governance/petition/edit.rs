@@ -141,6 +141,7 @@ impl Edit {
             newest.get_or_insert((edit, sets));
         }
         let present = present?;
+        // No version fits. If the first version was reached, the author saw the newest earlier version.
         match newest.filter(|_| is_complete()) {
             Some((edit, seen)) => edit.unless_ambiguous(asked, &seen, &present),
             None => {

@@ -237,6 +237,7 @@ impl Inbox {
         source: Source,
         now: u64,
     ) -> Result<(), InboxRefusal> {
+        // The control socket has no address to count by, and a user who may write to it could also remove the inbox.
         let mut tally = Tally::default();
         for row in self.rows.values().filter(|row| row.fate(now) == Fate::Waiting) {
             tally.add(&row.petition.author(), row.source, 1);

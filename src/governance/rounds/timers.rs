@@ -2,6 +2,10 @@
 //!
 //! While a quorum is online, a wait takes seconds. Otherwise votes travel from meeting to meeting, and a wait takes
 //! days of the wall clock. Timers affect only progress: a vote for no seal is always safe.
+//!
+//! The time for the last votes runs only once a quorum has voted. So a round whose proposal gets a quorum of prevotes and no
+//! other vote never expires. A proposer that never returns costs one long wait per height, because its later turns are cut
+//! short.
 
 use std::{collections::BTreeSet, time::Duration};
 

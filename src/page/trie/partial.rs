@@ -3,6 +3,10 @@
 //! A bucket is all leaves whose keys begin with a [`Prefix`]. It is unrelated to the buckets in which [`Trie`] stores
 //! leaves. [`Buckets`] are the stored buckets. A [`PartialTrie`] is what peers have shown of the newest state, and
 //! [`Buckets::update`] moves a bucket from there once it is complete.
+//!
+//! A new bucket is reached two levels at a time, and then all its subtrees are requested together. With the proof of the
+//! seal, that is four round trips for up to 23 million names. After a new seal, the descent towards a stored bucket goes one
+//! level at a time, and ends at the first unchanged hash.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
