@@ -16,7 +16,14 @@ pub(crate) const PAGES_MEMORY_RESERVE_PARTS: u64 = 8;
 /// The status warns of a page that can grow by less than this part of its size (choice: time to act).
 pub(crate) const PAGES_MEMORY_WARNING_PARTS: u64 = 16;
 
-// The estimate of a page's peak memory. It is calibrated on 64 bits, where pointers are larger (docs/data.md).
+// The estimate of a page's peak memory. It is calibrated on 64 bits, where pointers are larger.
+// The x86-64 program founded or imported each of these pages, and then served it:
+//
+//   page                              estimate   measured peak
+//   500,000 names with one address    193 MiB    181 MiB
+//   1000 names with 50 kB of text     240 MiB    252 MiB, with the zone file
+//   100,000 participants              142 MiB    158 MiB
+
 /// Bytes for each leaf of the state: its key, and its share of the trie and of the DNS view.
 pub(crate) const MEMORY_PER_LEAF: u64 = 100;
 /// Bytes for each byte of the state: in the trie, in the DNS view, and while either is built.

@@ -1,4 +1,4 @@
-//! Declares every file of a data directory. Checks, backups, restores, messages and `docs/files.md` follow from this table.
+//! Declares every file of a data directory. Checks, backups, restores, messages and `docs/reference/data.md` follow from this table.
 
 use super::{Class::*, Declared, Format::*, Saved};
 
