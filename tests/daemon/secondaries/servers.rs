@@ -33,10 +33,10 @@ fn secret() -> String {
     data_encoding::BASE64.encode(&SECRET)
 }
 
-/// The configuration from docs/secondaries.md that has these words, for this primary and port, with `lines`
+/// The configuration from docs/reference/secondaries.md that has these words, for this primary and port, with `lines`
 /// added at the top of the section `head`.
 fn of_readme(words: &str, primary: SocketAddr, port: u16, head: &str, lines: &str) -> String {
-    let mut blocks = include_str!("../../../docs/secondaries.md").split("\n\n");
+    let mut blocks = include_str!("../../../docs/reference/secondaries.md").split("\n\n");
     let block =
         blocks.find(|block| block.starts_with(&format!("    {head}")) && block.contains(words));
     let text = block.expect("the README has it").lines();
