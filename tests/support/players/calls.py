@@ -187,7 +187,7 @@ def with_music(validator):
     check("deleteBookmark", id=song)
     check("unstar", artistId=artist)
 
-    documented = (pathlib.Path(__file__).parents[3] / "docs/players.md").read_text()
-    assert not [call for call in validator.sent if f"`{call}`" not in documented], "docs/players.md omits a call"
+    documented = (pathlib.Path(__file__).parents[3] / "docs/reference/music.md").read_text()
+    assert not [call for call in validator.sent if f"`{call}`" not in documented], "docs/reference/music.md omits a call"
     if validator.openapi:
         assert {f"/rest/{call}" for call in validator.sent} == set(validator.paths)
