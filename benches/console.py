@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S python3 -B
 """Measures the first view of each part of the console, on a page with 100,000 names and a page with 300,000 participants.
 
     DJDNS=target/release/djdns benches/console.py [NAMES [PARTICIPANTS]]
@@ -11,18 +11,19 @@ It runs in a network namespace of its own, for which it needs root or user names
 
 import hashlib
 import http.cookiejar
-import json
 import os
 import pathlib
 import statistics
 import struct
 import subprocess
 import sys
-import tempfile
 import time
 import urllib.request
 
-DJDNS = os.path.realpath(os.environ.get("DJDNS", "target/release/djdns"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/support"))
+
+import nodes
+
 SECONDS_MAX = 0.3
 # The field, the constant d and the base point of Ed25519 (RFC 8032 section 5.1).
 P = 2**255 - 19
@@ -82,97 +83,73 @@ def crowded_page(keys):
 
 
 def measure(home, names, participants):
-    environment = {"HOME": str(home), "PATH": os.environ["PATH"]}
-
-    def run(*words):
-        done = subprocess.run([DJDNS, *words], env=environment, capture_output=True, text=True, stdin=subprocess.DEVNULL)
-        if done.returncode != 0:
-            sys.exit(f"djdns {' '.join(words)}: {done.stderr}")
-        return done.stdout.strip()
+    node = nodes.Node(home)
+    run = node.run
 
     def new_key(name):
         run("key", "new", name)
         digits = next(word for word in run("key", "show", name).split() if word.startswith("did:key:z"))[9:]
         return sum(BASE58.index(digit) * 58**place for place, digit in enumerate(reversed(digits))).to_bytes(34, "big")[2:]
 
-    def start(*words):
-        running.append(subprocess.Popen([DJDNS, *words], env=environment, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
-        return running[-1].stdout
-
     keys = [new_key("ann"), new_key("ben")]
     (home / "zone").write_text("".join(f"n{n:06} 3600 A 10.{n >> 16 & 255}.{n >> 8 & 255}.{n & 255}\n" for n in range(names)))
     (home / "bundle").write_bytes(crowded_page([*keys, *public_keys(participants - 2)]))
-    running = []
-    try:
-        log = start("serve", "--dns", "127.0.0.1:5353", "--upstream", "127.0.0.1:9")
-        if not any("try: " in line for line in log):
-            sys.exit("the daemon does not start")
-        run("page", "create", "names", "--participant", "ann", "--participant", "ben", "--zone", str(home / "zone"),
-            "--param", "seal_interval=1s")
-        run("page", "import", "people", str(home / "bundle"))
-        for page in ("names", "people"):
-            run("page", "join", page, json.loads(run("page", "show", page, "--json"))["page_id"])
-            run("propose", page, "set", "www", "A", "192.0.2.80", "--as", "ben")
-        for key in ("ann", "ben"):
-            run("host", "names", "--as", key)
-        change = json.loads(run("propose", "names", "set", "final", "A", "192.0.2.81", "--as", "ben", "--json"))
-        run("vote", "names", change["id"], "--as", "ann")
-        deadline = time.monotonic() + 60
-        while "made final.names" not in run("page", "history", "names", "--limit", "5"):
-            if time.monotonic() > deadline:
-                sys.exit("the change does not become final")
-            time.sleep(0.5)
-        next(home.rglob("ben.key")).unlink()
+    node.start("--dns", "127.0.0.1:5353", "--upstream", "127.0.0.1:9")
+    run("page", "create", "names", "--participant", "ann", "--participant", "ben", "--zone", str(home / "zone"),
+        "--param", "seal_interval=1s")
+    run("page", "import", "people", str(home / "bundle"))
+    for page in ("names", "people"):
+        run("page", "join", page, node.json("page", "show", page)["page_id"])
+        run("propose", page, "set", "www", "A", "192.0.2.80", "--as", "ben")
+    for key in ("ann", "ben"):
+        run("host", "names", "--as", key)
+    change = node.json("propose", "names", "set", "final", "A", "192.0.2.81", "--as", "ben")
+    run("vote", "names", change["id"], "--as", "ann")
+    nodes.wait_for(lambda: "made final.names" in run("page", "history", "names", "--limit", "5"), "a final change", pause=0.5)
+    next(home.rglob("ben.key")).unlink()
 
-        browser = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor(http.cookiejar.CookieJar()))
-        entrance = next(line.strip() for line in start("open", "--print") if line.startswith("http://"))
-        began = time.perf_counter()
-        with browser.open(entrance) as response:
-            console, home_took = response.url, time.perf_counter() - began
-        views = [
-            ("Home", "", "192.0.2.81"),
-            ("Pages", "pages", "people"),
-            ("Votes", "inbox", "192.0.2.80"),
-            ("names", "page?id=names", "n000000"),
-            ("next names", f"page?id=names&after=n{names // 2:06}", f"n{names // 2 + 1:06}"),
-            ("search for a name", f"page?id=names&find=n{names - 1:06}", "1 name found"),
-            ("search for an address", "page?id=names&find=10.0.3.255", "n001023"),
-            ("one name", "page?id=names&show=name&name=n000007", "10.0.0.7"),
-            ("History", "page?id=names&show=history", "192.0.2.81"),
-            ("all events", "page?id=names&show=history&events=all", "192.0.2.81"),
-            ("page of participants", "page?id=people", "192.0.2.80"),
-            ("participants", "page?id=people&show=people", "ann"),
-            ("History of participants", "page?id=people&show=history", "was founded"),
-            ("Network", "peers", "Network"),
-            ("charts", "charts", "Queries by source"),
-        ]
-        slow = []
-        print(f"{names:,} names, {participants:,} participants\n{'view':24}{'first':>9}{'median':>9}")
-        for title, address, expected in views:
-            times = [home_took] if address == "" else []
-            while len(times) < 5:
-                began = time.perf_counter()
-                with browser.open(console + address) as response:
-                    text = response.read().decode()
-                times.append(time.perf_counter() - began)
-                if expected not in text:
-                    sys.exit(f"{title} does not show {expected!r}")
-            print(f"{title:24}{times[0]:7.3f} s{statistics.median(times):7.3f} s", flush=True)
-            slow += [title] if times[0] > SECONDS_MAX else []
-        if slow:
-            sys.exit(f"slower than {SECONDS_MAX} s: {', '.join(slow)}")
-    finally:
-        for process in running:
-            process.kill()
-            process.wait()
+    browser = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor(http.cookiejar.CookieJar()))
+    server = node.spawn("open", "--print", text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    entrance = next(line.strip() for line in server.stdout if line.startswith("http://"))
+    began = time.perf_counter()
+    with browser.open(entrance) as response:
+        console, home_took = response.url, time.perf_counter() - began
+    views = [
+        ("Home", "", "192.0.2.81"),
+        ("Pages", "pages", "people"),
+        ("Votes", "inbox", "192.0.2.80"),
+        ("names", "page?id=names", "n000000"),
+        ("next names", f"page?id=names&after=n{names // 2:06}", f"n{names // 2 + 1:06}"),
+        ("search for a name", f"page?id=names&find=n{names - 1:06}", "1 name found"),
+        ("search for an address", "page?id=names&find=10.0.3.255", "n001023"),
+        ("one name", "page?id=names&show=name&name=n000007", "10.0.0.7"),
+        ("History", "page?id=names&show=history", "192.0.2.81"),
+        ("all events", "page?id=names&show=history&events=all", "192.0.2.81"),
+        ("page of participants", "page?id=people", "192.0.2.80"),
+        ("participants", "page?id=people&show=people", "ann"),
+        ("History of participants", "page?id=people&show=history", "was founded"),
+        ("Network", "peers", "Network"),
+        ("charts", "charts", "Queries by source"),
+    ]
+    slow = []
+    print(f"{names:,} names, {participants:,} participants\n{'view':24}{'first':>9}{'median':>9}")
+    for title, address, expected in views:
+        times = [home_took] if address == "" else []
+        while len(times) < 5:
+            began = time.perf_counter()
+            with browser.open(console + address) as response:
+                text = response.read().decode()
+            times.append(time.perf_counter() - began)
+            if expected not in text:
+                sys.exit(f"{title} does not show {expected!r}")
+        print(f"{title:24}{times[0]:7.3f} s{statistics.median(times):7.3f} s", flush=True)
+        slow += [title] if times[0] > SECONDS_MAX else []
+    if slow:
+        sys.exit(f"slower than {SECONDS_MAX} s: {', '.join(slow)}")
 
 
 if __name__ == "__main__":
-    if "DJDNS_BENCH_NAMESPACE" not in os.environ:
-        os.environ["DJDNS_BENCH_NAMESPACE"] = "1"
-        private = 'ip link set lo up && mount -t tmpfs none /run && exec "$@"'
-        user = [] if os.geteuid() == 0 else ["--map-root-user"]
-        os.execvp("unshare", ["unshare", *user, "--net", "--mount", "sh", "-c", private, "sh", sys.executable, *sys.argv])
-    with tempfile.TemporaryDirectory() as scratch:
+    nodes.isolate()
+    with nodes.scratch() as scratch:
         sizes = [int(word) for word in sys.argv[1:]]
-        measure(pathlib.Path(scratch), *sizes, *[100_000, 300_000][len(sizes):])
+        measure(scratch, *sizes, *[100_000, 300_000][len(sizes):])

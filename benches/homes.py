@@ -32,7 +32,8 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/support"))
 
-from homes import DJDNS, KINDS, LOGS, PATIENCE, Machine, World, shell, wait_for
+from homes import KINDS, LOGS, Machine, World, shell
+from nodes import DJDNS, PATIENCE, poll
 
 # Seconds that a relayed connection gets to become direct.
 UPGRADE = 15
@@ -62,7 +63,7 @@ def start_third(world):
     world.third = Home(world, "server")
     world.third.found("elsewhere")
     world.third.run("page", "invite", "elsewhere")
-    wait_for(lambda: "DHT: joined" in world.third.run("peers"), PATIENCE)
+    poll(lambda: "DHT: joined" in world.third.run("peers"), PATIENCE)
     time.sleep(5)
 
 
@@ -101,7 +102,7 @@ class Home(Machine):
 
     def seconds_until(self, address, begun):
         """Seconds from `begun` until www.ourclub has this address here, or None."""
-        arrived = wait_for(lambda: address in self.run("resolve", "www.ourclub", "--offline"), begun + PATIENCE - time.monotonic())
+        arrived = poll(lambda: address in self.run("resolve", "www.ourclub", "--offline"), begun + PATIENCE - time.monotonic())
         seconds = time.monotonic() - begun
         return seconds if arrived and seconds <= PATIENCE else None
 
@@ -148,7 +149,7 @@ def try_pair(world, job):
     if seconds is not None and job["mode"] != "table":
         seconds = meet_again(job["mode"], ann, ben)
     if seconds is not None:
-        wait_for(lambda: ben.way_to(ann) == "direct", UPGRADE, pause=3)
+        poll(lambda: ben.way_to(ann) == "direct", UPGRADE, pause=3)
         way = ben.way_to(ann) or "disconnected"
     elif LOGS:
         name = "-".join([job["mode"], *job["kinds"], "third" if job["third"] else "alone", str(job["number"])])

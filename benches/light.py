@@ -21,7 +21,6 @@ Everything runs in its own network namespace. This needs root or user namespaces
 
 import hashlib
 import heapq
-import json
 import math
 import os
 import pathlib
@@ -29,22 +28,21 @@ import re
 import select
 import signal
 import socket
-import struct
-import subprocess
 import sys
-import tempfile
 import threading
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent
-DJDNS = os.path.abspath(os.environ.get("DJDNS", ROOT / "target/release/djdns"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/support"))
+
+import nodes
+from nodes import DJDNS
+
 SERVER = os.path.abspath(os.environ.get("SERVER", DJDNS))
 NAMES = int(os.environ.get("NAMES", 1_000_000))
 BUCKETS = int(os.environ.get("BUCKETS", 20))
 CHANGES = int(os.environ.get("CHANGES", 1000))
 RTT = int(os.environ.get("RTT", 100)) / 1000
 WHOLE = os.environ.get("WHOLE") != "0"
-os.environ["PATH"] += ":/usr/sbin:/sbin"
 
 PEER_PORT = 25322
 # The tags of requests (N4).
@@ -55,11 +53,7 @@ RESPONSE = re.compile(r"tag=(\d+) sent=(\d+) received=(\d+) asked=(\d+) answered
 
 
 def until(what, is_so, seconds=1800):
-    end = time.monotonic() + seconds
-    while not is_so():
-        if time.monotonic() > end:
-            sys.exit(f"{what}: not within {seconds} s")
-        time.sleep(0.1)
+    nodes.wait_for(is_so, f"this: {what}", seconds, pause=0.1)
 
 
 def owner(n):
@@ -78,64 +72,33 @@ def write_zone(path, changed=None):
         zone.writelines(f"{owner(n)} A {address(n, changed.get(n, 0))}\n" for n in range(NAMES))
 
 
-class Node:
-    """A data directory, and its daemon."""
+class Node(nodes.Node):
+    """A node with DNS at `port`, and peers at the next port."""
 
-    running = []
+    patience = 1800
 
     def __init__(self, program, home, port):
-        self.program, self.home, self.port = program, home, port
-        (home / "data").mkdir(parents=True)
-        (home / "djdns.toml").write_text("[peers]\nlan = false\nport-mapping = false\n")
-        self.env = {**os.environ, "HOME": str(home), "XDG_CONFIG_HOME": str(home / "config")}
-        self.env["XDG_DATA_HOME"] = str(home / "share")
-        self.command = [program, "--data-dir", home / "data", "--config", home / "djdns.toml"]
-        self.log, self.process, self.seen = home / "log", None, 0
-
-    def run(self, *words):
-        done = subprocess.run([*self.command, *words], env=self.env, stdin=subprocess.DEVNULL, capture_output=True)
-        if done.returncode:
-            sys.exit(f"djdns {' '.join(map(str, words))}: {done.stderr.decode()}")
-        return done.stdout.decode()
+        super().__init__(home, program, settings="[peers]\nlan = false\nport-mapping = false\n")
+        self.port, self.seen = port, 0
 
     def serve(self, *options):
-        doors = ["--dns", f"127.0.0.1:{self.port}", "--listen", f"127.0.0.1:{self.port + 1}", "--http", "off"]
-        env = {**self.env, "DJDNS_LOG": "info,djdns::peers::driver=trace"}
-        with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(
-                [*self.command, "serve", *doors, "--upstream", "127.0.0.1:9", *options],
-                env=env, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-            )
-        Node.running.append(self.process)
-        until("the daemon starts", self.has_started)
-
-    def has_started(self):
-        if self.process.poll() is not None:
-            sys.exit(f"a daemon ended: {self.log.read_text()[-500:]}")
-        return self.query("localhost") == "127.0.0.1"
-
-    def stop(self):
-        self.process.terminate()
-        self.process.wait()
+        ports = ["--dns", f"127.0.0.1:{self.port}", "--listen", f"127.0.0.1:{self.port + 1}", "--http", "off"]
+        self.start(*ports, "--upstream", "127.0.0.1:9", *options, env={"DJDNS_LOG": "info,djdns::peers::driver=trace"})
+        self.wait_for(lambda: self.query("localhost") == "127.0.0.1", "the daemon")
 
     def query(self, name):
         """The address of a name, or None."""
-        labels = b"".join(bytes([len(label)]) + label.encode() for label in name.split("."))
-        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as udp:
-            udp.settimeout(5)
-            udp.connect(("127.0.0.1", self.port))
-            try:
-                udp.send(struct.pack(">6H", 1, 0x100, 1, 0, 0, 0) + labels + b"\0\0\1\0\1")
-                response = udp.recv(4096)
-            except OSError:
-                return None
+        try:
+            response = nodes.query(name, self.port, 5)
+        except OSError:
+            return None
         return socket.inet_ntoa(response[-4:]) if response[6:8] == b"\0\1" else None
 
     def has(self, n, version=0):
         return self.query(f"{owner(n)}.bench") == address(n, version)
 
     def show(self):
-        return json.loads(self.run("page", "show", "bench", "--json"))
+        return self.json("page", "show", "bench")
 
     def height(self):
         report = self.show()
@@ -222,7 +185,7 @@ def newcomer(home, port, page, root):
     """Starts a node that trusts the root. Returns it, its proxy, and the bytes on the wire for the root."""
     light, proxy = Node(DJDNS, home, port), Proxy(port + 2, RTT)
     light.serve("--peer", proxy.address)
-    until("the nodes connect", lambda: json.loads(light.run("peers", "--json"))["peers"])
+    until("the nodes connect", lambda: light.json("peers")["peers"])
     proxy.take()
     light.run("page", "join", ".", root)
     if NAMES < 2_000_000:
@@ -268,7 +231,7 @@ def seal(peer, changed, version):
     height = peer.height()
     names = [0, *range(NAMES - version * CHANGES + 1, NAMES - (version - 1) * CHANGES)]
     changed.update(dict.fromkeys(names, version))
-    zone = peer.home.parent / "bench.zone"
+    zone = peer.folder.parent / "bench.zone"
     write_zone(zone, changed)
     peer.run("propose", "bench", "apply", zone)
     until("the changes are sealed", lambda: peer.height() > height)
@@ -345,7 +308,7 @@ def follow_seals(peer, light, proxy, changed, cost):
 
 
 def whole_copy(peer, page, changed, cost):
-    whole, proxy = Node(DJDNS, peer.home.parent / "whole", 25351), Proxy(25360, 0.002)
+    whole, proxy = Node(DJDNS, peer.folder.parent / "whole", 25351), Proxy(25360, 0.002)
     whole.serve("--peer", proxy.address)
     whole.run("page", "join", "bench", page)
     until("the whole page arrives", lambda: whole.has(0, 3))
@@ -365,7 +328,7 @@ def whole_copy(peer, page, changed, cost):
 def measure(scratch):
     peer = Node(SERVER, scratch / "peer", PEER_PORT - 1)
     page, root = found(peer, scratch)
-    print(f"{NAMES:,} names; the peer is {peer.run('--version').strip()}\n\nbefore the first seal")
+    print(f"{NAMES:,} names; the peer is {peer.run('--version')}\n\nbefore the first seal")
     light, proxy, _ = newcomer(scratch / "early", 25331, page, root)
     first_name(light, proxy)
     light.stop()
@@ -394,19 +357,10 @@ def measure(scratch):
 
 
 def main():
-    if not os.environ.get("DJDNS_BENCH_NAMESPACE"):
-        user = [] if os.getuid() == 0 else ["--map-root-user"]
-        env = {**os.environ, "DJDNS_BENCH_NAMESPACE": "1"}
-        os.execvpe("unshare", ["unshare", *user, "--net", sys.executable, "-B", *sys.argv], env)
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    nodes.isolate()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    with tempfile.TemporaryDirectory() as scratch:
-        try:
-            measure(pathlib.Path(scratch))
-        finally:
-            for process in Node.running:
-                process.kill()
-                process.wait()
+    with nodes.scratch() as scratch:
+        measure(scratch)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S python3 -B
 """Times the Subsonic calls of players on a large library. The songs are only listed: no audio is stored.
 
     DJDNS=target/release/djdns benches/players.py [ALBUMS]      10,000 albums of 12 songs by default
@@ -6,17 +6,15 @@
 
 import hashlib
 import json
-import os
 import pathlib
 import statistics
 import sys
-import tempfile
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(ROOT / "tests/support/players"))
-from machine import Machine
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/support"))
+
+import nodes
+from subsonic import Machine
 
 SONGS, ROUNDS = 12, 7
 
@@ -46,12 +44,12 @@ def row(machine, label, call, rounds=ROUNDS, **parameters):
 
 
 def main(albums):
-    program = os.path.abspath(os.environ.get("DJDNS", ROOT / "target/release/djdns"))
-    with tempfile.TemporaryDirectory() as scratch, Machine(program, pathlib.Path(scratch, "home")) as machine:
+    with nodes.scratch() as scratch:
+        machine = Machine(scratch / "home")
         machine.start()
         with open(f"{scratch}/zone", "w") as file:
             file.writelines(zone(albums))
-        machine.djdns("page", "join", "tunes", machine.djdns("page", "create", "tunes", "--participant", "demo:alice", "--zone", file.name, "-q"))
+        machine.run("page", "join", "tunes", machine.run("page", "create", "tunes", "--participant", "demo:alice", "--zone", file.name, "-q"))
         print(f"| {albums:,} albums, {albums * SONGS:,} songs | median ms | kB |\n|---|---|---|")
         status = json.loads(row(machine, "first request after a change of the music", "getScanStatus", rounds=1))
         assert status["subsonic-response"]["scanStatus"]["count"] == albums * SONGS, status
@@ -68,7 +66,7 @@ def main(albums):
         row(machine, "star a song", "star", id=lambda n: songs[n]["id"])
         row(machine, "report a play", "scrobble", id=lambda n: songs[n]["id"])
         row(machine, "50 albums, frequent", "getAlbumList2", type="frequent", size=50)
-        machine.djdns("propose", "tunes", "set", "www", "A", "192.0.2.1", "--as", "demo:alice")
+        machine.run("propose", "tunes", "set", "www", "A", "192.0.2.1", "--as", "demo:alice")
         row(machine, "first request after a change of another name", "ping", rounds=1)
         requests = albums * SONGS // 500
         row(machine, f"500 songs of a full sync ({requests} requests)", "search3", rounds=max(requests, 1),

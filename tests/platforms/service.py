@@ -14,7 +14,9 @@ import sys
 import tempfile
 
 sys.dont_write_bytecode = True
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
+import nodes
 from story import PATIENCE, wait_for
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -72,11 +74,7 @@ def resolves(name):
     try:
         if not WINE:
             return socket.gethostbyname(name) == "192.0.2.1"
-        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as client:
-            client.settimeout(2)
-            labels = b"".join(bytes([len(label)]) + label.encode() for label in name.split("."))
-            client.sendto(b"id\1\0\0\1\0\0\0\0\0\0" + labels + b"\0\0\1\0\1", ("127.0.0.1", 53))
-            return socket.inet_aton("192.0.2.1") in client.recv(512)
+        return socket.inet_aton("192.0.2.1") in nodes.query(name, 53, 2)
     except OSError:
         return False
 

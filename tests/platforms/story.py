@@ -1,6 +1,6 @@
 """Two people found a page and seal changes. A node has `name`, `run(WORDS)` and `json(WORDS)`. This file runs on any system."""
 
-import time
+import nodes
 
 # The end of a founding and the next seal each wait for up to a minute.
 PATIENCE = 180
@@ -8,12 +8,7 @@ PATIENCE = 180
 
 def wait_for(condition, what):
     """Returns the first true result of `condition()`, or fails. It asks seldom, because an emulated command is expensive."""
-    end, pause = time.monotonic() + PATIENCE, 0.5
-    while not (result := condition()):
-        assert time.monotonic() < end, f"waited {PATIENCE} s for {what}"
-        time.sleep(pause)
-        pause = min(2 * pause, 5)
-    return result
+    return nodes.wait_for(condition, what, PATIENCE, pause=0.5, pause_max=5)
 
 
 def found(page, founder, friend):
@@ -28,9 +23,9 @@ def found(page, founder, friend):
     friend.run("host", page)
 
 
-def wait_until_equal(page, *nodes):
+def wait_until_equal(page, *members):
     """Waits for the end of the founding, after which no node can seal alone."""
-    for node in nodes:
+    for node in members:
         def ended():
             shown = node.json("page", "show", page)
             return len({seat["power"] for seat in shown["roster"]}) == 1 and shown["hosted"] == shown["total_power"] and shown
@@ -57,7 +52,7 @@ def change(page, proposer, voter, *words):
     return proposal
 
 
-def wait_until_sealed(page, proposal, *nodes):
-    for node in nodes:
+def wait_until_sealed(page, proposal, *members):
+    for node in members:
         wait_for(lambda: state(page, node, proposal) == "sealed", f"the seal of {page} at {node.name}'s")
-    wait_for(lambda: len({node.json("page", "show", page)["seal"] for node in nodes}) == 1, f"the same seal of {page} everywhere")
+    wait_for(lambda: len({node.json("page", "show", page)["seal"] for node in members}) == 1, f"the same seal of {page} everywhere")

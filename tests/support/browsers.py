@@ -15,9 +15,9 @@ import socket
 import subprocess
 import tempfile
 
-import homes
+import nodes
 
-PATIENCE = 2 * homes.PATIENCE
+PATIENCE = 2 * nodes.PATIENCE
 DESCRIBE = """return [location.href, performance.getEntriesByType("navigation")[0]?.responseStatus ?? 0, document.title,
                       document.documentElement?.innerText ?? ""]"""
 
@@ -138,11 +138,11 @@ class Firefox(Browser):
             except ConnectionRefusedError:
                 return None
 
-        if not (connection := homes.wait_for(connect, PATIENCE, pause=0.2)):
+        if not (connection := nodes.poll(connect, PATIENCE, pause=0.2)):
             raise BrowserError("Firefox does not start")
         self.stream = connection.makefile("rwb")
         self.receive()
-        self.command("WebDriver:NewSession", timeouts={"pageLoad": homes.PATIENCE * 1000, "script": homes.PATIENCE * 1000})
+        self.command("WebDriver:NewSession", timeouts={"pageLoad": nodes.PATIENCE * 1000, "script": nodes.PATIENCE * 1000})
 
     def receive(self):
         length = b""

@@ -8,10 +8,9 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-DJDNS = os.path.abspath(os.environ.get("DJDNS", ROOT / "target/release/djdns"))
+from nodes import ROOT
+
 LOGS = os.environ.get("LOGS")
 os.environ["PATH"] += ":/usr/sbin:/sbin"
 
@@ -25,20 +24,11 @@ KINDS = {
 }
 NETWORKS = ("192.0.2", "198.51.100", "203.0.113")
 RESOLVERS = {4: "203.0.113.253", 6: "2001:db8:ffff::53"}
-# A wait fails after this many seconds.
-PATIENCE = 60
 
 
 def shell(script, namespace=None):
     inside = ["ip", "netns", "exec", namespace] if namespace else []
     return subprocess.run([*inside, "sh", "-ec", script], check=True, stdout=subprocess.PIPE, text=True).stdout
-
-
-def wait_for(condition, seconds, pause=1.0):
-    end = time.monotonic() + seconds
-    while not (result := condition()) and time.monotonic() < end:
-        time.sleep(pause)
-    return result
 
 
 class World:

@@ -8,6 +8,7 @@ import threading
 
 import app
 import lab
+import nodes
 
 HOSTILE = pathlib.Path(__file__).parent / "hostile"
 EVIL, GOOD, FILMS = (f"http://{label}.ourclub.localhost:8055/" for label in ("evil", "good", "films"))
@@ -75,7 +76,7 @@ class Isolation(lab.Test):
                 browser.open(UNCONFINED)
                 names = set(attack(browser, f"{OTHER_PORT}echo/{browser}/", has_policy=False))
                 missing = lambda: names - {line.rpartition("/")[2] for line in self.other.requests if f"/{browser}/" in line}
-                lab.homes.wait_for(lambda: not missing(), 10)
+                nodes.poll(lambda: not missing(), 10)
                 self.assertEqual(missing(), set())
 
     def test_a_site_reaches_no_other_port_and_no_other_site(self):

@@ -32,5 +32,5 @@ def play(machine, folder, song_count):
         pass
 
     mpv = subprocess.run(["mpv", "--no-config", "--no-video", "--ao=null", "--ao-null-untimed", f"{machine.url}/playlist/tunes.m3u8"],
-                         env=machine.env, capture_output=True, text=True, timeout=300)
+                         env=machine.environment, capture_output=True, text=True, timeout=300)
     assert mpv.returncode == 0 and mpv.stdout.count("Playing: ") == song_count, mpv

@@ -1,4 +1,4 @@
-"""The test that tests/players runs: main.py PROGRAM SCRATCH [OPENAPI]."""
+"""The test that tests/players runs: main.py PROGRAM [OPENAPI]."""
 
 import json
 import pathlib
@@ -8,11 +8,13 @@ import sys
 import calls
 import formats
 import library
+import nodes
 import walk
-from machine import Machine, wait_for
+from subsonic import Machine
 
-program, scratch = sys.argv[1], pathlib.Path(sys.argv[2])
-openapi = pathlib.Path(sys.argv[3]) if len(sys.argv) > 3 else None
+nodes.isolate()
+program = sys.argv[1]
+openapi = pathlib.Path(sys.argv[2]) if len(sys.argv) > 2 else None
 
 
 def say(text):
@@ -32,14 +34,15 @@ def saved(machine):
     return responses
 
 
-songs = library.write(scratch / "music")
-with Machine(program, scratch / "home") as machine, Machine(program, scratch / "new-home") as restored:
+with nodes.scratch() as scratch:
+    songs = library.write(scratch / "music")
+    machine, restored = Machine(scratch / "home", program), Machine(scratch / "new-home", program)
     machine.start()
     validator = calls.Validator(machine, openapi)
     calls.without_music(validator)
-    machine.djdns("page", "join", "tunes", machine.djdns("page", "create", "tunes", "--participant", "demo:alice", "-q"))
-    machine.djdns("track", "add", scratch / "music", "--page", "tunes", "--as", "demo:alice")
-    wait_for("the songs", lambda: machine.call("getScanStatus")["scanStatus"]["count"] == len(songs))
+    machine.run("page", "join", "tunes", machine.run("page", "create", "tunes", "--participant", "demo:alice", "-q"))
+    machine.run("track", "add", scratch / "music", "--page", "tunes", "--as", "demo:alice")
+    machine.wait_for(lambda: machine.call("getScanStatus")["scanStatus"]["count"] == len(songs), "the songs")
 
     compare("py-opensonic", walk.walk(machine))
     script, package = pathlib.Path(__file__).with_name("walk.mjs"), f"{sys.prefix}/node_modules/subsonic-api"
@@ -51,11 +54,11 @@ with Machine(program, scratch / "home") as machine, Machine(program, scratch / "
     say("py-sonic, ffplay and mpv play every format")
 
     before = saved(machine)
-    machine.djdns("backup", scratch / "backup")
+    machine.run("backup", scratch / "backup")
     machine.kill()
     machine.start()
     assert saved(machine) == before
-    restored.djdns("restore", scratch / "backup")
+    restored.run("restore", scratch / "backup")
     restored.start()
     assert saved(restored) == before
     say("stars, ratings, plays, playlists, bookmarks and the queue survive kill -9, and a restore")
