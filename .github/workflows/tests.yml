@@ -1,0 +1,43 @@
+# Checks the format and the lints, and runs the Rust tests on Linux. .ci/run also runs the other suites.
+name: tests
+
+on:
+  pull_request:
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: tests-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    # The tests compare djdns with Debian's versions of other name servers, and make network namespaces.
+    container:
+      image: debian:12
+      options: --privileged --init
+    timeout-minutes: 60
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - name: Install the tools
+        run: apt-get update -q && apt-get install -q -y --no-install-recommends ca-certificates curl gcc git libc6-dev procps
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - name: Install the Rust version of Cargo.toml
+        run: |
+          toolchain=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)
+          curl --proto '=https' --tlsv1.2 -fsS https://sh.rustup.rs \
+            | sh -s -- -y --profile minimal --default-toolchain "$toolchain" --component clippy,rustfmt
+          echo "$HOME/.cargo/bin" >> "$GITHUB_PATH"
+      - name: Format
+        run: cargo fmt --check
+      - name: Lints
+        run: cargo clippy --locked --all-targets -- -D warnings
+      - name: Tests
+        run: tests/run
