@@ -136,7 +136,8 @@ fn a_daemon_out_of_descriptors_goes_on_answering() {
         .map(|_| TcpStream::connect(daemon.dns()).expect("the system accepts for it"))
         .collect();
     assert_eq!(resolver.addresses("localhost."), [Ipv4Addr::LOCALHOST]);
-    wait_for("the limit on open files", || daemon.open_files() >= limit);
+    // The daemon is at its limit only for moments, because each failure evicts a connection.
+    home.errors_until("could not accept a TCP connection");
     // A daemon that spins always has a running thread, however busy the machine is.
     wait_for("an idle daemon", || (0..10).all(|_| daemon.is_idle()));
     // The last connection waits behind the others.

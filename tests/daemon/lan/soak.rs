@@ -98,6 +98,8 @@ struct Soak<'a> {
     login: String,
     /// The logs of the first node, with their lengths at the time of its backup.
     logs: Vec<(PathBuf, u64)>,
+    /// Whether these logs were cut before the first node's last start.
+    has_cut_logs: bool,
 }
 
 impl<'a> Soak<'a> {
@@ -125,6 +127,7 @@ impl<'a> Soak<'a> {
             site: 0,
             login: String::new(),
             logs: Vec::new(),
+            has_cut_logs: false,
         };
         share_page(&soak.nodes, &PEOPLE);
         for (node, person) in soak.nodes.iter().zip(PEOPLE) {
@@ -223,6 +226,7 @@ impl<'a> Soak<'a> {
         // It starts without a peer, so that changes arrive while it is behind.
         firewall::partition(self.machines, &[0]);
         self.revive(0);
+        self.has_cut_logs = matches!(fault, Fault::ShortLogs);
         (0..3).for_each(|_| self.change_own_pages());
     }
 
@@ -351,7 +355,12 @@ impl<'a> Soak<'a> {
         }
         self.stopped.remove(&n);
         let log = self.nodes[n].complaints();
-        assert!(!ALARMS.iter().any(|alarm| log.contains(alarm)), "the log of node {n}:\n{log}");
+        // A node notices that its logs were cut if its index had been flushed after the backup.
+        let is_expected =
+            |line: &&str| n == 0 && self.has_cut_logs && line.contains(" was repaired. ");
+        let mut lines = log.lines().filter(|line| !is_expected(line));
+        let is_alarm = |line: &str| ALARMS.iter().any(|alarm| line.contains(alarm));
+        assert!(!lines.any(is_alarm), "the log of node {n}:\n{log}");
     }
 
     /// Starts or continues a daemon that is not up.
@@ -359,6 +368,7 @@ impl<'a> Soak<'a> {
         if self.stopped.remove(&n) {
             self.signal(n, Signal::CONT);
         } else if self.nodes[n].daemon.is_none() {
+            self.has_cut_logs &= n != 0;
             self.nodes[n].run_with_http(&self.machines[n], HTTP);
             self.observe(n);
         }
