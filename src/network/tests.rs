@@ -420,24 +420,19 @@ async fn a_shutdown_is_announced_to_peers() {
 async fn closed_connections_leave_no_tasks() {
     let one = node(1);
     let alive = || tokio::runtime::Handle::current().metrics().num_alive_tasks();
+    let idle = alive();
     let visit = async || {
         let visitor = node(2);
         visitor.network.connect(&one.network.addresses(), Some(one.key)).await.unwrap();
         visitor.network.shutdown().await;
     };
-    visit().await;
-    let settled = async |most: usize| {
-        let fewer = async {
-            while alive() > most {
-                tokio::task::yield_now().await;
-            }
-        };
-        let _ = timeout(SURELY, fewer).await;
-        alive()
-    };
-    let before = settled(3).await;
     for _ in 0..10 {
         visit().await;
     }
-    assert!(settled(before).await <= before, "{} tasks, {before} before", alive());
+    let settled = async {
+        while alive() > idle {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    };
+    assert!(timeout(SURELY, settled).await.is_ok(), "{} tasks, {idle} before", alive());
 }

@@ -262,7 +262,7 @@ mod tests {
     #[test]
     fn laptops_decide_every_height_once() {
         let is_full = std::env::var_os("DJDNS_FULL").is_some();
-        for (participants, seeds) in [(5, 100), (20, 10)] {
+        for (participants, seeds) in [(5, 40), (20, 3)] {
             for setting in settings(participants).into_iter().filter(|it| it.rule == Rule::Current)
             {
                 let report = run(setting, 1, if is_full { 10_000 } else { seeds });

@@ -59,15 +59,25 @@ const ELSEWHERE: &[&str] = &[
     "djdns system",
 ];
 
-/// Commands that prepare what the examples use.
-const BEFORE: &str = "mkdir Album && { printf 'RIFF\\044\\020\\0\\0WAVEfmt \\020\\0\\0\\0\\001\\0\\001\\0\\100\\037\\0\\0\\100\\037\\0\\0\\001\\0\\010\\0data\\0\\020\\0\\0'; \
-                      head -c 4096 /dev/zero; } > 'Album/Blue Train.wav' \
-                      && djdns -q vote ct $(djdns -q track add Album --page ct --as alice) --as bob \
-                      && mkdir public && echo hello > public/index.html \
-                      && djdns -q vote ff.ct $(djdns -q site publish public old.ff.ct --as alice) --as bob \
-                      && djdns -q key new frank && djdns -q key new zoe && djdns -q host ff.ct --as alice \
-                      && djdns -q page export ff.ct > ff.ct.zone && printf 'www A 192.0.2.1\\n' > \
-                      friends.zone";
+/// Commands that prepare what the examples use. Each runs for the examples that have one of its words.
+const BEFORE: &[(&[&str], &str)] = &[
+    (
+        &["track", "music"],
+        "mkdir Album && { printf 'RIFF\\044\\020\\0\\0WAVEfmt \\020\\0\\0\\0\\001\\0\\001\\0\\100\\037\\0\\0\\100\\037\\0\\0\\001\\0\\010\\0data\\0\\020\\0\\0'; \
+         head -c 4096 /dev/zero; } > 'Album/Blue Train.wav' \
+         && djdns -q vote ct $(djdns -q track add Album --page ct --as alice) --as bob",
+    ),
+    (
+        &["site"],
+        "mkdir public && echo hello > public/index.html \
+         && djdns -q vote ff.ct $(djdns -q site publish public old.ff.ct --as alice) --as bob",
+    ),
+    (&["frank"], "djdns -q key new frank"),
+    (&["zoe"], "djdns -q key new zoe"),
+    (&["djdns"], "djdns -q host ff.ct --as alice"),
+    (&["ff.ct.zone"], "djdns -q page export ff.ct > ff.ct.zone"),
+    (&["friends.zone"], "printf 'www A 192.0.2.1\\n' > friends.zone"),
+];
 
 fn typed(home: &Home, line: &str) -> Output {
     let program = Path::new(env!("CARGO_BIN_EXE_djdns"));
@@ -125,8 +135,13 @@ fn examples(help: &str) -> Vec<&str> {
 /// Runs the examples of a command in a home of their own. Returns their number, and what failed.
 fn run(command: &str, examples: &[&str]) -> (usize, Vec<String>) {
     let home = with_data();
-    let before = typed(&home, BEFORE);
-    assert_eq!(before.status.code(), Some(0), "{}", text(&before.stderr));
+    let all = examples.concat();
+    for (words, line) in BEFORE {
+        if words.iter().any(|word| all.contains(word)) {
+            let before = typed(&home, line);
+            assert_eq!(before.status.code(), Some(0), "{}", text(&before.stderr));
+        }
+    }
     let mut failed = Vec::new();
     for example in examples {
         let output = typed(&home, example);

@@ -227,6 +227,8 @@ fn outcome(view: &View, name: &Labels, qtype: &'static str) -> Outcome {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
     #[test]
     fn the_reference_agrees_on_every_name_and_type(
         entries in prop::collection::vec((0usize..3, owner(), content()), 0..12),

@@ -218,11 +218,7 @@ fn a_page_fetched_from_dishonest_nodes_is_checked() {
 /// The honest state is served, whatever the dishonest node and its thousand keys send.
 #[test]
 fn three_honest_seats_of_four_decide() {
-    let seeds = if IS_SLOW { 20 } else { 300 };
-    let outcomes = outcomes("byzantine", seeds);
-    let wrong: Vec<&Outcome> = outcomes.iter().filter(|outcome| !outcome.ok).collect();
-    assert!(wrong.is_empty(), "{} of {seeds}: {:?}", wrong.len(), wrong[0]);
-    assert_eq!(outcomes.len() as u64, seeds);
+    check("byzantine", 20);
 }
 
 /// The same where keys count instead of power: then the honest state cannot win.

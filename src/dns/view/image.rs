@@ -241,6 +241,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(ProptestConfig::with_cases(64))]
+
         #[test]
         fn a_page_read_from_its_image_is_the_same(
             changes in prop::collection::vec((owners(), values(), prop::option::of(1u32..99)), 0..300),

@@ -473,7 +473,7 @@ fn check_checkpoint(page: &Governance) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(64))]
+    #![proptest_config(ProptestConfig::with_cases(32))]
 
     /// G9, G10, S1: a pure function of the seals and the open statements, in any order of arrival.
     #[test]

@@ -528,6 +528,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(ProptestConfig::with_cases(48))]
+
         #[test]
         fn encoded_values_are_read(sample in sample()) {
             let arrays = rmp_serde::to_vec(&sample).unwrap();

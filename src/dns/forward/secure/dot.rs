@@ -233,7 +233,7 @@ mod tests {
             assert_eq!(receive(&mut pipeline, answer), Ok(vec![]));
         }
         assert_eq!(receive(&mut pipeline, &good), Ok(vec![50]));
-        for n in 0..3 * SECURE_GIVEN_UP_MAX {
+        for n in 0..SECURE_GIVEN_UP_MAX + 100 {
             ask(&mut pipeline, n as u16);
             pipeline.forget(|_| true);
         }

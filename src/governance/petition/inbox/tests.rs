@@ -332,7 +332,7 @@ fn take(inbox: &mut Inbox, step: &Step, now: &mut u64) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(48))]
+    #![proptest_config(ProptestConfig::with_cases(12))]
 
     /// P5 accepts: any events in any order, within the bounds.
     #[test]

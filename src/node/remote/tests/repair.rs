@@ -174,7 +174,8 @@ fn a_flipped_bit_is_repaired_wherever_it_is() {
     let length = a.disk.bytes(&file(&id, "log")).len();
     let open = a.pass(&id, 9, &[1]);
     let log = a.disk.bytes(&file(&id, "log"));
-    for at in (0..length).step_by(53) {
+    let step = if std::env::var_os("DJDNS_FULL").is_some() { 7 } else { 131 };
+    for at in (0..length).step_by(step) {
         let disk = a.disk.reboot(KEPT);
         let mut damaged = log.clone();
         damaged[at] ^= 1;

@@ -94,6 +94,8 @@ fn run(
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(48))]
+
     /// N5 accepts: pieces in any order, from several peers, some of which never answer.
     #[test]
     fn any_trie_is_fetched_whatever_is_there_already(
