@@ -51,8 +51,7 @@ use crate::{
         report::PageSummary,
         request::{Failure, FailureKind},
     },
-    demo,
-    features::music,
+    demo, features,
 };
 
 /// A key with which the user of the console signs.
@@ -212,7 +211,7 @@ impl Console<'_> {
             Route::Why => why::view(self, query),
             Route::Peers => peers::view(self),
             Route::Charts => Ok(charts::view(self)),
-            Route::Music => music::console::view(self, query),
+            Route::Music => features::console::music(self, query),
             Route::Inbox => inbox::view(self, query),
         };
         let (status, view) = match view {

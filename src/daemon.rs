@@ -30,7 +30,7 @@ use crate::{
         server::{self, Session},
     },
     dns::{Cookies, Encrypted, Listeners, Places, Service, Upstream},
-    features::{self, gateway::host::introduction_url},
+    features,
     limits::{
         CHECKPOINT_INTERVAL, DNS_CERTIFICATE_EARLY_CHECKS, DNS_CERTIFICATE_EARLY_PAUSE,
         DNS_CERTIFICATE_LOOK, SEAL_LOOK_INTERVAL,
@@ -185,9 +185,8 @@ pub(crate) fn serve_with(
     let started_peers = peers.clone();
     let served = runtime.block_on(async {
         doors.print_notes(options);
-        let (problems, http, players) = (doors.problems(), doors.http, doors.players);
-        let web = doors.web;
-        let web_addresses: Vec<_> = web.iter().flat_map(TcpListener::local_addr).collect();
+        let (problems, http, sockets) = (doors.problems(), doors.http, doors.features);
+        let web_addresses: Vec<_> = sockets.web.iter().flat_map(TcpListener::local_addr).collect();
         let (listeners, certificate) =
             add_certificate(node, doors.listeners, doors.encrypted, options)?;
         let (addresses, doors) = (listeners.addresses(), listeners.doors());
@@ -227,11 +226,11 @@ pub(crate) fn serve_with(
         config.set_daemon(daemon.clone());
         config.clone().follow_machine(shared);
         config.transfers.clone().follow(shared);
-        let [http, players] =
-            [http, players].map(|http| http.map(|http| http.with_names(config.http_names.clone())));
-        let sockets = features::Sockets { players, web, dns: addresses.clone() };
-        let _features = features::serve(shared, node, &daemon, &started_peers, &config, sockets)?;
-        let http = http.map(|http| http.with_dyndns(dyndns));
+        let dns = addresses.clone();
+        let _features =
+            features::serve(shared, node, &daemon, &started_peers, &config, sockets, dns)?;
+        let http = http
+            .map(|http| http.with_names(config.http_names.clone()).with_endpoint(Arc::new(dyndns)));
         let http = http.map(|http| http::serve(node, &daemon, http, config.access.clone()));
         let _http = http.transpose().context("serving HTTP")?;
         let (served, serving_daemon) = (node.clone(), daemon.clone());
@@ -528,7 +527,7 @@ fn greeting(status: &Status, addresses: &[SocketAddr], web: Option<SocketAddr>) 
     }
     lines.extend(status.encrypted.iter().flat_map(|doors| status::encrypted_words(doors)));
     lines.extend(status.notices.iter().map(|notice| format!("note: {notice}")));
-    lines.extend(web.map(|web| format!("open: {}", introduction_url(web.port()))));
+    lines.extend(web.map(|web| format!("open: {}", features::introduction_url(web.port()))));
     if let Some(address) = addresses.first() {
         let (ip, port) = (address.ip(), address.port());
         lines.push(format!("try:  dig @{ip} -p {port} brickwindows.ff.ct"));

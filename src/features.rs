@@ -11,7 +11,7 @@
 //! | `network`, `dns`, `http`, `peers`, `daemon` | what runs in the daemon |
 //! | `handlers` | the daemon's side of the calls |
 //! | `client` | the methods of [`crate::client::Client`] |
-//! | `cli`, `console`, `mcp` | commands, views and tools |
+//! | `cli`, `console`, `console_server`, `mcp` | commands, views and tools |
 //!
 //! `docs/development.md` describes how to add a command.
 
@@ -30,20 +30,33 @@ use std::{
 
 use anyhow::Context as _;
 
-pub(crate) use updates::daemon::start as start_updates;
+// The functions that only one feature has for the core.
+pub(crate) use {
+    gateway::host::introduction_url, music::handlers::track_count,
+    services::handlers::restore_steps, sites::store::published_files as saved_files,
+    updates::daemon::start as start_updates,
+};
 
 use crate::{
+    api::problem::Problem,
     cli::context::{Context, commands},
-    control::request::{Answer, Failure, Request},
+    config::{self, door::HttpListen},
+    control::{
+        request::{Answer, Failure, Request},
+        server::Takeover,
+    },
     daemon::{
+        ServeOptions,
         api::{Api, session::running},
         handle::DaemonHandle,
         live_config::LiveConfig,
     },
+    dns::Access,
     governance::Governance,
     http::Http,
     id::Id,
-    network::Network,
+    mcp::tools::Tool,
+    network::{Network, Peer},
     node::{Node, Progress},
     peers::{Shared, handle::PeersHandle},
     runtime::Spawner,
@@ -66,6 +79,37 @@ commands! {
     }
 }
 
+// The subcommands that features add to `djdns name`.
+commands! {
+    pub(crate) enum NameCommand {
+        Secret(updates::cli::Secret),
+        Secrets(updates::cli::Secrets),
+        Revoke(updates::cli::Revoke),
+    }
+}
+
+/// The tools that features add to `djdns mcp`.
+pub(crate) const TOOLS: &[&[Tool]] = &[agents::mcp::TOOLS];
+
+/// The views and parts of views that features add to the console.
+pub(crate) mod console {
+    pub(crate) use super::gateway::{
+        api::WebLink,
+        calls::web_names,
+        console::{gateway_port, open_link, web_row},
+    };
+    pub(crate) use super::music::console::{player::bar as player, proposed_album, view as music};
+    pub(crate) use super::system::console_server::machine;
+}
+
+/// The functions with which features complete the review of a change.
+pub(crate) mod review {
+    pub(crate) use super::music::{
+        handlers::review::of as music, text::describe as describe_music,
+    };
+    pub(crate) use super::sites::handlers::{compare_sites, preview_url, with_changed_files};
+}
+
 /// The types that features add to [`crate::client`].
 pub(crate) mod client {
     pub use super::agents::client::{
@@ -74,6 +118,7 @@ pub(crate) mod client {
         permissions::AgentPermissions,
         tasks::{Task, TaskInput, TaskOptions, TaskStatus},
     };
+    pub(crate) use super::gateway::api::https::HttpsReport;
     pub use super::music::client as music;
     pub use super::services::client::{
         PipeReader, PipeWriter, ShareChange, ShareOptions, SharedService,
@@ -94,7 +139,7 @@ pub(crate) mod client {
 pub(crate) struct State {
     agents: agents::node::AgentState,
     music: music::node::Library,
-    pub(crate) services: services::node::SharedServices,
+    services: services::node::SharedServices,
     sites: sites::node::SiteState,
     credentials: updates::node::credentials::Cached,
 }
@@ -136,23 +181,43 @@ pub(crate) struct DaemonState {
     streams: services::daemon::Streams,
 }
 
-/// The sockets of the features, and the addresses of DNS.
+/// The sockets of the features.
+#[derive(Default)]
 pub(crate) struct Sockets {
-    pub players: Option<Http>,
+    players: Option<Http>,
+    /// For the gateway's `NAME.localhost`.
     pub web: Vec<TcpListener>,
-    pub dns: Vec<SocketAddr>,
 }
 
-/// Starts the features in the daemon. Their listeners serve until the result is dropped.
+impl Sockets {
+    /// Binds the sockets, and adds a note for each that is not available. `web` is the argument `--web`.
+    pub(crate) fn bind(
+        options: &ServeOptions,
+        web: Option<HttpListen>,
+        access: &Access,
+        notes: &mut Vec<String>,
+    ) -> anyhow::Result<Sockets> {
+        let (players, note) = music::daemon::bind(options.config.content.door(), access);
+        notes.extend(note);
+        let web = config::web::addresses(web.or(config::web::load(&options.config)?), options.http);
+        let (web, note) = gateway::daemon::bind(&web, access)?;
+        notes.extend(note);
+        Ok(Sockets { players, web })
+    }
+}
+
+/// Starts the features in the daemon. Their listeners serve until the result is dropped. `dns` has the addresses of DNS.
 pub(crate) fn serve(
     runtime: &Spawner,
     node: &Arc<Node>,
     daemon: &Arc<DaemonHandle>,
     peers: &Arc<PeersHandle>,
     config: &Arc<LiveConfig>,
-    Sockets { players, web, dns }: Sockets,
+    Sockets { players, web }: Sockets,
+    dns: Vec<SocketAddr>,
 ) -> anyhow::Result<impl Sized + use<>> {
     let _ = daemon.features.sites.set(sites::daemon::Sites::start(runtime, node, peers));
+    let players = players.map(|http| http.with_names(config.http_names.clone()));
     let players =
         players.map(|http| music::daemon::serve(node, daemon, http, config.access.clone()));
     let players = players.transpose().context("serving content")?;
@@ -162,6 +227,21 @@ pub(crate) fn serve(
     let launcher = agents::daemon::launch::Launcher { config: config.clone(), dns };
     runtime.spawn(agents::daemon::run(node.clone(), peers.clone(), launcher));
     Ok((players, web))
+}
+
+/// The problems of the features, for `djdns status`, `/health` and the console.
+pub(crate) fn problems(api: Api<'_>) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    if let Some(sites) = api.daemon.and_then(DaemonHandle::sites) {
+        problems.extend(sites::daemon::hosting::problems(sites));
+    }
+    problems.extend(services::handlers::problems(api));
+    problems
+}
+
+/// The problems with the settings of features. They are listed earlier, near those of the core's settings.
+pub(crate) fn setting_problems(api: Api<'_>) -> Vec<Problem> {
+    agents::handlers::policy::problems(api.node)
 }
 
 /// The state that features keep beside the peers.
@@ -175,6 +255,12 @@ pub(crate) fn accept_streams(node: &Arc<Node>, network: &Network) {
     network.set_service_host(Arc::new(services::peers::LocalPorts::new(node)));
 }
 
+/// Answers the request of a peer. `None` if it is for no feature, and `Some(None)` if the feature gives no answer.
+pub(crate) fn answer_peer(node: &Node, peer: &Peer, request: &[u8]) -> Option<Option<Vec<u8>>> {
+    let is_for_agents = agents::exchange::Request::is_one(request);
+    is_for_agents.then(|| node.serve_agents(peer.key, peer.address.ip(), request))
+}
+
 /// Starts the tasks of the features that talk to peers.
 pub(crate) fn start_peer_tasks(peers: &Arc<Shared>) {
     peers.runtime.spawn(peers.clone().exchange_mail());
@@ -185,7 +271,7 @@ pub(crate) struct Session {
     /// The user of the client, by number.
     pub user: u32,
     /// The pipe that the last request has opened.
-    pub takeover: Option<services::api::Takeover>,
+    pub takeover: Option<Takeover>,
     importing: music::handlers::import::Importing,
 }
 

@@ -16,6 +16,7 @@ use std::{
     time::Duration,
 };
 
+use futures_util::future::BoxFuture;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::{
     Method, Request, Response, StatusCode,
@@ -33,7 +34,6 @@ pub(crate) mod proxy;
 pub(crate) mod range;
 mod status_page;
 
-pub(crate) use crate::features::updates::http::Dyndns;
 use crate::{
     limits::{
         HTTP_BACKLOG, HTTP_BODY_BYTES_MAX, HTTP_CONNECTION_TIME, HTTP_CONNECTIONS_MAX,
@@ -124,8 +124,18 @@ pub struct Http {
 #[derive(Clone, Default)]
 pub(crate) struct Routes {
     pub(crate) names: ProxyNames,
-    dyndns: Option<Arc<Dyndns>>,
+    endpoint: Option<Arc<dyn Endpoint>>,
 }
+
+/// A protocol that a feature serves on some paths. Its requests do not reach the site.
+pub(crate) trait Endpoint: Send + Sync {
+    fn has_path(&self, path: &str) -> bool;
+
+    fn answer<'a>(&'a self, request: &'a Request<Bytes>, client: IpAddr) -> Answering<'a>;
+}
+
+/// The response of an [`Endpoint`], once it is known.
+pub(crate) type Answering<'a> = BoxFuture<'a, Response<Full<Bytes>>>;
 
 /// A running HTTP server, which stops when this is dropped.
 pub struct Serving {
@@ -155,9 +165,9 @@ impl Http {
         self
     }
 
-    /// Also takes dyndns2 updates.
-    pub(crate) fn with_dyndns(mut self, dyndns: Dyndns) -> Http {
-        self.routes.dyndns = Some(Arc::new(dyndns));
+    /// Also serves the paths of an endpoint.
+    pub(crate) fn with_endpoint(mut self, endpoint: Arc<dyn Endpoint>) -> Http {
+        self.routes.endpoint = Some(endpoint);
         self
     }
 
@@ -232,9 +242,9 @@ async fn converse(client: Client, site: Arc<dyn Site>, routes: Routes, patience:
     let service = service_fn(|mut request: Request<Incoming>| {
         slot.activity.begin_request();
         routes.names.mark(&mut request);
-        let (site, dyndns) = (site.clone(), routes.dyndns.clone());
+        let (site, endpoint) = (site.clone(), routes.endpoint.clone());
         let [here, client] = [here, client].map(|address| address.ip().to_canonical());
-        async move { Ok::<_, Infallible>(ask(site, dyndns, request, here, client).await) }
+        async move { Ok::<_, Infallible>(ask(site, endpoint, request, here, client).await) }
     });
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
@@ -253,7 +263,7 @@ async fn converse(client: Client, site: Arc<dyn Site>, routes: Routes, patience:
 /// Asks a site on a thread of its own, so that a page of much does not delay a health check.
 async fn ask(
     site: Arc<dyn Site>,
-    dyndns: Option<Arc<Dyndns>>,
+    endpoint: Option<Arc<dyn Endpoint>>,
     request: Request<Incoming>,
     here: IpAddr,
     client: IpAddr,
@@ -266,8 +276,8 @@ async fn ask(
         return plain(StatusCode::PAYLOAD_TOO_LARGE, words);
     };
     let request = head.map(|()| body.to_bytes());
-    if let Some(dyndns) = dyndns.filter(|_| Dyndns::is_for(&request)) {
-        return dyndns.answer(&request, client).await;
+    if let Some(endpoint) = endpoint.filter(|endpoint| endpoint.has_path(request.uri().path())) {
+        return endpoint.answer(&request, client).await;
     }
     static RUNNING: Semaphore = Semaphore::const_new(HTTP_CONNECTIONS_MAX);
     let answered = run_limited(&RUNNING, move || site.answer(&request, here)).await;

@@ -28,7 +28,7 @@
 //!          chunks, octets, forwarding, page,  no sockets
 //!          governance, beacon, sync, content,
 //!          pasted, mutex, plural,
-//!          rate_limiter, features
+//!          rate_limiter, folding, features
 //! ```
 //!
 //! Music, sites, services, the web gateway, agents, updates and the set-up of the system each have a folder in `src/features`. A
@@ -123,7 +123,7 @@
 //! | W4 | `features::services`, `features::services::network`, `features::services::node`, `features::services::peers`, `features::services::daemon` | built |
 //! | W5 | `features::gateway::origin`, `features::gateway::dns`, `features::gateway::http::origin`, `features::gateway::http::origin::dane`, `features::gateway::http::proxy` | built |
 //! | U1 | `node::name_keys`, `node::follower`, `node::addresses`, `node::retention::subpages`, `peers::subpages`, `daemon::api::names` | built |
-//! | U2 | `features::updates`, `features::updates::evaluate`, `features::updates::credential`, `features::updates::node`, `features::updates::http` | built |
+//! | U2 | `features::updates`, `features::updates::evaluate`, `page::credential`, `features::updates::credential`, `features::updates::node`, `features::updates::http` | built |
 //! | U3 | `dns::service::signed`, `features::updates::dns`, `features::updates::dns::replays`, `features::updates::store` | built |
 
 // Here and not in Cargo.toml: the helpers of integration tests may unwrap.
@@ -154,6 +154,7 @@ pub mod discovery;
 #[doc(hidden)]
 pub mod dns;
 pub(crate) mod features;
+mod folding;
 pub(crate) mod forwarding;
 #[cfg(any(test, feature = "fuzzing"))]
 #[doc(hidden)]

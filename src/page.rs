@@ -16,7 +16,9 @@ use crate::{
 
 pub mod apex;
 pub mod bundle;
+pub(crate) mod change;
 pub mod codec;
+pub(crate) mod credential;
 pub mod entry;
 pub mod genesis;
 pub mod icann;

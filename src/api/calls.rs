@@ -16,6 +16,7 @@ use crate::{
         history::{AuditRow, Event},
         light::{LightAnswer, LightReport, LightRequest},
         machines::{Machines, MachinesOf},
+        names::{ClaimReport, NameRequest, Scope},
         peers::{Connected, Joining, OfferedPage, Peers},
         replacement::Comparison,
         report::*,
@@ -285,6 +286,14 @@ declare_calls! {
     reset_file(name: String) -> FilesReport = FilesRequest::Reset { name }, report => report;
     record_restore(machine: String) -> FilesReport = FilesRequest::Restored { machine }, report => report;
     dismiss_restore() -> FilesReport = FilesRequest::Dismiss, report => report;
+}
+
+declare_calls! {
+    within Request::Name, Answer::Claims;
+    claim_name(name: Name, parent: Option<String>) -> ClaimReport = NameRequest::Claim { name, parent }, mut claims => claims.pop()?;
+    claims() -> Vec<ClaimReport> = NameRequest::List, claims => claims;
+    release_name(name: Name) -> ClaimReport = NameRequest::Release { name }, mut claims => claims.pop()?;
+    follow_name(name: Name, scope: Option<Scope>) -> ClaimReport = NameRequest::Follow { name, scope }, mut claims => claims.pop()?;
 }
 
 #[cfg(test)]

@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 use super::quorum::QuorumWarning;
 use crate::{
     control::review::{ProposedAlbum, Votes},
-    features::sites::changes::ChangeKind,
     governance::{
         ballot::Choice,
         operation::{RosterChange, SetLink},
@@ -18,6 +17,7 @@ use crate::{
     id::Id,
     key::RawKey,
     page::{
+        change::ChangeKind,
         entry::{EntryRefusal, RecordSet, RecordSets},
         genesis::Parameters,
         name::{Name, Owner},

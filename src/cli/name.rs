@@ -1,9 +1,9 @@
 //! `djdns name`: names that this machine keeps current without further votes.
 
-use clap::{Args, Subcommand};
+use clap::Args;
 
-use super::context::Context;
-use crate::{client::Result, features::updates};
+use super::context::{Context, commands};
+use crate::{client::Result, features};
 
 mod claims;
 
@@ -17,27 +17,19 @@ pub struct NameCommand {
     action: Action,
 }
 
-#[derive(Subcommand)]
-enum Action {
-    Claim(claims::Claim),
-    List(claims::List),
-    Follow(claims::Follow),
-    Release(claims::Release),
-    Secret(updates::cli::Secret),
-    Secrets(updates::cli::Secrets),
-    Revoke(updates::cli::Revoke),
+commands! {
+    enum Action {
+        Claim(claims::Claim),
+        List(claims::List),
+        Follow(claims::Follow),
+        Release(claims::Release),
+        #[command(flatten)]
+        Feature(features::NameCommand),
+    }
 }
 
 impl NameCommand {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        match self.action {
-            Action::Claim(claim) => claim.run(context),
-            Action::List(list) => list.run(context),
-            Action::Follow(follow) => follow.run(context),
-            Action::Release(release) => release.run(context),
-            Action::Secret(secret) => secret.run(context),
-            Action::Secrets(secrets) => secrets.run(context),
-            Action::Revoke(revoke) => revoke.run(context),
-        }
+        self.action.run(context)
     }
 }

@@ -19,7 +19,7 @@ use crate::{
         shell_word::typed,
         states::{OperationState, state_text},
     },
-    features::sites::changes::ChangeKind,
+    page::change::ChangeKind,
     plural::{counted, whole_or_padded_percent},
     system,
     text::{change::diff::Line, review::Review},

@@ -24,7 +24,6 @@ use crate::{
     },
     config::file,
     control::files::{OldMachine, SYSTEM_RECORD},
-    features::gateway,
     id::Id,
     node,
     os::platform::Platform,
@@ -212,8 +211,7 @@ fn describe_machine(client: &mut Client, dir: &Path) -> OldMachine {
     let had_daemon = client.daemon_runs().unwrap_or(false);
     let mut had_https = false;
     if had_daemon {
-        had_https =
-            client.call_daemon(gateway::calls::https()).is_ok_and(|https| !https.labels.is_empty());
+        had_https = client.has_https();
         // A daemon of an older version closes the connection.
         if client.call_daemon(calls::check_files()).is_err() {
             client.disconnect();

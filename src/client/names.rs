@@ -5,12 +5,11 @@ use super::{
     pages::join, participant, propose::entry, signing,
 };
 use crate::{
-    api::calls::Call,
+    api::calls::{self, Call},
     control::{
         names::{ClaimReport, ClaimState, FollowedName, Scope},
         shell_word::{typed, typed_page},
     },
-    features::updates,
     id::Id,
     key::{PublicKey, SecretKey},
     page::{name::Name, record::RecordType},
@@ -119,7 +118,7 @@ impl Client {
     /// If the page above is not on this machine, or the name is taken.
     pub fn claim_name(&mut self, name: &Name, options: &ClaimOptions) -> Result<Claim> {
         let parent = self.parent_page(name)?;
-        let claim = updates::calls::claim(name.clone(), Some(parent.clone()));
+        let claim = calls::claim_name(name.clone(), Some(parent.clone()));
         let is_settled = |claimed: &ClaimedName| match claimed.name == *name {
             true => claimed.state == ClaimState::Granted,
             false => name.is_at_or_below(&claimed.name),
@@ -149,7 +148,7 @@ impl Client {
     /// If the name comes from another page.
     pub fn claim_page(&mut self, name: &Name) -> Result<ClaimedName> {
         self.allow_creating();
-        let claimed = self.call_about_name(updates::calls::claim(name.clone(), None))?;
+        let claimed = self.call_about_name(calls::claim_name(name.clone(), None))?;
         self.warn_of_takeover(name);
         Ok(claimed)
     }
@@ -159,7 +158,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached, or cannot read its name keys.
     pub fn claimed_names(&mut self) -> Result<Vec<ClaimedName>> {
-        let claims = self.call_or_explain(updates::calls::claims(), UNSUPPORTED)?;
+        let claims = self.call_or_explain(calls::claims(), UNSUPPORTED)?;
         claims.into_iter().map(ClaimedName::of).collect()
     }
 
@@ -170,7 +169,7 @@ impl Client {
     /// # Errors
     /// If the name is not claimed, or cannot have addresses.
     pub fn follow_name(&mut self, name: &Name, scope: Option<Scope>) -> Result<ClaimedName> {
-        let claimed = self.call_about_name(updates::calls::follow(name.clone(), scope))?;
+        let claimed = self.call_about_name(calls::follow_name(name.clone(), scope))?;
         if scope == Some(Scope::Public) {
             // DHT nodes report the public address (D9).
             dht_entry::permit(self, Some(claimed.page), false);
@@ -189,7 +188,7 @@ impl Client {
         if !options.force {
             self.confirm_release(&claimed)?;
         }
-        let released = self.call_about_name(updates::calls::release(name.clone()))?;
+        let released = self.call_about_name(calls::release_name(name.clone()))?;
         let proposal = self.give_back(&released, options.key.clone()).unwrap_or_else(|error| {
             self.warn(format!("the page above was not changed: {error}"));
             None

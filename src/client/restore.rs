@@ -32,7 +32,6 @@ use crate::{
     config::{self, Config},
     control::{files::OldMachine, report::PageSummary, shell_word::typed},
     demo,
-    features::updates,
     id::Id,
     key::{PublicKey, SecretKey},
     limits::{BACKUP_KEYS_MAX, BACKUP_PEOPLE_BYTES_MAX, CONFIG_BYTES_MAX},
@@ -479,7 +478,7 @@ fn hosting(
     let known = Acquaintances::of(client);
     let mut found = Vec::new();
     // `djdns name claim` moves a claimed name.
-    let claims = client.call(updates::calls::claims()).unwrap_or_default();
+    let claims = client.call(calls::claims()).unwrap_or_default();
     let is_claimed =
         |page: &PageSummary| claims.iter().any(|claim| claim.page.to_string() == page.page_id);
     for page in pages.into_iter().filter(|page| page.damaged.is_none() && !is_claimed(page)) {

@@ -6,6 +6,7 @@ use std::{
 };
 
 use super::{
+    HttpsReport,
     error::{ErrorKind, Result},
     keys::ring::Keyring,
     report_fields as field,
@@ -20,7 +21,6 @@ use crate::{
     compat,
     config::paths,
     control::{connections::Connections, report},
-    features::gateway::{self, api::https::HttpsReport},
     id::Id,
     limits::CONTROL_SILENCE,
     page::name::Name,
@@ -109,7 +109,7 @@ impl Client {
         let known = Acquaintances::of(self);
         let connections = report.peers.as_ref().and_then(|_| self.connections(&known));
         let web = report.daemon.and_then(|_| self.gateway_address());
-        let https = report.daemon.and_then(|_| https(self));
+        let https = report.daemon.and_then(|_| self.https_report());
         let anchor = |one: &report::Anchor| Ok((field::name(&one.name)?, field::id(&one.page_id)?));
         Ok(Status {
             health: report.health.clone(),
@@ -137,12 +137,6 @@ impl Client {
             https,
         })
     }
-}
-
-/// The daemon's report on https, if it has one.
-pub(crate) fn https(client: &mut Client) -> Option<HttpsReport> {
-    client.require_daemon().ok()?;
-    client.call_optional(gateway::calls::https()).filter(|https| https.address.is_some())
 }
 
 /// The problems of the user's keys. Adds the details of superseded proposals and of removals to the report.

@@ -17,6 +17,10 @@ pub mod root {
     }
 }
 
+pub mod beacon {
+    pub use crate::compat::status::reminders;
+}
+
 pub mod content {
     pub use crate::features::music::library as shelf;
 }
@@ -85,6 +89,10 @@ pub mod limits {
 
 pub mod node {
     pub use crate::features::{agents::node as agents, music::node as content};
+}
+
+pub mod status {
+    pub use crate::compat::status::in_words;
 }
 
 pub mod store {

@@ -5,7 +5,12 @@
 use serde::Deserialize;
 
 use super::{Config, ConfigError, file, size::Size};
-use crate::features::sites::limits::{SITE_HOST_BYTES, SITE_STORE_BYTES};
+use crate::limits::MIB;
+
+/// Disk space for all sites, unless it is configured (choice: two versions of the largest site).
+const SITE_STORE_BYTES: u64 = 4096 * MIB as u64;
+/// Bytes of a page's sites that a host fetches in advance, unless it is configured (choice: two minutes at 40 Mbit/s).
+const SITE_HOST_BYTES: u64 = 512 * MIB as u64;
 
 /// The names of these settings.
 pub(super) const NAMES: [&str; 2] = ["sites-max-size", "sites-host-size"];

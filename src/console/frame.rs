@@ -7,7 +7,7 @@ use super::{
     markup::{Tone, clean, sentence},
     ui::{Icon, command_toggle, icon, notice},
 };
-use crate::features::music::console::player;
+use crate::features;
 
 /// The navigation. Six entries fit in one row on a phone.
 const SECTIONS: [(Route, &str, &str, Icon); 6] = [
@@ -76,7 +76,7 @@ impl Frame<'_> {
                         div #live { (view.main) }
                     }
                     div #news role="status" {}
-                    (player::bar())
+                    (features::console::player())
                 }
             }
         }

@@ -17,7 +17,7 @@ use crate::{
         report::{PageReport, PageSummary, Participant},
         request::Failure,
     },
-    features::gateway::{self, api::WebLink},
+    features::console::{WebLink, web_names, web_row},
 };
 
 /// The most pages that are shown, and that are searched for the user's seats (choice: each costs several requests).
@@ -41,11 +41,8 @@ pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
     let mut shown: Vec<(&PageSummary, Vec<OwnKey>)> = seated.collect();
     shown.sort_by_key(|(page, seats)| (seats.is_empty(), !page.linked));
     shown.truncate(PAGES_SHOWN);
-    let links = if own.is_empty() {
-        Vec::new()
-    } else {
-        console.call(gateway::calls::web_names()).unwrap_or_default()
-    };
+    let links =
+        if own.is_empty() { Vec::new() } else { console.call(web_names()).unwrap_or_default() };
     let example = shown.first().map(|(page, _)| {
         let first = links.iter().find(|link| link.page == page.page_id && !link.is_service);
         first.map_or_else(|| format!("www.{}", pages::title(page)), |link| link.host.clone())
@@ -149,30 +146,4 @@ fn people(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Mar
 fn changes(console: &mut Console<'_>, page: &PageSummary) -> Markup {
     let recent = history::recent(console, page, CHANGES_SHOWN);
     html! { @if recent.0.is_empty() { p .dim { "Changes appear here when they are final." } } @else { (recent) } }
-}
-
-/// A site or a service, with its link if this browser can open it.
-fn web_row(console: &Console<'_>, link: &WebLink) -> Markup {
-    let label = link.host.rsplit('.').next().unwrap_or_default();
-    let has_https = console
-        .machine
-        .iter()
-        .flat_map(|machine| &machine.https_labels)
-        .any(|known| known == label);
-    // Names below `localhost` lead to the browser's own machine.
-    let is_local = ["localhost", "127.0.0.1", "[::1]", "::1"].contains(&console.host);
-    let url = if has_https {
-        Some(format!("https://{}/", link.host))
-    } else {
-        link.url.clone().filter(|_| is_local)
-    };
-    let (symbol, kind) =
-        if link.is_service { (Icon::Service, "Service") } else { (Icon::Globe, "Site") };
-    let title = html! {
-        @match url {
-            Some(url) => a .opens href=(url) target="_blank" rel="noopener noreferrer" { (plain(&link.host)) (icon(Icon::Open)) },
-            None => (plain(&link.host)),
-        }
-    };
-    ui::row(ui::tile(symbol, Tone::Good), title, html! { (kind) }, html! {})
 }

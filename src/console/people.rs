@@ -2,9 +2,7 @@
 
 use std::collections::HashMap;
 
-use crate::{
-    control::people, features::music::search::fold, key::PublicKey, limits::PEOPLE_TOLD_MAX,
-};
+use crate::{control::people, folding::fold, key::PublicKey, limits::PEOPLE_TOLD_MAX};
 
 /// Names by key.
 #[derive(Clone, Debug, Default)]

@@ -2,17 +2,14 @@
 
 use std::time::Duration;
 
-use crate::{
-    features::sites::limits::{SITE_FILES_MAX, SITE_PATH_BYTES_MAX},
-    limits::MIB,
-};
+use crate::limits::MIB;
 
 /// Files of an upload (choice: the largest site).
-pub(crate) const UPLOAD_FILES_MAX: u64 = SITE_FILES_MAX as u64;
+pub(crate) const UPLOAD_FILES_MAX: u64 = 50_000;
 /// Bytes of an upload (choice: about 25 albums without lossy compression).
 pub(crate) const UPLOAD_BYTES_MAX: u64 = 8192 * MIB as u64;
 /// Bytes of a path in an upload (choice: as in a site).
-pub(crate) const UPLOAD_PATH_BYTES_MAX: usize = SITE_PATH_BYTES_MAX;
+pub(crate) const UPLOAD_PATH_BYTES_MAX: usize = 1024;
 /// Folders of an upload, which take disk space like files (choice: one for each file).
 pub(crate) const UPLOAD_FOLDERS_MAX: u64 = UPLOAD_FILES_MAX;
 /// Bytes of one request of an upload, which is held in memory (choice: twice what `upload.js` aims at).

@@ -18,7 +18,6 @@ use super::{
     form_ui::{self, FormUi},
     gate::{Gate, Passage},
     joins::Joins,
-    machine,
     submission::{Refusal, Submission},
     uploads::Uploads,
 };
@@ -26,6 +25,7 @@ use crate::{
     client::{Client, Options, signing::Acquaintances},
     console::{ActionReport, Console, Fields, OwnKey, Page, People, RefusedForm, response},
     console_server::limits::UPLOAD_REQUEST_BYTES_MAX,
+    features,
     http::{Site, host_of, plain, refusal},
     limits::HTTP_BODY_BYTES_MAX,
     mutex::lock,
@@ -84,7 +84,7 @@ impl ConsoleSite {
         let mut client = lock(&self.reader);
         let keys = keys(&client);
         let people = People::new(Acquaintances::of(&mut client).rows()).shortened();
-        let machine = if path.is_empty() { machine::of(&mut client) } else { None };
+        let machine = if path.is_empty() { features::console::machine(&mut client) } else { None };
         let joins = self.joins.pending(&mut client);
         // A live update must not take the outcome that the next view is about to show.
         let is_update = request.headers().get("x-djdns").is_some_and(|kind| kind == "update");

@@ -12,7 +12,6 @@ use super::{
     socket_path, write_message,
 };
 use crate::{
-    features::services::api::PipeEnd,
     limits::{CONTROL_IDLE, CONTROL_SILENCE},
     os::{
         control_socket::{self, Stream},
@@ -41,8 +40,8 @@ impl Client {
     }
 
     /// The connection after the daemon has answered the request for a pipe.
-    pub(crate) fn into_pipe(self) -> io::Result<PipeEnd> {
-        PipeEnd::new(self.stream)
+    pub(crate) fn into_stream(self) -> Stream {
+        self.stream
     }
 
     /// Signals the daemon to which this client has connected for a data directory.

@@ -19,7 +19,6 @@ use super::{
     socket_path, write_message,
 };
 use crate::{
-    features::services::api::{PipeEnd, Takeover},
     limits::{CONTROL_ALIVE, CONTROL_CLIENTS_MAX, CONTROL_IDLE},
     mutex::lock,
     os::{
@@ -49,6 +48,9 @@ pub trait Session: Send {
         None
     }
 }
+
+/// Work that uses a control connection from here on, in place of further requests.
+pub struct Takeover(pub(crate) Box<dyn FnOnce(Stream) -> io::Result<()> + Send>);
 
 /// Binds the control socket for the same user and group.
 ///
@@ -121,7 +123,7 @@ fn run_session(mut stream: Stream, permit: Permit, mut session: Box<dyn Session>
     // Pipes last long, and have a limit of their own.
     drop((permit, session));
     let ended = conversed.and_then(|takeover| match takeover {
-        Some(Takeover(work)) => PipeEnd::new(stream).map(work),
+        Some(Takeover(work)) => work(stream),
         None => Ok(()),
     });
     if let Err(error) = ended {

@@ -4,7 +4,7 @@
 
 use std::{
     io,
-    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, UdpSocket},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket},
 };
 
 use anyhow::{Context, anyhow};
@@ -12,9 +12,9 @@ use anyhow::{Context, anyhow};
 use super::{ServeOptions, http, log_output};
 use crate::{
     api::problem::{Problem, ProblemArea, ProblemKind},
-    config::{self, door::HttpListen},
+    config::door::HttpListen,
     dns::{Access, Encrypted, ListenError, Listeners, is_present},
-    features::{gateway, music},
+    features,
     http::Http,
     os::{platform::Platform, port_owner, privileges, service_manager},
     peers::sockets::PeerSockets,
@@ -25,10 +25,7 @@ pub struct BoundSockets {
     pub(super) listeners: Listeners,
     pub(super) encrypted: Encrypted,
     pub(super) http: Option<Http>,
-    /// For players.
-    pub(super) players: Option<Http>,
-    /// For the gateway's `NAME.localhost`.
-    pub(super) web: Vec<TcpListener>,
+    pub(super) features: features::Sockets,
     pub(super) peers: Vec<UdpSocket>,
     /// Each failure with its fallback and remedy, as sentences.
     pub notes: Vec<String>,
@@ -66,13 +63,7 @@ pub(crate) fn open_with(
     let (http, note) = http::bind(options.http, &access)?;
     doors.http = http;
     doors.notes.extend(note);
-    let (players, note) = music::daemon::bind(options.config.content.door(), &access);
-    doors.players = players;
-    doors.notes.extend(note);
-    let web = config::web::addresses(web.or(config::web::load(&options.config)?), options.http);
-    let (web, note) = gateway::daemon::bind(&web, &access)?;
-    doors.web = web;
-    doors.notes.extend(note);
+    doors.features = features::Sockets::bind(options, web, &access, &mut doors.notes)?;
     let PeerSockets { sockets, notes } = PeerSockets::open(&options.listen);
     doors.peers = sockets;
     doors.notes.extend(notes);
@@ -137,8 +128,8 @@ impl BoundSockets {
 
     /// Sockets for plain DNS only, without notices.
     fn dns_only(listeners: Listeners) -> BoundSockets {
-        let (encrypted, http, players, web, peers, notes, lacks_default_port) = Default::default();
-        BoundSockets { listeners, encrypted, http, players, web, peers, notes, lacks_default_port }
+        let (encrypted, http, features, peers, notes, lacks_default_port) = Default::default();
+        BoundSockets { listeners, encrypted, http, features, peers, notes, lacks_default_port }
     }
 
     /// The sockets passed by systemd and those in the options, or else the defaults.

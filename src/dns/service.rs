@@ -30,14 +30,12 @@ use super::{
     wire,
 };
 use crate::{
-    features::{
-        gateway,
-        updates::{Credential, dns::UpdateService},
-    },
+    features::{gateway, updates::dns::UpdateService},
     limits::{
         HOSTS_PATIENCE, HOSTS_POLL_INTERVAL, MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE,
         UDP_ANSWER_BYTES_MAX,
     },
+    page::credential::Credential,
 };
 
 mod signed;

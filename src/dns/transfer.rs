@@ -18,12 +18,12 @@ use super::{
     query::Question,
 };
 use crate::{
-    features::updates::Credential,
     id::Id,
     limits::TRANSFERS_MAX,
     page::{
         Page,
         apex::{self, Nameservers},
+        credential::Credential,
         name::Name,
         record::RecordType,
     },

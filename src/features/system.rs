@@ -3,5 +3,6 @@
 pub(crate) mod cli;
 #[warn(missing_docs)]
 pub(crate) mod client;
+pub(crate) mod console_server;
 pub(crate) mod daemon;
 pub(crate) mod limits;

@@ -6,6 +6,8 @@ use std::{future::Future, pin::Pin, sync::Arc};
 
 use crate::page::{
     Page,
+    change::Change,
+    credential::Credential,
     entry::EntryRefusal,
     name::{Name, Owner},
     record::RecordType,
@@ -25,8 +27,6 @@ pub(crate) mod http;
 pub(crate) mod limits;
 pub(crate) mod node;
 pub(crate) mod store;
-
-pub(crate) use credential::Credential;
 
 /// DNS classes (RFC 1035 section 3.2.4, RFC 2136 section 1.3).
 const CLASS_IN: u16 = 1;
@@ -63,15 +63,6 @@ pub(crate) enum Prerequisite {
     SetAbsent(Name, RecordType),
     /// The record set is exactly the records that all such prerequisites give for this name and type.
     Record(Name, RecordType, Vec<u8>),
-}
-
-/// One change (RFC 2136 section 2.5).
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Change {
-    Add { name: Name, rtype: RecordType, ttl: u32, rdata: Vec<u8> },
-    DeleteSet(Name, RecordType),
-    DeleteName(Name),
-    DeleteRecord(Name, RecordType, Vec<u8>),
 }
 
 /// The result of an update that was accepted. Both mean NOERROR.
@@ -219,26 +210,6 @@ impl Change {
             CLASS_ANY => Ok(Change::DeleteSet(name, rtype)),
             CLASS_NONE => Ok(Change::DeleteRecord(name, rtype, rdata)),
             _ => Err(UpdateRefusal::Malformed("a change has an unknown class")),
-        }
-    }
-
-    /// The name that it changes.
-    pub(crate) fn name(&self) -> &Name {
-        match self {
-            Change::Add { name, .. }
-            | Change::DeleteSet(name, _)
-            | Change::DeleteName(name)
-            | Change::DeleteRecord(name, ..) => name,
-        }
-    }
-
-    /// The type that it changes. None if it deletes all types.
-    pub(crate) fn rtype(&self) -> Option<RecordType> {
-        match self {
-            Change::Add { rtype, .. }
-            | Change::DeleteSet(_, rtype)
-            | Change::DeleteRecord(_, rtype, _) => Some(*rtype),
-            Change::DeleteName(_) => None,
         }
     }
 }

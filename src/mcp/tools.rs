@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 use crate::{
     client::{Client, ClientError, Options, Result, Ui},
     control::plain_text::is_bidi_control,
-    features::agents::mcp::TOOLS,
+    features,
     key::SecretKey,
     mutex::lock,
 };
@@ -114,7 +114,7 @@ impl Ui for Notes {
 impl Toolbox {
     fn tools(&self) -> impl Iterator<Item = &'static Tool> {
         let may_propose = self.proposer.is_some();
-        let all = pages::TOOLS.iter().chain(TOOLS);
+        let all = pages::TOOLS.iter().chain(features::TOOLS.iter().copied().flatten());
         all.filter(move |tool| may_propose || tool.effect != Effect::Proposes)
     }
 

@@ -22,10 +22,9 @@ use super::{
 };
 use crate::{
     control::names::Scope,
-    features::updates::Change,
     limits::{FOLLOW_ABSENCE, FOLLOW_RETRY, FOLLOW_TTL_SECONDS},
     mutex::lock,
-    page::{entry::RecordSets, name::Name, record::RecordType},
+    page::{change::Change, entry::RecordSets, name::Name, record::RecordType},
     time::millis,
 };
 

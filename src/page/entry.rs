@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize, de::IgnoredAny};
 use super::{
     codec,
     name::{Name, NameRefusal, Owner},
-    rdata::{self, RdataRefusal},
+    rdata::{self, RdataRefusal, SiteRecord},
     record::{PageLink, RecordType},
 };
 use crate::{
@@ -176,6 +176,11 @@ impl RecordSets {
     /// Whether there are no records.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
+    }
+
+    /// The site at this name, if it has one.
+    pub(crate) fn site(&self) -> Option<SiteRecord> {
+        data(&self.0, RecordType::SITE).find_map(SiteRecord::read)
     }
 
     /// The page link at this name, if it has one.
@@ -388,6 +393,12 @@ fn entry_bytes(sets: &RecordSets, owner: &Owner) -> usize {
         return bound;
     }
     codec::encode(&(owner, Id::ZERO, sets)).len()
+}
+
+/// The data of the records of one type.
+pub(crate) fn data(sets: &[RecordSet], rtype: RecordType) -> impl Iterator<Item = &[u8]> {
+    let sets = sets.iter().filter(move |set| set.rtype == rtype);
+    sets.flat_map(|set| set.rdata.iter().map(|data| &*data.0))
 }
 
 #[cfg(test)]

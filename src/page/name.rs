@@ -81,6 +81,27 @@ impl Name {
         Ok(Name(lower_labels(wire)))
     }
 
+    /// The name in a host. Escapes and wildcards are no part of a host.
+    pub(crate) fn from_host(host: &str) -> Option<Name> {
+        let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
+        let mut wire = Vec::with_capacity(host.len() + 2);
+        for label in host.split('.') {
+            let length = u8::try_from(label.len()).ok().filter(|length| *length > 0)?;
+            if !label.bytes().all(is_plain) {
+                return None;
+            }
+            wire.push(length);
+            wire.extend_from_slice(label.as_bytes());
+        }
+        wire.push(0);
+        Name::from_wire(&wire).ok()
+    }
+
+    /// This name as a host, without the final dot.
+    pub(crate) fn to_host(&self) -> String {
+        self.to_string().trim_end_matches('.').to_owned()
+    }
+
     /// The wire form, with the final zero octet.
     pub fn wire(&self) -> &[u8] {
         &self.0

@@ -91,6 +91,11 @@ impl RecordType {
         (Self::PAGE.0..=Self::TAGS.0).contains(&self.0)
     }
 
+    /// Whether records of this type list music.
+    pub(crate) fn is_music(self) -> bool {
+        [Self::TRACK, Self::ALBUM, Self::TAGS].contains(&self)
+    }
+
     /// Whether the type belongs to a zone signed with DNSSEC. Seals prove pages instead.
     pub fn is_dnssec_made(self) -> bool {
         let made = [

@@ -7,8 +7,7 @@ use std::{
 
 use super::{Shared, lock, reachability};
 use crate::{
-    content, discovery,
-    features::agents::exchange,
+    content, discovery, features,
     key::PublicKey,
     network::{CloseReason, ConnectionHandler, Misbehaviour, Peer},
     node::petitions::outbox,
@@ -94,8 +93,8 @@ impl ConnectionHandler for PeerConnections {
         if last_heard::Request::is_one(&request) {
             return self.0.node.serve_heard(&request);
         }
-        if exchange::Request::is_one(&request) {
-            return self.0.node.serve_agents(peer.key, peer.address.ip(), &request);
+        if let Some(answer) = features::answer_peer(&self.0.node, peer, &request) {
+            return answer;
         }
         let handed = self.0.handed.load();
         sync::answer(&peer.key, peer.address, &request, &*self.0.node, &handed)

@@ -27,13 +27,14 @@ use super::{
     report::{StoreError, failed},
 };
 use crate::{
-    features::sites::{
-        self,
-        store::{SITES, VERSIONS},
-    },
+    features,
     id::Id,
     os::{file_system, permissions},
 };
+
+/// The directory of sites in a data directory, and the list of versions in it.
+pub(crate) const SITES: &str = "sites";
+pub(crate) const VERSIONS: &str = "versions";
 
 /// The content of the file `behind` after a restore.
 pub(crate) const BEHIND_ON_ALL: &[u8] = b"all";
@@ -127,7 +128,7 @@ fn expected(dir: &Path) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
         }
     }
     found.push(format!("{SITES}/{VERSIONS}"));
-    found.extend(sites::store::published_files(dir));
+    found.extend(features::saved_files(dir));
     found.extend(saved_names(Saved::WithKeys).map(str::to_owned));
     found.push(NODE_KEY.to_owned());
     let votes = names(&dir.join(VOTES))?;

@@ -11,7 +11,7 @@ pub mod undo;
 use super::sentence::{Clause, Description, Text, Word, count, number, words};
 use crate::{
     api::change::{Change, Content, Effect, EffectKind, Operations},
-    features::music,
+    features,
     governance::{ballot::Choice, presence::Presence},
     key::{PublicKey, RawKey},
     limits::REVIEW_TEXT_CHARS_MAX,
@@ -56,7 +56,7 @@ fn of_operations(change: &Change, operations: &Operations) -> Description {
         description.summary.clone_from(&part.summary);
         description.extend(part);
     }
-    let music = music::text::describe(&change.page.name, music);
+    let music = features::review::describe_music(&change.page.name, music);
     let music_summary = music.summary.clone();
     description.extend(music);
 

@@ -5,15 +5,11 @@ use super::{
     source::{Named, Source, named, test_modules},
 };
 
-/// Files of the core that still name a feature directly. The list only shrinks.
+/// Files of the core that name a feature. `control/request` lists the released requests. `dns` and `network` share their
+/// sockets with updates, web names and services. The system service is another way to start the daemon.
 pub const EXCEPTIONS: &str = "\
-    api/change cli/name cli/proposals cli/serve cli/status client/autostart client/backup client/names client/restore \
-    client/status config/sites console console/frame console/home console/page/table console/people console/proposals/contents \
-    console_server/actions/start console_server/actions/uploads console_server/limits console_server/machine control/client \
-    control/request control/server daemon daemon/api/after_restore daemon/api/history daemon/api/names daemon/api/problems \
-    daemon/api/review daemon/api/review/batch daemon/api/session daemon/api/stats daemon/sockets dns/batch_context dns/service \
-    dns/service/signed dns/service/waiting dns/transfer dns/transfer/stream http mcp/tools network network/handshake \
-    node/follower peers/connections store/backup text/change text/change/diff text/change/records";
+    control/request dns/batch_context dns/service dns/service/signed dns/service/waiting network network/handshake \
+    cli/serve client/autostart cli/status";
 
 /// Refuses a file of the core that names a feature, and an exception that is no longer needed.
 pub fn check(sources: &[Source], exceptions: &str) -> Vec<String> {

@@ -21,6 +21,7 @@ pub const LAYERS: [&[&str]; 9] = [
         "mutex",
         "plural",
         "rate_limiter",
+        "folding",
         "forwarding",
         "page",
         "governance",
@@ -48,14 +49,10 @@ const APART: [usize; 2] = [2, 3];
 /// The modules of the control interface, which may import each other: its messages, their data, and their sentences.
 const CONTROL: [&str; 3] = ["control", "api", "text"];
 
-/// The only files that may use the released reports: the dispatcher of the control socket, the two sources of the status
-/// as JSON, and a released path.
-const COMPAT_USERS: [&str; 4] = [
-    "src/daemon/api/session.rs",
-    "src/daemon/api/status.rs",
-    "src/client/status.rs",
-    "src/daemon/api/beacon.rs",
-];
+/// The only files that may use the released reports: the dispatcher of the control socket, and the two sources of the status
+/// as JSON.
+const COMPAT_USERS: [&str; 3] =
+    ["src/daemon/api/session.rs", "src/daemon/api/status.rs", "src/client/status.rs"];
 
 /// The layer of a top-level module.
 pub fn layer_of(module: &str) -> Option<usize> {

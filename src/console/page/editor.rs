@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use super::{OpenPage, table};
+use super::OpenPage;
 use crate::{
     api::calls::{self, UnexpectedAnswer},
     console::{
@@ -15,6 +15,7 @@ use crate::{
     },
     control::request::Failure,
     demo,
+    features::console::{gateway_port, open_link},
     page::{entry::RecordSet, name::Owner, record::RecordType, zonefile::TTL_DEFAULT},
     time::lasted,
 };
@@ -215,7 +216,7 @@ pub(super) fn name_view(
         .call(calls::draft(page.id(), author.public().raw(), vec![owner.clone()], 0))?
         .entries;
     let sets: Vec<RecordSet> = entries.into_iter().flat_map(|(_, sets)| sets).collect();
-    let port = table::gateway_port(console);
+    let port = gateway_port(console);
     let (title, word) = (records::full_name(&owner, &page.name), owner.to_string());
     let has = |rtype| sets.iter().any(|set| set.rtype == rtype);
     let all = sets.iter().flat_map(|set| set.rdata.iter().map(move |data| (set, &*data.0)));
@@ -226,7 +227,7 @@ pub(super) fn name_view(
     let add = link("page", &[("id", page.id()), ("show", "add"), ("to", &word)]);
     let actions = html! {
         @if let Some(name) = owner.at(&page.name).ok().filter(|_| has(RecordType::SITE) || has(RecordType::SERVICE)) {
-            (table::open_link(&name, port))
+            (open_link(&name, port))
         }
         a .button .quiet .small href=(link("why", &[("name", &title)])) { (icon(Icon::Search)) "Look it up" }
         @if can_edit && !has(RecordType::CNAME) { a .button .secondary href=(add) { (icon(Icon::Plus)) "Add a record" } }

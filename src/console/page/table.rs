@@ -15,7 +15,7 @@ use crate::{
         ui::{self, Icon, icon},
     },
     control::{excerpt::NameRow, states::OperationState},
-    features::gateway::{self, host},
+    features::console::{gateway_port, open_link},
     page::{name::Name, rdata, record::RecordType},
 };
 
@@ -124,25 +124,6 @@ fn proposed_names(console: &mut Console<'_>, page: &OpenPage) -> BTreeSet<String
         one.track == 1 && OperationState::parse(&one.state) == Some(OperationState::Open)
     });
     open.map(|one| one.owner).collect()
-}
-
-/// The port at which this browser opens sites as `NAME.localhost`.
-pub(super) fn gateway_port(console: &mut Console<'_>) -> Option<u16> {
-    if !["127.0.0.1", "localhost", "[::1]"].contains(&console.host) {
-        return None;
-    }
-    Some(console.call(gateway::calls::gateway(None)).ok()?.address?.port())
-}
-
-/// The link that opens a site or an app in a new tab.
-pub(super) fn open_link(name: &Name, port: Option<u16>) -> Markup {
-    html! {
-        @if let Some(url) = port.and_then(|port| host::name_url(name, port)) {
-            a .button .quiet .small href=(url) target="_blank" rel="noopener noreferrer" {
-                (icon(Icon::Open)) "Open" span .visually-hidden { " " (clean(&host::of_name(name))) }
-            }
-        }
-    }
 }
 
 /// A full name, with the page's part dimmed. A name in another script also has its readable form.

@@ -13,6 +13,7 @@ use crate::{
         report::{OperationReport, PetitionReport},
         states::OperationState,
     },
+    features,
     text::{
         quorum::{self, Advice},
         review::Review,
@@ -107,7 +108,7 @@ impl Cards<'_, '_> {
                 }
             }
             @if !review.albums.is_empty() {
-                div .cards { @for album in &review.albums { (contents::album(album, self.media)) } }
+                div .cards { @for album in &review.albums { (features::console::proposed_album(album, self.media)) } }
             }
             (contents::sites(review))
         }

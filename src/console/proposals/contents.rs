@@ -1,4 +1,4 @@
-//! The contents of a proposal besides its sentence: its parts and consequences, albums, sites, and records.
+//! The contents of a proposal besides its sentence: its parts and consequences, sites, and records.
 
 use maud::{Markup, html};
 
@@ -6,14 +6,10 @@ use super::Voice;
 use crate::{
     api::change::{FileChanges, SiteChange},
     console::{
-        markup::{Tone, counted, plain, sentence},
+        markup::{Tone, plain, sentence},
         ui::{Icon, fold, icon, notice},
     },
-    control::review::ProposedAlbum,
-    features::{
-        music::console::player::{self, Song},
-        sites::changes::ChangeKind,
-    },
+    page::change::ChangeKind,
     text::{
         change::diff::{self, Line},
         review::Review,
@@ -33,44 +29,6 @@ pub fn details(voice: Voice<'_>, review: &Review) -> Markup {
         }
         @for note in notes().filter(|note| note.is_warning) {
             (notice(Tone::Notice, "", html! { p { (voice.text(&note.text)) } }))
-        }
-    }
-}
-
-/// An album with its cover and songs. `media` is the address of the content server.
-pub fn album(album: &ProposedAlbum, media: Option<&str>) -> Markup {
-    let cover = album.cover.map(|cover| cover.to_string());
-    let contents: Vec<String> = album.songs.iter().map(|song| song.content.to_string()).collect();
-    let songs = album.songs.iter().zip(&contents).map(|(song, content)| Song {
-        content,
-        title: &song.title,
-        artist: &song.artist,
-        cover: cover.as_deref(),
-        seconds: song.seconds,
-    });
-    let songs: Vec<Song<'_>> = songs.collect();
-    let list = html! {
-        ol .proposed-songs {
-            @for song in &songs {
-                li {
-                    @match media {
-                        Some(base) => { a href=(player::address(base, song.content)) data-play=(player::playlist(base, std::slice::from_ref(song))) { (plain(song.title)) } }
-                        None => { (plain(song.title)) }
-                    }
-                    " " span .dim { (player::clock(song.seconds)) }
-                }
-            }
-        }
-        @if album.more > 0 { p .dim .small { "and " (counted(album.more, "more song")) } }
-    };
-    html! {
-        div .proposed-album {
-            (player::cover(media, cover.as_deref(), &album.title))
-            div .stack {
-                p { strong { (plain(&album.title)) } br; span .dim { (plain(&album.artist)) } }
-                (player::play_button(media, &songs, "Listen"))
-                (fold(&counted(songs.len() + album.more, "song"), list))
-            }
         }
     }
 }

@@ -14,7 +14,6 @@ use crate::{
         joins,
         submission::{AtField, Parsed, Refusal, Submission, action},
     },
-    features::gateway::host::{self, of_name},
     governance::founding::FRIENDS_MAX,
     page::icann,
     plural::counted,
@@ -62,7 +61,7 @@ fn parse_fields(form: &mut Submission<'_>) -> Parsed {
             action(move |client, form| {
                 let update = client
                     .host(&page, &HostOptions { key: form.key(), ..HostOptions::default() })?;
-                Ok(format!("This machine now hosts {} for you.", of_name(&update.page)))
+                Ok(format!("This machine now hosts {} for you.", update.page.to_host()))
             })
         }
         "found" => {
@@ -163,7 +162,7 @@ fn create(client: &mut Client, name: Name, participants: &[(String, u32)]) -> Re
 }
 
 fn trusted(page: &TrustedPage) -> String {
-    let mut result = format!("This machine now uses the names of {}.", of_name(&page.name));
+    let mut result = format!("This machine now uses the names of {}.", page.name.to_host());
     if let Some(replaced) = page.replaced {
         result += &format!("\nPage {} replaces page {}.", short_id(page.page), short_id(replaced));
     }
@@ -209,9 +208,9 @@ fn own_name(form: &mut Submission<'_>, field: &'static str) -> Result<Option<Str
 /// The name of a new club. Browsers must be able to open its names, and it must not hide a public domain.
 fn club_name(form: &Submission<'_>) -> Result<Name, Refusal> {
     let name = parse::name(&form.required("name")?.to_lowercase()).ok();
-    let name = name.filter(|name| host::name(&of_name(name)).is_some());
+    let name = name.filter(|name| Name::from_host(&name.to_host()).is_some());
     let name = name.ok_or("use only letters, digits and hyphens, without spaces").at("name")?;
-    let text = of_name(&name);
+    let text = name.to_host();
     if text == "djdns" || name.labels().last().is_some_and(|label| label == b"localhost") {
         return Err(Refusal::at("name", format!("“{text}” is reserved. Choose another name")));
     }
@@ -227,7 +226,7 @@ fn club_name(form: &Submission<'_>) -> Result<Name, Refusal> {
 /// Founds a page for friends, and creates the user's key if there is none.
 fn found(form: &mut Submission<'_>) -> Parsed {
     let (name, count) = (club_name(form)?, form.required("count")?);
-    form.command.arguments(&["found", &of_name(&name)]).option("friends", &count);
+    form.command.arguments(&["found", &name.to_host()]).option("friends", &count);
     let friends = count.parse::<u32>().ok().filter(|friends| (1..=FRIENDS_MAX).contains(friends));
     let friends = friends
         .ok_or_else(|| format!("`{count}` is not a number of friends from 1 to {FRIENDS_MAX}"))
@@ -251,7 +250,7 @@ fn found(form: &mut Submission<'_>) -> Parsed {
         let verb = if founded.is_new { "You founded" } else { "You have already founded" };
         Ok(format!(
             "{verb} {}. Now invite your {}.",
-            of_name(&name),
+            name.to_host(),
             counted(founded.friends, "friend")
         ))
     })
@@ -309,11 +308,11 @@ fn join(form: &mut Submission<'_>) -> Parsed {
             }
         };
         let Some(request) = request else {
-            return Ok(format!("You are already in {}.", of_name(&page_name)));
+            return Ok(format!("You are already in {}.", page_name.to_host()));
         };
         client.remind_to_host(&page_name, page, request.key, Some(request.petition));
         form.accepted_invitation = Some((page, line));
-        Ok(format!("You asked to join {}.", of_name(&page_name)))
+        Ok(format!("You asked to join {}.", page_name.to_host()))
     })
 }
 
@@ -339,7 +338,7 @@ fn cancel_join(client: &mut Client, page: Id) -> Result<String, Refusal> {
 
 /// Says what follows an admission.
 pub fn next_step(page: &Name, founding: FoundingState) -> String {
-    let page = of_name(page);
+    let page = page.to_host();
     match founding {
         FoundingState::Open { places } => {
             format!("{page} expects {}.", counted(places, "more friend"))

@@ -4,13 +4,12 @@ use std::path::{MAIN_SEPARATOR, Path, PathBuf};
 
 use super::record_fields;
 use crate::{
-    client::{ClientError, NoteKind, PublishOptions, RecordType},
+    client::{ClientError, NoteKind, PublishOptions, RecordType, music::AddOptions},
     console::bare,
     console_server::{
         outcome,
         submission::{AtField, Parsed, Refusal, Submission, action},
     },
-    features::music::client::AddOptions,
     mutex::lock,
     plural::counted,
 };

@@ -7,7 +7,7 @@ use crate::{
     api::problem::{Problem, ProblemKind, Remedy, RestoreStep},
     control::files::{OldMachine, SYSTEM_RECORD},
     daemon::handle::DaemonHandle,
-    features::services,
+    features,
     governance::{Governance, presence::Presence, statement::Statement},
     key::PublicKey,
     store::files::{Declared, OLD_MACHINE},
@@ -48,13 +48,7 @@ pub(super) fn steps(api: Api<'_>, old: &OldMachine) -> Vec<Problem> {
         let file = file.name.to_owned();
         steps.push(problem(RestoreStep::SecretMissing { file }, Remedy::RepairFromBackup));
     }
-    for share in api.node.features.services.list() {
-        let (service, port, is_public) = (share.name.clone(), share.port, share.is_public);
-        if !services::handlers::report(api.node, share).is_named {
-            let step = RestoreStep::ServiceElsewhere { service: service.clone() };
-            steps.push(problem(step, Remedy::Share { service, port, is_public }));
-        }
-    }
+    steps.extend(features::restore_steps(api).map(|(step, remedy)| problem(step, remedy)));
     if old.had_daemon && api.daemon.is_none() {
         steps.push(problem(RestoreStep::NoDaemon, Remedy::StartDaemon));
     }

@@ -4,7 +4,7 @@
 //! module only signs them.
 
 use super::Api;
-pub use crate::compat::status::reminders;
+pub use crate::compat::paths::beacon::*;
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy},
     beacon::{Beacon, Short, beacons_at, beacons_of, beacons_of_node},

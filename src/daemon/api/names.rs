@@ -11,7 +11,6 @@ use crate::{
         shell_word::{typed, typed_page},
     },
     daemon::follower::evidence,
-    features::updates::Change,
     governance::{Governance, State},
     id::Id,
     limits::OPEN_OPERATIONS_DEFAULT,
@@ -23,6 +22,7 @@ use crate::{
         sentence,
     },
     page::{
+        change::Change,
         entry::RecordSets,
         name::{Name, Owner},
         record::RecordType,

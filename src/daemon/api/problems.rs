@@ -9,7 +9,7 @@ use super::{
 use crate::{
     api::problem::{Problem, ProblemArea, ProblemKind, Remedy},
     daemon::handle::DaemonHandle,
-    features::{agents::handlers::policy, services, sites::daemon::hosting},
+    features,
     governance::{Governance, Proposal, State},
     id::Id,
     node::{forks, petitions::inbox},
@@ -17,7 +17,7 @@ use crate::{
     peers::{Peers, fetched_words},
 };
 
-/// The functions that find problems. A feature adds one line. Within an area, problems are listed in this order.
+/// The functions that find problems. Within an area, problems are listed in this order.
 const SOURCES: &[fn(&Survey<'_>) -> Vec<Problem>] = &[
     daemon,
     sealing,
@@ -30,7 +30,7 @@ const SOURCES: &[fn(&Survey<'_>) -> Vec<Problem>] = &[
     |survey| survey.node.memory_problems(&survey.node.state()),
     |survey| beacon::problems(survey.node),
     |survey| names::problems(survey.node),
-    |survey| policy::problems(survey.node),
+    |survey| features::setting_problems(survey.api),
     unchosen::special_names,
     settings,
     anchors,
@@ -39,14 +39,7 @@ const SOURCES: &[fn(&Survey<'_>) -> Vec<Problem>] = &[
     |survey| survey.node.voting_problems(),
     |survey| survey.node.fork_problems(),
     unchosen::only_sealed,
-    |survey| {
-        survey
-            .api
-            .daemon
-            .and_then(DaemonHandle::sites)
-            .map_or_else(Vec::new, |sites| hosting::problems(sites))
-    },
-    |survey| services::handlers::problems(survey.api),
+    |survey| features::problems(survey.api),
     waiting,
     |survey| survey.peer_problems.clone(),
     // Last, because the other functions may find a damaged file when they read it.

@@ -26,7 +26,7 @@ use crate::{
         request::Failure,
         review::{Needed, ReviewAnswer, ReviewRequest},
     },
-    features::sites::{self, limits::SITE_REVIEW_REPEAT_PATIENCE, node::site_of},
+    features,
     governance::{
         Governance, Proposal, State,
         ballot::{Ballot, Choice},
@@ -201,12 +201,7 @@ impl<'a> Reviewer<'a> {
     /// [`Reviewer::all`] with the changed files of sites, and with warnings about the quorum.
     fn complete(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<Change>, Failure> {
         let mut changes = self.all(ids, viewers)?;
-        let diffs = changes.iter_mut().flat_map(|change| &mut change.diffs);
-        let (proposed, diffs): (Vec<_>, Vec<_>) = diffs
-            .filter_map(|diff| Some((sites::handlers::proposed(self.page, &diff.id)?, diff)))
-            .unzip();
-        let compared = sites::handlers::compare(self.api, &proposed, SITE_REVIEW_REPEAT_PATIENCE);
-        diffs.into_iter().zip(compared).for_each(|(diff, site)| diff.site = Some(site));
+        features::review::compare_sites(self.api, self.page, &mut changes);
         let (attendance, seats) = (Attendance::of(self.api), OnceCell::new());
         for change in &mut changes {
             let proposal = self.page.proposal(&change.id);
@@ -346,8 +341,8 @@ impl<'a> Reviewer<'a> {
         let previews = open.filter_map(|(_, found)| {
             let Found::Entry(entry) = found else { return None };
             let site =
-                site_of(&entry.after).filter(|new| site_of(entry.known_before()) != Some(*new))?;
-            Some((entry.owner.clone(), sites::handlers::preview_url(self.api, site)?))
+                entry.after.site().filter(|new| entry.known_before().site() != Some(*new))?;
+            Some((entry.owner.clone(), features::review::preview_url(self.api, site)?))
         });
         let previews = previews.take(REVIEW_PARTS_MAX).collect();
         Change { previews, ..self.change(id, author, tense, Content::Operations(Box::new(ranked))) }

@@ -13,10 +13,10 @@ use crate::{
         peers::{ARE_OFF, OfferedPage},
         report::{Carried, Chosen},
         request::{Answer, Draft, Failure, PageSelector, Request},
-        server::Session,
+        server::{Session, Takeover},
     },
     daemon::handle::DaemonHandle,
-    features::{self, services::api::Takeover, sites},
+    features,
     governance::{
         Governance, Refusal, operation::Register, presence::Presence, statement::Statement,
     },
@@ -192,7 +192,7 @@ impl Session for NodeSession {
             Request::OwnPetitions => petitions::own(&node, node.now())?,
             Request::Refuse { refusal } => petitions::refuse(&node, &refusal, node.now())?,
             Request::Inbox { key } => {
-                sites::handlers::with_changed_files(api, None, api.awaiting(key, node.now())?)
+                features::review::with_changed_files(api, None, api.awaiting(key, node.now())?)
             }
             Request::OfferedPages { keys } => Answer::OfferedPages(offered_pages(api, keys)?),
             Request::Stage { genesis, entries, said } => self.stage(genesis, entries, said)?,
@@ -228,7 +228,7 @@ impl Session for NodeSession {
             Request::Resolve { name, rtype, offline } => {
                 Answer::Resolved(resolve::resolve(api, &name, rtype, offline))
             }
-            Request::Explain { name } => sites::handlers::with_changed_files(
+            Request::Explain { name } => features::review::with_changed_files(
                 api,
                 None,
                 Answer::Explained(explain::explain(api, &name)),

@@ -9,7 +9,7 @@ use crate::{
     },
     daemon::{handle::DaemonHandle, hours},
     dns::counters::{self, BOUNDS, Counted},
-    features::music::library::is_audio,
+    features,
     governance::Governance,
     node::Node,
     peers::{Peers, content::Counts},
@@ -45,14 +45,12 @@ pub fn stats(node: &Node, running: &DaemonHandle) -> Stats {
 }
 
 fn content(node: &Node, peers: Option<&Peers>) -> ContentStats {
-    let shelf = node.shelf();
     let counts = peers.map(|peers| &peers.transfers().counts);
     let count = |of: fn(&Counts) -> &AtomicU64| {
         counts.map_or(0, |counts| of(counts).load(Ordering::Relaxed))
     };
     ContentStats {
-        tracks: shelf.all().iter().filter(|listed| is_audio(&listed.track.media_type)).count()
-            as u64,
+        tracks: features::track_count(node),
         held_bytes: node.content().map_or(0, |store| store.room().0),
         downloaded_bytes: count(|counts| &counts.downloaded),
         uploaded_bytes: count(|counts| &counts.uploaded),

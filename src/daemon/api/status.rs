@@ -25,7 +25,7 @@ use crate::{
     page::{genesis::Roster, name::Name},
     peers::Peers,
 };
-pub use crate::{compat::status::in_words, text::problem::QUERY_LOG_IS_ON};
+pub use crate::{compat::paths::status::*, text::problem::QUERY_LOG_IS_ON};
 
 impl Api<'_> {
     /// The state of this node, with its problems as sentences.

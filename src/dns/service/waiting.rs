@@ -24,10 +24,8 @@ use crate::{
             tsig::{Signer, Signing},
         },
     },
-    features::updates::{
-        Credential,
-        dns::{Rejection, SignedUpdate, UpdateService},
-    },
+    features::updates::dns::{Rejection, SignedUpdate, UpdateService},
+    page::credential::Credential,
 };
 
 /// A message whose response is not known yet.

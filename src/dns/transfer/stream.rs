@@ -23,10 +23,9 @@ use crate::{
         Query, convert,
         response::{self, COMPRESSED_NAMES_MAX},
     },
-    features::updates::Credential,
     id::Id,
     limits::{TRANSFER_BATCH, UDP_ANSWER_BYTES_MAX},
-    page::{apex::Nameservers, name::Name, record::RecordType},
+    page::{apex::Nameservers, credential::Credential, name::Name, record::RecordType},
 };
 
 /// A zone transfer in progress.

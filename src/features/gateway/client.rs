@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use super::host;
+use super::{api::https::HttpsReport, host};
 use crate::{
     client::{
         error::{ClientError, Result},
@@ -18,7 +18,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::NoDaemon`], if the name leads to no site or service, or if the daemon runs with `--web off`.
     pub fn web_url(&mut self, name: &Name) -> Result<String> {
-        let is_introduction = host::of_name(name) == "djdns";
+        let is_introduction = name.to_host() == "djdns";
         let report =
             self.call_daemon(super::calls::gateway((!is_introduction).then(|| name.clone())));
         let report = report.map_err(|error| self.explain_old_daemon(error, "opens no sites"))?;
@@ -37,6 +37,17 @@ impl Client {
                 "a browser cannot open {name}\nA host has only letters, digits, `-` and `_`, and is not below `djdns`"
             ))
         })
+    }
+
+    /// The daemon's report on https, if it has one.
+    pub(crate) fn https_report(&mut self) -> Option<HttpsReport> {
+        self.require_daemon().ok()?;
+        self.call_optional(super::calls::https()).filter(|https| https.address.is_some())
+    }
+
+    /// Whether the daemon is set up to serve names by https, even if it lacks the ports.
+    pub(crate) fn has_https(&mut self) -> bool {
+        self.call_daemon(super::calls::https()).is_ok_and(|https| !https.labels.is_empty())
     }
 
     /// The address of the gateway's own port, if the daemon has one.

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use hyper::{Response, StatusCode};
 
 use super::{
-    Lookup, WebName, host,
+    Lookup, WebName,
     http::{Backend, Body, Gateway, Owners, SiteFailure, SiteFiles, Stream, Visitor, error_page},
 };
 use crate::{
@@ -159,7 +159,7 @@ impl Backend for NodeBackend {
                 let status = StatusCode::from_u16(error.http_status());
                 let text =
                     format!("{}\n{}", super::http::sentence(&error.to_string()), error.advice());
-                let title = format!("{} cannot be opened", host::of_name(&name.name));
+                let title = format!("{} cannot be opened", name.name.to_host());
                 Err(Box::new(error_page(status.unwrap_or(StatusCode::BAD_GATEWAY), &title, &text)))
             }
         }

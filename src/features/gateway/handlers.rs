@@ -10,7 +10,7 @@ use crate::{control::request::Failure, daemon::api::Api, page::name::Name};
 /// Fails if the gateway has nothing to show for `name`. A missing page is fetched when the browser asks.
 pub(crate) fn report(api: Api<'_>, name: Option<&Name>) -> Result<GatewayReport, Failure> {
     if let Some(name) = name {
-        let host = host::of_name(name);
+        let host = name.to_host();
         match super::dns::look_up(&api.node.view().load(), name) {
             Lookup::Found(_) | Lookup::PageMissing { .. } => {}
             Lookup::NoSuchName => {
@@ -39,12 +39,7 @@ pub(crate) fn links(api: Api<'_>) -> Vec<WebLink> {
             Destination::Origin(_) => return None,
         };
         let url = address.and_then(|address| host::name_url(&found.name, address.port()));
-        Some(WebLink {
-            host: host::of_name(&found.name),
-            page: found.page.to_string(),
-            is_service,
-            url,
-        })
+        Some(WebLink { host: found.name.to_host(), page: found.page.to_string(), is_service, url })
     };
     super::dns::list(&api.node.view().load_full()).into_iter().filter_map(link).collect()
 }

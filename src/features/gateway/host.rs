@@ -26,34 +26,13 @@ pub(crate) fn target(host: &str) -> Option<Target> {
     }
     match name.strip_suffix(".djdns") {
         Some(own) => own.strip_suffix(".preview").map(|label| Target::Preview(label.to_owned())),
-        None => self::name(name).map(Target::Name),
+        None => Name::from_host(name).map(Target::Name),
     }
-}
-
-/// The name in a host. Escapes and wildcards are no part of a host.
-pub(crate) fn name(host: &str) -> Option<Name> {
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
-    let mut wire = Vec::with_capacity(host.len() + 2);
-    for label in host.split('.') {
-        let length = u8::try_from(label.len()).ok().filter(|length| *length > 0)?;
-        if !label.bytes().all(is_plain) {
-            return None;
-        }
-        wire.push(length);
-        wire.extend_from_slice(label.as_bytes());
-    }
-    wire.push(0);
-    Name::from_wire(&wire).ok()
-}
-
-/// A name as a host, without the final dot.
-pub(crate) fn of_name(name: &Name) -> String {
-    name.to_string().trim_end_matches('.').to_owned()
 }
 
 /// The URL of a name on the gateway's own port. `None` if a browser cannot ask for this name.
 pub(crate) fn name_url(name: &Name, port: u16) -> Option<String> {
-    let host = format!("{}.localhost", of_name(name));
+    let host = format!("{}.localhost", name.to_host());
     matches!(target(&host), Some(Target::Name(_))).then(|| format!("http://{host}:{port}/"))
 }
 

@@ -7,16 +7,12 @@ use crate::{
     id::Id,
     limits::MUSIC_ENTRY_COPIES_BYTES_MAX,
     page::{
-        entry::RecordSet,
+        entry::{RecordSet, data},
         name::Owner,
         rdata::{Album, TagsRecord, Track},
         record::RecordType,
     },
 };
-
-/// The types of records that list music.
-pub(crate) const MUSIC_TYPES: [RecordType; 3] =
-    [RecordType::TRACK, RecordType::ALBUM, RecordType::TAGS];
 
 /// The key that names the first entry of an album that has several entries.
 pub(super) const FIRST_ENTRY: &str = "first";
@@ -43,12 +39,6 @@ pub(crate) struct ListedAlbum {
     pub items: Vec<Item>,
     /// The title that its id is made of.
     pub id_title: String,
-}
-
-/// The data of the records of one type.
-pub(crate) fn data(sets: &[RecordSet], rtype: RecordType) -> impl Iterator<Item = &[u8]> {
-    let sets = sets.iter().filter(move |set| set.rtype == rtype);
-    sets.flat_map(|set| set.rdata.iter().map(|data| &*data.0))
 }
 
 /// The tracks that an entry records.

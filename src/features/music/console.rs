@@ -11,9 +11,9 @@ use crate::{
     console::{
         Console, Fields, View,
         markup::{Tone, bare, command, counted, link, plain},
-        ui::{Icon, back_link, empty, icon, notice, page_header},
+        ui::{Icon, back_link, empty, fold, icon, notice, page_header},
     },
-    control::request::Failure,
+    control::{request::Failure, review::ProposedAlbum},
 };
 use player::{Song, clock, cover};
 
@@ -212,6 +212,44 @@ fn row(place: &str, song: &Song<'_>, album_artist: &str, base: Option<&str>) -> 
             @if song.seconds > 0 { span .number .dim .small { (clock(song.seconds)) } }
             @if let Some(base) = base {
                 noscript { audio controls preload="none" src=(player::address(base, song.content)) {} }
+            }
+        }
+    }
+}
+
+/// A proposed album with its cover and songs. `media` is the address of the content server.
+pub fn proposed_album(album: &ProposedAlbum, media: Option<&str>) -> Markup {
+    let cover = album.cover.map(|cover| cover.to_string());
+    let contents: Vec<String> = album.songs.iter().map(|song| song.content.to_string()).collect();
+    let songs = album.songs.iter().zip(&contents).map(|(song, content)| Song {
+        content,
+        title: &song.title,
+        artist: &song.artist,
+        cover: cover.as_deref(),
+        seconds: song.seconds,
+    });
+    let songs: Vec<Song<'_>> = songs.collect();
+    let list = html! {
+        ol .proposed-songs {
+            @for song in &songs {
+                li {
+                    @match media {
+                        Some(base) => { a href=(player::address(base, song.content)) data-play=(player::playlist(base, std::slice::from_ref(song))) { (plain(song.title)) } }
+                        None => { (plain(song.title)) }
+                    }
+                    " " span .dim { (clock(song.seconds)) }
+                }
+            }
+        }
+        @if album.more > 0 { p .dim .small { "and " (counted(album.more, "more song")) } }
+    };
+    html! {
+        div .proposed-album {
+            (player::cover(media, cover.as_deref(), &album.title))
+            div .stack {
+                p { strong { (plain(&album.title)) } br; span .dim { (plain(&album.artist)) } }
+                (player::play_button(media, &songs, "Listen"))
+                (fold(&counted(songs.len() + album.more, "song"), list))
             }
         }
     }

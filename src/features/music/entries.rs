@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::{
-    album::{self, Item, ListedAlbum, data},
+    album::{self, Item, ListedAlbum},
     grouping::{File, Summary},
     layout,
     library::is_audio,
@@ -12,7 +12,7 @@ use super::{
 use crate::{
     id::Id,
     page::{
-        entry::RecordSet,
+        entry::{RecordSet, data},
         name::{Name, Owner},
         rdata::{Album, Track},
         record::RecordType,

@@ -9,9 +9,8 @@ use super::{
     album::Item,
     details::{self, Details, Place, VARIOUS_ARTISTS},
     discs,
-    search::fold,
 };
-use crate::page::rdata::Track;
+use crate::{folding::fold, page::rdata::Track};
 
 /// A file in the folder of an album.
 #[derive(Clone, Debug)]

@@ -8,7 +8,7 @@ use super::{
         TrackRow, Unlisted,
     },
     http::subsonic::USER,
-    library::{Listed, Release},
+    library::{Listed, Release, is_audio},
 };
 use crate::{
     content::replicas::Keep,
@@ -251,4 +251,9 @@ fn track_row(api: Api<'_>, track: &Track) -> TrackRow {
         content: track.content.to_string(),
         state: state.to_owned(),
     }
+}
+
+/// The listed tracks that are sound, without covers and other files.
+pub(crate) fn track_count(node: &Node) -> u64 {
+    node.shelf().all().iter().filter(|listed| is_audio(&listed.track.media_type)).count() as u64
 }

@@ -11,11 +11,8 @@ use std::{
 
 use unicode_normalization::UnicodeNormalization;
 
-use super::{
-    library::{Release, Shelf, Song},
-    search::fold,
-};
-use crate::id::Id;
+use super::library::{Release, Shelf, Song};
+use crate::{folding::fold, id::Id};
 
 /// The item that an id names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use super::{
-    album::{FIRST_ENTRY, Item, ListedAlbum, MUSIC_TYPES, TITLE},
+    album::{FIRST_ENTRY, Item, ListedAlbum, TITLE},
     details::{self, Tags},
-    search::fold,
 };
 use crate::{
+    folding::fold,
     id::Id,
     limits::ENTRY_BYTES_MAX,
     page::{
@@ -112,7 +112,7 @@ fn tags(
 /// An entry with these records in place of its music. Its other records and its TTLs stay.
 pub(crate) fn entry(before: &[RecordSet], records: Vec<(RecordType, Vec<u8>)>) -> Vec<RecordSet> {
     let mut sets: Vec<RecordSet> =
-        before.iter().filter(|set| !MUSIC_TYPES.contains(&set.rtype)).cloned().collect();
+        before.iter().filter(|set| !set.rtype.is_music()).cloned().collect();
     let mut by_type: BTreeMap<RecordType, Vec<Rdata>> = BTreeMap::new();
     for (rtype, data) in records {
         by_type.entry(rtype).or_default().push(Rdata(data.into()));

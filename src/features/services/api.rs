@@ -106,6 +106,3 @@ impl PipeEnd {
         self.0.shut_down();
     }
 }
-
-/// Work that uses a control connection from here on, in place of further requests.
-pub struct Takeover(pub(crate) Box<dyn FnOnce(PipeEnd) + Send>);

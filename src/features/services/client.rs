@@ -139,7 +139,8 @@ impl Client {
         self.require_daemon()?;
         self.call_about_shares(super::calls::pipe(name.clone()))?;
         let connection = self.take_daemon_connection().ok_or(ClientError::UnexpectedResponse)?;
-        let ends = connection.into_pipe().and_then(|end| Ok((end.try_clone()?, end)));
+        let ends =
+            PipeEnd::new(connection.into_stream()).and_then(|end| Ok((end.try_clone()?, end)));
         let (reading, writing) = ends.map_err(ClientError::refused)?;
         let reader = PipeReader {
             end: reading,

@@ -14,13 +14,13 @@ use tokio::{
 
 use super::{
     Caller, ServiceError, StreamRequest, Target,
-    api::{PipeEnd, PipeMessage, Takeover},
+    api::{PipeEnd, PipeMessage},
     limits::{SERVICE_BUFFER_BYTES, SERVICE_PIPES_MAX},
     network::ServiceStream,
     peers::LocalPorts,
 };
 use crate::{
-    control::{request::Failure, socket_path},
+    control::{request::Failure, server::Takeover, socket_path},
     daemon::handle::DaemonHandle,
     node::Node,
     os::{control_socket, tcp_owner},
@@ -82,10 +82,11 @@ pub(crate) fn open_pipe(
         }
     })?;
     Ok(Takeover(Box::new(move |command| {
-        if let Err(error) = carry(&runtime, stream, command) {
+        if let Err(error) = carry(&runtime, stream, PipeEnd::new(command)?) {
             tracing::debug!(%error, "a pipe could not be started");
         }
         drop(permit);
+        Ok(())
     })))
 }
 

@@ -2,11 +2,11 @@
 
 use super::{
     Target,
-    api::{ServiceRequest, Share, ShareReport, Takeover, refuse_own_port},
+    api::{ServiceRequest, Share, ShareReport, refuse_own_port},
 };
 use crate::{
-    api::problem::{Problem, ProblemKind, Remedy},
-    control::request::Failure,
+    api::problem::{Problem, ProblemKind, Remedy, RestoreStep},
+    control::{request::Failure, server::Takeover},
     daemon::api::{Api, resolve},
     features::gateway::{self, Destination, Lookup, WebName},
     node::{Node, select},
@@ -129,6 +129,17 @@ pub(crate) fn problems(api: Api<'_>) -> Vec<Problem> {
         Problem::new(kind).with(Remedy::Unshare { service: share.name })
     };
     reports.filter(|report| report.is_named && !report.is_listening).map(problem).collect()
+}
+
+/// A step for each share whose name does not lead to this node after a restore.
+pub(crate) fn restore_steps(api: Api<'_>) -> impl Iterator<Item = (RestoreStep, Remedy)> {
+    let reports =
+        api.node.features.services.list().into_iter().map(|share| report(api.node, share));
+    reports.filter(|report| !report.is_named).map(|ShareReport { share, .. }| {
+        let Share { name: service, port, is_public, .. } = share;
+        let step = RestoreStep::ServiceElsewhere { service: service.clone() };
+        (step, Remedy::Share { service, port, is_public })
+    })
 }
 
 /// The service that a name leads to.

@@ -1,16 +1,7 @@
 //! The files that differ between two versions of a site (W1).
 
-use serde::{Deserialize, Serialize};
-
 use super::Index;
-
-/// How a file or a record differs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum ChangeKind {
-    Added,
-    Changed,
-    Removed,
-}
+use crate::page::change::ChangeKind;
 
 /// A file that differs between two versions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

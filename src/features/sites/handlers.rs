@@ -11,10 +11,12 @@ use tokio::time::timeout;
 use super::{
     Index, Part,
     api::{SiteAnswer, SitePlace, SiteRequest, SiteRow, SitesReport},
-    changes::{self, ChangeKind},
+    changes,
     daemon::{OpenSite, SiteError, Sites},
-    limits::{SITE_CHANGES_LISTED, SITE_REVIEW_PATIENCE, SITE_REVIEWS_MAX, SITE_VERSIONS_MAX},
-    node::site_of,
+    limits::{
+        SITE_CHANGES_LISTED, SITE_REVIEW_PATIENCE, SITE_REVIEW_REPEAT_PATIENCE, SITE_REVIEWS_MAX,
+        SITE_VERSIONS_MAX,
+    },
     retention::{self, Listed},
 };
 use crate::{
@@ -27,11 +29,12 @@ use crate::{
         api::{Api, operations::at_version},
         handle::DaemonHandle,
     },
-    features::{gateway::host, updates},
+    features::gateway::host,
     governance::{Governance, State, operation::Change},
     id::Id,
     node::{Node, select::locate},
     page::{
+        change::{self, ChangeKind},
         name::{Name, Owner},
         rdata::SiteRecord,
         record::RecordType,
@@ -55,8 +58,8 @@ pub(crate) fn handle(api: Api<'_>, request: SiteRequest) -> Result<SiteAnswer, F
         }
         SiteRequest::Set { name, record } => {
             let page = place(api.node, &name)?.page;
-            let mut changes = vec![updates::Change::DeleteSet(name.clone(), RecordType::SITE)];
-            changes.extend(record.map(|record| updates::Change::Add {
+            let mut changes = vec![change::Change::DeleteSet(name.clone(), RecordType::SITE)];
+            changes.extend(record.map(|record| change::Change::Add {
                 name,
                 rtype: RecordType::SITE,
                 ttl: TTL_DEFAULT,
@@ -160,7 +163,7 @@ pub(crate) fn preview_url(api: Api<'_>, record: SiteRecord) -> Option<String> {
 }
 
 /// The versions of a site before and after a proposal.
-pub(crate) struct Proposed {
+struct Proposed {
     before: Option<SiteRecord>,
     after: Option<SiteRecord>,
     is_open: bool,
@@ -219,11 +222,11 @@ fn review<'a>(
 }
 
 /// `None` unless the operation is open or ratified, and changes a site.
-pub(crate) fn proposed(page: &Governance, id: &Id) -> Option<Proposed> {
+fn proposed(page: &Governance, id: &Id) -> Option<Proposed> {
     let proposal = page.proposal(id)?;
     let Change::SetEntry(set) = &proposal.operation().change else { return None };
-    let before = site_of(&at_version(page, &set.owner, set.parent));
-    let after = site_of(proposal.sets()?);
+    let before = at_version(page, &set.owner, set.parent).site();
+    let after = proposal.sets()?.site();
     if before == after {
         return None;
     }
@@ -232,8 +235,21 @@ pub(crate) fn proposed(page: &Governance, id: &Id) -> Option<Proposed> {
     (is_open || state == State::Ratified).then_some(Proposed { before, after, is_open })
 }
 
+/// Adds the changed files to each of these changes that publishes or removes a site.
+pub(crate) fn compare_sites(
+    api: Api<'_>,
+    page: &Governance,
+    changes: &mut [crate::api::change::Change],
+) {
+    let diffs = changes.iter_mut().flat_map(|change| &mut change.diffs);
+    let (sites, diffs): (Vec<_>, Vec<_>) =
+        diffs.filter_map(|diff| Some((proposed(page, &diff.id)?, diff))).unzip();
+    let compared = compare(api, &sites, SITE_REVIEW_REPEAT_PATIENCE);
+    diffs.into_iter().zip(compared).for_each(|(diff, site)| diff.site = Some(site));
+}
+
 /// The change of each site. Waits up to `patience` for missing indexes.
-pub(crate) fn compare(api: Api<'_>, proposed: &[Proposed], patience: Duration) -> Vec<SiteChange> {
+fn compare(api: Api<'_>, proposed: &[Proposed], patience: Duration) -> Vec<SiteChange> {
     let mut compared = compare_files(api, proposed, patience).into_iter();
     let unknown =
         if api.daemon.is_some() { FileChanges::TooManySites } else { FileChanges::NoDaemon };

@@ -20,10 +20,6 @@ pub(crate) const SITE_INDEX_BYTES_MAX: usize = 8 * MIB;
 pub(crate) const SITE_OPEN_BYTES_MAX: usize = 64 * MIB;
 /// Bytes of memory for verified parts (choice: a part holds many small files, which a browser requests together).
 pub(crate) const SITE_CACHED_BYTES_MAX: usize = 16 * MIB;
-/// Disk space for all sites, unless it is configured (choice: two versions of the largest site).
-pub(crate) const SITE_STORE_BYTES: u64 = 2 * SITE_BYTES_MAX;
-/// Bytes of a page's sites that a host fetches in advance, unless it is configured (choice: two minutes at 40 Mbit/s).
-pub(crate) const SITE_HOST_BYTES: u64 = 512 * MIB as u64;
 /// Disk space that a part counts for at least (the block of most file systems).
 pub(crate) const SITE_PART_DISK_BYTES_MIN: u64 = 4 * KIB as u64;
 /// Previous versions of a name that a node keeps for `revert` (choice: the version before a bad one and its correction).

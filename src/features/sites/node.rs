@@ -21,7 +21,7 @@ use crate::{
     id::Id,
     mutex::lock,
     node::{Node, sentence},
-    page::{codec, entry::RecordSets, name::Owner, rdata::SiteRecord, record::RecordType},
+    page::{codec, name::Owner, rdata::SiteRecord, record::RecordType},
     store::files,
 };
 
@@ -61,11 +61,6 @@ pub(crate) struct SitePlan {
     pub proposed: Vec<SiteRecord>,
     /// When the next unused version expires, in seconds since 1970.
     pub next_expiry: Option<u64>,
-}
-
-/// The site that a name's records lead to.
-pub(crate) fn site_of(sets: &RecordSets) -> Option<SiteRecord> {
-    sets.get(RecordType::SITE)?.rdata.iter().find_map(|data| SiteRecord::read(&data.0))
 }
 
 impl Node {
@@ -249,11 +244,11 @@ fn list(page: &Governance, listing: &Listing) -> Vec<Listed> {
         is_hosted: false,
     };
     let served =
-        listing.entries().filter_map(|(_, owner, sets)| Some(listed(owner, site_of(sets)?, None)));
+        listing.entries().filter_map(|(_, owner, sets)| Some(listed(owner, sets.site()?, None)));
     let proposed = page.proposals().filter_map(|proposal| {
-        let record = site_of(proposal.sets()?)?;
+        let record = proposal.sets()?.site()?;
         let Register::Entry(owner) = proposal.register() else { return None };
-        let is_new = site_of(&page.ratified(&owner).0) != Some(record);
+        let is_new = page.ratified(&owner).0.site() != Some(record);
         let is_open = || matches!(page.state(proposal), State::Open | State::Outvoted(_));
         (is_new && is_open() && !proposal.is_taken_back())
             .then(|| listed(&owner, record, Some(proposal.statement().id())))

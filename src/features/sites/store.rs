@@ -30,14 +30,11 @@ use crate::{
     plural::size,
     store::{
         atomic_file,
+        backup::{SITES, VERSIONS},
         disk::{RealDisk, sync_dir},
         files::{SITE_VERSIONS, ledger::Found},
     },
 };
-
-/// The directory in a data directory.
-pub(crate) const SITES: &str = "sites";
-pub(crate) const VERSIONS: &str = "versions";
 
 /// Why a part or the list of versions cannot be stored.
 #[derive(Debug, thiserror::Error)]

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use super::{
-    changes::{ChangeKind, between},
+    changes::between,
     layout::{Layout, SourceFile},
     *,
 };
+use crate::page::change::ChangeKind;
 
 /// A version with the bytes of all its parts, including the manifest.
 pub(crate) struct Built {

@@ -13,7 +13,7 @@ use hickory_server::server::Request;
 use tokio::{sync::Notify, task::spawn_blocking, time::timeout};
 
 use super::{
-    Credential, Outcome, Update, UpdateRefusal, Updates, WireRecord, limits::UPDATE_RETRANSMISSION,
+    Outcome, Update, UpdateRefusal, Updates, WireRecord, limits::UPDATE_RETRANSMISSION,
     store::SignatureTimes,
 };
 use crate::{
@@ -28,7 +28,7 @@ use crate::{
     },
     limits::TSIG_FUDGE,
     mutex::lock,
-    page::{Page, record::RecordType},
+    page::{Page, credential::Credential, record::RecordType},
 };
 
 mod rejection;

@@ -2,12 +2,15 @@
 
 use std::collections::{BTreeMap, btree_map};
 
-use super::{Change, Credential, Prerequisite, Update, UpdateRefusal};
+use super::{Prerequisite, Update, UpdateRefusal};
 use crate::{
     governance::Governance,
     limits::OPERATION_BYTES_MAX,
     page::{
-        apex, codec,
+        apex,
+        change::Change,
+        codec,
+        credential::Credential,
         entry::{EntryRefusal, Rdata, RecordSet, RecordSets},
         name::{Name, Owner},
         rdata,

@@ -2,14 +2,11 @@
 
 use std::sync::Arc;
 
-use super::{
-    Credential,
-    api::{NewSecret, SecretAnswer, SecretRequest, UpdateSecret},
-};
+use super::api::{NewSecret, SecretAnswer, SecretRequest, UpdateSecret};
 use crate::{
     control::{request::Failure, shell_word::typed},
     daemon::{api::Api, handle::DaemonHandle},
-    page::{name::Name, record::RecordType},
+    page::{credential::Credential, name::Name, record::RecordType},
 };
 
 pub(crate) fn handle(api: Api<'_>, request: SecretRequest) -> Result<SecretAnswer, Failure> {

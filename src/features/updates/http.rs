@@ -18,15 +18,15 @@ use hyper::{
 use zeroize::Zeroizing;
 
 use super::{
-    Change, Credential, Outcome, Prerequisite, Update, UpdateRefusal, Updates,
+    Outcome, Prerequisite, Update, UpdateRefusal, Updates,
     limits::{DYNDNS_ADDRESSES_MAX, DYNDNS_HOSTS_MAX, DYNDNS_TTL},
 };
 use crate::{
-    http::{plain, proxy::Proxied},
+    http::{Answering, Endpoint, plain, proxy::Proxied},
     id::Id,
     limits::REFUSAL_SAID_EVERY,
     mutex::lock,
-    page::{name::Name, record::RecordType},
+    page::{change::Change, credential::Credential, name::Name, record::RecordType},
     rate_limiter::{Rate, RateLimiter},
 };
 
@@ -67,32 +67,31 @@ pub(crate) struct Dyndns {
     ticks: fn() -> u64,
 }
 
-impl Dyndns {
-    pub(crate) fn new(updates: Arc<dyn Updates>, ticks: fn() -> u64) -> Dyndns {
-        Dyndns { updates, logged: Mutex::new(RateLimiter::new(LOG_RATE, ticks())), ticks }
-    }
-
-    /// Whether a request is for this protocol.
-    pub(crate) fn is_for<B>(request: &Request<B>) -> bool {
-        PATHS.contains(&request.uri().path())
+impl Endpoint for Dyndns {
+    fn has_path(&self, path: &str) -> bool {
+        PATHS.contains(&path)
     }
 
     /// Applies the request of `client`. The password proves the request, so `Host` is not checked: HTTP/1.0 has none.
-    pub(crate) async fn answer(
-        &self,
-        request: &Request<Bytes>,
-        client: IpAddr,
-    ) -> Response<Full<Bytes>> {
-        let refusal = match self.update(request, client).await {
-            Ok(lines) => return plain(StatusCode::OK, lines),
-            Err(refusal) => refusal,
-        };
-        // Some clients send their password only after a challenge.
-        let is_challenge = matches!(refusal, Refusal::NoPassword);
-        if !is_challenge && lock(&self.logged).take((self.ticks)()) {
-            tracing::warn!(%client, "a dyndns2 update was refused: {refusal}");
-        }
-        refusal.response()
+    fn answer<'a>(&'a self, request: &'a Request<Bytes>, client: IpAddr) -> Answering<'a> {
+        Box::pin(async move {
+            let refusal = match self.update(request, client).await {
+                Ok(lines) => return plain(StatusCode::OK, lines),
+                Err(refusal) => refusal,
+            };
+            // Some clients send their password only after a challenge.
+            let is_challenge = matches!(refusal, Refusal::NoPassword);
+            if !is_challenge && lock(&self.logged).take((self.ticks)()) {
+                tracing::warn!(%client, "a dyndns2 update was refused: {refusal}");
+            }
+            refusal.response()
+        })
+    }
+}
+
+impl Dyndns {
+    pub(crate) fn new(updates: Arc<dyn Updates>, ticks: fn() -> u64) -> Dyndns {
+        Dyndns { updates, logged: Mutex::new(RateLimiter::new(LOG_RATE, ticks())), ticks }
     }
 
     /// Sets the addresses of all hosts, or of none. Returns a line for each host.

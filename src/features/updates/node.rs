@@ -6,7 +6,7 @@
 use std::{sync::Arc, time::Duration};
 
 use super::{
-    Change, Credential, Outcome, Update, UpdateRefusal,
+    Outcome, Update, UpdateRefusal,
     evaluate::{Edits, Entries},
     limits::{
         UPDATE_GROUP_NAMES, UPDATE_SEAL_LEAD, UPDATE_UNSEALED_MAX, UPDATE_UNSEALED_TARGET,
@@ -34,7 +34,7 @@ use crate::{
         state::State,
         submit::check_not_forked,
     },
-    page::{Changes, Page, name::Name},
+    page::{Changes, Page, change::Change, credential::Credential, name::Name},
     store::Record,
     system,
 };

@@ -5,8 +5,8 @@ use std::fmt;
 use crate::{
     api::change::{Diff, EntryChange, FileChanges, SiteChange, Totals},
     control::shell_word::{typed, typed_page},
-    features::{music::album::MUSIC_TYPES, sites::changes::ChangeKind},
     page::{
+        change::ChangeKind,
         entry::RecordSet,
         name::Owner,
         rdata::{self, Style},
@@ -101,7 +101,7 @@ pub fn records(entry: &EntryChange, with_unchanged: bool, with_music: bool) -> V
         .map(|record| (ChangeKind::Removed, record))
         .chain(added.into_iter().map(|record| (ChangeKind::Added, record)))
         .collect();
-    let is_shown = |(rtype, _): &(RecordType, String)| with_music || !MUSIC_TYPES.contains(rtype);
+    let is_shown = |(rtype, _): &(RecordType, String)| with_music || !rtype.is_music();
     let (first, more) = changed.split_at(changed.len().min(LINES_MAX));
     let shown = first.iter().filter(|(_, record)| is_shown(record));
     let line =

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use super::{bare, diff::data_text, key_text, name, quoted};
 use crate::{
     api::change::{EntryEffect, PageContext},
-    features::music::album::MUSIC_TYPES,
     id::Id,
     key::PublicKey,
     limits::REVIEW_VALUES_MAX,
@@ -34,7 +33,7 @@ pub(super) fn describe(page: &PageContext, effect: &EntryEffect) -> Description 
     let family =
         |rtype: &RecordType| if *rtype == RecordType::AAAA { RecordType::A } else { *rtype };
     let families: BTreeSet<RecordType> =
-        types.iter().filter(|rtype| !MUSIC_TYPES.contains(rtype)).map(family).collect();
+        types.iter().filter(|rtype| !rtype.is_music()).map(family).collect();
     let is_plain = families.iter().all(|rtype| !rtype.is_private());
     if after.is_empty() && is_plain && (!families.is_empty() || types.is_empty()) {
         let held = families.iter().map(|rtype| entry.things(*rtype, &records(before, *rtype)));

@@ -3,11 +3,15 @@
 use super::{Found, Reviewer, roster};
 use crate::{
     api::change::{Effect, EffectKind, EntryChange, EntryEffect, Operations},
-    features::music::{album::data, handlers::review},
+    features,
     governance::{Governance, presence::Presence, statement::Statement},
     key::{PublicKey, RawKey},
     limits::{REVIEW_PARTS_MAX, REVIEW_VALUES_MAX},
-    page::{entry::RecordSets, rdata::ServiceRecord, record::RecordType},
+    page::{
+        entry::{RecordSets, data},
+        rdata::ServiceRecord,
+        record::RecordType,
+    },
 };
 
 /// `None` if the operation is unknown, or changes only music.
@@ -21,7 +25,9 @@ fn kind(found: &Found) -> Option<EffectKind> {
     let has = |meant: &[RecordType]| types.iter().any(|rtype| meant.contains(rtype));
     let EntryChange { owner, before, after } = entry;
     Some(match before {
-        Some(_) if !types.is_empty() && types.iter().copied().all(review::is_music) => return None,
+        Some(_) if !types.is_empty() && types.iter().copied().all(RecordType::is_music) => {
+            return None;
+        }
         _ if has(&[RecordType::PAGE, RecordType::NS, RecordType::DNAME]) => EffectKind::Delegation,
         _ if owner.is_wildcard() => EffectKind::Wildcard,
         _ if after.is_empty() => EffectKind::Removal,
@@ -55,7 +61,7 @@ pub(super) fn rank(reviewer: &Reviewer<'_>, author: &PublicKey, all: &[Found]) -
         count: all.len(),
         listed: listed.collect(),
         unlisted: unlisted.chunk_by(|a, b| a.0 == b.0).map(|run| (run[0].0, run.len())).collect(),
-        music: review::of(reviewer.page, entries),
+        music: features::review::music(reviewer.page, entries),
         unknown: all.iter().filter(|found| matches!(found, Found::Unknown)).count(),
         foreign: 0,
     }

@@ -18,13 +18,10 @@ use crate::{
         shutdown::Shutdown,
         transfer::{Algorithm, Key, Rules, tsig::Signer},
     },
-    features::updates::{
-        Applying, Change, Credential, Outcome, Update, UpdateRefusal, Updates,
-        store::SignatureTimes,
-    },
+    features::updates::{Applying, Outcome, Update, UpdateRefusal, Updates, store::SignatureTimes},
     id::Id,
     mutex::lock,
-    page::{Page, name::Name, rdata, record::RecordType},
+    page::{Page, change::Change, credential::Credential, name::Name, rdata, record::RecordType},
     store::{
         disk::Disk,
         fake::{Bytes, FakeDisk, Names, Operation, Survival},

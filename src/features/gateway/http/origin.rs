@@ -21,7 +21,6 @@ use super::{body::Body, pages::error_page, visitor::Stream};
 use crate::{
     features::gateway::{
         Origin,
-        host::of_name,
         limits::origins::{
             ORIGIN_ADDRESSES_MAX, ORIGIN_ATTEMPT_DELAY, ORIGIN_CONNECT_TIMEOUT, ORIGIN_KEEPALIVE,
         },
@@ -95,7 +94,7 @@ async fn connect_to_any(
 }
 
 fn server_name(name: &Name) -> Result<ServerName<'static>, OriginError> {
-    ServerName::try_from(of_name(name)).map_err(|_| OriginError::NotAHostName)
+    ServerName::try_from(name.to_host()).map_err(|_| OriginError::NotAHostName)
 }
 
 /// The first addresses, IPv6 and IPv4 in turn.
@@ -149,7 +148,7 @@ impl OriginError {
 
     /// The error page, with the status that RFC 9209 section 2.3 recommends.
     fn page(&self, host: &Name, base: &Name) -> Response<Body> {
-        let [host, base] = [host, base].map(of_name);
+        let [host, base] = [host, base].map(Name::to_host);
         let show = format!("`djdns resolve _443._tcp.{base} TLSA` shows the record.");
         let (title, text) = match self {
             OriginError::NoUsableRecord => (

@@ -41,7 +41,7 @@ use super::{
 };
 use crate::{
     features::gateway::{
-        Destination, Lookup, WebName, host,
+        Destination, Lookup, WebName,
         limits::origins::{PROXY_RESPONSE_TIMEOUT, PROXY_TUNNEL_BUFFER_BYTES},
     },
     mutex::lock,
@@ -86,7 +86,7 @@ pub(super) async fn forward(mut request: Request<Incoming>, route: &Route<'_>) -
     }
     let addresses = route.addresses(&request);
     if addresses.is_service
-        && let Some(detour) = guard::detour(&request, &addresses, &host::of_name(&route.name.name))
+        && let Some(detour) = guard::detour(&request, &addresses, &route.name.name.to_host())
     {
         return detour;
     }
@@ -144,7 +144,7 @@ pub(super) async fn forward(mut request: Request<Incoming>, route: &Route<'_>) -
 
 impl Route<'_> {
     fn addresses(&self, request: &Request<Incoming>) -> Addresses {
-        let host = host::of_name(self.host);
+        let host = self.host.to_host();
         // The router has checked the host, but not that a request with an absolute URL repeats it in `Host`.
         let named = request.headers().get(header::HOST).and_then(|host| host.to_str().ok());
         let authority = request.uri().authority().map(http::uri::Authority::as_str).or(named);
@@ -155,7 +155,8 @@ impl Route<'_> {
     }
 
     fn is_web_name(&self, host: &str) -> bool {
-        host::name(host).is_some_and(|name| matches!(self.backend.look_up(&name), Lookup::Found(_)))
+        Name::from_host(host)
+            .is_some_and(|name| matches!(self.backend.look_up(&name), Lookup::Found(_)))
     }
 
     async fn connect(&self) -> Result<Box<dyn Stream>, Box<Response<Body>>> {
@@ -248,7 +249,7 @@ async fn join(visitor: OnUpgrade, server: OnUpgrade) {
 impl ProxyError {
     fn page(&self, host: &Name) -> Response<Body> {
         tracing::debug!(error = ?self, "a server behind the gateway gave no response");
-        let host = host::of_name(host);
+        let host = host.to_host();
         let text = match self {
             ProxyError::Timeout => {
                 let minutes = PROXY_RESPONSE_TIMEOUT.as_secs() / 60;

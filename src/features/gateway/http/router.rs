@@ -87,7 +87,7 @@ impl Router {
         };
         let target = match naming {
             Naming::Localhost => host::target(&host),
-            Naming::Plain => host::name(&host)
+            Naming::Plain => Name::from_host(&host)
                 .filter(|name| visitor.tls_name.as_ref().is_none_or(|tls| tls == name))
                 .filter(|name| self.backend.is_enabled(name))
                 .map(Target::Name),
@@ -302,7 +302,7 @@ fn no_service_worker() -> Response<Body> {
 
 /// The page for a name that leads nowhere.
 fn not_served(name: &Name, lookup: &Lookup) -> Response<Body> {
-    let name = host::of_name(name);
+    let name = name.to_host();
     let (status, title, text) = match lookup {
         Lookup::PageMissing { name: page, .. } => (
             StatusCode::GATEWAY_TIMEOUT,

@@ -13,7 +13,6 @@ use crate::{
         signing,
     },
     features::music::{
-        album::data,
         api::ProposedEntry,
         entries::{self, Entries},
         grouping::File,
@@ -23,7 +22,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::{
-        entry::{RecordSet, RecordSets},
+        entry::{RecordSet, RecordSets, data},
         name::{Name, Owner},
         rdata::Track,
         record::RecordType,

@@ -13,8 +13,9 @@ use crate::{
     control::plain_text::clean,
     features::music::{
         api::{AlbumRow, Albums, TrackRow},
-        search::{Query, fold},
+        search::Query,
     },
+    folding::fold,
 };
 
 /// Matches that an error lists (choice: half a screen).

@@ -5,30 +5,25 @@ use std::collections::{HashMap, HashSet};
 use crate::{
     api::change::{AlbumAction, AlbumChange, EntryChange, MusicChange, Totals},
     control::review::{ProposedAlbum, ProposedSong},
-    features::music::{
-        album::{MUSIC_TYPES, data},
-        library::{Release, Shelf, Song},
-    },
+    features::music::library::{Release, Shelf, Song},
     governance::Governance,
     id::Id,
     limits::{REVIEW_COVER_BYTES_MAX, REVIEW_PARTS_MAX, REVIEW_SONGS_MAX},
     page::{
+        entry::data,
         rdata::{Album, Track},
         record::RecordType,
     },
 };
-
-pub(crate) fn is_music(rtype: RecordType) -> bool {
-    MUSIC_TYPES.contains(&rtype)
-}
 
 /// The albums that these changes add, change and remove.
 pub(crate) fn of<'c>(
     page: &Governance,
     entries: impl Iterator<Item = &'c EntryChange>,
 ) -> MusicChange {
-    let entries: Vec<&EntryChange> =
-        entries.filter(|entry| entry.changed_types().into_iter().any(is_music)).collect();
+    let entries: Vec<&EntryChange> = entries
+        .filter(|entry| entry.changed_types().into_iter().any(RecordType::is_music))
+        .collect();
     let name = page.page().name();
     let before = entries.iter().filter_map(|one| Some((name, &one.owner, one.before.as_ref()?)));
     let before = Shelf::new(before);

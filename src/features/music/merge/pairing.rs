@@ -7,8 +7,8 @@ use crate::{
         album::{Item, ListedAlbum},
         details::{self, Place, VARIOUS_ARTISTS},
         grouping::{File, Slot, lead, slot},
-        search::fold,
     },
+    folding::fold,
     id::Id,
     page::rdata::Track,
 };

@@ -10,12 +10,13 @@ use std::{
 
 use crate::{
     client::{ClientError, Result},
+    console_server::limits::{UPLOAD_FILES_MAX, UPLOAD_PATH_BYTES_MAX},
     features::{
         agents::daemon::secrets,
         sites::{
             PathRefusal, check_path,
             layout::SourceFile,
-            limits::{SITE_BYTES_MAX, SITE_FILES_MAX},
+            limits::{SITE_BYTES_MAX, SITE_FILES_MAX, SITE_PATH_BYTES_MAX},
         },
     },
     os::file_system,
@@ -187,6 +188,10 @@ pub(super) fn changed() -> String {
      Run the command again when the folder is complete"
         .to_owned()
 }
+
+// The console can upload every site.
+const _: () = assert!(UPLOAD_FILES_MAX >= SITE_FILES_MAX as u64);
+const _: () = assert!(UPLOAD_PATH_BYTES_MAX >= SITE_PATH_BYTES_MAX);
 
 #[cfg(test)]
 mod tests {

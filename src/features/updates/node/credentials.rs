@@ -14,14 +14,14 @@ use zeroize::Zeroizing;
 use crate::{
     control::request::Failure,
     features::updates::{
-        Credential, credential,
+        credential,
         limits::{CREDENTIAL_TYPES_MAX, CREDENTIALS_MAX},
     },
     id::Id,
     limits::NOTE_BYTES_MAX,
     mutex::lock,
     node::{Node, name_keys::NameKey, sentence},
-    page::{codec, entry::Rdata, name::Name, record::RecordType},
+    page::{codec, credential::Credential, entry::Rdata, name::Name, record::RecordType},
     store::files,
 };
 

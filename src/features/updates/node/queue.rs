@@ -11,12 +11,10 @@ use tokio::sync::{
 
 use super::{Applied, Job};
 use crate::{
-    features::updates::{
-        Applying, Credential, Update, UpdateRefusal, Updates, limits::UPDATES_WAITING_MAX,
-    },
+    features::updates::{Applying, Update, UpdateRefusal, Updates, limits::UPDATES_WAITING_MAX},
     id::Id,
     node::Node,
-    page::{Page, name::Name},
+    page::{Page, credential::Credential, name::Name},
     runtime::{Spawner, spawn_blocking},
     store::files,
 };

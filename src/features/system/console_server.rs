@@ -2,11 +2,12 @@
 
 use std::{env, net::SocketAddr, path::Path};
 
+use super::client::asks;
 use crate::{
-    client::{self, Client, SystemOptions, session::DEFAULT},
+    client::{Client, SystemOptions, session::DEFAULT},
     console::{Machine, typed_line},
-    features::{gateway::host, system::client as machine},
     os::{autostart, platform::Platform},
+    page::name::Name,
 };
 
 /// The directories in which `sudo` finds a program on every distribution.
@@ -30,9 +31,9 @@ struct Setup {
 }
 
 /// `None` without a daemon, or if the machine's resolver is unknown.
-pub fn of(client: &mut Client) -> Option<Machine> {
+pub fn machine(client: &mut Client) -> Option<Machine> {
     let status = client.node_status().ok()?;
-    let (process, asks_djdns) = (status.daemon?, machine::asks(&status.dns)?);
+    let (process, asks_djdns) = (status.daemon?, asks(&status.dns)?);
     let options = SystemOptions::default();
     let has_port_53 =
         |address: &String| address.parse().is_ok_and(|address: SocketAddr| address.port() == 53);
@@ -47,9 +48,9 @@ pub fn of(client: &mut Client) -> Option<Machine> {
         other_port,
         has_resolved: client.system_status(&options).ok()?.manager == "systemd-resolved",
         restart: autostart::restart_command(process),
-        labels: labels.iter().map(host::of_name).collect(),
+        labels: labels.iter().map(Name::to_host).collect(),
     };
-    let https_labels = match client::status::https(client) {
+    let https_labels = match client.https_report() {
         Some(report) if asks_djdns => report.labels,
         _ => Vec::new(),
     };

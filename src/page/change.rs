@@ -1,0 +1,44 @@
+//! Changes of single records: those that a node is asked to make, and those that a comparison finds.
+
+use serde::{Deserialize, Serialize};
+
+use super::{name::Name, record::RecordType};
+
+/// How a file or a record differs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ChangeKind {
+    Added,
+    Changed,
+    Removed,
+}
+
+/// One change of a name's records (RFC 2136 section 2.5).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Change {
+    Add { name: Name, rtype: RecordType, ttl: u32, rdata: Vec<u8> },
+    DeleteSet(Name, RecordType),
+    DeleteName(Name),
+    DeleteRecord(Name, RecordType, Vec<u8>),
+}
+
+impl Change {
+    /// The name that it changes.
+    pub(crate) fn name(&self) -> &Name {
+        match self {
+            Change::Add { name, .. }
+            | Change::DeleteSet(name, _)
+            | Change::DeleteName(name)
+            | Change::DeleteRecord(name, ..) => name,
+        }
+    }
+
+    /// The type that it changes. None if it deletes all types.
+    pub(crate) fn rtype(&self) -> Option<RecordType> {
+        match self {
+            Change::Add { rtype, .. }
+            | Change::DeleteSet(_, rtype)
+            | Change::DeleteRecord(_, rtype, _) => Some(*rtype),
+            Change::DeleteName(_) => None,
+        }
+    }
+}
