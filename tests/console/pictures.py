@@ -1,4 +1,4 @@
-"""Writes docs/console-home.png and docs/console-votes.png: ann's console in the club of club.py. Needs root and Debian's apt.
+"""Writes docs/pictures: ann's console while she founds a club, and in the club of club.py. Needs root and Debian's apt.
 
     DJDNS=PROGRAM /usr/bin/python3 -B tests/console/pictures.py
 
@@ -17,7 +17,7 @@ import lab
 from club import LivedIn
 from people import HEIGHTS, Person
 
-DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
+PICTURES = pathlib.Path(__file__).resolve().parents[2] / "docs/pictures"
 FONTS = """<fontconfig>
     <dir>{folder}</dir>
     <alias binding="strong"><family>sans</family><prefer><family>Inter</family></prefer></alias>
@@ -35,7 +35,14 @@ def save(person, name, height):
     person.browser.command("Input.dispatchMouseEvent", type="mouseMoved", x=0, y=0)
     palette = "split[a][b];[a]palettegen[p];[b][p]paletteuse"
     shot = person.screenshot(name, whole=False)
-    subprocess.run(["ffmpeg", "-nostdin", "-loglevel", "error", "-y", "-i", shot, "-vf", palette, DOCS / f"console-{name}.png"], check=True)
+    subprocess.run(["ffmpeg", "-nostdin", "-loglevel", "error", "-y", "-i", shot, "-vf", palette, PICTURES / f"console-{name}.png"], check=True)
+
+
+def user_of(home):
+    home.environment["FONTCONFIG_FILE"] = f"{os.environ['SHOTS']}/fonts.conf"
+    person = Person(home)
+    person.browser.command("Emulation.setScrollbarsHidden", hidden=True)
+    return person
 
 
 if "LAB_SCRATCH" not in os.environ:
@@ -45,15 +52,35 @@ if "LAB_SCRATCH" not in os.environ:
         os.environ["SHOTS"] = folder
         lab.enter()
 
+ann = user_of(lab.Home("ann", "open", serve=None))
+ann.sees("Found a club")
+save(ann, "welcome", 348)
+
+ann.click("Found a club")
+for label, text in (("Name of the club", "ourclub"), ("Your name", "ann"), ("Number of friends", "4")):
+    ann.type(label, text)
+ann.click("Found the club")
+ann.click("Copy the invitation")
+lab.Home("ben").run("join", ann.clipboard(), "--name", "ben")
+ann.sees("ben asks to join")
+# Loading the view again removes the notes about the founding.
+ann.click("Home")
+ann.click("Invite")
+ann.sees("ben asks to join")
+save(ann, "invite", 680)
+ann.leave()
+
 club = LivedIn()
-club.ann.environment["FONTCONFIG_FILE"] = f"{os.environ['SHOTS']}/fonts.conf"
-ann = Person(club.ann)
-ann.browser.command("Emulation.setScrollbarsHidden", hidden=True)
+ann = user_of(club.ann)
 # Fewer waiting proposals leave space for the rest of Home.
 for proposal in ("delete", "params", "participant"):
     club.ann.run("vote", "ourclub", club.open[proposal])
 ann.go()
 save(ann, "home", 922)
+
+ann.go("page?id=ourclub")
+ann.sees("Add a name")
+save(ann, "names", 720)
 
 ann.look(theme="dark")
 ann.go("inbox")

@@ -1,4 +1,4 @@
-//! Five friends in five homes found a page with default settings, as docs/founding.md tells it (G14).
+//! Five friends found a page with default settings, as tests/cli/five-homes.md tells it (G14).
 
 use std::{
     collections::BTreeMap,
@@ -56,7 +56,7 @@ fn five_friends_found_a_page_as_documented() {
         story.nodes.insert((*name).to_owned(), node);
     }
     let mut waiting: BTreeMap<&str, Child> = BTreeMap::new();
-    let (document, mut has_ended) = (story::document("docs/founding.md"), false);
+    let (document, mut has_ended) = (story::document("tests/cli/five-homes.md"), false);
     for step in story::blocks(&document).flat_map(|(steps, _)| steps) {
         let ann = &story.nodes["ann"];
         match (step.who, step.text) {
