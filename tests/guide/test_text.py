@@ -1,0 +1,64 @@
+"""What can be checked without running the story: no block escapes the tests, and every command and picture exists."""
+
+import functools
+import re
+import subprocess
+
+import lab
+from reader import GUIDE, README, ROOT, passages
+
+
+@functools.cache
+def help_of(*words):
+    return subprocess.run(["djdns", *words, "--help"], capture_output=True, text=True, check=True).stdout
+
+
+def unknown_words(command):
+    """The subcommands and options in `djdns COMMAND` that the help does not list."""
+    path, unknown = [], []
+    for word in command.split():
+        text = help_of(*path)
+        subcommands = re.findall(r"(?m)^  ([a-z][a-z-]*)  ", text)
+        if word in subcommands:
+            path.append(word)
+        elif word.startswith("--"):
+            unknown += [] if re.search(rf"{word}\b(?!-)", text) else [word]
+        elif word == "ourclub" and path == ["propose"]:
+            path.append(word)
+        elif word.islower() and re.search(r"(?m)^Usage: .*(<COMMAND>|\[COMMAND\])$", text):
+            unknown.append(word)
+    return unknown
+
+
+class Text(lab.Test):
+    def test_every_page_is_read_and_links_to_the_next(self):
+        self.assertCountEqual(GUIDE, (ROOT / "docs/guide").glob("*.md"))
+        for page, following in zip(GUIDE, GUIDE[1:]):
+            self.assertIn(f"]({following.name})", page.read_text().splitlines()[-1], page)
+
+    def test_every_block_is_run_or_has_a_reason(self):
+        for page in (README, *GUIDE):
+            self.assertEqual([passage.place for passage in passages(page) if not passage.kind], [])
+            prose = re.sub(r"(?ms)^```.*?^```", "", page.read_text())
+            self.assertEqual(re.findall(r"(?m)^(?: {4}|\t| +```|~~~).*", prose), [], f"{page} has a block that is not read")
+
+    def test_the_help_knows_every_command(self):
+        for page in (README, *GUIDE):
+            commands = re.findall(r"`djdns ([^`]+)`", page.read_text())
+            for passage in passages(page):
+                if passage.kind == "not run":
+                    commands += re.findall(r'djdns(?:\)")? (.*)', passage.block)
+            for command in commands:
+                self.assertEqual(unknown_words(command), [], f"{page}: djdns {command}")
+
+    def test_a_wrong_command_is_noticed(self):
+        for command, word in (("fund ourclub", "fund"), ("system enable --splat", "--splat"), ("propose ourclub sit www", "sit")):
+            self.assertIn(word, unknown_words(command))
+
+    def test_every_picture_exists_and_is_described(self):
+        for page in (README, *GUIDE):
+            for description, file in re.findall(r"!\[(.*?)\]\((.*?)\)", page.read_text()):
+                self.assertTrue(description and (page.parent / file).is_file(), f"{page}: {file}")
+
+
+lab.main()
