@@ -15,6 +15,7 @@ use crate::{
     id::{Id, Kind},
     key::{KeyRefusal, PublicKey, RawKey, SecretKey, Signature, WrongSignature},
     limits::*,
+    octets,
     page::{
         codec::{self, CodecRefusal},
         entry::Rdata,
@@ -114,7 +115,7 @@ impl Beacon {
             return Err(BeaconRefusal::ManyAddresses(addresses.len()));
         }
         check_addresses(addresses)?;
-        let addresses = addresses.iter().map(raw_address).collect();
+        let addresses = addresses.iter().map(|at| Rdata(octets::of_socket(*at).into())).collect();
         let body = codec::encode(&RawBeacon { key: key.public().raw(), addresses, expires });
         let signature = key.sign(Kind::Beacon, &Id::ZERO, &body);
         let bytes = codec::encode(&Signed { body: Rdata(body.into()), signature });
@@ -228,8 +229,10 @@ impl Inner {
         if addresses.len() > BEACON_ADDRESSES_MAX {
             return Err(BeaconRefusal::ManyAddresses(addresses.len()));
         }
-        let addresses: Vec<SocketAddr> =
-            addresses.iter().map(|raw| read_address(&raw.0)).collect::<Result<_, _>>()?;
+        let read = |Rdata(raw): &Rdata| {
+            octets::to_socket(raw).ok_or(BeaconRefusal::AddressLength(raw.len()))
+        };
+        let addresses: Vec<SocketAddr> = addresses.iter().map(read).collect::<Result<_, _>>()?;
         check_addresses(&addresses)?;
         let (key, bytes) = (PublicKey::admit(key)?, bytes.to_vec());
         Ok((Inner { key, addresses, expires, bytes }, signed))
@@ -267,23 +270,6 @@ fn is_reachable(address: &SocketAddr) -> bool {
 /// IPv4 address as IPv4.
 fn plain(address: &SocketAddr) -> SocketAddr {
     SocketAddr::new(address.ip().to_canonical(), address.port())
-}
-
-fn raw_address(address: &SocketAddr) -> Rdata {
-    let port = address.port().to_be_bytes();
-    let raw = match address.ip() {
-        IpAddr::V4(ip) => [&ip.octets()[..], &port].concat(),
-        IpAddr::V6(ip) => [&ip.octets()[..], &port].concat(),
-    };
-    Rdata(raw.into())
-}
-
-fn read_address(raw: &[u8]) -> Result<SocketAddr, BeaconRefusal> {
-    let wrong = BeaconRefusal::AddressLength(raw.len());
-    let (octets, port) = raw.split_last_chunk::<2>().ok_or(wrong.clone())?;
-    let v4 = <[u8; 4]>::try_from(octets).map(IpAddr::from);
-    let ip = v4.or_else(|_| <[u8; 16]>::try_from(octets).map(IpAddr::from));
-    Ok(SocketAddr::new(ip.map_err(|_| wrong)?, u16::from_be_bytes(*port)))
 }
 
 #[cfg(test)]

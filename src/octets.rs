@@ -1,6 +1,33 @@
-//! Compares, copies and prefetches short strings of octets.
+//! Compares, copies and prefetches short strings of octets, and converts addresses to and from them.
 //!
 //! Names and records have some dozen octets. A call of `memcmp` or `memcpy` costs more than moving whole words.
+
+use std::net::{IpAddr, SocketAddr};
+
+/// The 4 or 16 octets of an address.
+pub(crate) fn of_ip(ip: IpAddr) -> Vec<u8> {
+    match ip {
+        IpAddr::V4(ip) => ip.octets().to_vec(),
+        IpAddr::V6(ip) => ip.octets().to_vec(),
+    }
+}
+
+/// Reads an address of 4 or 16 octets.
+pub(crate) fn to_ip(octets: &[u8]) -> Option<IpAddr> {
+    let v4 = <[u8; 4]>::try_from(octets).map(IpAddr::from);
+    v4.or_else(|_| <[u8; 16]>::try_from(octets).map(IpAddr::from)).ok()
+}
+
+/// The octets of an address, followed by two octets of the port.
+pub(crate) fn of_socket(address: SocketAddr) -> Vec<u8> {
+    [&of_ip(address.ip())[..], &address.port().to_be_bytes()].concat()
+}
+
+/// Reads an address and a port from 6 or 18 octets.
+pub(crate) fn to_socket(octets: &[u8]) -> Option<SocketAddr> {
+    let (ip, port) = octets.split_last_chunk()?;
+    Some(SocketAddr::new(to_ip(ip)?, u16::from_be_bytes(*port)))
+}
 
 /// Whether two strings are equal.
 #[inline(always)]

@@ -12,11 +12,11 @@ use std::{
 
 use data_encoding::BASE32_NOPAD;
 
-use super::{is_reachable, raw_address, read_address};
+use super::is_reachable;
 use crate::{
     id::Id,
     limits::{INTRODUCERS_WANTED, INVITATION_BYTES_MAX, INVITATION_DHT_NODES},
-    pasted,
+    octets, pasted,
 };
 
 const HEAD: &str = "VIA:";
@@ -44,7 +44,8 @@ impl Hints {
             |address: &SocketAddr| if address.is_ipv4() { INTRODUCER_V4 } else { INTRODUCER_V6 };
         let introducers = self.introducers.iter().map(|address| (kind(address), *address));
         let rows = introducers.chain(self.dht_nodes.iter().map(|node| (DHT_NODE, (*node).into())));
-        rows.flat_map(|(kind, address)| [&[kind], &raw_address(&address).0[..]].concat()).collect()
+        rows.flat_map(|(kind, address)| [&[kind], &octets::of_socket(address)[..]].concat())
+            .collect()
     }
 
     /// Parses addresses up to the first unknown kind, and keeps as many as a node writes.
@@ -54,7 +55,7 @@ impl Hints {
             let length = if *kind == INTRODUCER_V6 { 18 } else { 6 };
             let Some((octets, rest)) = rest.split_at_checked(length) else { break };
             bytes = rest;
-            match read_address(octets).ok().filter(is_reachable) {
+            match octets::to_socket(octets).filter(is_reachable) {
                 Some(SocketAddr::V4(node)) if *kind == DHT_NODE => hints.dht_nodes.push(node),
                 address => hints.introducers.extend(address),
             }

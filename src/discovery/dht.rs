@@ -16,6 +16,7 @@ use crate::{
     id::Id,
     key::{PublicKey, SecretKey},
     limits::DOORBELL_NODES,
+    octets,
 };
 
 pub mod agenda;
@@ -261,7 +262,7 @@ fn each_peer_once(order: Id, mut found: impl FnMut(SocketAddr)) -> impl FnMut(&B
     let mut seen = BTreeSet::new();
     move |body| {
         let mut new: Vec<SocketAddr> = body.peers().filter(|peer| seen.insert(*peer)).collect();
-        new.sort_by_cached_key(|peer| Id::hash(&[order.as_bytes(), &krpc::write_address(*peer)]));
+        new.sort_by_cached_key(|peer| Id::hash(&[order.as_bytes(), &octets::of_socket(*peer)]));
         new.into_iter().for_each(&mut found);
     }
 }
@@ -295,7 +296,7 @@ mod tests {
 
     #[test]
     fn sorted_results_are_shuffled() {
-        let peer = |n| krpc::write_address(SocketAddr::new([192, 0, 2, n].into(), 1)).into();
+        let peer = |n| octets::of_socket(SocketAddr::new([192, 0, 2, n].into(), 1)).into();
         let body = Body { values: Some((1..=100).map(peer).collect()), ..Body::default() };
         let mut found = Vec::new();
         let mut pass_on = each_peer_once(Id::ZERO, |address| found.push(address));

@@ -16,6 +16,7 @@ use serde::Deserialize;
 use super::address_table::AddressTable;
 use crate::{
     limits::OWN_REVERSE_NAMES_MAX,
+    octets,
     page::{name::Name, record::RecordType},
 };
 
@@ -423,11 +424,7 @@ impl Overrides {
 }
 
 fn octets(addresses: &[&IpAddr]) -> Vec<Vec<u8>> {
-    let octets = |address: &&IpAddr| match address {
-        IpAddr::V4(ip) => ip.octets().to_vec(),
-        IpAddr::V6(ip) => ip.octets().to_vec(),
-    };
-    addresses.iter().map(octets).collect()
+    addresses.iter().map(|address| octets::of_ip(**address)).collect()
 }
 
 /// The reverse name of an address (RFC 1035 section 3.5, RFC 3596 section 2.5).

@@ -4,7 +4,7 @@ use std::{fmt, net::IpAddr};
 
 use imbl::OrdMap;
 
-use crate::key::PublicKey;
+use crate::{key::PublicKey, octets};
 
 /// The source of something that waits, for quotas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,19 +54,16 @@ impl Source {
     pub fn octets(self) -> Vec<u8> {
         match self {
             Source::Local => Vec::new(),
-            Source::Address(IpAddr::V4(address)) => address.octets().to_vec(),
-            Source::Address(IpAddr::V6(address)) => address.octets().to_vec(),
+            Source::Address(address) => octets::of_ip(address),
         }
     }
 
     /// Reads such octets. `None` if they are no address.
     pub fn read(octets: &[u8]) -> Option<Source> {
-        let v4 = <[u8; 4]>::try_from(octets).map(IpAddr::from);
-        let address = v4.or_else(|_| <[u8; 16]>::try_from(octets).map(IpAddr::from));
-        match address {
-            _ if octets.is_empty() => Some(Source::Local),
-            Ok(address) => Some(Source::Address(address)),
-            Err(_) => None,
+        if octets.is_empty() {
+            Some(Source::Local)
+        } else {
+            octets::to_ip(octets).map(Source::Address)
         }
     }
 }

@@ -24,6 +24,7 @@ use crate::{
     id::Id,
     limits::{LOST_ADDRESS_LIFE, LOST_ADDRESSES_MAX, LOST_NAMES_LISTED},
     mutex::lock,
+    octets,
     page::{entry::RecordSets, name::Owner, record::RecordType},
     store::files,
     sync::Group,
@@ -275,10 +276,7 @@ pub(crate) fn outdated_names(node: &Node) -> Vec<OutdatedName> {
 /// The addresses in the A and AAAA records of an entry.
 pub(crate) fn in_records(sets: &RecordSets) -> impl Iterator<Item = IpAddr> {
     let sets = sets.iter().filter(|set| ADDRESS_TYPES.contains(&set.rtype));
-    sets.flat_map(|set| &set.rdata).filter_map(|data| {
-        let ipv4 = <[u8; 4]>::try_from(&*data.0).map(IpAddr::from);
-        ipv4.or_else(|_| <[u8; 16]>::try_from(&*data.0).map(IpAddr::from)).ok()
-    })
+    sets.flat_map(|set| &set.rdata).filter_map(|data| octets::to_ip(&data.0))
 }
 
 #[cfg(test)]

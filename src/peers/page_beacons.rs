@@ -7,6 +7,7 @@ use crate::{
     dns::{Answer, answer::Part, query_name::QueryName},
     id::Id,
     node::{Node, select::locate},
+    octets,
     page::{
         name::{Name, Owner},
         record::RecordType,
@@ -41,7 +42,8 @@ pub(super) fn addresses_at_name(node: &Node, name: &Name) -> Result<Vec<IpAddr>,
             return Err(outside.to_name());
         }
         let parts = answer.answer.iter().filter(|part| part.rtype == rtype);
-        addresses.extend(parts.flat_map(Part::iter).filter_map(|record| ip(record.rdata)));
+        addresses
+            .extend(parts.flat_map(Part::iter).filter_map(|record| octets::to_ip(record.rdata)));
     }
     Ok(addresses)
 }
@@ -52,10 +54,4 @@ pub(super) fn beacons_at_name(node: &Node, name: &Name) -> Vec<Beacon> {
     let found = locate(node, &view, name);
     let verified = &mut node.verified();
     found.map_or_else(Vec::new, |(page, owner)| beacons_at(&page, &owner, verified))
-}
-
-/// The address in an A or AAAA record.
-fn ip(data: &[u8]) -> Option<IpAddr> {
-    let v4 = <[u8; 4]>::try_from(data).map(IpAddr::from);
-    v4.or_else(|_| <[u8; 16]>::try_from(data).map(IpAddr::from)).ok()
 }

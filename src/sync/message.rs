@@ -4,7 +4,7 @@
 //! standing of a node. All other data travels in answers. Statements, seals, proofs, trie parts and beacons are opaque
 //! bytes here, parsed by their own modules.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
@@ -13,6 +13,7 @@ use crate::{
     governance::rounds::messages::RoundMessages,
     id::Id,
     limits::*,
+    octets,
     page::{
         codec::{self, CodecRefusal, tagged},
         entry::Rdata,
@@ -47,7 +48,7 @@ pub enum MessageRefusal {
 }
 
 /// The standing of a node on a page: its newest seal and its open set.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Standing {
     pub page: Id,
     pub height: u64,
@@ -240,22 +241,13 @@ tagged! {
 impl Address {
     /// Converts an address. IPv4-mapped IPv6 becomes IPv4.
     pub fn of(address: SocketAddr) -> Address {
-        let octets: Box<[u8]> = match address.ip().to_canonical() {
-            IpAddr::V4(ip) => Box::from(ip.octets()),
-            IpAddr::V6(ip) => Box::from(ip.octets()),
-        };
-        Address { ip: Rdata(octets), port: address.port() }
+        let ip = octets::of_ip(address.ip().to_canonical());
+        Address { ip: Rdata(ip.into()), port: address.port() }
     }
 
     /// The address; none if the number of octets is wrong, which [`Notice::decode`] refuses.
     pub fn read(&self) -> Option<SocketAddr> {
-        let octets = &self.ip.0[..];
-        let ip = match octets.len() {
-            4 => IpAddr::from(<[u8; 4]>::try_from(octets).ok()?),
-            16 => IpAddr::from(<[u8; 16]>::try_from(octets).ok()?),
-            _ => return None,
-        };
-        Some(SocketAddr::new(ip, self.port))
+        Some(SocketAddr::new(octets::to_ip(&self.ip.0)?, self.port))
     }
 }
 

@@ -39,13 +39,14 @@ pub(crate) fn run(bytes: &[u8]) {
 
 #[cfg(test)]
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
-    use super::krpc::{Body, write_address};
+    use super::krpc::Body;
+    use crate::octets;
     let from = SocketAddr::from(([198, 51, 100, 7], 6881));
     let item = Item::sign(&crate::key::SecretKey::from_seed(&[1; 32]), b"salt", 1, b"value");
     let body = item.write(Body {
         id: Some([2; 20].into()),
-        nodes: Some([vec![3; 20], write_address(from)].concat().into()),
-        values: Some(vec![write_address(from).into()]),
+        nodes: Some([vec![3; 20], octets::of_socket(from)].concat().into()),
+        values: Some(vec![octets::of_socket(from).into()]),
         token: Some(b"token".to_vec().into()),
         ..Body::default()
     });

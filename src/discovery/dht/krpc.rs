@@ -8,7 +8,7 @@ use serde_bencode::value::Value;
 use serde_bytes::{ByteArray, ByteBuf};
 
 use super::routing::{Contact, Key};
-use crate::key::SecretKey;
+use crate::{key::SecretKey, octets};
 
 /// Nested lists and dictionaries in a message (choice: the deepest known message has 3).
 const DEPTH_MAX: usize = 8;
@@ -86,7 +86,7 @@ impl Message {
 
     /// The response to a query that came from `from`, or an error with its code.
     pub fn reply(t: ByteBuf, from: SocketAddr, result: Result<Body, (i64, &str)>) -> Message {
-        let message = Message { t, ip: Some(write_address(from).into()), ..Message::default() };
+        let message = Message { t, ip: Some(octets::of_socket(from).into()), ..Message::default() };
         match result {
             Ok(body) => Message { y: "r".to_owned(), r: Some(body), ..message },
             Err((code, text)) => {
@@ -175,25 +175,13 @@ impl Item {
     }
 }
 
-/// Encodes an address in 6 or 18 octets.
-pub(crate) fn write_address(address: SocketAddr) -> Vec<u8> {
-    let ip = match address.ip() {
-        IpAddr::V4(ip) => ip.octets().to_vec(),
-        IpAddr::V6(ip) => ip.octets().to_vec(),
-    };
-    [&ip[..], &address.port().to_be_bytes()].concat()
-}
-
 /// Parses an address of 6 or 18 octets. `None` if no node can have it.
 pub(crate) fn read_address(octets: &[u8]) -> Option<SocketAddr> {
-    let (ip, port) = octets.split_last_chunk()?;
-    let ip = match <[u8; 4]>::try_from(ip) {
-        Ok([0, ..] | [255, 255, 255, 255]) => return None,
-        Ok(ip) => IpAddr::from(ip),
-        Err(_) => IpAddr::from(<[u8; 16]>::try_from(ip).ok()?),
-    };
-    let port = u16::from_be_bytes(*port);
-    (port != 0 && !ip.is_unspecified() && !ip.is_multicast()).then(|| SocketAddr::new(ip, port))
+    octets::to_socket(octets).filter(|address| {
+        let ip = address.ip();
+        let is_reserved = matches!(ip, IpAddr::V4(ip) if ip.octets()[0] == 0 || ip.is_broadcast());
+        address.port() != 0 && !is_reserved && !ip.is_unspecified() && !ip.is_multicast()
+    })
 }
 
 /// Whether bencoded bytes are nested at most [`DEPTH_MAX`] deep. The parser recurses without a limit.

@@ -5,12 +5,13 @@ use std::{net::SocketAddr, num::NonZeroUsize};
 use lru::LruCache;
 
 use super::{
-    krpc::{Body, Item, write_address},
+    krpc::{Body, Item},
     routing::{Key, RoutingTable},
 };
 use crate::{
     id::Id,
     limits::*,
+    octets,
     rate_limiter::{Rate, RateLimiter},
 };
 
@@ -58,7 +59,8 @@ impl Server {
         let key = query.info_hash.or(query.target).map(|key| *key);
         let with_nodes = |key: &Key| {
             let closest = table.closest(key, false).into_iter();
-            let nodes = closest.flat_map(|node| [node.id.to_vec(), write_address(node.address)]);
+            let nodes =
+                closest.flat_map(|node| [node.id.to_vec(), octets::of_socket(node.address)]);
             Body { nodes: Some(nodes.flatten().collect::<Vec<u8>>().into()), ..own.clone() }
         };
         let token = Some(tokens[0].clone().into());
@@ -90,12 +92,12 @@ impl Server {
         let life = DHT_ANNOUNCEMENT_LIFE.as_millis() as u64;
         let rows = self.announced.peek(key).into_iter().flatten();
         let fresh = rows.filter(|(_, at)| now < at + life);
-        let values: Vec<_> = fresh.map(|(address, _)| write_address(*address).into()).collect();
+        let values: Vec<_> = fresh.map(|(address, _)| octets::of_socket(*address).into()).collect();
         Body { values: (!values.is_empty()).then_some(values), ..body }
     }
 
     fn token(&self, from: SocketAddr, period: u64) -> Vec<u8> {
-        let ip = write_address(SocketAddr::new(from.ip(), 0));
+        let ip = octets::of_socket(SocketAddr::new(from.ip(), 0));
         let parts = [self.secret.as_bytes(), &ip[..], &period.to_be_bytes()];
         Id::hash(&parts).as_bytes()[..8].to_vec()
     }

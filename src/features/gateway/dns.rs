@@ -19,6 +19,7 @@ use crate::{
     },
     id::Id,
     limits::CNAME_CHAIN_MAX,
+    octets,
     page::{
         apex,
         name::Name,
@@ -78,15 +79,10 @@ fn origin(view: &View, name: &QueryName, target: &QueryName) -> Option<Lookup> {
     let mut addresses = Vec::new();
     for rtype in [RecordType::A, RecordType::AAAA] {
         let answer = Answer::look_up(view, target, rtype);
-        addresses.extend(data_of(&answer, rtype).filter_map(address));
+        addresses.extend(data_of(&answer, rtype).filter_map(octets::to_ip));
     }
     (!addresses.is_empty())
         .then(|| found(view, name, Destination::Origin(Origin { addresses, tlsa })))
-}
-
-fn address(rdata: &[u8]) -> Option<IpAddr> {
-    let v4 = <[u8; 4]>::try_from(rdata).map(IpAddr::from);
-    v4.or_else(|_| <[u8; 16]>::try_from(rdata).map(IpAddr::from)).ok()
 }
 
 /// The data of an answer's records of one type.

@@ -2,10 +2,7 @@
 //!
 //! Failed attempts are not stored, so all nodes may be tried again after a restart.
 
-use std::{
-    collections::BTreeSet,
-    net::{IpAddr, SocketAddr},
-};
+use std::{collections::BTreeSet, net::SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
@@ -14,6 +11,7 @@ use crate::{
     beacon::{Beacon, BeaconRefusal},
     key::{KeyRefusal, PublicKey, RawKey},
     limits::*,
+    octets,
     page::{
         codec::{self, CodecRefusal},
         entry::Rdata,
@@ -153,21 +151,11 @@ fn row(key: &PublicKey, known: &Known) -> NodeRow {
 
 /// 4 or 16 octets and two of the port.
 fn raw(address: &SocketAddr) -> Rdata {
-    let port = address.port().to_be_bytes();
-    let octets = match address.ip().to_canonical() {
-        IpAddr::V4(ip) => [&ip.octets()[..], &port].concat(),
-        IpAddr::V6(ip) => [&ip.octets()[..], &port].concat(),
-    };
-    Rdata(octets.into())
+    Rdata(octets::of_socket((address.ip().to_canonical(), address.port()).into()).into())
 }
 
 fn address(raw: &Rdata) -> Result<SocketAddr, BookRefusal> {
-    let wrong = BookRefusal::Address(raw.0.len());
-    let Some((octets, port)) = raw.0.split_last_chunk::<2>() else { return Err(wrong) };
-    let port = u16::from_be_bytes(*port);
-    let v4 = <[u8; 4]>::try_from(octets).map(IpAddr::from).ok();
-    let ip = v4.or_else(|| <[u8; 16]>::try_from(octets).map(IpAddr::from).ok());
-    ip.map(|ip| SocketAddr::new(ip, port)).ok_or(wrong)
+    octets::to_socket(&raw.0).ok_or(BookRefusal::Address(raw.0.len()))
 }
 
 fn number(how: How) -> u8 {

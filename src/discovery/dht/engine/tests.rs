@@ -1,10 +1,7 @@
 //! Engines that exchange datagrams in memory.
 
 use super::*;
-use crate::{
-    discovery::dht::krpc::{Item, write_address},
-    key::SecretKey,
-};
+use crate::{discovery::dht::krpc::Item, key::SecretKey, octets};
 
 const KEY: Key = [7; 20];
 
@@ -182,8 +179,8 @@ fn responses_lead_only_where_the_node_may_go() {
     let [Output::Send(_, query)] = &engine.advance(0)[..] else { panic!("one query") };
     let named = ["127.0.0.1:31417", "192.168.1.1:31417", "11.0.0.7:6881", "11.0.0.8:31417"];
     let named: [SocketAddr; 4] = named.map(|text| text.parse().unwrap());
-    let nodes = Some(named.map(|at| [&KEY[..], &write_address(at)].concat()).concat().into());
-    let values = Some(named.map(|at| write_address(at).into()).into());
+    let nodes = Some(named.map(|at| [&KEY[..], &octets::of_socket(at)].concat()).concat().into());
+    let values = Some(named.map(|at| octets::of_socket(at).into()).into());
     let body = Body { id: Some([1; 20].into()), nodes, values, ..Body::default() };
     let reply = Message::reply(Message::decode(query).unwrap().t, address(0), Ok(body));
     engine.receive(&reply.encode(), address(1), 1);
