@@ -7,7 +7,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    net::UdpSocket,
+    net::{SocketAddr, UdpSocket},
     sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, Weak, mpsc},
     thread::JoinHandle,
     time::Duration,
@@ -320,6 +320,16 @@ impl Shared {
 
     pub(crate) fn network(&self) -> Option<&Network> {
         self.network.get()
+    }
+
+    /// The connected peers.
+    pub(crate) fn connected_peers(&self) -> Vec<network::PeerLook> {
+        self.network().map(Network::peers).unwrap_or_default()
+    }
+
+    /// The addresses on which this node listens for peers.
+    pub(crate) fn listen_addresses(&self) -> Vec<SocketAddr> {
+        self.network().map(Network::addresses).unwrap_or_default()
     }
 
     /// Whether no peer is connected.

@@ -1,4 +1,4 @@
-//! Writes counts, sizes and percentages in messages.
+//! Writes counts, lists, sizes and percentages in messages.
 
 use std::fmt::Display;
 
@@ -10,6 +10,11 @@ pub(crate) fn agree<'a>(count: impl TryInto<u8>, singular: &'a str, plural: &'a 
 /// Formats a count with a noun that takes `s` in the plural: `1 page`, `2 pages`.
 pub(crate) fn counted<N: TryInto<u8> + Display + Copy>(count: N, noun: &str) -> String {
     format!("{count} {noun}{}", agree(count, "", "s"))
+}
+
+/// The items with a separator between them.
+pub(crate) fn joined(items: impl IntoIterator<Item: Display>, separator: &str) -> String {
+    items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(separator)
 }
 
 /// A number of bytes, in a unit that people can compare.

@@ -117,6 +117,12 @@ pub(crate) async fn run_limited<T: Send + 'static>(
     .await
 }
 
+/// The message of a panic.
+pub(crate) fn panic_message(panic: &(dyn std::any::Any + Send)) -> &str {
+    let text = panic.downcast_ref::<&str>().copied();
+    text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("no message")
+}
+
 #[cfg(test)]
 mod tests {
     use std::{sync::mpsc, time::Duration};

@@ -6,6 +6,12 @@ pub mod quorum;
 pub mod review;
 pub mod sentence;
 
+/// A text with its first letter in upper case.
+pub(crate) fn capitalized(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
+}
+
 /// Cuts a long text, and adds its length.
 pub fn shortened(text: String, chars: usize) -> String {
     match text.char_indices().nth(chars) {

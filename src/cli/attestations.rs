@@ -14,7 +14,7 @@ use crate::{
         report::{CandidateReport, Contradiction, FieldReport, VoiceReport},
         request::PageSelector,
     },
-    plural::padded_percent,
+    plural::{joined, padded_percent},
     time::date,
 };
 
@@ -105,12 +105,11 @@ fn attestation_line(voice: &VoiceReport, known: &Acquaintances) -> String {
 
 fn contradicted(contradiction: &Contradiction) -> String {
     let seal = |(height, seal): &(u64, String)| format!("{} at height {height}", short(seal));
-    let seals: Vec<String> = contradiction.seals.iter().map(seal).collect();
     format!(
         "- {} contradicted itself at {}: it confirmed {}. A copy of its key may be in use\n",
         contradiction.node,
         date(contradiction.time),
-        seals.join(" and ")
+        joined(contradiction.seals.iter().map(seal), " and ")
     )
 }
 

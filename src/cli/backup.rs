@@ -12,9 +12,8 @@ use serde::Serialize;
 use crate::{
     cli::{
         context::Context,
-        output::{self, Paint},
-        stats,
-        table::{Table, text},
+        output, stats,
+        table::{Table, label, text},
     },
     client::{BackupContents, BackupOptions, ClientError, Result, keys::ring::Keyring},
     limits::BACKUP_CHUNK_BYTES,
@@ -107,7 +106,7 @@ impl Contents {
             ("people", self.people.to_string()),
             ("keys", keys),
         ] {
-            table.row([text(what).painted(Paint::Dim), text(value)]);
+            table.row([label(what), text(value)]);
         }
         table
     }

@@ -6,10 +6,10 @@ use serde::Serialize;
 use super::{
     args,
     context::Context,
-    output::{self, Paint},
+    output,
     propose::{self, Casting},
     qr,
-    table::{Table, text},
+    table::{Table, label, text},
 };
 use crate::{
     client::{ClientError, DecodedBeacon, Result},
@@ -135,9 +135,7 @@ fn decode(context: &Context, text: &str) -> Result<()> {
 
 fn table(decoded: &Decoded) -> Table {
     let mut table = Table::new(["", ""]);
-    let mut row = |what: &str, value: &str| {
-        table.row([text(what).painted(Paint::Dim), text(value)]);
-    };
+    let mut row = |what: &str, value: &str| table.row([label(what), text(value)]);
     row("form", decoded.form);
     row("short", &decoded.short);
     decoded.key.iter().for_each(|key| row("node", key));

@@ -12,7 +12,7 @@ use serde::Serialize;
 use super::{
     context::Context,
     output::{self, Paint},
-    table::{Table, text},
+    table::{Table, label, text},
 };
 use crate::client::{ClientError, Identity, Passphrase, Result, keys::ring::Keyring};
 
@@ -217,7 +217,7 @@ fn show(context: &Context, key: &Identity) -> Result<()> {
         ("encrypted", encrypted),
         ("file", &*shown.file),
     ] {
-        table.row([text(what).painted(Paint::Dim), text(value)]);
+        table.row([label(what), text(value)]);
     }
     output::print(&table.render(context.style))
 }

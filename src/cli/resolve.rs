@@ -6,7 +6,7 @@ use super::{
     args,
     context::Context,
     output::{self, Paint, Style, clean},
-    table::{Table, text},
+    table::{Table, label, text},
 };
 use crate::{
     client::{self, ClientError, ResponseCode, Result, text::short},
@@ -107,9 +107,7 @@ fn page_text(step: &PageStep, style: Style, with_seal: bool) -> String {
     let mut out = style.paint(Paint::Bold, &clean(&step.name)) + "\n";
 
     let mut table = Table::new(["", "", ""]);
-    let mut row = |what: &str, value: String| {
-        table.row([text(""), text(what).painted(Paint::Dim), text(value)]);
-    };
+    let mut row = |what: &str, value: String| table.row([text(""), label(what), text(value)]);
     row("page", short(&step.page_id));
     if with_seal {
         row("seal", format!("{} at height {}", short(&step.seal), step.height));

@@ -149,6 +149,11 @@ pub fn text(text: impl ToString) -> Cell {
     Cell { text, short: None, paint: Paint::Plain, right: false }
 }
 
+/// A cell that says what the value beside it is.
+pub fn label(what: &str) -> Cell {
+    text(what).painted(Paint::Dim)
+}
+
 /// A cell with a key, which a narrow terminal shows in its short form.
 pub fn key(key: &str, short: &str) -> Cell {
     Cell { short: Some(clean(short)), ..text(key) }

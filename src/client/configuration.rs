@@ -138,12 +138,10 @@ fn report(
         row(&format!("rules.\"{}\"", suffix.0), texts(servers), &config.origin());
     }
     for (page, servers) in &config.public {
-        let servers = servers.0.iter().map(ToString::to_string).collect();
-        row(&format!("public.\"{}\"", page.0), servers, &config.origin());
+        row(&format!("public.\"{}\"", page.0), texts(&servers.0), &config.origin());
     }
     for (name, addresses) in &config.overrides {
-        let addresses = addresses.0.iter().map(ToString::to_string).collect();
-        row(&format!("overrides.\"{}\"", name.0), addresses, &config.origin());
+        row(&format!("overrides.\"{}\"", name.0), texts(&addresses.0), &config.origin());
     }
     let hosts = config.hosts.unwrap_or(true);
     row("hosts", vec![hosts.to_string()], &origin(config.hosts.is_some()));

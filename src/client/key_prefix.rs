@@ -11,6 +11,7 @@ use crate::{
     api::calls,
     demo,
     key::{PublicKey, STUB_CHARS},
+    plural::joined,
 };
 
 /// Keys that an ambiguous prefix lists in its refusal (choice: a line).
@@ -65,17 +66,13 @@ pub(crate) fn meant(client: &mut Client, text: &str) -> Result<Option<PublicKey>
             client.note(format!("`{prefix}` is {one}"));
             Ok(Some(*one))
         }
-        several => {
-            let named: Vec<String> =
-                several.iter().take(NAMED_MAX).map(PublicKey::to_string).collect();
-            Err(ClientError::refused(format!(
-                "`{prefix}` matches {} keys\n\
-                     They include {}\n\
-                     Give more letters",
-                several.len(),
-                named.join(", ")
-            )))
-        }
+        several => Err(ClientError::refused(format!(
+            "`{prefix}` matches {} keys\n\
+             They include {}\n\
+             Give more letters",
+            several.len(),
+            joined(several.iter().take(NAMED_MAX), ", ")
+        ))),
     }
 }
 

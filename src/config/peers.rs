@@ -19,6 +19,7 @@ use crate::{
     limits::PEERS_PORT,
     page::name::{self, Name},
     pasted,
+    plural::joined,
 };
 
 /// The section `[peers]`.
@@ -234,10 +235,7 @@ impl fmt::Display for PeerListen {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.addresses() {
             [] => f.write_str("off"),
-            addresses => {
-                let texts: Vec<String> = addresses.iter().map(ToString::to_string).collect();
-                f.write_str(&texts.join(", "))
-            }
+            addresses => f.write_str(&joined(addresses, ", ")),
         }
     }
 }

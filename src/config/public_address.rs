@@ -50,14 +50,7 @@ impl PublicAddress {
     /// # Errors
     /// A [`ConfigError`], if the file has changed since the configuration was read.
     pub fn load(config: &Config) -> Result<Option<PublicAddress>, ConfigError> {
-        let Some(path) = &config.file else { return Ok(None) };
-        let text =
-            file::read_text(path).map_err(|error| ConfigError::Unreadable(path.clone(), error))?;
-        PublicAddress::in_text(&text).map_err(|error| ConfigError::Wrong {
-            file: path.clone(),
-            line: super::line(&text, error.span().map_or(0, |span| span.start)),
-            message: error.message().to_owned(),
-        })
+        file::load_settings(config, PublicAddress::in_text)
     }
 
     /// Parses the setting in the text of a configuration, and ignores all other settings.

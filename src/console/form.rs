@@ -11,6 +11,7 @@ use std::sync::{
 use maud::{Markup, html};
 
 use super::{Console, Fields, OwnKey, ui};
+use crate::text::capitalized;
 
 /// A form that was submitted and refused.
 #[derive(Debug)]
@@ -27,9 +28,7 @@ impl RefusedForm {
         let input =
             Fields(input.0.iter().filter(|(name, _)| name != "passphrase").cloned().collect());
         // Errors are written to follow "error: ".
-        let mut letters = message.chars();
-        let message =
-            letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect();
+        let message = capitalized(message);
         RefusedForm { input, field, message, is_shown: AtomicBool::new(false) }
     }
 

@@ -10,7 +10,10 @@ use super::{
 use crate::{
     api::problem::{Problem, ProblemKind, Severity, StatusWithProblems},
     os::platform::Platform,
-    text::problem::{details, headline, worst},
+    text::{
+        capitalized,
+        problem::{details, headline, worst},
+    },
 };
 
 /// How this machine's programs reach djdns.
@@ -102,9 +105,4 @@ fn lines(text: &str) -> Markup {
         (sentence(first))
         @if !ways.is_empty() { ul { @for way in ways { li { (sentence(way)) } } } }
     }
-}
-
-fn capitalized(text: &str) -> String {
-    let mut letters = text.chars();
-    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
 }

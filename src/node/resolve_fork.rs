@@ -37,6 +37,7 @@ use crate::{
     },
     id::{Id, Kind},
     page::bundle,
+    plural::joined,
     store::{Cursor, Record},
 };
 
@@ -167,11 +168,10 @@ fn find_seal(
                 let which = if *is_held { ", held here" } else { "" };
                 format!("{} (height {}{which})", one.seal.short(), one.height)
             };
-            let known: Vec<String> = known.iter().map(line).collect();
             Err(Failure::not_found(format!(
                 "no seal of the fork of {name} begins with {digits}. Give the first digits of one of these seals: \
                  {}",
-                known.join(", ")
+                joined(known.iter().map(line), ", ")
             )))
         }
     }

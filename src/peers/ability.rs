@@ -10,10 +10,7 @@ use std::{
 };
 
 use super::{Shared, lock};
-use crate::{
-    key::PublicKey,
-    network::{AskError, Network},
-};
+use crate::{key::PublicKey, network::AskError};
 
 /// Requests that the same releases understand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -87,8 +84,7 @@ impl Abilities {
 impl Shared {
     /// Connected peers that may understand requests of this family.
     pub(crate) fn able_peers(&self, family: Family) -> Vec<PublicKey> {
-        let peers = self.network().map(Network::peers).unwrap_or_default();
-        let keys = peers.into_iter().map(|peer| peer.key);
+        let keys = self.connected_peers().into_iter().map(|peer| peer.key);
         keys.filter(|key| self.abilities.may(key, family)).collect()
     }
 

@@ -11,7 +11,7 @@ use crate::{
     control::{peers::Connected, request::Failure},
     key::PublicKey,
     limits::{CONNECT_LOOKED_FOR, CONTACTS_NAMED_EVERY, MEETING_AWAITED, NETWORK_HANDSHAKE_TIME},
-    network::{ConnectError, Network, Peer},
+    network::{ConnectError, Peer},
     page::name::Name,
     sync::{How, Input, introduction::Who},
     system,
@@ -41,7 +41,7 @@ impl Peers {
     }
 
     fn connected_keys(&self) -> Vec<PublicKey> {
-        let peers = self.shared.network().map(Network::peers).unwrap_or_default();
+        let peers = self.shared.connected_peers();
         peers.iter().map(|peer| peer.key).collect()
     }
 

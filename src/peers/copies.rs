@@ -21,7 +21,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::*,
-    network::{Network, PeerLook},
+    network::PeerLook,
     page::{codec, entry::Rdata, rdata::Track},
     runtime::spawn_blocking,
     store::content::Pin,
@@ -44,7 +44,7 @@ struct Had {
 impl Peers {
     /// The connected peers, their addresses, and how many of these tracks each has.
     pub async fn available(&self, tracks: Vec<Track>) -> Vec<(PublicKey, SocketAddr, usize)> {
-        let peers = self.shared.network().map(Network::peers).unwrap_or_default();
+        let peers = self.shared.connected_peers();
         let (able, tracks) = (self.shared.able_peers(Family::Content), Arc::new(tracks));
         let mut asking = JoinSet::new();
         for PeerLook { key, address, .. } in peers {

@@ -26,7 +26,7 @@ use crate::{
     id::Id,
     key::{PublicKey, SecretKey},
     limits::*,
-    network::{Network, PeerLook},
+    network::PeerLook,
     runtime::spawn_blocking,
     sync::introduction::Limits,
     system,
@@ -207,8 +207,7 @@ impl Shared {
                 && own != Some(ip)
                 && callee.addresses.iter().any(|at| at.ip() == ip)
         };
-        let peers = self.network().map(Network::peers).unwrap_or_default();
-        peers.iter().any(|peer| callee.is(peer) || is_in_same_home(peer))
+        self.connected_peers().iter().any(|peer| callee.is(peer) || is_in_same_home(peer))
             || callee.key.is_none() && callee.addresses.iter().any(|at| self.has_peer_at(at))
     }
 

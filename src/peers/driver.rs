@@ -17,6 +17,7 @@ use crate::{
     id::Id,
     limits::{BOOK_SAVED_EVERY, IDLE_LOOK_INTERVAL, INTRODUCTIONS_KEPT, MACHINE_REST},
     network::AskError,
+    runtime::panic_message,
     sync::{AskFailed, Book, Input, Output, SyncEngine, Want},
     system,
 };
@@ -70,7 +71,7 @@ impl Driver {
             }
             let done = catch_unwind(AssertUnwindSafe(|| self.work(job)));
             if let Err(panic) = done {
-                tracing::error!("the sync engine failed and restarts: {}", message(&*panic));
+                tracing::error!("the sync engine failed and restarts: {}", panic_message(&*panic));
                 self.restart();
             }
         }
@@ -236,10 +237,4 @@ fn failed(error: AskError) -> AskFailed {
         AskError::NotUnderstood => AskFailed::NotUnderstood,
         _ => AskFailed::Unreachable,
     }
-}
-
-/// The message of a panic.
-fn message(panic: &(dyn std::any::Any + Send)) -> &str {
-    let text = panic.downcast_ref::<&str>().copied();
-    text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("no message")
 }

@@ -17,7 +17,6 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::*,
-    network::Network,
     node::petitions::hosts::hosts,
     runtime::spawn_blocking,
     sync::{Replica, message::Request},
@@ -57,7 +56,7 @@ impl Shared {
         let (mut holders, sources) =
             spawn_blocking(move || shared.hosts_of(&content)).await.unwrap_or_default();
         holders.extend(self.followers(sources).await);
-        let connected = self.network().map(Network::peers).unwrap_or_default();
+        let connected = self.connected_peers();
         let is_worth = |key: &PublicKey| {
             *key != self.node.key()
                 && connected.iter().all(|look| look.key != *key)

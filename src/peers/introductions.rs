@@ -19,7 +19,7 @@ use crate::{
     beacon::Beacon,
     key::PublicKey,
     limits::*,
-    network::{ConnectError, Network, Peer, PeerLook},
+    network::{ConnectError, Peer, PeerLook},
     sync::{
         How,
         introduction::{ANSWER_BYTES_MAX, Introduced, Limits, Request, Step, Who},
@@ -129,7 +129,7 @@ impl Shared {
 
     /// The peers that may make introductions. A relayed peer does not see the address of this node.
     fn neighbours(&self) -> Vec<PublicKey> {
-        let peers = self.network().map(Network::peers).unwrap_or_default();
+        let peers = self.connected_peers();
         let mut able = self.able_peers(Family::Meeting);
         able.retain(|key| peers.iter().any(|look| look.key == *key && !look.is_relayed()));
         able

@@ -18,7 +18,6 @@ use crate::{
     discovery::{self, Discovery, NetworkChanges, Route, Sighting, dht::is_public},
     features,
     limits::*,
-    network::Network,
     runtime::spawn_blocking,
     store::files,
     sync::Input,
@@ -108,7 +107,7 @@ impl Shared {
     }
 
     fn attachment(&self) -> Attachment {
-        let listening = self.network().map(Network::addresses).unwrap_or_default();
+        let listening = self.listen_addresses();
         Attachment(discovery::own_addresses(&listening), discovery::default_routes())
     }
 
@@ -217,7 +216,7 @@ impl Shared {
     /// The addresses for the beacon: `public-address`, the router's mapping, the addresses that other machines
     /// observed, and this machine's interface addresses.
     fn own_addresses(&self, observed: &[SocketAddr]) -> Vec<SocketAddr> {
-        let listening = self.network().map(Network::addresses).unwrap_or_default();
+        let listening = self.listen_addresses();
         let mut stated = self.configured_addresses();
         stated.extend(self.mapped_address());
         let observed = [self.seen_address().as_slice(), observed].concat();

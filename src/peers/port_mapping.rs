@@ -13,10 +13,7 @@ use super::{Shared, lock};
 use crate::{
     discovery::{self, Route, dht::is_public},
     id::Id,
-    network::{
-        Network,
-        upnp::{Mapping, Routers, SERVER_PORT, Settings, State, Target, Targets},
-    },
+    network::upnp::{Mapping, Routers, SERVER_PORT, Settings, State, Target, Targets},
     store::files,
     system,
 };
@@ -32,7 +29,7 @@ impl Shared {
     /// Requests a port mapping, if one is wanted and a socket can use it.
     pub(crate) fn ask_router(self: &Arc<Self>, routers: Option<Routers>) {
         let Some(routers) = routers else { return };
-        let listening = self.network().map(Network::addresses).unwrap_or_default();
+        let listening = self.listen_addresses();
         let socket = ipv4_socket(&listening, &routers);
         let has_ipv6 = listening.iter().any(|at| at.is_ipv6() && !at.ip().is_loopback());
         if socket.is_none() && !has_ipv6 {
@@ -88,7 +85,7 @@ impl Shared {
 
     /// The state of the mapping, as a sentence.
     pub(crate) fn router_words(&self) -> Option<String> {
-        let listening = self.network().map(Network::addresses).unwrap_or_default();
+        let listening = self.listen_addresses();
         let is_public =
             |address: &SocketAddr| matches!(address.ip(), IpAddr::V4(ip) if is_public(ip));
         // A machine with a public address needs no router, and neither does a port that was forwarded by hand.

@@ -12,7 +12,6 @@ use super::{Peers, Shared, lock};
 use crate::{
     config::public_address::{Host, PublicAddress, is_remote},
     limits::{CONTACTS_NAMED_EVERY, PEERS_PORT, PUBLIC_ADDRESS_RETRY},
-    network::Network,
     page::name::Name,
 };
 
@@ -57,7 +56,7 @@ impl Shared {
     ///
     /// The default port is the one that the router forwards, or else the one on which this node listens.
     pub(crate) fn configured_addresses(&self) -> Vec<SocketAddr> {
-        let listening = self.network().map(Network::addresses).unwrap_or_default();
+        let listening = self.listen_addresses();
         let mapped = self.mapped_address();
         let state = lock(&self.public_address.state);
         let with_port = |ip: &IpAddr| {

@@ -159,7 +159,7 @@ impl Shared {
         let beacon = self.own_beacon();
         let public = beacon.iter().flat_map(Beacon::addresses).filter(|at| is_global(at));
         let address = public.min_by_key(|address| address.is_ipv6()).copied();
-        let listening = self.network().map(Network::addresses).unwrap_or_default();
+        let listening = self.listen_addresses();
         let way = match address {
             Some(address) if discovery::own_addresses(&listening).contains(&address) => Way::Open,
             Some(address) if self.mapped_address() == Some(address) => Way::Mapped,
@@ -190,7 +190,7 @@ impl Shared {
     }
 
     fn listening_port(&self) -> u16 {
-        let listening = self.network().map(Network::addresses).unwrap_or_default();
+        let listening = self.listen_addresses();
         listening.first().map_or(PEERS_PORT, SocketAddr::port)
     }
 
@@ -395,7 +395,7 @@ impl Shared {
 
     /// The peers that are connected directly, across the internet.
     fn public_peers(&self) -> Vec<Peer> {
-        let looks = self.network().map(Network::peers).unwrap_or_default().into_iter();
+        let looks = self.connected_peers().into_iter();
         let public = looks.filter(|look| is_global(&look.address) && !look.is_relayed());
         public
             .map(|look| Peer { key: look.key, address: look.address, outbound: look.outbound })

@@ -48,7 +48,8 @@ impl Peers {
 
     /// Whether a peer is connected. True for this node's own key.
     pub fn is_connected(&self, key: &PublicKey) -> bool {
-        *key == self.shared.node.key() || self.connected().iter().any(|look| look.key == *key)
+        *key == self.shared.node.key()
+            || self.shared.connected_peers().iter().any(|look| look.key == *key)
     }
 
     /// When a peer was last connected, in seconds since 1970, if that is known.
@@ -71,7 +72,7 @@ impl Peers {
         let now = self.shared.node.now();
         // Such a time was noted while the clock was ahead.
         met.retain(|_, time| *time <= now);
-        met.extend(self.connected().iter().map(|look| (look.key, now)));
+        met.extend(self.shared.connected_peers().iter().map(|look| (look.key, now)));
         met
     }
 
@@ -95,7 +96,7 @@ impl Peers {
                 "this node is busy syncing pages. Try again in a moment",
             ));
         };
-        let connected = self.connected();
+        let connected = self.shared.connected_peers();
         let peers: Vec<Peer> =
             connected.iter().map(|look| self.peer(look, report_of(&reports, &look.key))).collect();
         let known = known.saturating_sub(reports.len());
@@ -125,7 +126,7 @@ impl Peers {
 
     /// The number of connected peers and their traffic. Does not wait for the sync engine.
     pub fn stats(&self) -> PeerStats {
-        let connected = self.connected();
+        let connected = self.shared.connected_peers();
         PeerStats {
             connected: connected.len() as u64,
             bytes_in: connected.iter().map(|look| look.bytes_in).sum(),
@@ -168,7 +169,7 @@ impl Peers {
             postponed.filter_map(|(page, seal)| Some(postponed_problem(name(page)?, &seal, now))),
         );
         let followed = beside.values().filter(|one| one.peers > 0);
-        let (pages, connected) = (followed.clone().count(), self.connected().len());
+        let (pages, connected) = (followed.clone().count(), self.shared.connected_peers().len());
         let pages_in_step = followed.filter(|one| one.in_step).count();
         let finds_peers = lock(&self.shared.discovery).is_some();
         let words = match connected {
@@ -232,12 +233,9 @@ impl Peers {
 
     /// Connected peers that have sent nothing for long.
     fn unheard(&self) -> BTreeSet<PublicKey> {
-        let silent = self.connected().into_iter().filter(|look| look.silent >= NETWORK_SILENT);
+        let silent =
+            self.shared.connected_peers().into_iter().filter(|look| look.silent >= NETWORK_SILENT);
         silent.map(|look| look.key).collect()
-    }
-
-    fn connected(&self) -> Vec<PeerLook> {
-        self.shared.network().map(Network::peers).unwrap_or_default()
     }
 
     fn peer(&self, look: &PeerLook, report: Option<&PeerReport>) -> Peer {

@@ -11,7 +11,7 @@ use std::{
 use super::{Peers, Shared};
 use crate::{
     limits::{PEERS_LOOK_PATIENCE, PEERS_PORT},
-    network::Network,
+    plural::joined,
     sync::PeerReport,
 };
 
@@ -26,7 +26,7 @@ impl Peers {
 impl Shared {
     /// A warning if the router changes ports, and forwards none to this node.
     pub(super) fn symmetric_router(&self, peers: &[PeerReport]) -> Option<String> {
-        let listening = self.network().map(Network::addresses).unwrap_or_default();
+        let listening = self.listen_addresses();
         let seen = peers.iter().filter_map(|peer| peer.seen_as);
         let for_ipv4 = |address: &&SocketAddr| address.is_ipv4() || address.ip().is_unspecified();
         let (ip, ports) = changed_ports(seen, listening.iter().filter(for_ipv4).count())?;
@@ -50,12 +50,11 @@ fn changed_ports(
 }
 
 fn words(ip: Ipv4Addr, ports: &BTreeSet<u16>, port: u16) -> String {
-    let ports: Vec<String> = ports.iter().take(PORTS_SHOWN).map(ToString::to_string).collect();
     format!(
         "this node's router gives it another port for each peer ({ip}, ports {})\n\
          Nodes behind other routers therefore connect through a relay, which is slower\n\
          For direct connections turn on UPnP in the router, forward UDP port {port} to this machine, or use IPv6",
-        ports.join(", ")
+        joined(ports.iter().take(PORTS_SHOWN), ", ")
     )
 }
 

@@ -66,18 +66,8 @@ impl Store {
         content: &[u8],
     ) -> Result<(), StoreError> {
         let _one_at_a_time = lock(&self.owner()?.structure);
-        let dir = self.votes_dir()?;
+        let dir = self.ensure_dir(VOTES)?;
         atomic_file::write(&*self.disk, &dir, &height_name(page, key), &MAGIC_HEIGHT, content)
-    }
-
-    /// The directory of all journals, which is made if there is none.
-    fn votes_dir(&self) -> Result<std::path::PathBuf, StoreError> {
-        let dir = self.dir.join(VOTES);
-        if !self.disk.exists(&dir).map_err(failed("look for", &dir))? {
-            self.disk.create_dir(&dir).map_err(failed("create", &dir))?;
-            self.disk.sync_dir(&self.dir).map_err(failed("sync", &self.dir))?;
-        }
-        Ok(dir)
     }
 
     /// Records the last seal that this key has signed, durably. Beyond [`JOURNAL_KEYS_MAX`] keys, those that
@@ -92,7 +82,7 @@ impl Store {
         votes.retain(|(signer, _)| signer != key);
         votes.insert(0, (*key, vote));
         votes.truncate(JOURNAL_KEYS_MAX);
-        let dir = self.votes_dir()?;
+        let dir = self.ensure_dir(VOTES)?;
         atomic_file::write(&*self.disk, &dir, &page.to_string(), &MAGIC, &encode(&votes))
     }
 

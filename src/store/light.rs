@@ -33,11 +33,7 @@ impl Store {
     /// A disk error. The old content remains.
     pub(crate) fn set_light_file(&self, name: &str, content: &[u8]) -> Result<(), StoreError> {
         self.owner()?;
-        let dir = self.dir.join(LIGHT);
-        if !self.disk.exists(&dir).map_err(failed("look for", &dir))? {
-            self.disk.create_dir(&dir).map_err(failed("create", &dir))?;
-            self.disk.sync_dir(&self.dir).map_err(failed("sync", &self.dir))?;
-        }
+        let dir = self.ensure_dir(LIGHT)?;
         atomic_file::write(&*self.disk, &dir, name, &MAGIC, content)
     }
 

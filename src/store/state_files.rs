@@ -43,6 +43,16 @@ impl StateFile {
 }
 
 impl Store {
+    /// A directory in the data directory, which is created durably if it is missing.
+    pub(super) fn ensure_dir(&self, name: &str) -> Result<PathBuf, StoreError> {
+        let dir = self.dir.join(name);
+        if !self.disk.exists(&dir).map_err(failed("look for", &dir))? {
+            self.disk.create_dir(&dir).map_err(failed("create", &dir))?;
+            self.disk.sync_dir(&self.dir).map_err(failed("sync", &self.dir))?;
+        }
+        Ok(dir)
+    }
+
     /// The content that was written last, or none.
     ///
     /// # Errors

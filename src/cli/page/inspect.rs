@@ -11,7 +11,7 @@ use crate::{
         anchor, args,
         context::Context,
         output::{self, Paint, clean},
-        table::{Table, key, number, text},
+        table::{Table, key, label, number, text},
     },
     client::{
         ClientError, Result,
@@ -191,8 +191,7 @@ impl Show {
         context.note_founding(&self.page);
         let page = &report.summary;
         let mut table = Table::new(["", ""]);
-        let mut row =
-            |what: &str, value: String| table.row([text(what).painted(Paint::Dim), text(value)]);
+        let mut row = |what: &str, value: String| table.row([label(what), text(value)]);
         row("name", page.name.clone());
         row("page id", page.page_id.clone());
         row("created", date(report.created));

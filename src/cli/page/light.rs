@@ -6,8 +6,8 @@ use super::follow;
 use crate::{
     cli::{
         context::Context,
-        output::{self, Paint},
-        table::{Table, text},
+        output,
+        table::{Table, label, text},
     },
     client::Result,
     control::{
@@ -66,8 +66,7 @@ pub fn show(context: &Context, report: &LightReport) -> Result<()> {
     }
     let LightReport { summary: page, light, following } = report;
     let mut table = Table::new(["", ""]);
-    let mut row =
-        |what: &str, value: String| table.row([text(what).painted(Paint::Dim), text(value)]);
+    let mut row = |what: &str, value: String| table.row([label(what), text(value)]);
     row("name", page.name.clone());
     row("page id", page.page_id.clone());
     let why = if light.chosen { "as you chose" } else { "because the page is large" };

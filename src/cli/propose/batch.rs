@@ -12,7 +12,7 @@ use crate::{
     control::shell_word::typed,
     id::Id,
     limits::OPEN_OPERATIONS_MAX,
-    plural::agree,
+    plural::{agree, joined},
 };
 
 /// The JSON output. See [`ProposedBatch`].
@@ -123,7 +123,6 @@ pub fn show(context: &Context, applied: &ProposedBatch, dry_run: bool) -> Result
         return Ok(());
     }
     output::print(&(texts(&applied.vote_on).join("\n") + "\n"))?;
-    let short: Vec<String> = applied.vote_on.iter().map(Id::short).collect();
     let count = applied.proposals.len();
     let (are, all) =
         (agree(count, "operation is", "operations are"), agree(count, "it", "all of them"));
@@ -132,7 +131,7 @@ pub fn show(context: &Context, applied: &ProposedBatch, dry_run: bool) -> Result
         applied.proposals.len(),
         if applied.has_voted { " with your vote" } else { "" },
         typed(&applied.page),
-        short.join(" ")
+        joined(applied.vote_on.iter().map(Id::short), " ")
     ));
     Ok(())
 }

@@ -15,10 +15,10 @@ use crate::{
         bundle,
         entry::RecordSet,
         name::{Name, Owner},
-        rdata::{self, Style},
         record::RecordType,
         zonefile,
     },
+    text::change::diff::data_text,
 };
 
 /// The file format of an export.
@@ -270,8 +270,7 @@ fn rows(part: &ContentsPart) -> Result<Vec<AnswerRow>> {
         let name = owner.at(&part.name).map_err(ClientError::refused)?.to_string();
         for set in sets {
             for data in &set.rdata {
-                let mut text = String::new();
-                rdata::write_text(set.rtype, &data.0, Style::Mnemonic, &mut text);
+                let text = data_text(set.rtype, &data.0);
                 rows.push(AnswerRow {
                     name: name.clone(),
                     rtype: set.rtype.to_string(),

@@ -579,12 +579,15 @@ fn received(agents: &Agents, job: &Job, names: &BTreeMap<RawKey, Vec<String>>) -
     }
 }
 
+/// Whether an agent runs on this node and belongs to the user.
+fn is_owned(agents: &Agents, user: User, agent: &RawKey) -> bool {
+    agents.own_agent(&PublicKey::admitted_before(*agent)).is_some_and(|own| user.owns(own))
+}
+
 fn tasks(node: &Node, user: User) -> Result<Vec<TaskReport>, Failure> {
     let names = names(&node.agents_in_pages());
     node.with_agents(|agents| {
-        let is_owned = |agent: &RawKey| {
-            agents.own_agent(&PublicKey::admitted_before(*agent)).is_some_and(|own| user.owns(own))
-        };
+        let is_owned = |agent: &RawKey| is_owned(agents, user, agent);
         let asked = agents.asked().into_iter().filter(|asked| is_owned(&asked.from));
         let jobs = agents.jobs().into_iter().filter(|(_, job)| is_owned(&job.agent));
         let jobs = jobs.map(|(_, job)| received(agents, &job, &names));
@@ -599,8 +602,7 @@ fn tasks(node: &Node, user: User) -> Result<Vec<TaskReport>, Failure> {
 fn task_of(node: &Node, user: User, prefix: &str) -> Result<(Id, TaskReport), Failure> {
     node.with_agents(|agents| {
         let is_meant = |asked: &Arc<Asked>| {
-            let own = agents.own_agent(&PublicKey::admitted_before(asked.from));
-            asked.id.has_hex_prefix(prefix) && own.is_some_and(|own| user.owns(own))
+            asked.id.has_hex_prefix(prefix) && is_owned(agents, user, &asked.from)
         };
         let found: Vec<Arc<Asked>> = agents.asked().into_iter().filter(is_meant).collect();
         match &found[..] {
@@ -627,9 +629,8 @@ fn cancel(node: &Node, user: User, prefix: &str) -> Result<TaskReport, Failure> 
     let names = names(&node.agents_in_pages());
     let ended = node.with_agents(|agents| {
         let is_meant = |(id, job): &(Id, Arc<Job>)| {
-            let own = agents.own_agent(&PublicKey::admitted_before(job.agent));
             let is_its = job.order.id.has_hex_prefix(prefix) && agents.is_wanted(id);
-            is_its && own.is_some_and(|own| user.owns(own))
+            is_its && is_owned(agents, user, &job.agent)
         };
         let (id, _) = agents.jobs().into_iter().find(is_meant)?;
         agents.reject_job(&id, "the agent's owner ended the task", now);
@@ -646,9 +647,7 @@ fn cancel(node: &Node, user: User, prefix: &str) -> Result<TaskReport, Failure> 
 /// Removes the tasks of this user that have ended, with their files.
 fn clear_tasks(node: &Node, user: User) -> Result<usize, Failure> {
     node.with_agents(|agents| {
-        let is_owned = |agent: &RawKey| {
-            agents.own_agent(&PublicKey::admitted_before(*agent)).is_some_and(|own| user.owns(own))
-        };
+        let is_owned = |agent: &RawKey| is_owned(agents, user, agent);
         let asked = agents.asked().into_iter();
         let asked = asked.filter(|asked| !asked.is_open() && is_owned(&asked.from));
         let asked: Vec<Id> = asked.map(|asked| asked.id).collect();

@@ -15,7 +15,6 @@ use crate::{
     beacon::Beacon,
     key::PublicKey,
     limits::*,
-    network::Network,
     peers::{Peers, Shared, ability::Family, petition_delivery::HostTasks},
     runtime::spawn_blocking,
     sync::Input,
@@ -99,8 +98,7 @@ impl Shared {
 
     /// Whether a node is connected, or can be: directly, or by an introduction of a common peer.
     async fn reach_for_mail(self: Arc<Self>, host: PublicKey, beacon: Option<Beacon>) -> bool {
-        let peers = self.network().map(Network::peers).unwrap_or_default();
-        if peers.iter().any(|peer| peer.key == host) {
+        if self.connected_peers().iter().any(|peer| peer.key == host) {
             return true;
         }
         let shared = self.clone();

@@ -19,6 +19,7 @@ use crate::{
     client::{ClientError, Result, session::environment},
     os::platform::Platform,
     page::name::Name,
+    plural::joined,
     system, time,
 };
 
@@ -381,9 +382,8 @@ fn describe(change: &SystemChange) -> String {
         }
         SystemChange::Enabled { addresses, domains, already } => {
             let what = if domains.is_empty() { "all names".to_owned() } else { domains.join(", ") };
-            let addresses: Vec<String> = addresses.iter().map(ToString::to_string).collect();
             let now = if *already { "already" } else { "now" };
-            format!("this machine {now} uses djdns at {} for {what}", addresses.join(", "))
+            format!("this machine {now} uses djdns at {} for {what}", joined(addresses, ", "))
         }
         SystemChange::Disabled { already, https } => {
             let restored =

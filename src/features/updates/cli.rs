@@ -18,6 +18,7 @@ use crate::{
     },
     client::{Name, RecordType, Result},
     os::interfaces::default_routes,
+    plural::joined,
     time::date,
 };
 use recipes::Places;
@@ -161,7 +162,7 @@ fn summary(NewSecret { grant, secret, .. }: &NewSecret) -> String {
 fn types(secret: &UpdateSecret) -> String {
     match &secret.types[..] {
         [] => "all".to_owned(),
-        types => types.iter().map(ToString::to_string).collect::<Vec<_>>().join(","),
+        types => joined(types, ","),
     }
 }
 

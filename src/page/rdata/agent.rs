@@ -1,5 +1,6 @@
 //! The data of an AGENT record: a program that acts for people, and what it can do (A1).
 
+use super::web::read_strings;
 use crate::key::PublicKey;
 
 /// The data of an AGENT record.
@@ -15,14 +16,8 @@ pub struct AgentEntry {
 
 impl AgentEntry {
     /// Reads the data of an AGENT record. `None` if it is malformed.
-    pub fn from_rdata(mut rdata: &[u8]) -> Option<AgentEntry> {
-        let mut texts = Vec::new();
-        while let Some((length, rest)) = rdata.split_first() {
-            let (text, rest) = rest.split_at_checked(usize::from(*length))?;
-            texts.push(str::from_utf8(text).ok()?.to_owned());
-            rdata = rest;
-        }
-        let mut texts = texts.into_iter();
+    pub fn from_rdata(rdata: &[u8]) -> Option<AgentEntry> {
+        let mut texts = read_strings(rdata)?.into_iter().map(str::to_owned);
         let agent = PublicKey::parse(&texts.next()?).ok()?;
         let (beacon, capabilities) = (texts.next()?, texts.collect::<Vec<String>>());
         (!capabilities.is_empty()).then_some(AgentEntry { agent, beacon, capabilities })

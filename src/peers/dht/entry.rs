@@ -23,8 +23,8 @@ use crate::{
     },
     dns::{Resolver, Wanted, answer::Part, query_name::QueryName},
     limits::*,
-    network::Network,
     node::dht_memory::Permission,
+    octets,
     page::{name::Name, record::RecordType},
     peers::{Peers, Shared, ability::Family, lock},
     system,
@@ -51,11 +51,7 @@ impl Upstreams {
         let answer = self.runtime.spawn(async move { resolver.resolve(wanted).await }).await;
         let sets = answer.iter().flat_map(|answer| &answer.answer).filter(|set| set.rtype == qtype);
         let records = sets.flat_map(Part::iter);
-        let ip = |rdata: &[u8]| match <[u8; 4]>::try_from(rdata) {
-            Ok(octets) => Some(octets.into()),
-            Err(_) => Some(<[u8; 16]>::try_from(rdata).ok()?.into()),
-        };
-        records.filter_map(|record| ip(record.rdata)).collect()
+        records.filter_map(|record| octets::to_ip(record.rdata)).collect()
     }
 }
 
@@ -98,7 +94,7 @@ impl Shared {
 
     /// Whether the shipped entries apply: no entry is configured, and other machines can be peers.
     fn has_public_entries(&self, settings: &DhtSettings) -> bool {
-        let listening = self.network().map(Network::addresses).unwrap_or_default();
+        let listening = self.listen_addresses();
         settings.nodes.is_empty()
             && !settings.address.ip().is_loopback()
             && listening.iter().any(|address| !address.ip().is_loopback())
@@ -193,7 +189,7 @@ impl Shared {
 
     async fn dht_nodes_of_peers(&self) -> Vec<SocketAddrV4> {
         let peers = self.able_peers(Family::Meeting);
-        let looks = self.network().map(Network::peers).unwrap_or_default();
+        let looks = self.connected_peers();
         let ask = async |peer| {
             let request = message::Request::Nodes(DHT_HANDED_MAX as u8).encode();
             let patience = INTRODUCTION_PATIENCE;

@@ -225,8 +225,7 @@ impl Shared {
     }
 
     fn is_connected_at(&self, address: &SocketAddr) -> bool {
-        let peers = self.network().map(Network::peers).unwrap_or_default();
-        peers.iter().any(|peer| peer.address == *address)
+        self.connected_peers().iter().any(|peer| peer.address == *address)
     }
 }
 

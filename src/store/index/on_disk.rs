@@ -14,10 +14,10 @@ use std::time::Duration;
 use std::{fs, io};
 
 use super::{Age, IndexFault, flusher::Flusher};
-use crate::id::Id;
 use crate::os::{file_system, scheduling::TimerSlack};
 use crate::store::frame::LogPosition;
 use crate::store::log::Spot;
+use crate::{id::Id, runtime::panic_message};
 
 /// An open database.
 pub struct OnDisk {
@@ -254,13 +254,8 @@ fn guarded<T>(call: impl FnOnce() -> Result<T, sled::Error>) -> Result<T, IndexF
     // After any fault the database is dropped, so a panic leaves no inconsistent state in use.
     match catch_unwind(AssertUnwindSafe(call)) {
         Ok(result) => result.map_err(|error| IndexFault(error.to_string())),
-        Err(panic) => Err(IndexFault(format!("sled panicked: {}", panic_words(&*panic)))),
+        Err(panic) => Err(IndexFault(format!("sled panicked: {}", panic_message(&*panic)))),
     }
-}
-
-fn panic_words(panic: &(dyn std::any::Any + Send)) -> &str {
-    let text = panic.downcast_ref::<&str>().copied();
-    text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("no message")
 }
 
 fn unsupported(what: &str) -> sled::Error {

@@ -3,7 +3,10 @@
 use super::POLL_INTERVAL;
 use crate::{
     client::{Client, ClientError, Result, report_fields as field},
-    features::agents::api::{AgentInbox, Letter},
+    features::agents::{
+        api::{AgentInbox, Letter},
+        calls,
+    },
     id::Id,
     key::PublicKey,
     pasted, system,
@@ -84,15 +87,14 @@ impl Client {
             return Err(ClientError::invalid("the message is empty"));
         }
         let (to, from) = (pasted::key(to), from.map(str::to_owned));
-        let mut sent =
-            Delivery::of(self.call(crate::features::agents::calls::send(from, &to, text))?)?;
+        let mut sent = Delivery::of(self.call(calls::send(from, &to, text))?)?;
         let deadline = system::ticks() + DELIVERY_WAIT_MS;
         while sent.state == DeliveryState::Pending
             && system::ticks() < deadline
             && self.daemon_runs()?
         {
             system::pause(POLL_INTERVAL);
-            sent = Delivery::of(self.call(crate::features::agents::calls::delivery(sent.id))?)?;
+            sent = Delivery::of(self.call(calls::delivery(sent.id))?)?;
         }
         match sent.to.is_empty() {
             true => Delivery::of(crate::features::agents::api::Delivery { to, ..sent.report }),
@@ -105,7 +107,7 @@ impl Client {
     /// # Errors
     /// If there is no such agent.
     pub fn messages(&mut self, agent: Option<&str>, include_read: bool) -> Result<Mailbox> {
-        let report = self.call(crate::features::agents::calls::messages(agent, include_read))?;
+        let report = self.call(calls::messages(agent, include_read))?;
         let mut messages = report.messages.iter().map(message).collect::<Result<Vec<_>>>()?;
         let unnamed: Vec<&mut AgentMessage> =
             messages.iter_mut().filter(|message| message.from_name.is_none()).collect();
@@ -129,7 +131,7 @@ impl Client {
     /// # Errors
     /// If there is no such agent.
     pub fn clear_messages(&mut self, agent: Option<&str>) -> Result<usize> {
-        self.call(crate::features::agents::calls::clear_messages(agent))
+        self.call(calls::clear_messages(agent))
     }
 }
 

@@ -6,6 +6,7 @@ use crate::{
     client::{Client, ClientError, Result, signing},
     features::agents::{
         api::PolicyReport,
+        calls,
         policy::{Policy, Sender},
     },
     key::PublicKey,
@@ -60,10 +61,7 @@ impl Client {
         name: &str,
         new: Option<Policy>,
     ) -> Result<PolicyReport> {
-        self.call_or_explain(
-            crate::features::agents::calls::policy(name.to_lowercase(), new),
-            "cannot confine tasks",
-        )
+        self.call_or_explain(calls::policy(name.to_lowercase(), new), "cannot confine tasks")
     }
 
     /// Tells the owner what the policy does not prevent.
@@ -130,8 +128,7 @@ impl Client {
 
     /// The names of senders that no page lists: their people, or else their names on this node.
     pub(super) fn sender_names(&mut self, senders: &[PublicKey]) -> Vec<Option<String>> {
-        let call =
-            crate::features::agents::calls::senders(senders.iter().map(PublicKey::raw).collect());
+        let call = calls::senders(senders.iter().map(PublicKey::raw).collect());
         let reports = if senders.is_empty() { None } else { self.call_optional(call) };
         let Some(reports) = reports else { return vec![None; senders.len()] };
         let has_people = reports.iter().any(|report| !report.people.is_empty());

@@ -8,6 +8,7 @@ use crate::{
     features::agents::{
         Attachment,
         api::{NewTask, TaskReport},
+        calls,
         limits::TASK_TIME,
         task::TaskState,
     },
@@ -122,7 +123,7 @@ impl Client {
         let input = attachment::attach(self, source, capability, to.as_deref())?;
         let (from, within) = (options.from.clone(), options.within.unwrap_or(TASK_TIME).as_secs());
         let new = NewTask { from, to, capability: capability.to_owned(), input, within };
-        task(self.call(crate::features::agents::calls::start_task(new))?)
+        task(self.call(calls::start_task(new))?)
     }
 
     /// Returns the task that the user gave, by id prefix.
@@ -130,7 +131,7 @@ impl Client {
     /// # Errors
     /// If no task or several tasks have the prefix.
     pub fn task(&mut self, id: &str) -> Result<Task> {
-        task(self.call(crate::features::agents::calls::task(id))?)
+        task(self.call(calls::task(id))?)
     }
 
     /// Waits until a task has ended. Calls `on_poll` with the task's state until then.
@@ -175,7 +176,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn tasks(&mut self) -> Result<Vec<Task>> {
-        let reports = self.call(crate::features::agents::calls::tasks())?;
+        let reports = self.call(calls::tasks())?;
         let mut tasks = reports.into_iter().map(task).collect::<Result<Vec<_>>>()?;
         let received = tasks.iter_mut().filter(|task| !task.is_outgoing);
         let (senders, unnamed): (Vec<PublicKey>, Vec<&mut Task>) = received
@@ -191,7 +192,7 @@ impl Client {
     /// # Errors
     /// As [`Client::task`].
     pub fn cancel_task(&mut self, id: &str) -> Result<Task> {
-        task(self.call(crate::features::agents::calls::cancel_task(id))?)
+        task(self.call(calls::cancel_task(id))?)
     }
 
     /// Deletes the tasks that have ended, with their results, and returns their number.
@@ -199,7 +200,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn clear_tasks(&mut self) -> Result<usize> {
-        self.call(crate::features::agents::calls::clear_tasks())
+        self.call(calls::clear_tasks())
     }
 }
 

@@ -11,7 +11,7 @@ use super::{
     https::{self, HttpsStatus},
     record::{FileState, Phase, Record},
 };
-use crate::{client::Result, time::date};
+use crate::{client::Result, plural::joined, time::date};
 
 /// The nameservers of this machine. Serializes as in `djdns system status --json`; `Display` gives the text.
 #[derive(Clone, Debug, Serialize)]
@@ -245,8 +245,7 @@ pub fn render(status: &SystemStatus) -> String {
     };
     let mut out = match status.state {
         SystemState::Enabled if status.points_to_djdns => {
-            let addresses: Vec<String> = status.addresses.iter().map(ToString::to_string).collect();
-            format!("This machine uses djdns at {} for {whole}.\n", addresses.join(", "))
+            format!("This machine uses djdns at {} for {whole}.\n", joined(&status.addresses, ", "))
         }
         SystemState::Enabled => {
             "This machine was set to use djdns, but does not use it now.\n".to_owned()
