@@ -23,7 +23,7 @@ use crate::{
         running::{EncryptedDoors, Forwarding, Mirror},
         shell_word::typed,
     },
-    features::gateway::{api::https::HttpsReport, host::introduction_url},
+    features::{client::HttpsReport, introduction_url},
     page::outside_use::OutsideUse,
     plural::{agree, counted},
     system,
@@ -208,7 +208,7 @@ fn machine(
         if !status.dns.iter().any(|address| address.ends_with(":53")) {
             row(
                 "port 53",
-                "not used, which is fine for trying djdns. To use it, see docs/install.md"
+                "not used, which is fine for trying djdns. To use it, see docs/guide/every-program.md"
                     .to_owned(),
             );
         }

@@ -6,6 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use super::keys::file::KeyFileRefusal;
 use crate::{
     api::calls::UnexpectedAnswer,
     control::request::{Failure, FailureKind},
@@ -172,6 +173,13 @@ pub enum ClientError {
     WouldReplacePublicNames {
         /// The names, and what the user can do.
         message: String,
+    },
+    /// The passphrase does not decrypt the key.
+    #[error("{}: {}", path.display(), KeyFileRefusal::WrongPassphrase)]
+    #[non_exhaustive]
+    WrongPassphrase {
+        /// The key's file.
+        path: PathBuf,
     },
 }
 

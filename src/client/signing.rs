@@ -4,7 +4,7 @@
 
 use super::{
     Client, ClientError, Result, key_prefix,
-    keys::{people::People, ring::Keyring},
+    keys::{file::KeyFileRefusal, people::People, ring::Keyring},
     participant,
 };
 use crate::{
@@ -64,8 +64,9 @@ pub(crate) fn signer(client: &Client, name: Option<&str>) -> Result<SecretKey> {
             return Ok(key);
         }
         let phrase = client.ui().passphrase(&stored.name)?;
-        return stored.file.unlock(&phrase).map_err(|refusal| {
-            ClientError::refused(format!("{}: {refusal}", stored.path.display()))
+        return stored.file.unlock(&phrase).map_err(|refusal| match refusal {
+            KeyFileRefusal::WrongPassphrase => ClientError::WrongPassphrase { path: stored.path },
+            _ => ClientError::refused(format!("{}: {refusal}", stored.path.display())),
         });
     }
     // If there is no key file of that name, `alice` means `demo:alice`.

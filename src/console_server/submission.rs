@@ -11,8 +11,7 @@ use super::{
 };
 use crate::{
     client::{
-        Client, ClientError, Id, Name, NoteKind, Passphrase, ProposeOptions, SignOptions,
-        keys::file::KeyFileRefusal, parse,
+        Client, ClientError, Id, Name, NoteKind, Passphrase, ProposeOptions, SignOptions, parse,
     },
     console::{Fields, link},
 };
@@ -58,12 +57,11 @@ impl Refusal {
 
 impl From<ClientError> for Refusal {
     fn from(error: ClientError) -> Refusal {
-        let wrong = KeyFileRefusal::WrongPassphrase.to_string();
-        match error.to_string() {
-            message if message.ends_with(&wrong) => {
+        match error {
+            ClientError::WrongPassphrase { .. } => {
                 Refusal::at("passphrase", "the passphrase is wrong")
             }
-            message => Refusal::new(message),
+            error => Refusal::new(error.to_string()),
         }
     }
 }

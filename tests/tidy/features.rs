@@ -9,7 +9,7 @@ use super::{
 /// sockets with updates, web names and services. The system service is another way to start the daemon.
 pub const EXCEPTIONS: &str = "\
     control/request dns/batch_context dns/service dns/service/signed dns/service/waiting network network/handshake \
-    cli/serve client/autostart cli/status";
+    cli/serve client/autostart";
 
 /// Refuses a file of the core that names a feature, and an exception that is no longer needed.
 pub fn check(sources: &[Source], exceptions: &str) -> Vec<String> {

@@ -50,6 +50,12 @@ impl Attempt {
 }
 
 impl Asked {
+    fn missed_deadline(&self) -> bool {
+        self.state == TaskState::Failed
+            && self.result.is_none()
+            && self.ended.is_some_and(|ended| ended >= self.deadline)
+    }
+
     /// Why the task has failed at its deadline, with the last reason that an agent gave.
     fn why_late(&self) -> String {
         let failed = self.attempts.iter().rfind(|past| past.state == Some(TaskState::Failed));
@@ -226,10 +232,7 @@ impl Agents {
         self.note_state(&id, &report.task, state, &report.words);
         let Some(asked) = self.asked.get(&id).cloned() else { return };
         // The reason may have waited at a host until after the deadline.
-        if asked.state == TaskState::Failed
-            && asked.words.starts_with(LATE)
-            && asked.words != asked.why_late()
-        {
+        if asked.missed_deadline() && asked.words != asked.why_late() {
             return self.put_asked(Asked { words: asked.why_late(), ..Asked::clone(&asked) });
         }
         if asked.state.is_final() {

@@ -41,10 +41,8 @@ const LOG_LINES_SHOWN: usize = 4;
 pub fn run(client: &Client, machine: &Machine, steps: &[Step]) -> Result<()> {
     steps.iter().try_for_each(|step| {
         apply(client, machine, step).map_err(|error| {
-            // The command of a service is too long for a first line.
-            let step = step.describe(&machine.layout).to_string();
-            let step = step.split(": ").next().unwrap_or_default();
-            ClientError::refused(format!("cannot {step}\n{error:#}"))
+            let step = step.describe(&machine.layout);
+            ClientError::refused(format!("cannot {step:#}\n{error:#}"))
         })
     })
 }

@@ -224,6 +224,7 @@ fn shared(daemon: &Daemon) -> Vec<(String, Access)> {
 
 impl Step {
     /// The step as an imperative, for `--dry-run` and for errors.
+    /// The alternate form, `{:#}`, leaves out a service's command, which is too long for the first line of an error.
     pub fn describe<'a>(&'a self, layout: &'a Layout) -> impl fmt::Display + 'a {
         let (program, daemon) = (layout.program(), Service::Daemon.name());
         fmt::from_fn(move |f| match self {
@@ -237,12 +238,8 @@ impl Step {
                     (Platform::Windows, Service::Routes) => "LocalSystem".to_owned(),
                     _ => user.as_deref().unwrap_or("root").to_owned(),
                 };
-                write!(
-                    f,
-                    "install the service {} as {account}: {}",
-                    service.name(),
-                    command.join(" ")
-                )
+                write!(f, "install the service {} as {account}", service.name())?;
+                if f.alternate() { Ok(()) } else { write!(f, ": {}", command.join(" ")) }
             }
             Step::Uninstall(service) => write!(f, "remove the service {}", service.name()),
             Step::Start(service) => write!(f, "start the service {}", service.name()),
