@@ -1,4 +1,4 @@
-//! Every `console` block of README.md, `docs/*.md` and `tests/cli/*.md` prints what it shows.
+//! Every `console` block of README.md, the docs and `tests/cli/*.md` prints what it shows.
 //!
 //! The blocks of a document run in order, with a data directory and keys of its own. `sh` is there for commands
 //! that need the output of another. `~/clock` says by how many seconds their clock is ahead, so that no story
@@ -21,6 +21,7 @@ use rustix::process::Signal;
 
 mod cli {
     pub mod differences;
+    pub mod links;
 }
 mod support;
 
@@ -33,7 +34,7 @@ use support::{
 /// The documents that have a `console` block. `DJDNS_STORIES` chooses some, as in `music.md,undo.md`.
 fn documents() -> VecDeque<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let files = |folder: &str| fs::read_dir(root.join(folder)).expect("the folder is there");
+    let files = |folder: &str| cli::links::files(&root.join(folder)).into_iter();
     let has_story = |path: &PathBuf| {
         let text = fs::read_to_string(path).expect("a document is text");
         text.lines().any(|line| line == "```console")
@@ -43,7 +44,6 @@ fn documents() -> VecDeque<PathBuf> {
         |path: &PathBuf| chosen.is_empty() || chosen.split(',').any(|name| path.ends_with(name));
     let documents: VecDeque<_> = files("docs")
         .chain(files("tests/cli"))
-        .map(|file| file.expect("a directory entry is read").path())
         .filter(|path| path.extension().is_some_and(|ending| ending == "md"))
         .chain([root.join("README.md")])
         .filter(has_story)
