@@ -13,7 +13,7 @@
 //! | `client` | the methods of [`crate::client::Client`] |
 //! | `cli`, `console`, `console_server`, `mcp` | commands, views and tools |
 //!
-//! `docs/development.md` describes how to add a command.
+//! `docs/internals/development.md` describes how to add a command.
 
 pub(crate) mod agents;
 pub(crate) mod gateway;

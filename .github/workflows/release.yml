@@ -1,4 +1,4 @@
-# Builds the files of a release, and tries them on real machines. For a tag it then publishes them. See docs/releasing.md.
+# Builds the files of a release, and tries them on real machines. For a tag it then publishes them. See docs/internals/releasing.md.
 name: release
 
 on:
@@ -125,6 +125,6 @@ jobs:
           | Windows, in PowerShell | \`irm $files/install.ps1 \| iex\` |
           | container | \`docker pull ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}\` |
 
-          See the [installation guide]($source/docs/install.md) and the [changelog]($source/CHANGELOG.md).
+          See the [installation guide]($source/docs/guide/install.md) and the [changelog]($source/CHANGELOG.md).
           END
           gh release create "$GITHUB_REF_NAME" --verify-tag --title "djdns ${GITHUB_REF_NAME#v}" --notes-file notes.md target/packages/*
