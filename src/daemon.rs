@@ -43,6 +43,7 @@ use crate::{
         signals::{Hangup, Request, Signals},
     },
     peers::{self, Peers, handle::PeersHandle},
+    plural::joined,
     runtime::{SharedRuntime, Spawner, spawn_blocking},
     sync::Book,
     system,
@@ -251,7 +252,7 @@ pub(crate) fn serve_with(
         // The status reads files, and standard output may be blocked. This thread answers TCP.
         let (announced, dns, quiet) = (node.clone(), addresses.clone(), options.quiet);
         shared.spawn_blocking(move || announce(Api::new(&announced, &daemon), &dns, quiet));
-        let status = format!("answering DNS on {}", list(&addresses));
+        let status = format!("answering DNS on {}", joined(&addresses, " and "));
         notify::ready(&status);
         let watched = tokio::spawn(notify::keep_watch(addresses));
         while signals.next().await == Request::Reload {
@@ -501,7 +502,7 @@ pub fn session(node: &Arc<Node>) -> Box<dyn Session> {
 
 /// Logs and prints the addresses of DNS, with a command to try.
 fn announce(api: Api<'_>, addresses: &[SocketAddr], quiet: bool) {
-    tracing::info!(dns = %list(addresses), "ready");
+    tracing::info!(dns = %joined(addresses, " and "), "ready");
     let status = api.status();
     if status.root.is_none() || api.node.store.is_read_only() {
         tracing::warn!("{}", status.health);
@@ -517,7 +518,8 @@ fn announce(api: Api<'_>, addresses: &[SocketAddr], quiet: bool) {
 }
 
 fn greeting(status: &Status, addresses: &[SocketAddr], web: Option<SocketAddr>) -> String {
-    let mut lines = vec![format!("djdns {} answers DNS on {}", status.version, list(addresses))];
+    let mut lines =
+        vec![format!("djdns {} answers DNS on {}", status.version, joined(addresses, " and "))];
     if status.demonstration {
         lines.push(
             "The root page is the public demonstration. Its keys are public and everyone can vote,\n\
@@ -533,9 +535,4 @@ fn greeting(status: &Status, addresses: &[SocketAddr], web: Option<SocketAddr>) 
         lines.push(format!("try:  dig @{ip} -p {port} brickwindows.ff.ct"));
     }
     lines.join("\n") + "\n"
-}
-
-fn list(addresses: &[SocketAddr]) -> String {
-    let list: Vec<String> = addresses.iter().map(ToString::to_string).collect();
-    list.join(" and ")
 }

@@ -390,13 +390,24 @@ pub(crate) fn plain(status: StatusCode, text: String) -> Response<Full<Bytes>> {
 }
 
 fn response(status: StatusCode, content_type: &'static str, body: String) -> Response<Full<Bytes>> {
-    let mut response = Response::new(Full::new(Bytes::from(body)));
+    let policy = "default-src 'none'; style-src 'unsafe-inline'";
+    uncached(status, content_type, policy, Full::new(body.into()))
+}
+
+/// A response that a browser neither stores nor takes for another type. `policy` is its Content-Security-Policy.
+pub(crate) fn uncached<B>(
+    status: StatusCode,
+    content_type: &'static str,
+    policy: &'static str,
+    body: B,
+) -> Response<B> {
+    let mut response = Response::new(body);
     *response.status_mut() = status;
     let headers = [
         (header::CONTENT_TYPE, content_type),
         (header::CACHE_CONTROL, "no-store"),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
-        (header::CONTENT_SECURITY_POLICY, "default-src 'none'; style-src 'unsafe-inline'"),
+        (header::CONTENT_SECURITY_POLICY, policy),
     ];
     for (name, value) in headers {
         response.headers_mut().insert(name, HeaderValue::from_static(value));

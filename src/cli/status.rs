@@ -10,7 +10,7 @@ use super::{
     inbox,
     output::{self, Paint, Style},
     proposals,
-    table::{Cell, Table, text},
+    table::{Cell, Table, label, text},
 };
 use crate::{
     api::problem::Problem,
@@ -175,8 +175,7 @@ fn machine(
     light: &[LightReport],
 ) -> String {
     let mut table = Table::new(["", ""]);
-    let mut row =
-        |what: &str, value: String| table.row([text(what).painted(Paint::Dim), text(value)]);
+    let mut row = |what: &str, value: String| table.row([label(what), text(value)]);
     match &status.peers {
         Some(peers) => {
             row("peers", peers.words.clone());

@@ -4,10 +4,11 @@ use super::ui::Icon;
 use crate::{
     page::{
         name::{Name, Owner},
-        rdata::{self, Album, SiteRecord, Style},
+        rdata::{Album, SiteRecord},
         record::RecordType,
     },
     plural::{counted, size},
+    text::change::diff::data_text,
 };
 
 /// The longest string in a TXT record (RFC 1035 section 3.3).
@@ -107,13 +108,6 @@ fn readable_text(data: &[u8]) -> Option<String> {
     (is_plain && text_data(&text) == data).then_some(text)
 }
 
-/// A record's data as in a zone file.
-pub fn data_text(rtype: RecordType, data: &[u8]) -> String {
-    let mut text = String::new();
-    rdata::write_text(rtype, data, Style::Mnemonic, &mut text);
-    text
-}
-
 /// The full name of an owner, without the final dot.
 pub fn full_name(owner: &Owner, page: &Name) -> String {
     let name = owner.at(page).map_or_else(|_| owner.to_string(), |name| name.to_string());
@@ -176,6 +170,7 @@ fn album(album: Album) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::page::rdata;
 
     fn data(rtype: RecordType, text: &str) -> Vec<u8> {
         rdata::parse_text(rtype, text, &Name::root()).unwrap()

@@ -24,6 +24,7 @@ use crate::{
     control::names::Scope,
     limits::{FOLLOW_ABSENCE, FOLLOW_RETRY, FOLLOW_TTL_SECONDS},
     mutex::lock,
+    octets,
     page::{change::Change, entry::RecordSets, name::Name, record::RecordType},
     time::millis,
 };
@@ -152,8 +153,7 @@ fn changes(name: &Name, present: &RecordSets, readings: [Reading; 2]) -> Vec<Cha
         let rdata = match reading {
             Reading::Unknown => continue,
             Reading::Absent => None,
-            Reading::Known(IpAddr::V4(ip)) => Some(ip.octets().to_vec()),
-            Reading::Known(IpAddr::V6(ip)) => Some(ip.octets().to_vec()),
+            Reading::Known(ip) => Some(octets::of_ip(ip)),
         };
         let is_right = match (present.get(rtype), &rdata) {
             (Some(set), Some(rdata)) => {

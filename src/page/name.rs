@@ -272,7 +272,7 @@ pub fn parse_labels(text: &str) -> Result<Vec<u8>, NameRefusal> {
 }
 
 /// Writes the length octet of the label that started at `start`.
-fn close_label(wire: &mut [u8], start: usize) -> Result<(), NameRefusal> {
+pub(super) fn close_label(wire: &mut [u8], start: usize) -> Result<(), NameRefusal> {
     match wire.len() - start - 1 {
         0 => Err(NameRefusal::EmptyLabel),
         len if len > LABEL_BYTES_MAX => Err(NameRefusal::LabelTooLong(len)),
@@ -284,7 +284,7 @@ fn close_label(wire: &mut [u8], start: usize) -> Result<(), NameRefusal> {
 }
 
 /// Reads the rest of an escape after the backslash: `DDD` or one character (RFC 1035 section 5.1).
-fn unescape(bytes: &mut impl Iterator<Item = u8>) -> Result<u8, NameRefusal> {
+pub(super) fn unescape(bytes: &mut impl Iterator<Item = u8>) -> Result<u8, NameRefusal> {
     let first = bytes.next().ok_or(NameRefusal::BadEscape)?;
     if !first.is_ascii_digit() {
         return Ok(first);

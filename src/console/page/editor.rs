@@ -17,6 +17,7 @@ use crate::{
     demo,
     features::console::{gateway_port, open_link},
     page::{entry::RecordSet, name::Owner, record::RecordType, zonefile::TTL_DEFAULT},
+    text::change::diff::data_text,
     time::lasted,
 };
 
@@ -238,7 +239,7 @@ pub(super) fn name_view(
         @if sets.is_empty() { (ui::empty(Icon::Name, "This name does not exist", "It was removed, or it still waits for votes.", html! {})) }
         @for (set, data, description) in described.iter().take(RECORDS_SHOWN) {
             @let (kind, values) = records::fields(set.rtype, data);
-            @let old = records::data_text(set.rtype, data);
+            @let old = data_text(set.rtype, data);
             @let form = console.form(&format!("{} {old}", set.rtype));
             @let is_editable = can_edit && !set.rtype.is_private();
             form .card .editor method="post" action="do" data-still {

@@ -190,7 +190,7 @@ pub fn check_web_name(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::console::Fields;
+    use crate::{console::Fields, text::change::diff::data_text};
 
     /// The owner and the record of a form for the page `club`, or the field with the error.
     fn read(fields: &str) -> Result<String, &'static str> {
@@ -198,7 +198,7 @@ mod tests {
         let form = Submission::new(&fields, 0);
         let read = owner(&form, &page).and_then(|owner| {
             let (rtype, data, _) = record(&form, Kind::parse(form.get("kind")).unwrap(), &page)?;
-            Ok(format!("{owner} {rtype} {}", records::data_text(rtype, &data.0)))
+            Ok(format!("{owner} {rtype} {}", data_text(rtype, &data.0)))
         });
         read.map_err(|refusal| refusal.field.unwrap())
     }

@@ -11,7 +11,7 @@ use crate::{
             entry::{self, Sets},
         },
     },
-    console::records::{Kind, data_text, full_name},
+    console::records::{Kind, full_name},
     console_server::{
         outcome,
         submission::{AtField, Parsed, Refusal, Submission, action},
@@ -21,6 +21,7 @@ use crate::{
         name::Owner,
         rdata,
     },
+    text::change::diff::data_text,
 };
 
 pub fn parse(form: &mut Submission<'_>) -> Parsed {

@@ -69,6 +69,7 @@ pub(crate) struct Texts {
     pub songs: Vec<[String; 2]>,
 }
 
+#[derive(Default)]
 pub(crate) struct Index {
     pub shelf: Arc<Shelf>,
     /// When this shelf was first seen, in milliseconds since 1970. Each new index has a higher value.
@@ -97,16 +98,10 @@ impl Index {
             shelf: shelf.clone(),
             modified,
             albums: Vec::with_capacity(releases.len()),
-            songs: Vec::new(),
-            artists: Vec::new(),
-            genres: BTreeMap::new(),
             pages: pages(releases),
-            artists_by_name: Vec::new(),
             albums_by_title: (0..releases.len()).collect(),
             newest_albums: (0..releases.len()).collect(),
-            items: HashMap::new(),
-            artist_at: HashMap::new(),
-            texts: OnceLock::new(),
+            ..Index::default()
         };
         // Album artists come first: their spelling of a name is shown, and their albums are not mixed with appearances.
         let mut spellings = HashMap::new();

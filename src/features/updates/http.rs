@@ -27,6 +27,7 @@ use crate::{
     limits::REFUSAL_SAID_EVERY,
     mutex::lock,
     page::{change::Change, credential::Credential, name::Name, record::RecordType},
+    plural::joined,
     rate_limiter::{Rate, RateLimiter},
 };
 
@@ -116,8 +117,7 @@ impl Dyndns {
             Ok(Outcome::Unchanged) => "nochg",
             Err(refusal) => return Err(Refusal::Update(hosts.len(), refusal)),
         };
-        let addresses: Vec<String> = addresses.iter().map(ToString::to_string).collect();
-        Ok(format!("{word} {}\n", addresses.join(",")).repeat(hosts.len()))
+        Ok(format!("{word} {}\n", joined(addresses, ",")).repeat(hosts.len()))
     }
 
     /// The credential that the request proves (RFC 7617).

@@ -6,12 +6,12 @@ use super::{
     Fault, RdataRefusal, apl, loc, params,
     schema::Kind,
     timestamp, track,
-    words::{Words, ipv4, ipv6, lossy, number, string, strings, text, unescape},
+    words::{Words, ipv4, ipv6, lossy, number, string, strings, text},
 };
 use crate::{
-    limits::{LABEL_BYTES_MAX, NAME_BYTES_MAX, RDATA_BYTES_MAX},
+    limits::{NAME_BYTES_MAX, RDATA_BYTES_MAX},
     page::{
-        name::{Name, NameRefusal},
+        name::{Name, NameRefusal, close_label, unescape},
         record::RecordType,
     },
 };
@@ -193,23 +193,12 @@ fn labels(raw: &[u8], out: &mut Vec<u8>) -> Result<bool, NameRefusal> {
                 open = out.len();
                 out.push(0);
             }
-            b'\\' => out.push(unescape(&mut rest).ok_or(NameRefusal::BadEscape)?),
+            b'\\' => out.push(unescape(&mut rest.by_ref().copied())?),
             0x80.. => return Err(not_ascii(raw)),
             _ => out.push(byte),
         }
     }
     close_label(out, open).map(|()| false)
-}
-
-fn close_label(out: &mut [u8], open: usize) -> Result<(), NameRefusal> {
-    match out.len() - open - 1 {
-        0 => Err(NameRefusal::EmptyLabel),
-        len if len > LABEL_BYTES_MAX => Err(NameRefusal::LabelTooLong(len)),
-        len => {
-            out[open] = len as u8;
-            Ok(())
-        }
-    }
 }
 
 /// The refusal of a label in another script, with the A-label to write instead.

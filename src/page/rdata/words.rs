@@ -5,6 +5,7 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 use data_encoding::HEXLOWER_PERMISSIVE;
 
 use super::{fault::Fault, token::Token};
+use crate::page::name::unescape;
 
 /// The tokens of one record's data, taken one after the other.
 pub(super) struct Words<'a> {
@@ -63,20 +64,6 @@ impl<'a> Words<'a> {
     }
 }
 
-/// Reads the rest of an escape after the backslash: `DDD` or one character (RFC 1035 section 5.1).
-pub(super) fn unescape(rest: &mut std::slice::Iter<'_, u8>) -> Option<u8> {
-    let first = *rest.next()?;
-    if !first.is_ascii_digit() {
-        return Some(first);
-    }
-    let mut value = u16::from(first - b'0');
-    for _ in 0..2 {
-        let digit = rest.next().filter(|byte| byte.is_ascii_digit())?;
-        value = value * 10 + u16::from(digit - b'0');
-    }
-    u8::try_from(value).ok()
-}
-
 /// Appends a character-string with its length octet (RFC 1035 section 3.3).
 pub(super) fn string(token: Token<'_>, out: &mut Vec<u8>) -> Result<(), Fault> {
     let start = out.len();
@@ -115,7 +102,7 @@ pub(super) fn octets(raw: &[u8], out: &mut Vec<u8>) -> Result<(), Fault> {
     let mut rest = raw.iter();
     while let Some(&byte) = rest.next() {
         match byte {
-            b'\\' => out.push(unescape(&mut rest).ok_or(Fault::BadEscape)?),
+            b'\\' => out.push(unescape(&mut rest.by_ref().copied()).map_err(|_| Fault::BadEscape)?),
             b'"' => return Err(Fault::QuoteInside),
             _ => out.push(byte),
         }

@@ -38,6 +38,7 @@ use crate::{
         is_meant, is_prefetch,
         proxy::{Proxied, ProxyNames},
         range::{self, EntityTag, Selection},
+        uncached,
     },
     id::Id,
     limits::{CONTENT_CONNECTIONS_MAX, CONTENT_IDLE, HTTP_HEADERS_MAX, HTTP_REQUEST_BYTES_MAX},
@@ -469,18 +470,7 @@ fn json(value: &impl Serialize) -> Answer {
 
 /// A response that a browser neither interprets nor lets other sites use.
 pub(super) fn respond(status: StatusCode, media_type: &'static str, body: Bytes) -> Answer {
-    let mut answer = Response::new(Content::Whole(body));
-    *answer.status_mut() = status;
-    let headers = [
-        (header::CONTENT_TYPE, media_type),
-        (header::CACHE_CONTROL, "no-store"),
-        (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
-        (header::CONTENT_SECURITY_POLICY, "default-src 'none'; sandbox"),
-    ];
-    for (name, value) in headers {
-        answer.headers_mut().insert(name, HeaderValue::from_static(value));
-    }
-    answer
+    uncached(status, media_type, "default-src 'none'; sandbox", Content::Whole(body))
 }
 
 pub(super) fn with(mut answer: Answer, name: header::HeaderName, value: &str) -> Answer {
