@@ -315,7 +315,7 @@ fn remedies(error: &ListenError, second: SocketAddr) -> Vec<String> {
         ListenError::NotAllowed(_) => {
             ways.push(
                 "run djdns as a service, which may use port 53: systemd/djdns.socket and \
-                 systemd/djdns.service, see the README"
+                 systemd/djdns.service, see docs/reference/platforms.md"
                     .to_owned(),
             );
             ways.push(

@@ -43,7 +43,7 @@ pub struct Follow {
     /// is public
     #[arg(long, group = "announcing")]
     announce: bool,
-    /// Do not announce the page. This is the default, except for pages that this machine hosts
+    /// Do not announce the page. This is the default, except for pages that you host, take part in or invite to
     #[arg(long, group = "announcing")]
     no_announce: bool,
     /// Keep only a light copy, which fetches the parts that queries need. Peers learn which parts
