@@ -17,7 +17,7 @@ pub use super::{
 };
 
 /// Voting power in millionths. JSON has it as a number of whole powers.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Power(pub u128);
 
 /// The answer to `djdns status`.
@@ -113,7 +113,7 @@ pub struct Anchor {
 }
 
 /// A row of `djdns page list`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct PageSummary {
     pub name: String,
     pub page_id: String,
@@ -276,7 +276,7 @@ pub struct Chosen {
 }
 
 /// The answer to `djdns page forget`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Forgotten {
     /// Whether it is a demonstration page, which no bundle can restore (P6).
     pub demonstration: bool,
@@ -319,7 +319,7 @@ pub struct Verified {
 }
 
 /// An operation and its tally, also in `proposals --json` and `vote --json`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct OperationReport {
     pub id: String,
     pub track: u8,
@@ -674,19 +674,9 @@ impl PageSummary {
         PageSummary {
             name: name.to_owned(),
             page_id: "5f0c".to_owned(),
-            height: 0,
-            entries: 0,
             participants: 1,
-            open_operations: 0,
-            soft_entries: 0,
             linked: true,
-            forked: None,
-            damaged: None,
-            demonstration: false,
-            stale: false,
-            awaited: None,
-            alongside: None,
-            kept: None,
+            ..PageSummary::default()
         }
     }
 }
@@ -701,19 +691,13 @@ mod tests {
         let summary = PageSummary {
             name: "ct.".to_owned(),
             page_id: "00".to_owned(),
-            height: 0,
             entries: 1,
             participants: 2,
             open_operations: 3,
             soft_entries: 4,
             linked: true,
-            forked: None,
-            damaged: None,
-            demonstration: false,
-            stale: false,
-            awaited: None,
-            alongside: None,
             kept: Some(Kept::Way),
+            ..PageSummary::default()
         };
         let participant = Participant {
             name: None,

@@ -41,19 +41,9 @@ impl Damage {
         PageSummary {
             name: self.title(),
             page_id: self.page.to_string(),
-            height: 0,
-            entries: 0,
-            participants: 0,
-            open_operations: 0,
-            soft_entries: 0,
-            linked: false,
-            forked: None,
             damaged: Some(self.what.clone()),
             demonstration: self.demonstration,
-            stale: false,
-            awaited: None,
-            alongside: None,
-            kept: None,
+            ..PageSummary::default()
         }
     }
 

@@ -6,6 +6,7 @@ use super::{LocalPage, announce::Waiting, message::Standing, peer_manager::PeerM
 use crate::{governance::forks::Forks, id::Id, limits::*, page::trie::Trie};
 
 /// One peer on one page. Times are in ticks.
+#[derive(Default)]
 pub struct PeerState {
     pub standing: Standing,
     /// Whether it asked to be told what is new.
@@ -112,28 +113,7 @@ pub fn is_due(time: u64, unix: u64) -> bool {
 
 impl PeerState {
     pub fn new(standing: Standing, live: bool, now: u64) -> PeerState {
-        PeerState {
-            standing,
-            live,
-            follows: false,
-            not_before: 0,
-            failures: 0,
-            timeouts: 0,
-            compare_at: now,
-            compared: None,
-            no_seals: None,
-            evidence: None,
-            unproved: None,
-            avoided_until: 0,
-            avoided: 0,
-            below: None,
-            since: now,
-            future_seal: None,
-            rounds: RoundsExchange::default(),
-            asked_for_missing: None,
-            news: None,
-            denied: BTreeSet::new(),
-        }
+        PeerState { standing, live, compare_at: now, since: now, ..PeerState::default() }
     }
 
     /// Records a new standing. Returns whether the peer has moved to a higher seal.

@@ -99,11 +99,8 @@ fn remove_anchors(
         taken_back = Some((name, page));
     }
     Ok(taken_back.filter(|_| stored.is_none()).map(|(name, page)| Forgotten {
-        demonstration: false,
         page_id: page.to_string(),
         name: Some(name.to_string()),
-        trusted: None,
-        linked: false,
-        unfinished: false,
+        ..Forgotten::default()
     }))
 }

@@ -173,17 +173,11 @@ fn report(api: Api<'_>, copy: &LightCopy) -> LightReport {
         page_id: id.to_string(),
         height: newest.height,
         entries: entries.filter(|entry| Entry::is_deleted(entry) == Some(false)).count(),
-        participants: 0,
-        open_operations: 0,
-        soft_entries: 0,
         linked: node.is_linked_by_light_copy(copy),
         forked: copy.forked,
-        damaged: None,
-        demonstration: false,
         stale: stale.is_some(),
-        awaited: None,
-        alongside: None,
         kept: node.kept(&id),
+        ..PageSummary::default()
     };
     let light = LightFacts {
         seal: newest.id.to_string(),

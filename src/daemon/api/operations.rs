@@ -325,7 +325,6 @@ fn outline(
         change: summary_in(page, operation),
         diff: diff(page, statement.id(), operation)
             .map_or_else(Vec::new, |diff| strings(full(&diff))),
-        excludes: Vec::new(),
         approve: Power(tally.approve),
         reject: Power(tally.reject),
         abstain: Power(tally.abstain()),
@@ -333,19 +332,7 @@ fn outline(
         needed: Power(tally.needed(change.track(), parameters)),
         voters: tally.approvers,
         voters_needed: tally::voters_needed(parameters, page.page().roster().len()),
-        votes_needed: None,
-        state: String::new(),
-        reason: String::new(),
-        height: None,
-        expires: None,
-        seconds_left: None,
-        awaited: Vec::new(),
-        awaited_more: 0,
-        awaited_away: Vec::new(),
-        seal_due: None,
-        unsealed: None,
-        warning: String::new(),
-        ballots: Vec::new(),
+        ..OperationReport::default()
     }
 }
 

@@ -106,7 +106,7 @@ pub struct AlbumRow {
     pub tracks: Vec<TrackRow>,
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct TrackRow {
     pub title: String,
     pub artist: String,
@@ -201,12 +201,10 @@ impl From<Unlisted> for TrackRow {
     fn from(file: Unlisted) -> TrackRow {
         TrackRow {
             title: file.content.chars().take(12).collect(),
-            artist: String::new(),
-            duration: 0,
             size: file.size,
-            media_type: String::new(),
             content: file.content,
             state: if file.pinned { "pinned" } else { "here" }.to_owned(),
+            ..TrackRow::default()
         }
     }
 }

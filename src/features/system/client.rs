@@ -119,7 +119,7 @@ pub enum SystemChange {
 }
 
 /// The changes that an action would make. `Display` lists them.
-#[derive(Clone, Debug, serde::Serialize)]
+#[derive(Clone, Debug, Default, serde::Serialize)]
 #[non_exhaustive]
 pub struct SystemPlan {
     /// The program that manages /etc/resolv.conf. Empty if the nameservers would not change.

@@ -10,7 +10,7 @@ use super::{
 use crate::{id::Id, limits::RDATA_BYTES_MAX, page::codec};
 
 /// The data of a TRACK record. Wire form: one strict MessagePack array in this order (P1).
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Track {
     pub title: String,
     pub artist: String,

@@ -93,14 +93,11 @@ fn stop(peers: &Peers, content: &SealedContent, why: &str) -> Result<(), FetchEr
 fn as_track(content: &SealedContent) -> Track {
     Track {
         title: "a file of a task".to_owned(),
-        artist: String::new(),
-        album: String::new(),
-        duration: 0,
         content: content.content,
         size: content.size,
         media_type: "application/octet-stream".to_owned(),
-        created: 0,
         root: content.root,
+        ..Track::default()
     }
 }
 

@@ -137,14 +137,12 @@ pub fn store_covers(
         covers.insert(stored.content);
         album.cover = Some(Track {
             title: tags::plain(&format!("Cover of {}", album.title)),
-            artist: String::new(),
-            album: String::new(),
-            duration: 0,
             content: stored.content,
             size: stored.size,
             media_type: tags::picture_type(&bytes).unwrap_or("image/jpeg").to_owned(),
             created,
             root: stored.root,
+            ..Track::default()
         });
     }
     import.finish(client)?;

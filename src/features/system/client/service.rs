@@ -252,12 +252,8 @@ fn complete_record(machine: &Machine) -> Result<Option<Record>> {
 
 fn shown(machine: &Machine, steps: &[Step]) -> SystemPlan {
     SystemPlan {
-        manager: String::new(),
-        files: Vec::new(),
-        commands: Vec::new(),
         steps: steps.iter().map(|step| step.describe(&machine.layout).to_string()).collect(),
-        notes: Vec::new(),
-        obstacle: None,
+        ..SystemPlan::default()
     }
 }
 
