@@ -103,8 +103,8 @@ fn bare_loop(socket: &UdpSocket) -> io::Result<()> {
         rustix::event::poll(&mut polled, None)?;
         while let Ok(received) = batch.receive(socket.as_fd()) {
             for n in 0..received {
-                let (query, room, _) = batch.slot(n);
-                let len = bare_answer(query, room).unwrap_or(0);
+                let (query, buffer, _) = batch.slot(n);
+                let len = bare_answer(query, buffer).unwrap_or(0);
                 batch.answer(n, len);
             }
             batch.send(socket.as_fd());
@@ -115,17 +115,17 @@ fn bare_loop(socket: &UdpSocket) -> io::Result<()> {
     }
 }
 
-fn bare_answer(query: &[u8], room: &mut [u8]) -> Option<usize> {
+fn bare_answer(query: &[u8], buffer: &mut [u8]) -> Option<usize> {
     const RECORD: [u8; 16] = [0xc0, 12, 0, 1, 0, 1, 0, 0, 14, 16, 0, 4, 192, 0, 2, 1];
     let end = 12 + query.get(12..)?.iter().position(|byte| *byte == 0)? + 5;
     let (question, opt) = query.split_at_checked(end)?;
     let all = [question, &RECORD, opt];
     let mut at = 0;
     for part in all {
-        room.get_mut(at..at + part.len())?.copy_from_slice(part);
+        buffer.get_mut(at..at + part.len())?.copy_from_slice(part);
         at += part.len();
     }
-    (room[2], room[3], room[7]) = (0x84 | query[2] & 1, 0, 1);
+    (buffer[2], buffer[3], buffer[7]) = (0x84 | query[2] & 1, 0, 1);
     Some(at)
 }
 
@@ -227,18 +227,22 @@ impl Load {
     }
 
     /// Receives what has arrived.
-    fn receive(&self, socket: usize, room: &mut [[u8; 512]; BATCH]) -> io::Result<ReceivedBatch> {
+    fn receive(
+        &self,
+        socket: usize,
+        buffers: &mut [[u8; 512]; BATCH],
+    ) -> io::Result<ReceivedBatch> {
         let mut parts = [libc::iovec { iov_base: ptr::null_mut(), iov_len: 0 }; BATCH];
         // SAFETY: all zeros is a valid value: numbers and null pointers.
         let mut headers: [libc::mmsghdr; BATCH] = unsafe { std::mem::zeroed() };
-        for (n, buffer) in room.iter_mut().enumerate() {
+        for (n, buffer) in buffers.iter_mut().enumerate() {
             parts[n] = libc::iovec { iov_base: buffer.as_mut_ptr().cast(), iov_len: buffer.len() };
             headers[n].msg_hdr.msg_iov = &raw mut parts[n];
             headers[n].msg_hdr.msg_iovlen = 1;
         }
         let fd = self.sockets[socket].as_raw_fd();
         let (list, count, flags) = (headers.as_mut_ptr(), BATCH as u32, libc::MSG_DONTWAIT);
-        // SAFETY: each header points to one part, and that to a buffer of `room`. All of them outlive the
+        // SAFETY: each header points to one part, and that to one of `buffers`. All of them outlive the
         // call.
         let received = unsafe { libc::recvmmsg(fd, list, count, flags, ptr::null_mut()) };
         let Ok(received) = usize::try_from(received) else {
@@ -247,7 +251,7 @@ impl Load {
             return if is_empty { Ok(ReceivedBatch { ids: vec![], wrong: 0 }) } else { Err(error) };
         };
         let mut heard = ReceivedBatch { ids: Vec::with_capacity(received), wrong: 0 };
-        for (buffer, header) in room.iter().zip(&headers).take(received) {
+        for (buffer, header) in buffers.iter().zip(&headers).take(received) {
             let is_right = header.msg_len >= 30
                 && match buffer[3] & 15 {
                     0 => buffer[7] == 1,
@@ -262,7 +266,7 @@ impl Load {
 
     /// Keeps a fixed number of queries unanswered and counts the answers.
     fn peak(mut self, span: Duration) -> io::Result<()> {
-        let mut room = [[0; 512]; BATCH];
+        let mut buffers = [[0; 512]; BATCH];
         let (mut answers, mut wrong, mut lost) = (0u64, 0u64, 0u64);
         let mut under_way = [0usize; SOCKETS];
         let begun = Instant::now();
@@ -273,7 +277,7 @@ impl Load {
                     *open += self.send(socket, BATCH)?;
                 }
                 loop {
-                    let heard = self.receive(socket, &mut room)?;
+                    let heard = self.receive(socket, &mut buffers)?;
                     if heard.ids.is_empty() {
                         break;
                     }
@@ -299,7 +303,7 @@ impl Load {
 
     /// Sends at an even rate, and measures each answer from when its query was due.
     fn latency(mut self, span: Duration, rate: f64) -> io::Result<()> {
-        let mut room = [[0; 512]; BATCH];
+        let mut buffers = [[0; 512]; BATCH];
         let mut due: Vec<Option<Instant>> = vec![None; QUESTIONS];
         let mut took: Vec<u64> = Vec::new();
         let begun = Instant::now();
@@ -313,7 +317,7 @@ impl Load {
                 socket = (socket + 1) % SOCKETS;
             }
             for socket in 0..SOCKETS {
-                let heard = self.receive(socket, &mut room)?;
+                let heard = self.receive(socket, &mut buffers)?;
                 let now = Instant::now();
                 for id in heard.ids {
                     if let Some(due) = due[usize::from(id)].take() {
@@ -331,7 +335,7 @@ impl Load {
 
     /// Sends bursts of a millisecond whatever comes back, and counts answers.
     fn flood(mut self, span: Duration, rate: f64) -> io::Result<()> {
-        let mut room = [[0; 512]; BATCH];
+        let mut buffers = [[0; 512]; BATCH];
         let mut answers = 0u64;
         let begun = Instant::now();
         let mut socket = 0;
@@ -345,7 +349,7 @@ impl Load {
                 }
             }
             for socket in 0..SOCKETS {
-                answers += self.receive(socket, &mut room)?.ids.len() as u64;
+                answers += self.receive(socket, &mut buffers)?.ids.len() as u64;
             }
         }
         let seconds = begun.elapsed().as_secs_f64();
@@ -416,12 +420,12 @@ fn local(names: u64, rounds: usize) -> Result<(), Box<dyn Error>> {
         .with_page(meta(&bench, page), all.collect::<Result<Vec<_>, _>>()?);
     let mut dice = Dice(0x9e37_79b9_7f4a_7c15);
     let questions: Vec<Vec<u8>> = (0..QUESTIONS).map(|n| question(n, names, &mut dice)).collect();
-    let (mut path, mut room) = (QueryName::ROOT, [0; 1232]);
+    let (mut path, mut buffer) = (QueryName::ROOT, [0; 1232]);
     let begun = Instant::now();
     let mut octets = 0;
     for _ in 0..rounds {
         for question in &questions {
-            let written = fast_path::answer(&view, question, true, &mut path, &mut room);
+            let written = fast_path::answer(&view, question, true, &mut path, &mut buffer);
             octets += written.ok_or("a usual question was not answered")?.len;
         }
     }

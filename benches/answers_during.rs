@@ -49,19 +49,19 @@ fn main() {
     let arguments: Vec<String> =
         std::env::args().skip(1).filter(|word| word != "--bench").collect();
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-    let number = |name: &str, usual: usize| {
-        std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(usual)
+    let number = |name: &str, default: usize| {
+        std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(default)
     };
     let names = number("NAMES", 1_000_000);
     match arguments[..] {
         ["do", "import", data_dir, name, names] => {
             let (_, page) = page(name, names.parse().expect("a number"));
-            begin_when_told();
+            wait_for_start();
             import(Path::new(data_dir), page);
         }
         ["do", "changes", data_dir, name, count] => {
             let changes = changes(name, count.parse().expect("a number"));
-            begin_when_told();
+            wait_for_start();
             change(Path::new(data_dir), &changes);
         }
         ["import"] => {
@@ -135,7 +135,7 @@ impl Worker {
 }
 
 /// Reports that everything is ready, and waits for the signal to begin.
-fn begin_when_told() {
+fn wait_for_start() {
     println!("ready");
     io::stdin().read_line(&mut String::new()).expect("the parent sends a line");
 }

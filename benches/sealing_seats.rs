@@ -35,8 +35,8 @@ use djdns::{
 };
 
 fn main() {
-    let number = |name: &str, usual: usize| {
-        env::var(name).map_or(usual, |text| text.parse().expect("a number"))
+    let number = |name: &str, default: usize| {
+        env::var(name).map_or(default, |text| text.parse().expect("a number"))
     };
     let (seats, nodes) = (number("SEATS", 5000), number("NODES", 50));
     let keys: Vec<SecretKey> = (0..seats).map(|n| key(7, n)).collect();

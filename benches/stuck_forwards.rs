@@ -66,7 +66,7 @@ fn main() {
 
 /// Starts a server with one page and a silent upstream.
 fn serve() -> SocketAddr {
-    let (tell, told) = mpsc::channel();
+    let (sender, receiver) = mpsc::channel();
     thread::spawn(move || {
         let silent = UdpSocket::bind("127.0.0.1:0").expect("a port");
         let upstream = silent.local_addr().expect("it is bound").to_string();
@@ -80,12 +80,12 @@ fn serve() -> SocketAddr {
         runtime.expect("a runtime").block_on(async {
             let address = "127.0.0.1:0".parse().expect("an address");
             let listeners = Listeners::bind(&[address]).expect("a port");
-            tell.send(listeners.addresses()[0]).expect("the receiver exists");
+            sender.send(listeners.addresses()[0]).expect("the receiver exists");
             let _serving = listeners.serve(&service).expect("it serves");
             std::future::pending::<()>().await;
         });
     });
-    told.recv().expect("it starts")
+    receiver.recv().expect("it starts")
 }
 
 fn view() -> View {

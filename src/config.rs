@@ -218,11 +218,11 @@ impl Config {
     pub fn parse(text: &str) -> Result<Config, (usize, String)> {
         let refused = |error: toml::de::Error| {
             let line = line(text, error.span().map_or(0, |span| span.start));
-            let told = error.message().trim().to_owned();
+            let parser_message = error.message().trim().to_owned();
             // What looks right on the screen is named first.
             let found = text.lines().nth(line - 1).and_then(text_file::in_line);
             let message = found.map(|found| found.to_string());
-            (line, message.unwrap_or_else(|| errors::plain(&told, text, line)))
+            (line, message.unwrap_or_else(|| errors::plain(&parser_message, text, line)))
         };
         if let Some(misplaced) = errors::misplaced(text) {
             return Err(misplaced);

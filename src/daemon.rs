@@ -143,18 +143,18 @@ impl Startup {
 /// When the sockets cannot be served, or the control socket cannot be made.
 pub fn serve(
     node: &Arc<Node>,
-    doors: BoundSockets,
+    bound: BoundSockets,
     options: &ServeOptions,
     startup: Startup,
 ) -> anyhow::Result<()> {
     let configured = PublicAddress::load(&options.config)?;
-    serve_with(node, doors, options, PublicAddressSetting { argument: None, configured }, startup)
+    serve_with(node, bound, options, PublicAddressSetting { argument: None, configured }, startup)
 }
 
 /// [`serve`] with the setting for which the released [`ServeOptions`] has no field.
 pub(crate) fn serve_with(
     node: &Arc<Node>,
-    mut doors: BoundSockets,
+    mut bound: BoundSockets,
     options: &ServeOptions,
     public_address: PublicAddressSetting,
     Startup { runtime, hangup }: Startup,
@@ -171,7 +171,7 @@ pub(crate) fn serve_with(
     })?;
     let shared_runtime = SharedRuntime::start().context("starting the shared runtime")?;
     let shared = shared_runtime.spawner();
-    let mut setup = PeerSetup::of(node, &mut doors, options, public_address.get());
+    let mut setup = PeerSetup::of(node, &mut bound, options, public_address.get());
     let may_fetch = setup.is_some();
     if setup.as_ref().is_some_and(PeerSetup::has_known_peers) {
         node.start_seal_delay();
@@ -181,20 +181,20 @@ pub(crate) fn serve_with(
     let peers = Arc::new(PeersHandle::default());
     // Peers start only after the logs are loaded, so that they get complete answers about pages.
     if !node.is_loading() {
-        doors.notes.extend(start_peers(shared, node, setup.take(), &peers));
+        bound.notes.extend(start_peers(shared, node, setup.take(), &peers));
     }
     let started_peers = peers.clone();
     let served = runtime.block_on(async {
-        doors.print_notes(options);
-        let (problems, http, sockets) = (doors.problems(), doors.http, doors.features);
+        bound.print_notes(options);
+        let (problems, http, sockets) = (bound.problems(), bound.http, bound.features);
         let web_addresses: Vec<_> = sockets.web.iter().flat_map(TcpListener::local_addr).collect();
         let (listeners, certificate) =
-            add_certificate(node, doors.listeners, doors.encrypted, options)?;
-        let (addresses, doors) = (listeners.addresses(), listeners.doors());
+            add_certificate(node, bound.listeners, bound.encrypted, options)?;
+        let (addresses, dns_addresses) = (listeners.addresses(), listeners.doors());
         let config = Arc::new(LiveConfig::begin(
             node,
             options,
-            &doors,
+            &dns_addresses,
             &web_addresses,
             certificate.clone(),
         )?);
@@ -386,11 +386,11 @@ impl PeerSetup {
     /// Returns `None` if there is no socket for peers.
     fn of(
         node: &Node,
-        doors: &mut BoundSockets,
+        bound: &mut BoundSockets,
         options: &ServeOptions,
         public_address: Option<PublicAddress>,
     ) -> Option<PeerSetup> {
-        let sockets = std::mem::take(&mut doors.peers);
+        let sockets = std::mem::take(&mut bound.peers);
         if sockets.is_empty() {
             return None;
         }
@@ -527,7 +527,7 @@ fn greeting(status: &Status, addresses: &[SocketAddr], web: Option<SocketAddr>) 
                 .to_owned(),
         );
     }
-    lines.extend(status.encrypted.iter().flat_map(|doors| status::encrypted_words(doors)));
+    lines.extend(status.encrypted.iter().flat_map(|encrypted| status::encrypted_words(encrypted)));
     lines.extend(status.notices.iter().map(|notice| format!("note: {notice}")));
     lines.extend(web.map(|web| format!("open: {}", features::introduction_url(web.port()))));
     if let Some(address) = addresses.first() {

@@ -110,7 +110,7 @@ pub fn respond(view: &View, query: &[u8], transport: Transport) -> Option<Vec<u8
 
 /// Answers a common UDP query as [`respond`] does, by [`fast_path`]. `None`: the query is not a common one.
 pub fn respond_at_once(view: &View, query: &[u8]) -> Option<Vec<u8>> {
-    let (mut path, mut room) = (query_name::QueryName::ROOT, [0; UDP_ANSWER_BYTES_MAX as usize]);
-    let written = fast_path::answer(view, query, false, &mut path, &mut room)?;
-    Some(room[..written.len].to_vec())
+    let (mut path, mut buffer) = (query_name::QueryName::ROOT, [0; UDP_ANSWER_BYTES_MAX as usize]);
+    let written = fast_path::answer(view, query, false, &mut path, &mut buffer)?;
+    Some(buffer[..written.len].to_vec())
 }

@@ -171,7 +171,7 @@ pub struct Network(pub(crate) Arc<Shared>);
 /// The state that all connections share.
 pub(crate) struct Shared {
     me: PublicKey,
-    door: Arc<dyn ConnectionHandler>,
+    handler: Arc<dyn ConnectionHandler>,
     pub(crate) bounds: Bounds,
     ticks: fn() -> u64,
     client: quinn::ClientConfig,
@@ -206,7 +206,7 @@ impl Network {
     /// If an address cannot be bound. Then none stays bound.
     pub fn open(
         options: Options,
-        door: Arc<dyn ConnectionHandler>,
+        handler: Arc<dyn ConnectionHandler>,
     ) -> Result<Network, NetworkError> {
         let Options { key, listen, mut sockets, ticks, bounds } = options;
         sockets.extend(sockets::bind(&listen)?);
@@ -219,7 +219,7 @@ impl Network {
         let (table, news) = Table::new(key.public());
         let shared = Arc::new(Shared {
             me: key.public(),
-            door: door.clone(),
+            handler: handler.clone(),
             places: ConnectionLimits::new(&bounds, ticks()),
             answers: Arc::new(Semaphore::new(bounds.answers_bytes)),
             relaying: relay::Relaying::new(&key, &bounds, ticks)?,
@@ -233,7 +233,7 @@ impl Network {
             long_answers: Arc::new(Semaphore::new(NETWORK_LONG_ANSWERS_MAX)),
             let_go_at: AtomicU64::new(0),
         });
-        runtime::spawn(table::tell(door, news));
+        runtime::spawn(table::dispatch(handler, news));
         for listening in &shared.sockets {
             runtime::spawn(handshake::receive(shared.clone(), listening.endpoint.clone()));
         }
@@ -262,7 +262,7 @@ impl Network {
     /// Queues a notice. Notices arrive in order. False: the node is not connected, its queue is full, or the notice is
     /// empty or too long.
     pub fn tell(&self, to: &PublicKey, notice: Vec<u8>) -> bool {
-        self.0.table.get(to).is_some_and(|live| live.tell(notice))
+        self.0.table.get(to).is_some_and(|live| live.notify(notice))
     }
 
     /// Sends a request and waits for its answer. Dropping the future cancels the request at the peer as well.
@@ -309,7 +309,7 @@ impl Network {
         peers
     }
 
-    /// Closes all connections and accepts no more. Waits up to [`NETWORK_FAREWELL`] until the peers have been told.
+    /// Closes all connections and accepts no more. Waits up to [`NETWORK_FAREWELL`] until the peers are notified.
     pub async fn shutdown(&self) {
         self.0.table.close();
         self.0.close_relayed("the node shuts down").await;
@@ -326,7 +326,7 @@ impl Network {
                 listening.endpoint.wait_idle().await;
             }
         };
-        // Peers that were not told in time notice by their idle timeout.
+        // Peers that were not notified in time find out by their idle timeout.
         let _ = timeout(NETWORK_FAREWELL, idle).await;
     }
 }

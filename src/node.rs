@@ -291,7 +291,7 @@ impl Node {
                 Anchors::new()
             }
         };
-        let (wishes, damaged) = FollowPolicies::open(&store)?;
+        let (policies, damaged) = FollowPolicies::open(&store)?;
         notices.extend(damaged.map(NodeNotice::from));
         let opened_at = (env.ticks)();
         let (last_queried, damaged) = LastQueried::open(&store, opened_at);
@@ -339,7 +339,7 @@ impl Node {
             known_keys: Mutex::default(),
             listener: OnceLock::new(),
             secondaries: OnceLock::new(),
-            wishes,
+            wishes: policies,
             light: light::LightFiles::default(),
             announced: announced::Announced::default(),
             name_keys: name_keys::Cached::default(),

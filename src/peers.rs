@@ -230,8 +230,8 @@ impl Peers {
         let changed = shared.clone();
         node.on_change(Box::new(move |page| changed.queue.changed(*page)));
         let followed = shared.clone();
-        node.wishes.listen(move |page, wish| {
-            followed.queue.push(Input::Wish { page: *page, wish });
+        node.wishes.listen(move |page, policy| {
+            followed.queue.push(Input::Wish { page: *page, wish: policy });
             followed.dht.wake();
         });
         lock(&shared.contacts).clone_from(&options.contacts);

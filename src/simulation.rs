@@ -41,7 +41,7 @@ use invariants::{
     invariant_nothing_acknowledged_is_lost, invariant_what_is_served_was_signed, invariants,
 };
 use member::Member;
-use network::Ways;
+use network::Connectivity;
 pub use people::Crowd;
 use rng::Chance;
 use scenario::{Deed, Expectation, Scenario, When};
@@ -150,7 +150,7 @@ struct World<'s> {
     pages: BTreeMap<String, Id>,
     queue: BTreeMap<(u64, u64), Happening>,
     sequence: u64,
-    ways: Ways,
+    connectivity: Connectivity,
     /// Arrival time of the last notice from one node to another, which keeps notices in order.
     ordered: BTreeMap<(usize, usize), u64>,
     /// Unanswered requests.
@@ -188,7 +188,7 @@ impl<'s> World<'s> {
             pages: BTreeMap::new(),
             queue: BTreeMap::new(),
             sequence: 0,
-            ways: Ways::new(members.len()),
+            connectivity: Connectivity::new(members.len()),
             members,
             ordered: BTreeMap::new(),
             asked: BTreeSet::new(),
@@ -465,10 +465,11 @@ impl<'s> World<'s> {
             invariant_a_restart_changes_nothing(member)?;
         }
         self.changes = self.count_changes();
-        let groups: BTreeSet<usize> = self.ways.group.iter().copied().collect();
+        let groups: BTreeSet<usize> = self.connectivity.group.iter().copied().collect();
         for group in groups {
             let here = self.members.iter().enumerate();
-            let here = here.filter(|(n, member)| self.ways.group[*n] == group && member.is_honest);
+            let here =
+                here.filter(|(n, member)| self.connectivity.group[*n] == group && member.is_honest);
             let here: Vec<&Member> = here.map(|(_, member)| member).collect();
             invariant_honest_nodes_converge(&here)?;
         }
@@ -576,7 +577,7 @@ fn members(scenario: &Scenario, ticks: &Arc<AtomicU64>, seed: u64) -> Vec<Member
             member.people = if n == 1 { plan.people.clone() } else { Vec::new() };
             member.is_reachable = !plan.unreachable;
             member.is_honest = plan.lies.is_empty();
-            member.tale.lies.clone_from(&plan.lies);
+            member.deception.lies.clone_from(&plan.lies);
             members.push(member);
         }
     }

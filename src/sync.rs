@@ -117,7 +117,7 @@ pub enum Input {
     Answered { ask: AskId, answer: Result<Vec<u8>, AskFailed> },
     /// A peer has violated the connection protocol.
     Misbehaved { peer: PublicKey, what: String },
-    /// A local statement or seal has changed a page, or a page was added or removed. Peers are to be told.
+    /// A local statement or seal has changed a page, or a page was added or removed. Peers have to be notified.
     Changed { page: Id },
     /// A page is wanted that is not held (N2). The search ends with the page, a failure, or [`Input::Unwant`].
     Want { page: Id, name: Name, beacons: Vec<Beacon>, why: Want },

@@ -75,7 +75,7 @@ pub fn look_alike(word: &[u8]) -> Option<LookAlike> {
     let ends = [word.chars().next(), word.chars().next_back()];
     let quote = ends.into_iter().flatten().find(|letter| is_quote(*letter));
     quote
-        .or_else(|| word.chars().find(|letter| is_unusual_blank(*letter) || is_invisible(*letter)))
+        .or_else(|| word.chars().find(|letter| is_special_blank(*letter) || is_invisible(*letter)))
         .map(LookAlike)
 }
 
@@ -90,7 +90,7 @@ fn is_quote(letter: char) -> bool {
 }
 
 /// Blanks of ASCII are plain: a word of a command line may have some.
-fn is_unusual_blank(letter: char) -> bool {
+fn is_special_blank(letter: char) -> bool {
     letter.is_whitespace() && !letter.is_ascii()
 }
 
@@ -108,7 +108,7 @@ impl fmt::Display for LookAlike {
             letter if is_quote(letter) => {
                 write!(f, "found a curly quote (U+{code:04X}) where `\"` is expected")
             }
-            letter if is_unusual_blank(letter) => {
+            letter if is_special_blank(letter) => {
                 write!(f, "found an unusual space (U+{code:04X}) where a plain space is expected")
             }
             _ => write!(f, "found an invisible character (U+{code:04X}): delete it"),

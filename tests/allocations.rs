@@ -59,7 +59,7 @@ fn allocations(client: &UdpSocket, query: &[u8], count: usize) -> u64 {
 }
 
 #[test]
-fn usual_answers_allocate_nothing() {
+fn common_answers_allocate_nothing() {
     let page = "a 60 A 192.0.2.1\n*.w 60 TXT t\nmail 60 MX 10 a.ct.";
     let view = fixtures::with_page(&View::new(), "ct.", page)
         .with_anchor(&fixtures::name("ct."), fixtures::page_id("ct."));

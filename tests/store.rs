@@ -207,7 +207,7 @@ fn a_damaged_page_stops_no_other_page() {
 }
 
 #[test]
-fn a_damaged_last_change_is_told_from_a_torn_one() {
+fn a_damaged_last_change_differs_from_a_torn_one() {
     let dir = tempfile::tempdir().expect("a directory");
     let ct = page("ct.");
     let (store, _) = open_real(dir.path());

@@ -230,15 +230,15 @@ fn said(message: &str) -> String {
 
 /// The log filter for `-v` and `djdns logs`. Of h2 and hickory only errors: a client that resets its requests or sends
 /// malformed ones could fill the log with warnings. Of mainline nothing: djdns says itself whether it has joined the DHT.
-const USUAL: &str = "djdns=info,warn,h2=error,hickory_proto=error,mainline=off";
+const STANDARD_FILTER: &str = "djdns=info,warn,h2=error,hickory_proto=error,mainline=off";
 
-/// Sends the log to standard error, and lines of [`USUAL`] to `kept`, whatever the verbosity.
+/// Sends the log to standard error, and lines of [`STANDARD_FILTER`] to `kept`, whatever the verbosity.
 pub fn log_to_stderr(verbose: u8, quiet: bool, kept: Option<LogBuffer>) {
     let level = match (quiet, verbose) {
         (true, _) => "error,mainline=off",
         // The query log is off unless the configuration turns it on: then it is shown.
         (_, 0) => "warn,h2=error,hickory_proto=error,mainline=off,djdns::query=info",
-        (_, 1) => USUAL,
+        (_, 1) => STANDARD_FILTER,
         _ => "djdns=trace,info",
     };
     let chosen = std::env::var("DJDNS_LOG").ok().and_then(|filter| {
@@ -251,7 +251,7 @@ pub fn log_to_stderr(verbose: u8, quiet: bool, kept: Option<LogBuffer>) {
         .with_ansi(Style::of(&io::stderr()).colour)
         .with_writer(|| LogOutput)
         .with_filter(filter);
-    let kept = kept.map(|kept| kept.with_filter(targets(USUAL)));
+    let kept = kept.map(|kept| kept.with_filter(targets(STANDARD_FILTER)));
     let _ = tracing_subscriber::registry().with(shown).with(kept).try_init();
 }
 
@@ -273,7 +273,7 @@ impl Progress {
     }
 
     /// Updates the bar of this task: `done` of `total` steps, which is 0 if unknown.
-    pub fn tell(&mut self, label: &str, done: u64, total: u64) {
+    pub fn update(&mut self, label: &str, done: u64, total: u64) {
         if !self.wanted {
             return;
         }

@@ -152,9 +152,9 @@ pub fn render_batches(
         let review = reviews.get(&batch.id);
         out += &sentences::block(review, known, style);
         if let Some(votes) = review.and_then(|review| review.votes.as_ref()) {
-            let told = votes.cast().into_iter().chain(votes.outlook());
-            let told: Vec<String> = told.map(|text| sentences::line(&text, known)).collect();
-            out += &format!("    {}\n", style.paint(Paint::Dim, &told.join(" ")));
+            let summary = votes.cast().into_iter().chain(votes.outlook());
+            let summary: Vec<String> = summary.map(|text| sentences::line(&text, known)).collect();
+            out += &format!("    {}\n", style.paint(Paint::Dim, &summary.join(" ")));
         }
         out += &first_changes(page, batch, style, review);
     }
@@ -265,8 +265,8 @@ fn details(
     let outlook = review.and_then(|review| review.votes.as_ref()).map(Votes::outlook);
     let is_open = OperationState::parse(&operation.state) == Some(OperationState::Open);
     let standing = match outlook.filter(|_| is_open && operation.votes_needed.is_none()) {
-        Some(told) => {
-            told.iter().map(|text| sentences::line(text, known)).collect::<Vec<_>>().join(" ")
+        Some(texts) => {
+            texts.iter().map(|text| sentences::line(text, known)).collect::<Vec<_>>().join(" ")
         }
         None => standing(operation),
     };

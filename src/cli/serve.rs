@@ -229,7 +229,7 @@ impl Serve {
         let options =
             ServeOptions { dns, encrypted, upstreams, http, listen, peers, config, quiet, recent };
         // Sockets come first: opening them drops privileges, and threads inherit those of their parent.
-        let doors = sockets::open_with(&options, self.web)?;
+        let bound = sockets::open_with(&options, self.web)?;
         let _log = log_output::start_thread().map_err(anyhow::Error::from)?;
         let ground = Startup::begin()?;
         let node = {
@@ -237,7 +237,7 @@ impl Serve {
             let mut tries = 0;
             loop {
                 let opened = Node::open_to_serve(&data_dir, HOLDER, &mut |label, done, total| {
-                    progress.tell(label, done, total);
+                    progress.update(label, done, total);
                 });
                 // A command has the lock only briefly, so that waiting helps; a daemon keeps it.
                 if tries == LOCK_TRIES || !opened.as_ref().is_err_and(is_held_by_a_command) {
@@ -251,8 +251,8 @@ impl Serve {
             tracing::warn!("{notice}");
         }
         let publish =
-            |dir: PathBuf| Publisher::start(node.clone(), &doors.dns_addresses(), dir.join(FILE));
+            |dir: PathBuf| Publisher::start(node.clone(), &bound.dns_addresses(), dir.join(FILE));
         let _suffixes = self.service.map(publish).transpose().map_err(anyhow::Error::from)?;
-        Ok(daemon::serve_with(&node, doors, &options, public_address, ground)?)
+        Ok(daemon::serve_with(&node, bound, &options, public_address, ground)?)
     }
 }

@@ -200,8 +200,8 @@ fn secondaries(numbers: &MirrorStats, style: Style) -> String {
         REFUSED.map(|(word, why)| (format!("refused: {why}"), of(&numbers.refused, word)));
     let rows: Vec<_> =
         answered.into_iter().chain(refused).filter(|(_, count)| *count > 0).collect();
-    let told = numbers.mirrors.len();
-    let words = format!("  {told} notified of changes; {} sent\n", size(numbers.sent_bytes));
+    let notified = numbers.mirrors.len();
+    let words = format!("  {notified} notified of changes; {} sent\n", size(numbers.sent_bytes));
     let title = head("secondaries", style);
     let shown = section("secondaries", &rows, style);
     format!("{title}{words}{}", shown.strip_prefix(&title).unwrap_or(&shown))

@@ -212,13 +212,13 @@ fn machine(
             );
         }
     }
-    if let Some(doors) = &status.encrypted {
-        let ways = [("DoT", &doors.dot), ("DoH", &doors.doh), ("DoQ", &doors.doq)];
+    if let Some(encrypted) = &status.encrypted {
+        let ways = [("DoT", &encrypted.dot), ("DoH", &encrypted.doh), ("DoQ", &encrypted.doq)];
         for (way, places) in ways.into_iter().filter(|(_, places)| !places.is_empty()) {
             row(way, places.join(", "));
         }
-        let EncryptedDoors { certificate, pin, .. } = doors.as_ref();
-        let until = match doors.ends {
+        let EncryptedDoors { certificate, pin, .. } = encrypted.as_ref();
+        let until = match encrypted.ends {
             0 => String::new(),
             ends => format!(", until {}", date(ends)),
         };
@@ -328,7 +328,7 @@ const SECONDARIES_SHOWN: usize = 3;
 fn default_upstreams(forwarding: &Forwarding) -> String {
     match &forwarding.usual[..] {
         [] => "not resolved: no upstream resolver is known".to_owned(),
-        usual => format!("sent to {} (from {})", listed(usual), forwarding.from),
+        upstreams => format!("sent to {} (from {})", listed(upstreams), forwarding.from),
     }
 }
 

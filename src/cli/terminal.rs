@@ -55,7 +55,7 @@ impl Ui for Terminal {
     }
 
     fn progress(&self, task: &str, done: u64, total: u64) {
-        lock(&self.progress).tell(task, done, total);
+        lock(&self.progress).update(task, done, total);
     }
 
     fn progress_ended(&self) {

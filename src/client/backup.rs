@@ -279,11 +279,11 @@ impl Saving<'_> {
 
     /// Adds the first bytes of an open file, and returns their hash.
     fn file(&mut self, name: &str, path: &Path, file: &mut File, size: u64) -> Result<Id, Failed> {
-        let tell = &mut |bytes| {
+        let on_progress = &mut |bytes| {
             self.done += bytes;
-            self.progress.tell("writing the backup", self.done, self.total);
+            self.progress.update("writing the backup", self.done, self.total);
         };
-        self.writer.add(name, size, file, tell).map_err(|unwritten| match unwritten {
+        self.writer.add(name, size, file, on_progress).map_err(|unwritten| match unwritten {
             Unwritten::From(error) if error.kind() == ErrorKind::UnexpectedEof => {
                 Failed::Other(ClientError::refused(format!(
                     "no backup was written: {} became shorter while it was read\nRun the command again",

@@ -545,7 +545,7 @@ mod tests {
     }
 
     #[test]
-    fn a_chosen_node_is_told_when_changes_are_final() {
+    fn a_chosen_node_is_notified_when_changes_are_final() {
         let check = |nodes: &[(Option<&str>, u32, Option<bool>)],
                      hosted,
                      expect: Option<&[&str]>| {

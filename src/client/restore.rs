@@ -276,7 +276,7 @@ impl Arriving<'_> {
     ) -> Result<()> {
         member.copy(&mut |bytes| {
             self.done += bytes.len() as u64;
-            self.progress.tell("reading the backup", self.done, self.total);
+            self.progress.update("reading the backup", self.done, self.total);
             write(bytes)
         })
     }
@@ -321,10 +321,10 @@ impl Arriving<'_> {
                 put_settings(self.client, &self.file.display().to_string(), &dir, settings)?;
         }
         let progress = &mut self.progress;
-        let tell = &mut |at: store::Progress| {
-            progress.tell("checking logs", at.done_bytes, at.total_bytes);
+        let on_progress = &mut |at: store::Progress| {
+            progress.update("checking logs", at.done_bytes, at.total_bytes);
         };
-        restoring.finish(tell).map_err(|error| failed(&dir, error))?;
+        restoring.finish(on_progress).map_err(|error| failed(&dir, error))?;
         if self.damaged_music > 0 {
             self.client.warn(format!(
                 "skipped {}. The damage happened before the backup was made",

@@ -255,15 +255,15 @@ impl Client {
 
     fn ask(&mut self, request: Request) -> Result<Answer> {
         let mut progress = self.progress();
-        let tell = &mut |label: &str, done, total| progress.tell(label, done, total);
+        let on_progress = &mut |label: &str, done, total| progress.update(label, done, total);
         let mut slot = lock(&self.link);
         let link = match &mut *slot {
             Some(link) => link,
-            empty => empty.insert(self.open_link(tell)?),
+            empty => empty.insert(self.open_link(on_progress)?),
         };
         Ok(match link {
-            Link::Daemon(client) => client.ask(&request, tell)?,
-            Link::Direct(session) => session.handle(request, tell)?,
+            Link::Daemon(client) => client.ask(&request, on_progress)?,
+            Link::Direct(session) => session.handle(request, on_progress)?,
         })
     }
 
@@ -346,7 +346,7 @@ impl Client {
         Ok(())
     }
 
-    fn open_link(&self, tell: &mut dyn FnMut(&str, u64, u64)) -> Result<Link> {
+    fn open_link(&self, on_progress: &mut dyn FnMut(&str, u64, u64)) -> Result<Link> {
         let (dir, from) = self.data_dir_from()?;
         let connected = Connection::connect(&dir).map_err(|error| unreachable(&dir, &error))?;
         match connected {
@@ -362,7 +362,7 @@ impl Client {
                 ))),
                 None => Err(nothing_in(&dir)),
             },
-            None => self.open(&dir, tell),
+            None => self.open(&dir, on_progress),
         }
     }
 
@@ -380,10 +380,10 @@ impl Client {
     /// Opens the data directory in this process.
     ///
     /// Waits for another command that has it locked, and connects to a daemon that started meanwhile.
-    fn open(&self, dir: &Path, tell: &mut dyn FnMut(&str, u64, u64)) -> Result<Link> {
+    fn open(&self, dir: &Path, on_progress: &mut dyn FnMut(&str, u64, u64)) -> Result<Link> {
         let program = self.options.program.as_deref().unwrap_or("a program that uses djdns");
         for _ in 0..LOCK_TRIES {
-            match Node::open(dir, program, tell) {
+            match Node::open(dir, program, on_progress) {
                 Err(error) if is_locked(&error) => {}
                 opened => return Ok(self.direct(&opened?)),
             }
@@ -396,7 +396,7 @@ impl Client {
                 _ => {}
             }
         }
-        Ok(self.direct(&Node::open(dir, program, tell)?))
+        Ok(self.direct(&Node::open(dir, program, on_progress)?))
     }
 
     /// Closes the connection, so that other commands can use the data directory. The next request

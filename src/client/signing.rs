@@ -558,7 +558,7 @@ pub(crate) fn submit_made_for(
 }
 
 /// The operation that an id prefix names, or the batch with some of its operations.
-pub(crate) struct Named {
+pub(crate) struct PrefixMatch {
     pub operations: Vec<OperationReport>,
     pub batch: Option<BatchReport>,
 }
@@ -567,9 +567,9 @@ pub(crate) struct Named {
 ///
 /// # Errors
 /// The node's refusal.
-pub(crate) fn named(client: &mut Client, page: &str, prefix: &str) -> Result<Named> {
+pub(crate) fn named(client: &mut Client, page: &str, prefix: &str) -> Result<PrefixMatch> {
     let calls::Proposals { operations, batch, .. } = client.call(calls::proposal(page, prefix))?;
-    Ok(Named { operations, batch })
+    Ok(PrefixMatch { operations, batch })
 }
 
 #[cfg(test)]

@@ -143,7 +143,7 @@ impl Progress {
     }
 
     /// See [`Ui::progress`].
-    pub fn tell(&mut self, task: &str, done: u64, total: u64) {
+    pub fn update(&mut self, task: &str, done: u64, total: u64) {
         self.has_reported = true;
         self.ui.progress(task, done, total);
     }

@@ -74,13 +74,13 @@ impl FromStr for DhtNode {
 
 impl<'de> Deserialize<'de> for DhtListen {
     fn deserialize<D: Deserializer<'de>>(reader: D) -> Result<DhtListen, D::Error> {
-        reader.deserialize_any(Door)
+        reader.deserialize_any(ListenVisitor)
     }
 }
 
-struct Door;
+struct ListenVisitor;
 
-impl de::Visitor<'_> for Door {
+impl de::Visitor<'_> for ListenVisitor {
     type Value = DhtListen;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -143,10 +143,10 @@ mod tests {
             );
         }
         let read = |text: &str| Config::parse(&format!("[peers]\ndht = {text}"));
-        let door = |text: &str| read(text).map(|read| read.peers.dht);
-        assert_eq!(door("false"), Ok(Some(DhtListen::Off)));
-        assert_eq!(door("true"), Ok(Some(DhtListen::At(USUAL))));
-        assert!(door("5").unwrap_err().1.contains("\"off\""));
+        let listen = |text: &str| read(text).map(|read| read.peers.dht);
+        assert_eq!(listen("false"), Ok(Some(DhtListen::Off)));
+        assert_eq!(listen("true"), Ok(Some(DhtListen::At(USUAL))));
+        assert!(listen("5").unwrap_err().1.contains("\"off\""));
     }
 
     #[test]

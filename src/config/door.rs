@@ -25,7 +25,8 @@ pub struct HttpDoorRefusal(String);
 
 impl HttpListen {
     /// The default address.
-    const USUAL: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 8053);
+    const DEFAULT_ADDRESS: SocketAddr =
+        SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 8053);
 
     /// The address; `None` for `off`.
     pub fn address(self) -> Option<SocketAddr> {
@@ -38,7 +39,7 @@ impl HttpListen {
 
 impl Default for HttpListen {
     fn default() -> HttpListen {
-        HttpListen::At(HttpListen::USUAL)
+        HttpListen::At(HttpListen::DEFAULT_ADDRESS)
     }
 }
 

@@ -229,12 +229,12 @@ fn conf(root: &Path, place: &Source) -> Option<ResolvConf> {
         Kind::File => Some(ResolvConf::parse(&read(root, path)?)),
         Kind::Directory => Some(ResolvConf::parse(&read_directory(root, path)?)),
         Kind::Resolved => {
-            let (mut uplinks, told) = (uplinks()?, ResolvedConf::read(root));
-            if told.servers.is_empty() {
+            let (mut uplinks, configured) = (uplinks()?, ResolvedConf::read(root));
+            if configured.servers.is_empty() {
                 return None;
             }
-            let others = if told.alone { Vec::new() } else { uplinks.nameservers };
-            uplinks.nameservers = [told.servers, others].concat();
+            let others = if configured.alone { Vec::new() } else { uplinks.nameservers };
+            uplinks.nameservers = [configured.servers, others].concat();
             Some(uplinks)
         }
         Kind::ResolvedFallback => {

@@ -14,7 +14,7 @@ impl Config {
         let http: Vec<_> = self.http.and_then(HttpListen::address).into_iter().collect();
         let players: Vec<_> =
             self.content.listen.and_then(HttpListen::address).into_iter().collect();
-        let doors = [
+        let listeners = [
             ("dns", &self.dns),
             ("dot", &self.dot),
             ("doh", &self.doh),
@@ -22,8 +22,8 @@ impl Config {
             ("http", &http),
             ("listen", &players),
         ];
-        for (setting, doors) in doors {
-            if let (Err(fault), Some(path)) = (access.check(doors), &self.file) {
+        for (setting, addresses) in listeners {
+            if let (Err(fault), Some(path)) = (access.check(addresses), &self.file) {
                 let text = file::read_text(path).unwrap_or_default();
                 // [peers] has a `listen` too.
                 let start = text.find("\n[content]").filter(|_| setting == "listen").unwrap_or(0);

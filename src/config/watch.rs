@@ -182,10 +182,10 @@ impl Watcher {
     }
 }
 
-/// Polls, and calls `told` for every change until it returns false. Blocks the calling thread.
-pub fn run(watch: Watch, mut told: impl FnMut(Change) -> bool) {
+/// Polls, and calls `on_change` for every change until it returns false. Blocks the calling thread.
+pub fn run(watch: Watch, mut on_change: impl FnMut(Change) -> bool) {
     let mut watcher = Watcher::new(watch, None);
-    while watcher.check().is_none_or(&mut told) {
+    while watcher.check().is_none_or(&mut on_change) {
         system::pause(EVERY);
     }
 }

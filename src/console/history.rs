@@ -208,7 +208,7 @@ fn is_ballot(event: &Event) -> bool {
 
 fn event_row(console: &Console<'_>, event: &Event, reviews: &Reviews) -> Markup {
     let (voice, people) = (Voice::of(console), console.people);
-    let told = |id: &str, tense: Tense, summary: &str| match reviews.get(id) {
+    let describe = |id: &str, tense: Tense, summary: &str| match reviews.get(id) {
         Some(review) => voice.sentence(&Review { tense, ..review.clone() }),
         None => plain(&people.named(summary)),
     };
@@ -222,7 +222,7 @@ fn event_row(console: &Console<'_>, event: &Event, reviews: &Reviews) -> Markup 
         @if let Some(review) = reviews.get(&event.id) { (details(voice, &Review { tense: Tense::Wanted, ..review.clone() })) }
         @if !applied.is_empty() {
             ul {
-                @for (id, summary) in applied.iter().take(APPLIED_SHOWN) { li { (told(id, Tense::Done, summary)) } }
+                @for (id, summary) in applied.iter().take(APPLIED_SHOWN) { li { (describe(id, Tense::Done, summary)) } }
                 @if applied.len() > APPLIED_SHOWN { li { "and " (number(applied.len() - APPLIED_SHOWN)) " more" } }
             }
         }
@@ -233,5 +233,5 @@ fn event_row(console: &Console<'_>, event: &Event, reviews: &Reviews) -> Markup 
         None => tile(Icon::Page, Tone::Dim),
     };
     let tense = if is_ballot(event) { Tense::Done } else { Tense::Wanted };
-    row(picture, told(&event.id, tense, &event.what), about, html! {})
+    row(picture, describe(&event.id, tense, &event.what), about, html! {})
 }

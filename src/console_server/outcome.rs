@@ -13,7 +13,7 @@ use crate::{
 
 /// "You proposed to …", and what became of the proposal or batch.
 pub fn proposed(client: &mut Client, page: &str, id: Id) -> String {
-    told(client, page, id, "You proposed the change.", &|review| {
+    describe(client, page, id, "You proposed the change.", &|review| {
         words!["You proposed ", review.description.aim(), "."]
     })
 }
@@ -25,7 +25,7 @@ pub fn voted(client: &mut Client, page: &str, id: Id, choice: Choice) -> String 
         Choice::Reject => "You rejected ",
         Choice::Withdraw => "You withdrew your vote on ",
     };
-    told(client, page, id, "Your vote is recorded.", &|review| {
+    describe(client, page, id, "Your vote is recorded.", &|review| {
         words![
             verb,
             Word::Possessive(review.author.clone()),
@@ -38,7 +38,7 @@ pub fn voted(client: &mut Client, page: &str, id: Id, choice: Choice) -> String 
 
 /// "You refused dan's request to …".
 pub fn refused(client: &mut Client, page: &str, id: Id) -> String {
-    let told = told(client, page, id, "You refused the request.", &|review| {
+    let message = describe(client, page, id, "You refused the request.", &|review| {
         words![
             "You refused ",
             Word::Possessive(review.author.clone()),
@@ -47,19 +47,19 @@ pub fn refused(client: &mut Client, page: &str, id: Id) -> String {
             "."
         ]
     });
-    told + "\nThe sender can read your reason."
+    message + "\nThe sender can read your reason."
 }
 
 /// "You asked to …".
 pub fn requested(client: &mut Client, page: &str, id: Id) -> String {
-    let told = told(client, page, id, "You sent the request.", &|review| {
+    let message = describe(client, page, id, "You sent the request.", &|review| {
         words!["You asked ", review.description.aim(), "."]
     });
-    told + "\nThe participants decide. “Votes” shows what became of your request."
+    message + "\nThe participants decide. “Votes” shows what became of your request."
 }
 
 /// The headline, and a line about the votes. `plain` is the headline if the daemon is too old for sentences.
-fn told(
+fn describe(
     client: &mut Client,
     page: &str,
     id: Id,

@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_about_a_piece_are_told_apart() {
+    fn answers_about_a_piece_are_distinguished() {
         for answer in
             [PieceAnswer::Absent, PieceAnswer::Later(900), PieceAnswer::Bytes(vec![1, 0, 1, 2])]
         {

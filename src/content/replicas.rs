@@ -33,8 +33,11 @@ pub fn missing<'i>(
     items: &'i [Item],
     keepers: &BTreeSet<PublicKey>,
 ) -> Vec<&'i Item> {
-    let mut room = keep.bytes_max;
-    items.iter().filter(|item| item.is_here).for_each(|item| room = room.saturating_sub(item.size));
+    let mut free_bytes = keep.bytes_max;
+    items
+        .iter()
+        .filter(|item| item.is_here)
+        .for_each(|item| free_bytes = free_bytes.saturating_sub(item.size));
     let mut chosen = Vec::new();
     for item in items.iter().filter(|item| !item.is_here) {
         let lacking = keep.copies.saturating_sub(item.holders.len());
@@ -42,8 +45,8 @@ pub fn missing<'i>(
         let before = keepers.iter().filter(|other| !item.holders.contains(other));
         let before = before.filter(|other| rank(other, &item.root) < mine).count();
         // Without a holder there is nothing to copy.
-        if before < lacking && item.size <= room && !item.holders.is_empty() {
-            room -= item.size;
+        if before < lacking && item.size <= free_bytes && !item.holders.is_empty() {
+            free_bytes -= item.size;
             chosen.push(item);
         }
     }

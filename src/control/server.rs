@@ -284,13 +284,13 @@ mod tests {
     #[test]
     fn long_work_sends_keep_alives() {
         let (mut client, mut served) = control_socket::pair();
-        let (heard, told) = mpsc::channel();
+        let (sender, receiver) = mpsc::channel();
         let alive = Duration::from_millis(1);
-        let node = thread::spawn(move || converse(&mut served, &mut Slow(told), alive));
+        let node = thread::spawn(move || converse(&mut served, &mut Slow(receiver), alive));
         write_message(&mut client, &Request::Status).unwrap();
         let mut next = || read_message::<Reply>(&mut client).unwrap().unwrap();
         assert!(matches!(next(), Reply::Alive));
-        heard.send(()).unwrap();
+        sender.send(()).unwrap();
         let end = std::iter::repeat_with(next).find(|reply| !matches!(reply, Reply::Alive));
         assert!(matches!(end, Some(Reply::Done(answer)) if answer.is_ok()));
         drop(client);

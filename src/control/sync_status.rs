@@ -111,8 +111,8 @@ pub fn of(page: &PageSummary) -> String {
         _ => None,
     };
     let words = words.chain(awaited).chain(asked.map(str::to_owned));
-    let is_told = |beside: &&Alongside| !beside.in_step || beside.elsewhere > 0;
-    let behind = page.alongside.as_ref().filter(|beside| beside.peers > 0).filter(is_told);
+    let is_notable = |beside: &&Alongside| !beside.in_step || beside.elsewhere > 0;
+    let behind = page.alongside.as_ref().filter(|beside| beside.peers > 0).filter(is_notable);
     let behind = behind.map(|others| beside(page, others));
     forked.into_iter().chain(words).chain(behind).collect::<Vec<_>>().join(", ")
 }

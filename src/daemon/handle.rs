@@ -83,7 +83,7 @@ pub type Running = DaemonHandle;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct UpstreamSettings {
     /// The resolvers for names without a rule.
-    usual: Vec<Upstream>,
+    defaults: Vec<Upstream>,
     /// The resolvers for a domain and everything below it.
     rules: Vec<(Name, Vec<Upstream>)>,
     from: String,
@@ -317,7 +317,7 @@ impl DaemonHandle {
         Forwarding {
             from: asked.from.clone(),
             upstreams: servers.iter().map(|server| report(server, clock)).collect(),
-            usual: texts(&asked.usual),
+            usual: texts(&asked.defaults),
             rules: asked.rules.iter().map(rule).collect(),
             left_out: asked.left_out.clone(),
             works: problems.iter().all(|problem| problem.severity < Severity::Error),
@@ -349,7 +349,7 @@ impl Clock {
 impl UpstreamSettings {
     fn of(settings: &Settings) -> UpstreamSettings {
         UpstreamSettings {
-            usual: settings.upstreams.usual().to_vec(),
+            defaults: settings.upstreams.usual().to_vec(),
             rules: settings.rules.clone(),
             from: settings.upstreams_from.to_string(),
             no_upstream: settings.nobody.as_ref().map(ToString::to_string),
@@ -369,8 +369,8 @@ impl UpstreamSettings {
         if self.no_upstream.is_some() {
             return vec![ProblemKind::NoUpstream { reason: self.no_upstream.clone() }];
         }
-        let usual = servers.iter().filter(|server| self.usual.contains(&server.upstream));
-        let (looped, asked): (Vec<&Server>, Vec<&Server>) = usual.partition(|one| one.looped);
+        let defaults = servers.iter().filter(|server| self.defaults.contains(&server.upstream));
+        let (looped, asked): (Vec<&Server>, Vec<&Server>) = defaults.partition(|one| one.looped);
         let failing = |times| {
             let failing = asked.iter().copied();
             failing.filter(move |server| fails(server, times)).collect::<Vec<_>>()
@@ -467,9 +467,9 @@ mod tests {
     }
 
     fn asked() -> UpstreamSettings {
-        let usual = vec![upstream(1), upstream(2)];
+        let defaults = vec![upstream(1), upstream(2)];
         UpstreamSettings {
-            usual,
+            defaults,
             from: "/etc/resolv.conf".to_owned(),
             ..UpstreamSettings::default()
         }
@@ -564,7 +564,7 @@ mod tests {
             fail(pool, 1, FORWARD_FAILURES_OUTAGE.into(), None);
         };
         check(&asked(), other_fails, false, &[words, "192.0.2.2 has not responded since"]);
-        let alone = UpstreamSettings { usual: vec![upstream(1)], ..asked() };
+        let alone = UpstreamSettings { defaults: vec![upstream(1)], ..asked() };
         check(&alone, |pool| assert!(loops(pool)), false, &[words, "no upstream resolver is left"]);
     }
 }

@@ -46,8 +46,8 @@ struct StatusSource {
 ///
 /// # Errors
 /// The address is reachable from other machines and no access list covers it.
-pub fn bind(door: HttpListen, access: &Access) -> anyhow::Result<(Option<Http>, Option<String>)> {
-    let Some(address) = door.address() else { return Ok((None, None)) };
+pub fn bind(listen: HttpListen, access: &Access) -> anyhow::Result<(Option<Http>, Option<String>)> {
+    let Some(address) = listen.address() else { return Ok((None, None)) };
     if !access.covers(address) {
         bail!(
             "other machines can reach HTTP on {address}\n\

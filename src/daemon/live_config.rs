@@ -60,7 +60,7 @@ pub struct LiveConfig {
     /// The peers of `--peer`, which add to those of the configuration.
     peers: Vec<Contact>,
     /// The addresses for plain DNS.
-    doors: Vec<SocketAddr>,
+    dns_addresses: Vec<SocketAddr>,
     /// The certificate of the encrypted listeners, if there are any.
     certificate: Option<Arc<Certificate>>,
     pub access: Arc<ArcSwap<Access>>,
@@ -124,7 +124,7 @@ impl LiveConfig {
     pub fn begin(
         node: &Arc<Node>,
         options: &ServeOptions,
-        doors: &[SocketAddr],
+        dns_addresses: &[SocketAddr],
         web: &[SocketAddr],
         certificate: Option<Arc<Certificate>>,
     ) -> Result<LiveConfig, Refusal> {
@@ -136,8 +136,8 @@ impl LiveConfig {
             hosts: if defers_hosts { Some(false) } else { config.hosts },
             ..config.clone()
         };
-        let settings = Settings::read(&first, &options.upstreams, Path::new("/"), doors);
-        let access = check(&config, doors)?;
+        let settings = Settings::read(&first, &options.upstreams, Path::new("/"), dns_addresses);
+        let access = check(&config, dns_addresses)?;
         let rules = config.transfer_rules()?;
         log_left_out(&settings);
         node.serve_by(&config);
@@ -158,12 +158,12 @@ impl LiveConfig {
             daemon: OnceLock::new(),
             upstreams: options.upstreams.clone(),
             peers: options.peers.clone(),
-            doors: doors.to_vec(),
+            dns_addresses: dns_addresses.to_vec(),
             certificate,
             access: Arc::new(ArcSwap::from_pointee(access)),
             forward: Forward::new(self::rules(&settings), ambient),
             transfers,
-            start: Start::new(options, &[doors, web].concat()),
+            start: Start::new(options, &[dns_addresses, web].concat()),
             http_names,
             defers_hosts,
             state: Mutex::new(State {
@@ -202,7 +202,7 @@ impl LiveConfig {
         let http_names = http_names::load(&config)?;
         let mut state = self.state();
         let settings = self.read(&config);
-        let access = check(&config, &self.doors)?;
+        let access = check(&config, &self.dns_addresses)?;
         // The file of the secret may have new contents.
         let rules = config.transfer_rules()?;
         let mut reloaded = compare(&state.config, &config);
@@ -353,7 +353,7 @@ impl LiveConfig {
     }
 
     fn read(&self, config: &Config) -> Settings {
-        Settings::read(config, &self.upstreams, Path::new("/"), &self.doors)
+        Settings::read(config, &self.upstreams, Path::new("/"), &self.dns_addresses)
     }
 
     /// Applies new upstream settings. Unless only local names changed, the forwarder starts without
@@ -420,9 +420,9 @@ pub fn contacts(arguments: &[Contact], config: &Config) -> Vec<Contact> {
 }
 
 /// Checks that an access list covers all public addresses. Returns the list.
-fn check(config: &Config, doors: &[SocketAddr]) -> Result<Access, Refusal> {
+fn check(config: &Config, dns_addresses: &[SocketAddr]) -> Result<Access, Refusal> {
     let access = Access::new(config.allow.clone());
-    access.check(doors)?;
+    access.check(dns_addresses)?;
     Ok(access)
 }
 
@@ -574,8 +574,8 @@ mod tests {
     #[test]
     fn public_addresses_need_an_access_list() {
         let (lan, home) = ("0.0.0.0:53".parse().unwrap(), "127.0.0.1:53".parse().unwrap());
-        let checked = |config: &Config, doors: &[SocketAddr]| {
-            check(config, doors).map_err(|refusal| refusal.to_string())
+        let checked = |config: &Config, dns_addresses: &[SocketAddr]| {
+            check(config, dns_addresses).map_err(|refusal| refusal.to_string())
         };
         let closed = Config::default();
         let allow = vec!["192.0.2.0/24".parse().unwrap()];

@@ -56,22 +56,22 @@ pub(crate) fn open_with(
     options: &ServeOptions,
     web: Option<HttpListen>,
 ) -> anyhow::Result<BoundSockets> {
-    let mut doors = BoundSockets::bind_dns(options)?;
+    let mut bound = BoundSockets::bind_dns(options)?;
     let access = Access::new(options.config.allow.clone());
-    access.check(&doors.listeners.doors())?;
-    doors.encrypted = encrypted(options, &access)?;
+    access.check(&bound.listeners.doors())?;
+    bound.encrypted = encrypted(options, &access)?;
     let (http, note) = http::bind(options.http, &access)?;
-    doors.http = http;
-    doors.notes.extend(note);
-    doors.features = features::Sockets::bind(options, web, &access, &mut doors.notes)?;
+    bound.http = http;
+    bound.notes.extend(note);
+    bound.features = features::Sockets::bind(options, web, &access, &mut bound.notes)?;
     let PeerSockets { sockets, notes } = PeerSockets::open(&options.listen);
-    doors.peers = sockets;
-    doors.notes.extend(notes);
+    bound.peers = sockets;
+    bound.notes.extend(notes);
     // A system without capabilities refuses, and has none to drop.
     if let Err(error) = privileges::give_up() {
         tracing::warn!(%error, "cannot drop the privileges of this process");
     }
-    Ok(doors)
+    Ok(bound)
 }
 
 /// Explains an error that occurs because root's privileges were dropped.

@@ -30,7 +30,7 @@ struct KnownBeacon {
     beacon: Beacon,
     /// When it came last, and when it was last reported, in ticks.
     at: u64,
-    told: u64,
+    reported_at: u64,
 }
 
 /// The result of [`Intake::take`].
@@ -96,7 +96,8 @@ impl Intake {
             let oldest = oldest.map(|(digest, _)| *digest);
             oldest.and_then(|oldest| self.heard.remove(&oldest));
         }
-        self.heard.insert(digest, KnownBeacon { beacon: beacon.clone(), at: ticks, told: ticks });
+        self.heard
+            .insert(digest, KnownBeacon { beacon: beacon.clone(), at: ticks, reported_at: ticks });
         Taken::New(beacon)
     }
 
@@ -122,9 +123,9 @@ impl KnownBeacon {
             return Taken::Refused;
         }
         self.at = ticks;
-        let is_due = ticks >= self.told.saturating_add(LAN_TOLD_AGAIN.as_millis() as u64);
+        let is_due = ticks >= self.reported_at.saturating_add(LAN_TOLD_AGAIN.as_millis() as u64);
         if is_due {
-            self.told = ticks;
+            self.reported_at = ticks;
         }
         Taken::Known(is_due.then(|| self.beacon.clone()))
     }

@@ -113,17 +113,17 @@ impl Access {
     }
 
     /// Whether a listener on this address has an access list, or needs none because it is on loopback.
-    pub fn covers(&self, door: SocketAddr) -> bool {
-        door.ip().to_canonical().is_loopback() || !self.prefixes.is_empty()
+    pub fn covers(&self, listener: SocketAddr) -> bool {
+        listener.ip().to_canonical().is_loopback() || !self.prefixes.is_empty()
     }
 
     /// Refuses listeners that other machines can reach while the access list is empty.
     ///
     /// # Errors
     /// [`NoAccessList`], for the first such address.
-    pub fn check(&self, doors: &[SocketAddr]) -> Result<(), NoAccessList> {
-        match doors.iter().find(|door| !self.covers(**door)) {
-            Some(door) => Err(NoAccessList(*door)),
+    pub fn check(&self, listeners: &[SocketAddr]) -> Result<(), NoAccessList> {
+        match listeners.iter().find(|listener| !self.covers(**listener)) {
+            Some(listener) => Err(NoAccessList(*listener)),
             None => Ok(()),
         }
     }

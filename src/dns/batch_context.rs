@@ -91,34 +91,34 @@ impl<'s> BatchContext<'s> {
         let mut size = 1;
         while datagrams.peek().is_some() {
             let mut taken = [const { None }; Group::NAMES];
-            let mut usuals = [const { None }; Group::NAMES];
+            let mut simple_queries = [const { None }; Group::NAMES];
             let mut count = 0;
             for path in &mut paths[..size] {
                 let Some(datagram) = datagrams.next() else { break };
                 let is_short = self.is_short
                     && datagram.source().is_some_and(|from| self.access.allows(from.ip()));
                 if is_short {
-                    usuals[count] = SimpleQuery::read(datagram.query, path);
+                    simple_queries[count] = SimpleQuery::read(datagram.query, path);
                 }
                 taken[count] = Some(datagram);
                 count += 1;
             }
-            for (n, usual) in usuals[..count].iter().enumerate() {
-                usual.iter().for_each(|usual| group.begin(n, usual.path));
+            for (n, simple) in simple_queries[..count].iter().enumerate() {
+                simple.iter().for_each(|simple| group.begin(n, simple.path));
             }
             if size > 1 {
                 group.load();
                 if self.has_outside_name {
-                    self.replies.load(&usuals[..count]);
+                    self.replies.load(&simple_queries[..count]);
                 }
             }
             for n in 0..count {
                 let Some(datagram) = &mut taken[n] else { continue };
                 let Some(from) = datagram.source() else { continue };
-                let answered = match &mut usuals[n] {
-                    Some(usual) => {
-                        let place = group.place(n, usual.path, usual.qtype);
-                        self.answer(&view, place, usual, from, datagram)
+                let answered = match &mut simple_queries[n] {
+                    Some(simple) => {
+                        let place = group.place(n, simple.path, simple.qtype);
+                        self.answer(&view, place, simple, from, datagram)
                     }
                     None => self.begin(datagram.query, from, datagram.room).map(|(len, _)| len),
                 };
@@ -140,32 +140,33 @@ impl<'s> BatchContext<'s> {
         &mut self,
         view: &View,
         place: Authority<'_>,
-        usual: &mut SimpleQuery<'_>,
+        simple: &mut SimpleQuery<'_>,
         from: SocketAddr,
-        Datagram { query: message, room, .. }: &mut Datagram<'_>,
+        Datagram { query: message, room: buffer, .. }: &mut Datagram<'_>,
     ) -> Result<usize, NotNow> {
         let (service, client) = (self.service, from.ip());
-        if gateway::dns::may_lead_to_gateway(view, usual.path, usual.qtype, client) {
-            return self.begin(message, from, room).map(|(len, _)| len);
+        if gateway::dns::may_lead_to_gateway(view, simple.path, simple.qtype, client) {
+            return self.begin(message, from, buffer).map(|(len, _)| len);
         }
-        service.give_cookie(usual, client, &mut self.moment);
+        service.give_cookie(simple, client, &mut self.moment);
         let recursive = service.0.outside.is_some();
-        let (written, is_outside) = match fast_path::look_at(view, place, usual, recursive, room) {
+        let (written, is_outside) = match fast_path::look_at(view, place, simple, recursive, buffer)
+        {
             FastPathOutcome::Written(written) => (Some(written), false),
             FastPathOutcome::Outside => {
                 self.has_outside_name = true;
-                (self.replies.find(usual, self.arrival, room), true)
+                (self.replies.find(simple, self.arrival, buffer), true)
             }
-            FastPathOutcome::Unusual | FastPathOutcome::TooLong => (None, false),
+            FastPathOutcome::Unsupported | FastPathOutcome::TooLong => (None, false),
         };
         if let Some(written) = written {
             self.tally.add(written.rcode, written.source);
             return Ok(written.len);
         }
-        let (len, source) = self.begin(message, from, room)?;
+        let (len, source) = self.begin(message, from, buffer)?;
         // Without a clock stored responses would never expire.
         if is_outside && source == Source::Cache && service.0.observer.is_some() {
-            self.replies.keep(usual, &room[..len], self.arrival);
+            self.replies.keep(simple, &buffer[..len], self.arrival);
         }
         Ok(len)
     }
@@ -191,7 +192,7 @@ impl<'s> BatchContext<'s> {
         &mut self,
         message: &[u8],
         from: SocketAddr,
-        room: &mut Room,
+        buffer: &mut Room,
     ) -> Result<(usize, Source), NotNow> {
         self.took_general_way = true;
         let client = Client { address: from.ip(), transport: Transport::Udp };
@@ -206,7 +207,7 @@ impl<'s> BatchContext<'s> {
                 }
             }
         };
-        room[..answer.len()].copy_from_slice(&answer);
+        buffer[..answer.len()].copy_from_slice(&answer);
         Ok((answer.len(), source))
     }
 }

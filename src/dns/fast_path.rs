@@ -65,13 +65,14 @@ pub(super) enum FastPathOutcome {
     Written(Written),
     /// No page is authoritative for the name.
     Outside,
-    Unusual,
+    /// The query is left to the general path.
+    Unsupported,
     /// The answer does not fit.
     TooLong,
 }
 
 /// A page's data for a name.
-enum Said<'v> {
+enum PageData<'v> {
     Records(Prebuilt<'v>),
     /// NODATA or NXDOMAIN.
     Nothing(Rcode),
@@ -79,12 +80,12 @@ enum Said<'v> {
     Elsewhere(usize, Prebuilt<'v>, Option<Prebuilt<'v>>),
     /// The root page does not have this top-level domain, and the public DNS may.
     Outside,
-    Unusual,
+    Unsupported,
 }
 
 /// Position of a name in a page.
 #[derive(Clone, Copy)]
-struct At<'v> {
+struct Position<'v> {
     page: &'v PageView,
     /// Index of the label at which the page's name begins.
     cut: usize,
@@ -94,72 +95,72 @@ struct At<'v> {
 }
 
 /// Writes the answer to a common UDP query. `recursive` is the RA flag. Cookies are not answered. `path` and
-/// `room` are only buffers, whose content is overwritten.
+/// `buffer` are scratch space, whose content is overwritten.
 pub fn answer(
     view: &View,
     message: &[u8],
     recursive: bool,
     path: &mut QueryName,
-    room: &mut Room,
+    buffer: &mut Room,
 ) -> Option<Written> {
-    let usual = SimpleQuery::read(message, path)?;
-    match look(view, &usual, recursive, room) {
+    let query = SimpleQuery::read(message, path)?;
+    match look(view, &query, recursive, buffer) {
         FastPathOutcome::Written(written) => Some(written),
         _ => None,
     }
 }
 
 /// [`answer`] for a query that is parsed already.
-pub(super) fn look<const ROOM: usize>(
+pub(super) fn look<const CAPACITY: usize>(
     view: &View,
-    usual: &SimpleQuery<'_>,
+    query: &SimpleQuery<'_>,
     recursive: bool,
-    room: &mut [u8; ROOM],
+    buffer: &mut [u8; CAPACITY],
 ) -> FastPathOutcome {
-    look_at(view, view.place(usual.path, usual.qtype), usual, recursive, room)
+    look_at(view, view.place(query.path, query.qtype), query, recursive, buffer)
 }
 
 /// [`look`] for a query whose place is known.
 #[inline(always)]
-pub(super) fn look_at<const ROOM: usize>(
+pub(super) fn look_at<const CAPACITY: usize>(
     view: &View,
     place: Authority<'_>,
-    usual: &SimpleQuery<'_>,
+    query: &SimpleQuery<'_>,
     recursive: bool,
-    room: &mut [u8; ROOM],
+    buffer: &mut [u8; CAPACITY],
 ) -> FastPathOutcome {
-    if loops::is_probe(usual.path) {
-        return FastPathOutcome::Unusual;
+    if loops::is_probe(query.path) {
+        return FastPathOutcome::Unsupported;
     }
     let found = match place {
         Authority::Page(found) => found,
         Authority::Nowhere => return FastPathOutcome::Outside,
-        Authority::Missing(..) => return FastPathOutcome::Unusual,
+        Authority::Missing(..) => return FastPathOutcome::Unsupported,
     };
     let AuthoritativePage { page, cut, ttl_max, first } = found;
     if !page.meta().fresh && view.trouble(&page.meta().id).is_some() {
-        return FastPathOutcome::Unusual;
+        return FastPathOutcome::Unsupported;
     }
-    let at = At { page, cut, ttl_max, recursive };
-    let said = say(page, usual, cut, first);
+    let at = Position { page, cut, ttl_max, recursive };
+    let data = data_for(page, query, cut, first);
     // A light copy is sure only of the records right below its apex. Other names need more buckets (N12).
     if page.is_light() {
-        let is_entry = cut == 1 && matches!((first, &said), (Some(Some(_)), Said::Records(_)));
-        if !(is_entry && page.knows(usual.path.owner(0, 1))) {
-            return FastPathOutcome::Unusual;
+        let is_entry = cut == 1 && matches!((first, &data), (Some(Some(_)), PageData::Records(_)));
+        if !(is_entry && page.knows(query.path.owner(0, 1))) {
+            return FastPathOutcome::Unsupported;
         }
     }
-    let rcode = match said {
-        Said::Records(_) | Said::Elsewhere(..) => Rcode::NOERROR,
-        Said::Nothing(rcode) => rcode,
-        Said::Outside => return FastPathOutcome::Outside,
-        Said::Unusual => return FastPathOutcome::Unusual,
+    let rcode = match data {
+        PageData::Records(_) | PageData::Elsewhere(..) => Rcode::NOERROR,
+        PageData::Nothing(rcode) => rcode,
+        PageData::Outside => return FastPathOutcome::Outside,
+        PageData::Unsupported => return FastPathOutcome::Unsupported,
     };
     // The servers of a delegated zone are asked for clients that want recursion.
-    if recursive && usual.header[2] & RD != 0 && matches!(said, Said::Elsewhere(..)) {
-        return FastPathOutcome::Unusual;
+    if recursive && query.header[2] & RD != 0 && matches!(data, PageData::Elsewhere(..)) {
+        return FastPathOutcome::Unsupported;
     }
-    let Some(len) = write(usual, at, said, rcode, room) else { return FastPathOutcome::TooLong };
+    let Some(len) = write(query, at, data, rcode, buffer) else { return FastPathOutcome::TooLong };
     // Only the built-in page of `localhost.` has no id.
     let is_made = page.meta().id == Id::ZERO;
     let source = if is_made { Source::Special } else { Source::Page };
@@ -168,52 +169,52 @@ pub(super) fn look_at<const ROOM: usize>(
 
 /// Writes the answer, if it fits.
 #[inline(always)]
-fn write<const ROOM: usize>(
-    usual: &SimpleQuery<'_>,
-    at: At<'_>,
-    said: Said<'_>,
+fn write<const CAPACITY: usize>(
+    query: &SimpleQuery<'_>,
+    at: Position<'_>,
+    data: PageData<'_>,
     rcode: Rcode,
-    room: &mut [u8; ROOM],
+    buffer: &mut [u8; CAPACITY],
 ) -> Option<usize> {
     let stale = opt::stale_code(at.page.meta().fresh, rcode);
-    let opt_len = usual.opt.as_ref().map_or(0, |opt| opt.answer_len(stale));
-    let limit = usual.limit().checked_sub(opt_len)?;
-    let mut writer = Writer { room, at: HEADER, limit };
-    writer.push(usual.raw)?;
-    let (answers, authority, additional) = match said {
-        Said::Records(set) => {
+    let opt_len = query.opt.as_ref().map_or(0, |opt| opt.answer_len(stale));
+    let limit = query.limit().checked_sub(opt_len)?;
+    let mut writer = Writer { buffer, at: HEADER, limit };
+    writer.push(query.raw)?;
+    let (answers, authority, additional) = match data {
+        PageData::Records(set) => {
             writer.records(set, None, at.ttl_max)?;
             (set.count, 0, 0)
         }
-        Said::Nothing(_) => {
-            writer.soa(usual.path, at)?;
+        PageData::Nothing(_) => {
+            writer.soa(query.path, at)?;
             (0, 1, 0)
         }
-        Said::Elsewhere(label, servers, signer) => {
-            let pointer = (label > 0).then(|| pointer(usual.path, label));
-            let signer = signer.filter(|_| usual.opt.is_some_and(|opt| opt.dnssec_ok));
+        PageData::Elsewhere(label, servers, signer) => {
+            let pointer = (label > 0).then(|| pointer(query.path, label));
+            let signer = signer.filter(|_| query.opt.is_some_and(|opt| opt.dnssec_ok));
             let start = writer.at;
             writer.records(servers, pointer, at.ttl_max)?;
             if let Some(signer) = signer {
                 writer.records(signer, pointer, at.ttl_max)?;
             }
-            let addresses = writer.glue(usual, at, label, servers, start)?;
+            let addresses = writer.glue(query, at, label, servers, start)?;
             (0, servers.count + signer.map_or(0, |signer| signer.count), addresses)
         }
-        Said::Outside | Said::Unusual => return None,
+        PageData::Outside | PageData::Unsupported => return None,
     };
     writer.limit += opt_len;
-    if let Some(opt) = &usual.opt {
+    if let Some(opt) = &query.opt {
         writer.opt(opt, stale)?;
     }
-    let is_authoritative = !matches!(said, Said::Elsewhere(..));
-    let [_, _, asked, flags, ..] = *usual.header;
-    let additional = additional + u16::from(usual.opt.is_some());
+    let is_authoritative = !matches!(data, PageData::Elsewhere(..));
+    let [_, _, asked, flags, ..] = *query.header;
+    let additional = additional + u16::from(query.opt.is_some());
     let [answers, authority, additional] =
         [answers.to_be_bytes(), authority.to_be_bytes(), additional.to_be_bytes()];
     let header = [
-        usual.header[0],
-        usual.header[1],
+        query.header[0],
+        query.header[1],
         QR | u8::from(is_authoritative) << 2 | asked & RD,
         u8::from(at.recursive) << 7 | flags & CD | rcode.0 as u8,
         0,
@@ -225,55 +226,55 @@ fn write<const ROOM: usize>(
         additional[0],
         additional[1],
     ];
-    *writer.room.first_chunk_mut()? = header;
+    *writer.buffer.first_chunk_mut()? = header;
     Some(writer.at)
 }
 
 /// Looks up the name in its page.
 #[inline(always)]
-fn say<'v>(
+fn data_for<'v>(
     page: &'v PageView,
-    usual: &SimpleQuery<'_>,
+    query: &SimpleQuery<'_>,
     cut: usize,
     mut first: Option<Option<PackedName<'v>>>,
-) -> Said<'v> {
-    let path = usual.path;
+) -> PageData<'v> {
+    let path = query.path;
     if cut == 0 {
         // A page's SOA and NS are made by this server, and the root's missing DNSKEY is forwarded.
-        return match usual.qtype {
-            RecordType::SOA | RecordType::NS | RecordType::DNSKEY => Said::Unusual,
+        return match query.qtype {
+            RecordType::SOA | RecordType::NS | RecordType::DNSKEY => PageData::Unsupported,
             qtype => exact(page.node(b""), qtype),
         };
     }
     for label in (0..cut).rev() {
         let node = first.take().unwrap_or_else(|| page.node(path.owner(label, cut)));
         let Some(node) = node else {
-            return absent(page, usual, label + 1, cut);
+            return absent(page, query, label + 1, cut);
         };
-        if node.is_delegation() && !(label == 0 && usual.qtype == RecordType::DS) {
+        if node.is_delegation() && !(label == 0 && query.qtype == RecordType::DS) {
             let servers = node.get(RecordType::NS);
-            return servers.map_or(Said::Unusual, |servers| {
-                Said::Elsewhere(label, servers, node.get(RecordType::DS))
+            return servers.map_or(PageData::Unsupported, |servers| {
+                PageData::Elsewhere(label, servers, node.get(RecordType::DS))
             });
         }
         if label > 0 && node.is_subtree_alias() {
-            return Said::Unusual;
+            return PageData::Unsupported;
         }
         if label == 0 {
-            return matched(node, usual.qtype);
+            return matched(node, query.qtype);
         }
     }
-    Said::Unusual
+    PageData::Unsupported
 }
 
 /// The name does not exist. Its closest encloser begins at label `encloser` (RFC 4592 section 3.3.1).
 fn absent<'v>(
     page: &'v PageView,
-    usual: &SimpleQuery<'_>,
+    query: &SimpleQuery<'_>,
     encloser: usize,
     cut: usize,
-) -> Said<'v> {
-    let wildcard = match usual.path.owner(encloser, cut) {
+) -> PageData<'v> {
+    let wildcard = match query.path.owner(encloser, cut) {
         [] => page.node(b"\x01*"),
         above => {
             let mut owner = [0; 2 + NAME_BYTES_MAX];
@@ -283,30 +284,30 @@ fn absent<'v>(
         }
     };
     if let Some(node) = wildcard {
-        return matched(node, usual.qtype);
+        return matched(node, query.qtype);
     }
     match page.meta().name.is_root() && encloser == cut {
         // Names below the suffix are never forwarded.
-        true if suffix::strip(usual.path).is_some() => Said::Unusual,
-        true => Said::Outside,
-        false => Said::Nothing(Rcode::NXDOMAIN),
+        true if suffix::strip(query.path).is_some() => PageData::Unsupported,
+        true => PageData::Outside,
+        false => PageData::Nothing(Rcode::NXDOMAIN),
     }
 }
 
 #[inline]
-fn matched(node: PackedName<'_>, qtype: RecordType) -> Said<'_> {
+fn matched(node: PackedName<'_>, qtype: RecordType) -> PageData<'_> {
     match node.is_alias() && qtype != RecordType::CNAME {
-        true => Said::Unusual,
+        true => PageData::Unsupported,
         false => exact(Some(node), qtype),
     }
 }
 
 #[inline]
-fn exact(node: Option<PackedName<'_>>, qtype: RecordType) -> Said<'_> {
+fn exact(node: Option<PackedName<'_>>, qtype: RecordType) -> PageData<'_> {
     match node.and_then(|node| node.get(qtype)) {
-        Some(_) if leads(qtype) => Said::Unusual,
-        Some(set) => Said::Records(set),
-        None => Said::Nothing(Rcode::NOERROR),
+        Some(_) if leads(qtype) => PageData::Unsupported,
+        Some(set) => PageData::Records(set),
+        None => PageData::Nothing(Rcode::NOERROR),
     }
 }
 
@@ -342,8 +343,8 @@ impl<'q> SimpleQuery<'q> {
             (1, record) => Some(Opt::read(record)?),
             _ => return None,
         };
-        let usual = SimpleQuery { header, path, raw, qtype, opt, is_on_stream: false };
-        (usual.path.labels() <= LABELS_MAX).then_some(usual)
+        let query = SimpleQuery { header, path, raw, qtype, opt, is_on_stream: false };
+        (query.path.labels() <= LABELS_MAX).then_some(query)
     }
 
     /// Maximum length of the answer in octets.
@@ -365,13 +366,13 @@ fn pointer(path: &QueryName, label: usize) -> [u8; 2] {
 }
 
 /// Writes an answer into a buffer.
-struct Writer<'r, const ROOM: usize> {
-    room: &'r mut [u8; ROOM],
+struct Writer<'r, const CAPACITY: usize> {
+    buffer: &'r mut [u8; CAPACITY],
     at: usize,
     limit: usize,
 }
 
-impl<const ROOM: usize> Writer<'_, ROOM> {
+impl<const CAPACITY: usize> Writer<'_, CAPACITY> {
     /// Appends octets; `None` when they do not fit.
     #[inline(always)]
     fn push(&mut self, bytes: &[u8]) -> Option<()> {
@@ -379,7 +380,7 @@ impl<const ROOM: usize> Writer<'_, ROOM> {
         if end > self.limit {
             return None;
         }
-        octets::copy(self.room.get_mut(self.at..end)?, bytes);
+        octets::copy(self.buffer.get_mut(self.at..end)?, bytes);
         self.at = end;
         Some(())
     }
@@ -392,7 +393,7 @@ impl<const ROOM: usize> Writer<'_, ROOM> {
         if owner.is_none() && ttl_max == u32::MAX {
             return Some(());
         }
-        while let Some(record) = self.room[start..self.at].first_chunk_mut::<RECORD_HEAD>() {
+        while let Some(record) = self.buffer[start..self.at].first_chunk_mut::<RECORD_HEAD>() {
             if let Some(owner) = owner {
                 record[..2].copy_from_slice(&owner);
             }
@@ -406,28 +407,28 @@ impl<const ROOM: usize> Writer<'_, ROOM> {
     /// Appends the glue of the name servers that were written at `start`. Returns the number of records.
     fn glue(
         &mut self,
-        usual: &SimpleQuery<'_>,
-        at: At<'_>,
+        query: &SimpleQuery<'_>,
+        at: Position<'_>,
         label: usize,
         servers: Prebuilt<'_>,
         start: usize,
     ) -> Option<u16> {
-        let real = suffix::strip(usual.path);
-        let cut = real.as_ref().unwrap_or(usual.path).suffix(label);
+        let real = suffix::strip(query.path);
+        let cut = real.as_ref().unwrap_or(query.path).suffix(label);
         let mut found = glue(at.page, servers, cut).peekable();
         if found.peek().is_none() {
             return Some(0);
         }
         let mut names = Names::new();
-        names.remember(&self.room[..self.at], HEADER);
-        names.remember(&self.room[..self.at], start + RECORD_HEAD);
-        let (mut told, mut sets, mut records) = ([&[][..]; ADDITIONAL_SETS_MAX], 0, 0);
+        names.remember(&self.buffer[..self.at], HEADER);
+        names.remember(&self.buffer[..self.at], start + RECORD_HEAD);
+        let (mut written, mut sets, mut records) = ([&[][..]; ADDITIONAL_SETS_MAX], 0, 0);
         for Glue { name, set, .. } in found {
-            let is_told = told[..sets].iter().any(|told| ptr::eq(*told, set.records));
-            if is_told || sets == told.len() {
+            let is_written = written[..sets].iter().any(|written| ptr::eq(*written, set.records));
+            if is_written || sets == written.len() {
                 continue;
             }
-            (told[sets], sets, records) = (set.records, sets + 1, records + set.count);
+            (written[sets], sets, records) = (set.records, sets + 1, records + set.count);
             self.named(&mut names, &name, set, at.ttl_max)?;
         }
         Some(records)
@@ -442,7 +443,7 @@ impl<const ROOM: usize> Writer<'_, ROOM> {
         ttl_max: u32,
     ) -> Option<()> {
         let start = self.at;
-        let owner = names.compress(&self.room[..start], name.wire());
+        let owner = names.compress(&self.buffer[..start], name.wire());
         for (n, record) in set.iter().enumerate() {
             match owner.again(start).filter(|_| n > 0) {
                 Some(pointer) => self.push(&pointer)?,
@@ -457,13 +458,13 @@ impl<const ROOM: usize> Writer<'_, ROOM> {
             self.push(&(record.rdata.len() as u16).to_be_bytes())?;
             self.push(record.rdata)?;
         }
-        names.remember(&self.room[..self.at], start);
+        names.remember(&self.buffer[..self.at], start);
         Some(())
     }
 
     /// Appends the page's SOA, which limits how long the negative answer may be cached (RFC 2308).
     #[inline(always)]
-    fn soa(&mut self, path: &QueryName, at: At<'_>) -> Option<()> {
+    fn soa(&mut self, path: &QueryName, at: Position<'_>) -> Option<()> {
         // The root's name is shorter than a pointer.
         match at.cut > 0 && at.cut == path.labels() {
             true => self.push(&[0])?,

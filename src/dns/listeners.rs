@@ -96,13 +96,13 @@ impl Listeners {
     /// All addresses, including those that systemd passed for TCP alone.
     pub fn doors(&self) -> Vec<SocketAddr> {
         let tcp = self.tcp.iter().filter_map(|socket| socket.local_addr().ok());
-        let mut doors: Vec<SocketAddr> = self.addresses().into_iter().chain(tcp).collect();
-        doors.extend(
+        let mut addresses: Vec<SocketAddr> = self.addresses().into_iter().chain(tcp).collect();
+        addresses.extend(
             self.encrypted.iter().flat_map(|(one, _)| one.places().all().collect::<Vec<_>>()),
         );
-        doors.sort_unstable();
-        doors.dedup();
-        doors
+        addresses.sort_unstable();
+        addresses.dedup();
+        addresses
     }
 
     /// Answers queries with `service` on all sockets, as tasks of the current tokio runtime. That runtime

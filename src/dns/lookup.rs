@@ -148,7 +148,7 @@ struct Search<'v> {
 }
 
 /// Position of a name in a page.
-struct At<'v, 'n> {
+struct Position<'v, 'n> {
     page: &'v PageView,
     name: &'n QueryName,
     /// Index of the label at which the page's name begins.
@@ -167,7 +167,7 @@ impl<'v> Search<'v> {
         }
         match self.view.place(name, self.qtype) {
             Authority::Page(AuthoritativePage { page, cut, ttl_max, .. }) => {
-                let at = At { page, name, cut, ttl_max };
+                let at = Position { page, name, cut, ttl_max };
                 if first {
                     self.answer.authoritative = true;
                     // Only the built-in page of `localhost.` has no id.
@@ -294,8 +294,8 @@ impl<'v> Search<'v> {
     }
 
     /// Step 3: goes down the page label by label, to the name, a zone cut, or a missing label.
-    fn descend(&mut self, at: &At<'v, '_>) -> Option<QueryName> {
-        let At { page, name, cut, .. } = *at;
+    fn descend(&mut self, at: &Position<'v, '_>) -> Option<QueryName> {
+        let Position { page, name, cut, .. } = *at;
         if cut == 0 {
             self.exact(at, page.node(b""));
             return None;
@@ -320,7 +320,7 @@ impl<'v> Search<'v> {
     }
 
     /// Step 3a: the name exists, or a wildcard matches it.
-    fn matched(&mut self, at: &At<'v, '_>, node: PackedName<'v>) -> Option<QueryName> {
+    fn matched(&mut self, at: &Position<'v, '_>, node: PackedName<'v>) -> Option<QueryName> {
         let follows = ![RecordType::CNAME, RecordType::ANY].contains(&self.qtype);
         if !(node.is_alias() && follows) {
             self.exact(at, Some(node));
@@ -333,7 +333,7 @@ impl<'v> Search<'v> {
     }
 
     /// Answers with the records of the queried type at an existing name, or with NODATA.
-    fn exact(&mut self, at: &At<'v, '_>, node: Option<PackedName<'v>>) {
+    fn exact(&mut self, at: &Position<'v, '_>, node: Option<PackedName<'v>>) {
         let found = match self.qtype {
             RecordType::ANY => self.any(at, node),
             qtype => node.and_then(|node| node.get(qtype)).is_some_and(|set| {
@@ -352,7 +352,7 @@ impl<'v> Search<'v> {
     /// Forwards a query for the root's DNSKEY, whose keys belong to the public root. A validating stub
     /// resolver that has them as trust anchor asks for them first (RFC 8109 section 3), and would reject
     /// every other answer without them.
-    fn keys_of_the_root(&mut self, at: &At<'v, '_>) {
+    fn keys_of_the_root(&mut self, at: &Position<'v, '_>) {
         let is_root = at.name.labels() == 0 && at.page.meta().name.is_root();
         if is_root && self.qtype == RecordType::DNSKEY && self.passed.is_empty() {
             self.answer.outside = Some(*at.name);
@@ -360,14 +360,14 @@ impl<'v> Search<'v> {
     }
 
     /// Answers ANY with one record set, the smallest (RFC 8482 section 4.1).
-    fn any(&mut self, at: &At<'v, '_>, node: Option<PackedName<'v>>) -> bool {
+    fn any(&mut self, at: &Position<'v, '_>, node: Option<PackedName<'v>>) -> bool {
         let sets = node.into_iter().flat_map(PackedName::sets);
         let smallest = sets.min_by_key(|set| set.records.len());
         smallest.inspect(|set| self.push_answer(at, *set)).is_some()
     }
 
     /// Answers with the SOA or NS that every page has at its apex.
-    fn made(&mut self, at: &At<'v, '_>) -> bool {
+    fn made(&mut self, at: &Position<'v, '_>) -> bool {
         let rdata = match self.qtype {
             RecordType::SOA => apex::soa_rdata(at.page.meta().serial).to_vec(),
             RecordType::NS | RecordType::ANY => apex::ns_rdata(),
@@ -381,7 +381,7 @@ impl<'v> Search<'v> {
     }
 
     /// Step 3b: answers with a referral, and with glue from this page (RFC 1034 section 4.3.2).
-    fn refer(&mut self, at: &At<'v, '_>, label: usize, node: PackedName<'v>) {
+    fn refer(&mut self, at: &Position<'v, '_>, label: usize, node: PackedName<'v>) {
         if self.passed.is_empty() {
             self.answer.authoritative = false;
         }
@@ -401,7 +401,7 @@ impl<'v> Search<'v> {
     /// 6672 section 3).
     fn redirect(
         &mut self,
-        at: &At<'v, '_>,
+        at: &Position<'v, '_>,
         label: usize,
         node: PackedName<'v>,
     ) -> Option<QueryName> {
@@ -421,7 +421,7 @@ impl<'v> Search<'v> {
 
     /// Step 3c: the name does not exist. Its closest encloser begins at label `encloser` (RFC 4592 section
     /// 3.3.1).
-    fn wildcard(&mut self, at: &At<'v, '_>, encloser: usize) -> Option<QueryName> {
+    fn wildcard(&mut self, at: &Position<'v, '_>, encloser: usize) -> Option<QueryName> {
         let owner = [b"\x01*", at.name.owner(encloser, at.cut)].concat();
         if let Some(node) = at.page.node(&owner) {
             return self.matched(at, node);
@@ -436,7 +436,7 @@ impl<'v> Search<'v> {
     }
 
     /// Answers NXDOMAIN or NODATA. The SOA limits how long that may be cached (RFC 2308).
-    fn deny(&mut self, at: &At<'v, '_>, rcode: Rcode) {
+    fn deny(&mut self, at: &Position<'v, '_>, rcode: Rcode) {
         self.answer.rcode = rcode;
         let name = at.name.suffix(at.cut);
         let owner = if at.cut == 0 { self.owner(at.name) } else { Some(name) };
@@ -446,7 +446,7 @@ impl<'v> Search<'v> {
         self.answer.authority.push(Part::made(owner, RecordType::SOA, ttl, &rdata));
     }
 
-    fn push_answer(&mut self, at: &At<'v, '_>, set: Prebuilt<'v>) {
+    fn push_answer(&mut self, at: &Position<'v, '_>, set: Prebuilt<'v>) {
         let part = Part::held(self.owner(at.name), set, at.ttl_max);
         self.answer.answer.push(part);
     }

@@ -64,11 +64,11 @@ impl Response {
         let question = query.question.as_ref();
         let asked = question.map_or(&[0][..], |question| question.path.wire());
         let max = transport.answer_bytes_max(query);
-        let mut room = max - HEADER - question.map_or(0, |question| question.raw.len());
+        let mut free_bytes = max - HEADER - question.map_or(0, |question| question.raw.len());
         let edns = query.edns.map(|edns| {
-            room -= OPT;
+            free_bytes -= OPT;
             let is_padded = transport.is_encrypted() && edns.padded;
-            opt(edns.dnssec_ok, options, answer, is_padded, &mut room)
+            opt(edns.dnssec_ok, options, answer, is_padded, &mut free_bytes)
         });
         let read = |parts: &[Part<'_>]| {
             let count = parts.iter().map(|part| usize::from(part.count)).sum();
@@ -90,8 +90,8 @@ impl Response {
             is_long: records > SHORT_RECORDS_MAX,
             source: answer.source,
         };
-        if parts.map(|part| octets(part, asked.len())).sum::<usize>() > room {
-            response.cut(asked, room, needed);
+        if parts.map(|part| octets(part, asked.len())).sum::<usize>() > free_bytes {
+            response.cut(asked, free_bytes, needed);
         }
         response
     }
@@ -101,12 +101,12 @@ impl Response {
         self.metadata.truncation
     }
 
-    /// Leaves out what does not fit into `room` octets after the question. The first `needed` additional records are
+    /// Leaves out what does not fit into `free_bytes` after the question. The first `needed` additional records are
     /// glue that a resolver cannot do without (RFC 9471).
-    fn cut(&mut self, asked: &[u8], room: usize, needed: usize) {
+    fn cut(&mut self, asked: &[u8], free_bytes: usize, needed: usize) {
         let mut bytes = Vec::new();
         let mut encoder = encoder(&mut bytes, read_name(asked).as_ref());
-        encoder.set_max_size(u16::try_from(encoder.len() + room).unwrap_or(u16::MAX));
+        encoder.set_max_size(u16::try_from(encoder.len() + free_bytes).unwrap_or(u16::MAX));
         let mut emit = |records: &[Record]| match self.is_long {
             true => Section(records).emit(&mut encoder),
             false => encoder.emit_all(records.iter()),
@@ -274,13 +274,13 @@ fn opt(
     options: &[EdnsOption],
     answer: &Answer<'_>,
     is_padded: bool,
-    room: &mut usize,
+    free_bytes: &mut usize,
 ) -> Edns {
     let mut edns = Edns::new();
     edns.set_max_payload(UDP_ANSWER_BYTES_MAX).set_version(0).set_dnssec_ok(dnssec_ok);
     let mut push = |code: u16, data: Vec<u8>| {
-        if let Some(left) = room.checked_sub(OPTION + data.len()) {
-            *room = left;
+        if let Some(left) = free_bytes.checked_sub(OPTION + data.len()) {
+            *free_bytes = left;
             edns.options_mut().insert(Unknown(code, data));
         }
     };

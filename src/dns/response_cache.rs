@@ -118,34 +118,34 @@ impl ResponseCache {
     /// Writes the response to this query, if the same query was answered shortly before.
     pub(super) fn find(
         &self,
-        usual: &SimpleQuery<'_>,
+        query: &SimpleQuery<'_>,
         now: u64,
-        room: &mut Room,
+        buffer: &mut Room,
     ) -> Option<Written> {
-        let key = Key::of(usual, &self.hasher)?;
+        let key = Key::of(query, &self.hasher)?;
         let held = self.slots[self.position_of(&key)].as_ref().filter(|held| now < held.until)?;
-        let cookie = usual.opt.as_ref().and_then(|opt| opt.given());
+        let cookie = query.opt.as_ref().and_then(|opt| opt.given());
         let len = held.wire().len() + cookie.map_or(0, |cookie| cookie.len());
-        if len > usual.limit() {
+        if len > query.limit() {
             return None;
         }
-        held.copy_to(&mut room[..len], cookie);
-        held.age(now, room);
-        room[..2].copy_from_slice(&usual.header[..2]);
-        room[HEADER..HEADER + usual.raw.len()].copy_from_slice(usual.raw);
+        held.copy_to(&mut buffer[..len], cookie);
+        held.age(now, buffer);
+        buffer[..2].copy_from_slice(&query.header[..2]);
+        buffer[HEADER..HEADER + query.raw.len()].copy_from_slice(query.raw);
         let rcode = Rcode(u16::from(held.wire()[3] & 0x0f));
         Some(Written { len, rcode, source: Source::Cache })
     }
 
     /// Stores the response to this query, which the forwarder's cache gave, if no TTL in it ends sooner.
-    pub(super) fn keep(&mut self, usual: &SimpleQuery<'_>, wire: &[u8], now: u64) {
-        let has_question = wire.len() >= HEADER + usual.raw.len();
+    pub(super) fn keep(&mut self, query: &SimpleQuery<'_>, wire: &[u8], now: u64) {
+        let has_question = wire.len() >= HEADER + query.raw.len();
         let ttl = u64::from(wire::smallest_ttl(wire));
         let is_whole = wire.get(2).is_some_and(|flags| flags & TC == 0) && ttl > 1;
-        let Some(key) = Key::of(usual, &self.hasher).filter(|_| has_question && is_whole) else {
+        let Some(key) = Key::of(query, &self.hasher).filter(|_| has_question && is_whole) else {
             return;
         };
-        let Some((wire, options)) = without_cookie(wire, usual) else { return };
+        let Some((wire, options)) = without_cookie(wire, query) else { return };
         let Some(ttls) = wire::ttls(&wire) else { return };
         if wire.len() > DNS_REPLY_BYTES_MAX {
             return;
@@ -217,23 +217,23 @@ impl CachedResponse {
     }
 
     /// Subtracts the seconds since the response was written from its TTLs.
-    fn age(&self, now: u64, room: &mut Room) {
+    fn age(&self, now: u64, buffer: &mut Room) {
         let age = (now.saturating_sub(self.since) / SECOND) as u32;
         if age == 0 {
             return;
         }
         let (offsets, _) = self.bytes[usize::from(self.key_len + self.wire_len)..].as_chunks();
         for at in offsets {
-            if let Some(ttl) = room[u16::from_ne_bytes(*at).into()..].first_chunk_mut::<4>() {
+            if let Some(ttl) = buffer[u16::from_ne_bytes(*at).into()..].first_chunk_mut::<4>() {
                 *ttl = u32::from_be_bytes(*ttl).saturating_sub(age).to_be_bytes();
             }
         }
     }
 
-    /// Copies the message with this cookie into `room`, which has the right length.
-    fn copy_to(&self, room: &mut [u8], cookie: Option<&CookieOption>) {
+    /// Copies the message with this cookie into `buffer`, which has the right length.
+    fn copy_to(&self, buffer: &mut [u8], cookie: Option<&CookieOption>) {
         let (head, options) = self.wire().split_at(self.options.into());
-        let (start, rest) = room.split_at_mut(head.len());
+        let (start, rest) = buffer.split_at_mut(head.len());
         start.copy_from_slice(head);
         let rest = match cookie {
             None => rest,
@@ -254,8 +254,8 @@ const SECOND: u64 = 1_000_000;
 
 /// The message without the client's cookie, and the offset of its OPT's options. The cookie must be the first
 /// option, and the OPT the last record. `None` where the message does not match the query.
-fn without_cookie(wire: &[u8], usual: &SimpleQuery<'_>) -> Option<(Box<[u8]>, usize)> {
-    if usual.opt.is_none() {
+fn without_cookie(wire: &[u8], query: &SimpleQuery<'_>) -> Option<(Box<[u8]>, usize)> {
+    if query.opt.is_none() {
         return Some((wire.into(), wire.len()));
     }
     let at = wire::last_record(wire)?;
@@ -284,14 +284,14 @@ const CD: u8 = 0x10;
 impl<'q> Key<'q> {
     /// `None` without RD, because such a query is never forwarded.
     #[inline]
-    fn of(usual: &SimpleQuery<'q>, hasher: &RandomState) -> Option<Key<'q>> {
-        if usual.header[2] & RD == 0 {
+    fn of(query: &SimpleQuery<'q>, hasher: &RandomState) -> Option<Key<'q>> {
+        if query.header[2] & RD == 0 {
             return None;
         }
-        let edns = usual.opt.as_ref().map_or(0, |opt| 1 | u8::from(opt.dnssec_ok) << 1);
-        let [high, low] = usual.qtype.0.to_be_bytes();
-        let (name, rest) = (usual.path.wire(), [high, low, edns | usual.header[3] & (AD | CD)]);
-        let hash = hasher.hash_one((name, usual.qtype.0, rest[2])) as u32;
+        let edns = query.opt.as_ref().map_or(0, |opt| 1 | u8::from(opt.dnssec_ok) << 1);
+        let [high, low] = query.qtype.0.to_be_bytes();
+        let (name, rest) = (query.path.wire(), [high, low, edns | query.header[3] & (AD | CD)]);
+        let hash = hasher.hash_one((name, query.qtype.0, rest[2])) as u32;
         Some(Key { name, rest, hash })
     }
 }
@@ -326,12 +326,12 @@ mod tests {
         cookie: Option<[u8; 24]>,
         now: u64,
     ) -> Option<Vec<u8>> {
-        let (mut path, mut room) = (QueryName::ROOT, [0; 1232]);
-        let mut usual = SimpleQuery::read(query, &mut path)?;
-        if let (Some(cookie), Some(opt)) = (cookie, &mut usual.opt) {
+        let (mut path, mut buffer) = (QueryName::ROOT, [0; 1232]);
+        let mut simple = SimpleQuery::read(query, &mut path)?;
+        if let (Some(cookie), Some(opt)) = (cookie, &mut simple.opt) {
             opt.give(&cookie);
         }
-        replies.find(&usual, now, &mut room).map(|written| room[..written.len].to_vec())
+        replies.find(&simple, now, &mut buffer).map(|written| buffer[..written.len].to_vec())
     }
 
     fn keep(replies: &mut ResponseCache, query: &[u8], wire: &[u8], now: u64) {
@@ -361,8 +361,8 @@ mod tests {
         long[ttl] = 60;
         keep(&mut replies, &asked, &long, 0);
         let found = |now| find(&replies, &other, now).map(|reply| reply[ttl]);
-        let told = [SECOND - 1, 3 * SECOND, 6 * SECOND - 1, 6 * SECOND].map(found);
-        assert_eq!(told, [Some(60), Some(57), Some(55), None]);
+        let ttls = [SECOND - 1, 3 * SECOND, 6 * SECOND - 1, 6 * SECOND].map(found);
+        assert_eq!(ttls, [Some(60), Some(57), Some(55), None]);
     }
 
     #[test]

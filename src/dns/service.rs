@@ -288,22 +288,22 @@ impl Service {
 
     fn look(&self, message: &[u8], client: Client) -> Option<(Vec<u8>, Written)> {
         let mut path = QueryName::ROOT;
-        let mut usual = SimpleQuery::read(message, &mut path)
+        let mut simple = SimpleQuery::read(message, &mut path)
             .filter(|_| self.0.access.load().allows(client.address))?;
-        usual.is_on_stream = client.transport != Transport::Udp;
-        self.give_cookie(&mut usual, client.address, &mut None);
+        simple.is_on_stream = client.transport != Transport::Udp;
+        self.give_cookie(&mut simple, client.address, &mut None);
         let (view, recursive) = (self.0.views.load(), self.0.outside.is_some());
-        if gateway::dns::may_lead_to_gateway(&view, usual.path, usual.qtype, client.address) {
+        if gateway::dns::may_lead_to_gateway(&view, simple.path, simple.qtype, client.address) {
             return None;
         }
-        let mut room = [0; UDP_ANSWER_BYTES_MAX as usize];
-        match fast_path::look(&view, &usual, recursive, &mut room) {
-            FastPathOutcome::Written(written) => Some((room[..written.len].to_vec(), written)),
-            FastPathOutcome::TooLong if usual.is_on_stream => {
-                let mut room = Box::new([0; u16::MAX as usize]);
-                match fast_path::look(&view, &usual, recursive, &mut room) {
+        let mut buffer = [0; UDP_ANSWER_BYTES_MAX as usize];
+        match fast_path::look(&view, &simple, recursive, &mut buffer) {
+            FastPathOutcome::Written(written) => Some((buffer[..written.len].to_vec(), written)),
+            FastPathOutcome::TooLong if simple.is_on_stream => {
+                let mut buffer = Box::new([0; u16::MAX as usize]);
+                match fast_path::look(&view, &simple, recursive, &mut buffer) {
                     FastPathOutcome::Written(written) => {
-                        Some((room[..written.len].to_vec(), written))
+                        Some((buffer[..written.len].to_vec(), written))
                     }
                     _ => None,
                 }
@@ -316,11 +316,11 @@ impl Service {
     #[inline]
     pub(super) fn give_cookie<'s>(
         &'s self,
-        usual: &mut SimpleQuery<'_>,
+        simple: &mut SimpleQuery<'_>,
         client: IpAddr,
         moment: &mut Option<Moment<'s>>,
     ) {
-        let (Some(cookies), Some(opt)) = (&self.0.cookies, &mut usual.opt) else { return };
+        let (Some(cookies), Some(opt)) = (&self.0.cookies, &mut simple.opt) else { return };
         if let Some(cookie) = &opt.cookie {
             let moment = moment.get_or_insert_with(|| cookies.moment());
             opt.give(&moment.answer(cookie, client));

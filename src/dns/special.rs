@@ -191,10 +191,10 @@ const NETWORKS: [&str; 10] = [
 ];
 
 /// The rule of a zone, and the text of the extended error.
-type Said = (Rule, &'static str);
+type ZoneRule = (Rule, &'static str);
 
 /// All special zones by their names in wire form.
-static ZONES: LazyLock<HashMap<Box<[u8]>, Said, RandomState>> = LazyLock::new(|| {
+static ZONES: LazyLock<HashMap<Box<[u8]>, ZoneRule, RandomState>> = LazyLock::new(|| {
     let named = NAMED.into_iter().map(|(zone, rule, why)| (wire(zone), (rule, why)));
     let reverse = REVERSE.into_iter().map(|zone| (wire(zone), (Rule::Empty, PRIVATE)));
     let counted = |range: std::ops::RangeInclusive<u8>, above: &'static str, why| {

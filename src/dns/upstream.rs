@@ -200,7 +200,7 @@ impl TryFrom<String> for Upstream {
 impl fmt::Display for Upstream {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (ip, port) = (self.address.ip(), self.address.port());
-        let at = |usual: u16| match port == usual {
+        let at = |default_port: u16| match port == default_port {
             true => ip.to_string(),
             false => SocketAddr::new(ip, port).to_string(),
         };

@@ -703,7 +703,7 @@ impl OpenHeight {
         messages.proposals = new.cloned().collect();
         let new = self.objections.iter().filter(|objection| !known(objection.mark()));
         messages.objections = new.cloned().collect();
-        let mut room = bytes_max.saturating_sub(codec::encode(&messages).len());
+        let mut free_bytes = bytes_max.saturating_sub(codec::encode(&messages).len());
         let proposed = messages.proposals.iter().map(|proposal| proposal.seal);
         let mut values: Vec<Id> = proposed.chain(wanted.iter().copied()).collect();
         values.sort_unstable();
@@ -711,8 +711,8 @@ impl OpenHeight {
         for id in values {
             let Some(candidate) = self.candidates.get(&id) else { continue };
             let bytes = codec::encode(&candidate.value).len() + 8;
-            if bytes <= room {
-                room -= bytes;
+            if bytes <= free_bytes {
+                free_bytes -= bytes;
                 messages.values.push(candidate.value.clone());
             }
         }

@@ -215,10 +215,10 @@ impl Governance {
     /// The statements that the next seal applies: presences, then the operations of every
     /// register's walk, with all ballots that count on them, as far as a seal has room.
     fn sealable(&self, left: &OrdSet<Register>) -> Contents {
-        let mut room = Room { left: SEAL_STATEMENTS_BYTES_MAX, taken: BTreeSet::new() };
+        let mut budget = Budget { left: SEAL_STATEMENTS_BYTES_MAX, taken: BTreeSet::new() };
         let mut contents = Contents::default();
         for presence in self.presences.values() {
-            if room.take([presence]) {
+            if budget.take([presence]) {
                 contents.presences.push(presence.id());
             }
         }
@@ -227,7 +227,7 @@ impl Governance {
                 let Some(proposal) = self.operations.get(&id) else { break };
                 let support = self.support(proposal, SUPPORT_BYTES_MAX);
                 let statements = support.iter().chain([&proposal.statement]);
-                if !room.take(statements) {
+                if !budget.take(statements) {
                     break;
                 }
                 contents.operations.push(id);
@@ -545,13 +545,13 @@ impl Governance {
 /// (choice: half a seal).
 const SUPPORT_BYTES_MAX: usize = SEAL_STATEMENTS_BYTES_MAX / 2;
 
-/// The room left in a seal; each statement is counted once.
-struct Room {
+/// The bytes left in a seal; each statement is counted once.
+struct Budget {
     left: usize,
     taken: BTreeSet<Id>,
 }
 
-impl Room {
+impl Budget {
     /// Takes all of these, or none.
     fn take<'s>(&mut self, statements: impl IntoIterator<Item = &'s Statement>) -> bool {
         let new = statements.into_iter().filter(|s| !self.taken.contains(&s.id()));

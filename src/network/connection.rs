@@ -172,12 +172,12 @@ impl Live {
     }
 
     /// Queues a notice. False: the queue is full, or the connection has ended.
-    pub(super) fn tell(&self, notice: Vec<u8>) -> bool {
+    pub(super) fn notify(&self, notice: Vec<u8>) -> bool {
         if notice.is_empty() || notice.len() > NETWORK_NOTICE_BYTES_MAX {
             return false;
         }
-        let room = self.notices_bytes.clone().try_acquire_many_owned(notice.len() as u32);
-        room.is_ok_and(|room| self.notices.try_send(Queued(notice, room)).is_ok())
+        let permit = self.notices_bytes.clone().try_acquire_many_owned(notice.len() as u32);
+        permit.is_ok_and(|permit| self.notices.try_send(Queued(notice, permit)).is_ok())
     }
 
     /// Sends a request and waits for the answer. Dropping the future cancels the request at the peer.
@@ -292,7 +292,7 @@ impl Live {
     ) {
         loop {
             // The sender is part of this connection, so the queue stays open.
-            let Queued(notice, room) = tokio::select! {
+            let Queued(notice, permit) = tokio::select! {
                 queued = queue.recv() => match queued {
                     Some(queued) => queued,
                     None => return,
@@ -308,7 +308,7 @@ impl Live {
                     Err(_) => return self.accuse(&shared, Misbehaviour::Unread),
                 }
             }
-            drop(room);
+            drop(permit);
         }
     }
 
@@ -325,10 +325,10 @@ impl Live {
                 match intake.take(&mut arrived) {
                     Ok(None) => {}
                     Ok(Some((_, notice))) => {
-                        let room = self.taken_bytes.clone();
-                        let room = room.acquire_many_owned(notice.len() as u32).await;
-                        let Ok(room) = room else { return };
-                        shared.table.told(&self, notice, room);
+                        let permit = self.taken_bytes.clone();
+                        let permit = permit.acquire_many_owned(notice.len() as u32).await;
+                        let Ok(permit) = permit else { return };
+                        shared.table.queue_notice(&self, notice, permit);
                     }
                     Err(fault) => return self.accuse(&shared, Misbehaviour::Notice(fault)),
                 }
@@ -379,7 +379,7 @@ impl Live {
             _ = given_up => return,
         };
         match (status, answer) {
-            (Status::Answer, Some((answer, _room))) => {
+            (Status::Answer, Some((answer, _reservation))) => {
                 if !exchange.answer(answer, shared, &self.reading).await {
                     self.accuse(shared, Misbehaviour::Unread);
                 }
@@ -395,23 +395,24 @@ impl Live {
         shared: &Arc<Shared>,
         answer_bytes_max: usize,
         request: Vec<u8>,
-    ) -> (Status, Option<(Vec<u8>, Room)>) {
+    ) -> (Status, Option<(Vec<u8>, Reservation)>) {
         let answer_bytes_max = answer_bytes_max.min(NETWORK_ANSWER_BYTES_MAX);
         let turn = timeout(shared.bounds.turn_time, self.turn(shared, answer_bytes_max)).await;
-        let Ok(Some((turn, mut room))) = turn else { return (Status::Busy, None) };
+        let Ok(Some((turn, mut reservation))) = turn else { return (Status::Busy, None) };
         let (serving, peer) = (shared.clone(), self.peer.clone());
         let work = move || {
-            let answer =
-                serving.serve_relay(&peer, &request).or_else(|| serving.door.asked(&peer, request));
+            let answer = serving
+                .serve_relay(&peer, &request)
+                .or_else(|| serving.handler.asked(&peer, request));
             drop(turn);
             answer
         };
         match spawn_blocking(work).await {
             Ok(Some(answer)) if answer.len() <= answer_bytes_max => {
-                if !room.fit(shared, answer.len()).await {
+                if !reservation.fit(shared, answer.len()).await {
                     return (Status::Busy, None);
                 }
-                (Status::Answer, Some((answer, room)))
+                (Status::Answer, Some((answer, reservation)))
             }
             Ok(Some(_)) => (Status::TooLong, None),
             Ok(None) => {
@@ -428,15 +429,15 @@ impl Live {
 
     /// Waits for a worker, and for memory for an answer of typical length. The share of the peer is taken first, so
     /// that a peer with many requests does not block other peers.
-    async fn turn(&self, shared: &Shared, answer_bytes_max: usize) -> Option<(Turn, Room)> {
+    async fn turn(&self, shared: &Shared, answer_bytes_max: usize) -> Option<(Turn, Reservation)> {
         let bytes = answer_bytes_max.min(NETWORK_ANSWER_BYTES_USUAL);
         let one = |of: &Arc<Semaphore>| of.clone().acquire_owned();
         let many = |of: &Arc<Semaphore>| of.clone().acquire_many_owned(bytes as u32);
         let of_peer = many(&self.answers).await.ok()?;
         let turn_of_peer = one(&self.worked_on).await.ok()?;
-        let of_all = shared.room(&shared.answers, bytes as u32).await?;
-        let room = Room { usual: [of_peer, of_all], long: None };
-        Some((Turn(turn_of_peer, one(&shared.worked_on).await.ok()?), room))
+        let of_all = shared.reserve(&shared.answers, bytes as u32).await?;
+        let reservation = Reservation { typical: [of_peer, of_all], long: None };
+        Some((Turn(turn_of_peer, one(&shared.worked_on).await.ok()?), reservation))
     }
 }
 
@@ -447,21 +448,21 @@ struct Turn(
 );
 
 /// Reserved memory for an answer.
-struct Room {
+struct Reservation {
     /// Bytes out of the share of the peer, and out of all.
-    usual: [OwnedSemaphorePermit; 2],
+    typical: [OwnedSemaphorePermit; 2],
     /// A slot for a long answer.
     long: Option<OwnedSemaphorePermit>,
 }
 
-impl Room {
+impl Reservation {
     /// Adjusts the reservation to an answer of this length. False: there is no memory for it.
     async fn fit(&mut self, shared: &Shared, bytes: usize) -> bool {
-        for room in &mut self.usual {
-            drop(room.split(room.num_permits().saturating_sub(bytes)));
+        for permit in &mut self.typical {
+            drop(permit.split(permit.num_permits().saturating_sub(bytes)));
         }
         if bytes > NETWORK_ANSWER_BYTES_USUAL {
-            let long = timeout(shared.bounds.turn_time, shared.room(&shared.long_answers, 1));
+            let long = timeout(shared.bounds.turn_time, shared.reserve(&shared.long_answers, 1));
             self.long = long.await.ok().flatten();
         }
         bytes <= NETWORK_ANSWER_BYTES_USUAL || self.long.is_some()

@@ -39,7 +39,7 @@ pub(super) async fn receive(shared: Arc<Shared>, endpoint: Endpoint) {
             continue;
         }
         let shown = incoming.remote_address_validated();
-        let is_expected = shown && shared.door.expects(from.ip());
+        let is_expected = shown && shared.handler.expects(from.ip());
         let verdict = match is_expected {
             true => shared.places.judge_expected(from.ip(), (shared.ticks)()),
             false => shared.places.judge(from.ip(), shown, (shared.ticks)()),
@@ -63,7 +63,8 @@ pub(super) fn take_place(
     address: SocketAddr,
     outbound: bool,
 ) -> Option<ConnectionPermit> {
-    let reserved = || shared.door.prefers(key, address).then(|| shared.places.reserve(outbound))?;
+    let reserved =
+        || shared.handler.prefers(key, address).then(|| shared.places.reserve(outbound))?;
     shared.places.enter(address.ip(), outbound).or_else(reserved)
 }
 
@@ -102,7 +103,7 @@ pub(super) async fn welcome(
     if key == shared.me {
         return close(&connection, Code::NotAdmitted, "this is the node itself");
     }
-    if !shared.door.admits(&key, from) {
+    if !shared.handler.admits(&key, from) {
         return close(
             &connection,
             Code::NotAdmitted,

@@ -58,16 +58,16 @@ impl Drop for Sent<'_> {
 
 impl Shared {
     /// Waits for memory. If that takes long, slow readers are disconnected one after the other.
-    pub(super) async fn room(
+    pub(super) async fn reserve(
         &self,
         of: &Arc<Semaphore>,
         permits: u32,
     ) -> Option<OwnedSemaphorePermit> {
-        let mut room = pin!(of.clone().acquire_many_owned(permits));
+        let mut acquire = pin!(of.clone().acquire_many_owned(permits));
         loop {
             tokio::select! {
                 biased;
-                room = &mut room => return room.ok(),
+                permit = &mut acquire => return permit.ok(),
                 () = sleep(NETWORK_UNREAD_LOOK) => self.let_one_go(),
             }
         }

@@ -25,7 +25,7 @@ use crate::{key::PublicKey, mutex::lock, runtime};
 pub(super) enum News {
     Joined(Peer),
     Left(PublicKey, CloseReason, Option<ConnectionPermit>),
-    Told(PublicKey, Vec<u8>, OwnedSemaphorePermit),
+    Notice(PublicKey, Vec<u8>, OwnedSemaphorePermit),
     Misbehaved(PublicKey, Misbehaviour),
 }
 
@@ -61,9 +61,9 @@ enum Stays {
 impl Table {
     /// Returns an empty table, and the queue of its events.
     pub(super) fn new(me: PublicKey) -> (Table, mpsc::UnboundedReceiver<News>) {
-        let (news, told) = mpsc::unbounded_channel();
+        let (news, receiver) = mpsc::unbounded_channel();
         let rows = Mutex::default();
-        (Table { me, rows, news, changed: watch::Sender::new(()) }, told)
+        (Table { me, rows, news, changed: watch::Sender::new(()) }, receiver)
     }
 
     pub(crate) fn get(&self, key: &PublicKey) -> Option<Arc<Live>> {
@@ -155,10 +155,10 @@ impl Table {
     }
 
     /// Queues a notice for the handler. Notices on a connection that was replaced are dropped.
-    pub(super) fn told(&self, from: &Live, notice: Vec<u8>, room: OwnedSemaphorePermit) {
+    pub(super) fn queue_notice(&self, from: &Live, notice: Vec<u8>, permit: OwnedSemaphorePermit) {
         let rows = self.rows();
         if rows.live.get(&from.peer.key).is_some_and(|live| live.is(from)) {
-            self.news(News::Told(from.peer.key, notice, room));
+            self.news(News::Notice(from.peer.key, notice, permit));
         }
     }
 
@@ -195,22 +195,22 @@ fn stays(me: PublicKey, peer: PublicKey, old_mine: bool, new_mine: bool, aged: b
 }
 
 /// Passes events to the handler, in order.
-pub(super) async fn tell(
-    door: Arc<dyn ConnectionHandler>,
+pub(super) async fn dispatch(
+    handler: Arc<dyn ConnectionHandler>,
     mut news: mpsc::UnboundedReceiver<News>,
 ) {
     while let Some(news) = news.recv().await {
         match news {
-            News::Joined(peer) => door.joined(&peer),
+            News::Joined(peer) => handler.joined(&peer),
             News::Left(key, why, place) => {
-                door.closed(&key, &why);
+                handler.closed(&key, &why);
                 drop(place);
             }
-            News::Told(key, notice, room) => {
-                door.told(&key, notice);
-                drop(room);
+            News::Notice(key, notice, permit) => {
+                handler.told(&key, notice);
+                drop(permit);
             }
-            News::Misbehaved(key, what) => door.misbehaved(&key, what),
+            News::Misbehaved(key, what) => handler.misbehaved(&key, what),
         }
     }
 }

@@ -32,7 +32,7 @@ fn ticks() -> u64 {
 enum Event {
     Joined(Peer),
     Left(PublicKey, String),
-    Told(PublicKey, Vec<u8>),
+    Notice(PublicKey, Vec<u8>),
     Misbehaved(PublicKey, Misbehaviour),
 }
 
@@ -63,7 +63,7 @@ impl ConnectionHandler for Witness {
     }
 
     fn told(&self, key: &PublicKey, notice: Vec<u8>) {
-        self.note(Event::Told(*key, notice));
+        self.note(Event::Notice(*key, notice));
     }
 
     fn asked(&self, _peer: &Peer, request: Vec<u8>) -> Option<Vec<u8>> {
@@ -120,7 +120,7 @@ fn node(n: u8) -> Node {
 fn node_with(n: u8, how: How) -> Node {
     let (sender, events) = unbounded_channel();
     let gate = Arc::new((Mutex::new(false), Condvar::new()));
-    let door = Witness {
+    let witness = Witness {
         events: sender,
         gate: gate.clone(),
         unwanted: how.unwanted,
@@ -129,7 +129,7 @@ fn node_with(n: u8, how: How) -> Node {
     let listen = how.listen.unwrap_or("127.0.0.1:0").parse().unwrap();
     let mut options = Options::new(secret(n), vec![listen], ticks);
     options.bounds = how.bounds;
-    let network = Network::open(options, Arc::new(door)).unwrap();
+    let network = Network::open(options, Arc::new(witness)).unwrap();
     Node { network, key: secret(n).public(), events, gate }
 }
 
@@ -209,7 +209,7 @@ async fn nodes_exchange_requests_and_notices() {
             assert!(alice.network.tell(&bob.key, vec![n]));
         }
         for n in 0..100u8 {
-            assert_eq!(bob.event().await, Event::Told(alice.key, vec![n]));
+            assert_eq!(bob.event().await, Event::Notice(alice.key, vec![n]));
         }
         let look = &alice.network.peers()[0];
         assert_eq!((look.key, look.address, look.outbound), (bob.key, bob.address(), true));
@@ -246,8 +246,8 @@ async fn answers_are_limited_to_the_requested_length() {
         let expect = if fits { Ok(bytes as usize) } else { Err(AskError::Oversize(most)) };
         assert_eq!(answer.map(|answer| answer.len()), expect);
     }
-    let usual = crate::limits::NETWORK_ANSWER_BYTES_USUAL;
-    for bytes in [usual, usual + 1] {
+    let typical = crate::limits::NETWORK_ANSWER_BYTES_USUAL;
+    for bytes in [typical, typical + 1] {
         let answer = alice.ask(&bob.key, &number(bytes as u32), usize::MAX).await;
         assert_eq!(answer.map(|answer| answer.len()), Ok(bytes));
     }

@@ -52,14 +52,14 @@ impl FollowPolicies {
     /// # Errors
     /// Disk errors.
     pub fn open(store: &Store) -> Result<(FollowPolicies, Option<String>), StoreError> {
-        let (rows, told) = match read(&store.load(files::WISHES)) {
+        let (rows, warning) = match read(&store.load(files::FOLLOW_POLICIES)) {
             Ok(rows) => (rows, None),
             Err(line) => {
-                store.give_up_file(files::WISHES)?;
+                store.give_up_file(files::FOLLOW_POLICIES)?;
                 (BTreeMap::new(), Some(format!("line {line} of the file `wishes` is damaged")))
             }
         };
-        Ok((FollowPolicies { rows: Mutex::new(rows), listener: OnceLock::new() }, told))
+        Ok((FollowPolicies { rows: Mutex::new(rows), listener: OnceLock::new() }, warning))
     }
 
     /// How a page is followed.
@@ -69,7 +69,7 @@ impl FollowPolicies {
 
     /// Every page with settings of its own.
     pub fn all(&self) -> Vec<(Id, Wish)> {
-        self.rows().iter().map(|(page, wish)| (*page, *wish)).collect()
+        self.rows().iter().map(|(page, policy)| (*page, *policy)).collect()
     }
 
     /// Calls `listener` at every change from here on. Only the first call of this function counts.
@@ -82,12 +82,12 @@ impl FollowPolicies {
     }
 
     /// Stores the settings of a page, and tells the listener.
-    fn set(&self, store: &Store, page: &Id, wish: Wish) -> Result<(), Failure> {
+    fn set(&self, store: &Store, page: &Id, policy: Wish) -> Result<(), Failure> {
         let mut rows = self.rows();
         let mut changed = rows.clone();
-        match wish {
+        match policy {
             USUAL => _ = changed.remove(page),
-            wish => _ = changed.insert(*page, wish),
+            policy => _ = changed.insert(*page, policy),
         }
         if changed.len() > WISHES_MAX {
             return Err(Failure::refused(format!(
@@ -95,15 +95,15 @@ impl FollowPolicies {
                  Reset a page first: `djdns page follow PAGE --live --max-size none --max-rate none`"
             )));
         }
-        store.save(files::WISHES, &write(&changed)).map_err(sentence)?;
+        store.save(files::FOLLOW_POLICIES, &write(&changed)).map_err(sentence)?;
         *rows = changed;
-        self.tell(page, wish);
+        self.notify(page, policy);
         Ok(())
     }
 
-    fn tell(&self, page: &Id, wish: Wish) {
+    fn notify(&self, page: &Id, policy: Wish) {
         if let Some(listener) = self.listener.get() {
-            listener(page, wish);
+            listener(page, policy);
         }
     }
 }
@@ -127,9 +127,9 @@ pub fn follow(node: &Node, selector: &str, change: &WishChange) -> Result<Follow
         )));
     }
     let before = node.wishes.of(&id);
-    let wish = changed(before, change);
-    if wish != before {
-        node.wishes.set(&node.store, &id, wish)?;
+    let policy = changed(before, change);
+    if policy != before {
+        node.wishes.set(&node.store, &id, policy)?;
         node.choice_changed(&id);
     }
     if let Some(yes) = change.announce {
@@ -145,10 +145,10 @@ pub fn follow(node: &Node, selector: &str, change: &WishChange) -> Result<Follow
             ));
         }
         node.announce(&id, yes)?;
-        node.wishes.tell(&id, wish);
+        node.wishes.notify(&id, policy);
     }
     let name = name.map(|name| name.to_string());
-    Ok(Following { announced: node.is_announced(&id), ..following(name, &id, wish) })
+    Ok(Following { announced: node.is_announced(&id), ..following(name, &id, policy) })
 }
 
 /// The page that `page follow` names, with its name if it is stored whole or as a light copy.
@@ -181,15 +181,15 @@ fn changed(before: Wish, change: &WishChange) -> Wish {
 }
 
 /// The settings of a page, as the control socket reports them, but for whether it is announced.
-pub fn following(name: Option<String>, page: &Id, wish: Wish) -> Following {
-    let (pace, every) = words(wish.pace);
+pub fn following(name: Option<String>, page: &Id, policy: Wish) -> Following {
+    let (pace, every) = words(policy.pace);
     Following {
         name,
         page_id: page.to_string(),
         pace: pace.to_owned(),
         every_seconds: every,
-        bytes_max: wish.bytes_max,
-        bytes_per_second_max: wish.bytes_per_second_max,
+        bytes_max: policy.bytes_max,
+        bytes_per_second_max: policy.bytes_per_second_max,
         announced: false,
     }
 }
@@ -204,9 +204,9 @@ fn words(pace: Pace) -> (&'static str, Option<u64>) {
 
 fn write(rows: &BTreeMap<Id, Wish>) -> Vec<u8> {
     let number = |number: Option<u64>| number.map_or("-".to_owned(), |number| number.to_string());
-    let line = |(page, wish): (&Id, &Wish)| {
-        let (pace, every) = words(wish.pace);
-        let (size, rate) = (number(wish.bytes_max), number(wish.bytes_per_second_max));
+    let line = |(page, policy): (&Id, &Wish)| {
+        let (pace, every) = words(policy.pace);
+        let (size, rate) = (number(policy.bytes_max), number(policy.bytes_per_second_max));
         format!("{page} {pace} {} bytes {size} rate {rate}\n", number(every))
     };
     rows.iter().map(line).collect::<String>().into_bytes()
@@ -252,7 +252,7 @@ mod tests {
             ("b", Wish { pace: Pace::Paused, ..USUAL }),
             ("c", Wish { bytes_per_second_max: Some(u64::MAX), ..USUAL }),
         ]
-        .map(|(name, wish)| (Id::hash(&[name.as_bytes()]), wish))
+        .map(|(name, policy)| (Id::hash(&[name.as_bytes()]), policy))
         .into();
         assert_eq!(read(&write(&rows)), Ok(rows));
         assert_eq!(read(b""), Ok(BTreeMap::new()));

@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn restores_and_copies_are_told_from_restarts() {
+    fn restores_and_copies_differ_from_restarts() {
         let first = start(None, 1);
         assert_eq!(is_restored(&first), None);
         assert_eq!(is_restored(&start(Some(&first.encode()), 1)), None);

@@ -72,9 +72,9 @@ impl Node {
 
     /// Why a light copy or an unfinished download is kept, apart from the pages below it.
     fn light_reason(&self, state: &State, id: &Id) -> Option<Kept> {
-        let is_wished = self.wishes.of(id) != USUAL || state.light.choices.contains_key(id);
+        let has_settings = self.wishes.of(id) != USUAL || state.light.choices.contains_key(id);
         let is_trusted = state.anchors.values().any(|anchor| anchor == id);
-        is_trusted.then_some(Kept::Trusted).or(is_wished.then_some(Kept::Wished))
+        is_trusted.then_some(Kept::Trusted).or(has_settings.then_some(Kept::Wished))
     }
 
     /// Parents of the pages that the user chose.
@@ -263,7 +263,7 @@ impl Node {
             Ok(_) => {
                 let why = match why {
                     Reason::Idle => "it was not queried for a long time",
-                    Reason::Room => "more recently queried pages need the space",
+                    Reason::Capacity => "more recently queried pages need the space",
                 };
                 tracing::info!(page = %id.short(), name, "removed a page fetched for queries: {why}");
                 true
@@ -319,6 +319,6 @@ mod tests {
         assert_eq!(policy::to_remove(&rows, DEFAULT_BOUNDS, Some(5)), []);
         rows.push(row(100, false, 9));
         let gone = policy::to_remove(&rows, Bounds { pages: 100, ..DEFAULT_BOUNDS }, Some(5));
-        assert!(matches!(gone[..], [(page, Reason::Room)] if page != rows[100].page));
+        assert!(matches!(gone[..], [(page, Reason::Capacity)] if page != rows[100].page));
     }
 }

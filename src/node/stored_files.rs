@@ -21,8 +21,13 @@ impl Node {
 
     /// Whether it is known which pages the user chose. Otherwise nothing may be deleted for being unwanted.
     pub(crate) fn are_choices_known(&self) -> bool {
-        let choices =
-            [files::ANCHORS, files::WISHES, files::COPIES, files::ANNOUNCED, files::HISTORY];
+        let choices = [
+            files::ANCHORS,
+            files::FOLLOW_POLICIES,
+            files::COPIES,
+            files::ANNOUNCED,
+            files::HISTORY,
+        ];
         !choices.iter().any(|file| self.store.is_lost(file))
     }
 

@@ -59,7 +59,7 @@ pub enum StateRefusal {
 }
 
 /// The content of a leaf.
-enum Said {
+enum LeafContent {
     /// With `is_deleted`, an entry without record sets; with `is_origin`, one that is unchanged
     /// since the page was founded.
     Entry {
@@ -109,9 +109,11 @@ impl Page {
                 &root,
                 state,
                 |genesis, key, value| match read_checked(genesis, key, value)? {
-                    said @ Said::Entry { is_deleted: false, is_origin: true } => Ok(said),
-                    Said::Entry { .. } => Err(LeafRefusal::NotOrigin),
-                    said if founders.get(key) == Some(value) => Ok(said),
+                    content @ LeafContent::Entry { is_deleted: false, is_origin: true } => {
+                        Ok(content)
+                    }
+                    LeafContent::Entry { .. } => Err(LeafRefusal::NotOrigin),
+                    content if founders.get(key) == Some(value) => Ok(content),
                     _ => Err(LeafRefusal::NotOrigin),
                 },
             )?;
@@ -193,7 +195,7 @@ impl Page {
         head: Head,
         state_root: &Id,
         state: Trie,
-        read: impl Fn(&Genesis, &Id, &[u8]) -> Result<Said, LeafRefusal>,
+        read: impl Fn(&Genesis, &Id, &[u8]) -> Result<LeafContent, LeafRefusal>,
     ) -> Result<Page, StateRefusal> {
         let (named, found) = (*state_root, state.root());
         if named != found {
@@ -202,9 +204,9 @@ impl Page {
         let (mut rows, mut deleted, mut parameters) = (Vec::new(), 0, None);
         for (key, value) in state.iter() {
             match read(&genesis, key, value).map_err(|why| StateRefusal::Leaf(*key, why.into()))? {
-                Said::Entry { is_deleted, .. } => deleted += usize::from(is_deleted),
-                Said::Participant(key, power) => rows.push((key.raw(), power)),
-                Said::Parameters(values) => parameters = Some(values),
+                LeafContent::Entry { is_deleted, .. } => deleted += usize::from(is_deleted),
+                LeafContent::Participant(key, power) => rows.push((key.raw(), power)),
+                LeafContent::Parameters(values) => parameters = Some(values),
             }
         }
         rows.sort_unstable();
@@ -227,13 +229,13 @@ impl Page {
 }
 
 /// Reads a leaf with all checks of a page.
-fn read_checked(genesis: &Genesis, key: &Id, value: &[u8]) -> Result<Said, LeafRefusal> {
-    let said = read(value)?;
-    let (place, bytes) = match &said {
-        Said::Entry { .. } if EntryRef::is_plain(&value[1..], &genesis.raw().name) => {
+fn read_checked(genesis: &Genesis, key: &Id, value: &[u8]) -> Result<LeafContent, LeafRefusal> {
+    let content = read(value)?;
+    let (place, bytes) = match &content {
+        LeafContent::Entry { .. } if EntryRef::is_plain(&value[1..], &genesis.raw().name) => {
             (owner_key(Entry::owner_wire(&value[1..]).unwrap_or_default()), None)
         }
-        Said::Entry { is_deleted, .. } => {
+        LeafContent::Entry { is_deleted, .. } => {
             let entry = Entry::decode(&value[1..], &genesis.raw().name)?;
             let place = entry_key(&entry.owner);
             // An entry that no operation has written must be as the page was founded with it.
@@ -242,11 +244,11 @@ fn read_checked(genesis: &Genesis, key: &Id, value: &[u8]) -> Result<Said, LeafR
             }
             (place, None)
         }
-        Said::Participant(participant, _) => {
+        LeafContent::Participant(participant, _) => {
             let (_, seat) = read_seat(value).map_err(|_| LeafRefusal::Foreign)?;
             (participant_key(participant), Some(participant_leaf(participant, &seat)))
         }
-        Said::Parameters(raw) => {
+        LeafContent::Parameters(raw) => {
             raw.values.check()?;
             let RawParameters { values, total, version } = &**raw;
             (parameters_key(), Some(parameters_leaf(values, *total, *version)))
@@ -259,24 +261,24 @@ fn read_checked(genesis: &Genesis, key: &Id, value: &[u8]) -> Result<Said, LeafR
     if bytes.is_some_and(|bytes| *bytes != *value) {
         return Err(LeafRefusal::Foreign);
     }
-    Ok(said)
+    Ok(content)
 }
 
 /// Reads the parts of a leaf that a page keeps in memory.
-fn read(value: &[u8]) -> Result<Said, LeafRefusal> {
+fn read(value: &[u8]) -> Result<LeafContent, LeafRefusal> {
     let foreign = |_: RollRefusal| LeafRefusal::Foreign;
     match value.split_first() {
         Some((&tag, entry)) if tag == Leaf::Entry as u8 => {
             let is_deleted = Entry::is_deleted(entry).ok_or(LeafRefusal::Foreign)?;
-            Ok(Said::Entry { is_deleted, is_origin: Entry::is_origin(entry) })
+            Ok(LeafContent::Entry { is_deleted, is_origin: Entry::is_origin(entry) })
         }
         Some((&tag, _)) if tag == Leaf::Parameters as u8 => {
             let raw = read_leaf(Leaf::Parameters, value).map_err(foreign)?;
-            Ok(Said::Parameters(Box::new(raw)))
+            Ok(LeafContent::Parameters(Box::new(raw)))
         }
         _ => {
             let (key, seat) = read_seat(value).map_err(foreign)?;
-            Ok(Said::Participant(PublicKey::admit(key)?, seat.power))
+            Ok(LeafContent::Participant(PublicKey::admit(key)?, seat.power))
         }
     }
 }

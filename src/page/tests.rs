@@ -117,9 +117,9 @@ fn founding_from_bytes_gives_the_same_page() {
 #[test]
 fn progress_counts_the_entries_that_were_checked() {
     let (_, raw) = founded();
-    let mut told = Vec::new();
-    Page::admit(&raw, &mut |checked| told.push(checked)).unwrap();
-    assert_eq!(told, [1, 2]);
+    let mut reported = Vec::new();
+    Page::admit(&raw, &mut |checked| reported.push(checked)).unwrap();
+    assert_eq!(reported, [1, 2]);
 }
 
 /// P9 refuses: an excerpt with one kind of leaf in place of another.

@@ -158,7 +158,7 @@ fn read_contents(
     let mut tokens = Tokens::new(text);
     let mut reader = read::Reader::new(page, text.len());
     let mut line = Vec::new();
-    let mut told = 0;
+    let mut reported = 0;
     loop {
         line.clear();
         reader.marked = tokens.skip(foreign::MARK.as_bytes());
@@ -184,9 +184,9 @@ fn read_contents(
             reader.is_cut = text.get(end) == Some(&b';');
             reader.line(&line, blank)?;
         }
-        if last || tokens.at() - told >= PROGRESS_BYTES {
-            told = tokens.at();
-            progress(told);
+        if last || tokens.at() - reported >= PROGRESS_BYTES {
+            reported = tokens.at();
+            progress(reported);
         }
         if last {
             return reader.finish(text);
@@ -316,19 +316,22 @@ mod tests {
     #[test]
     fn progress_ends_with_the_whole_text() {
         let text = "a A 192.0.2.1 ; and a comment to fill the line\n".repeat(50_000);
-        let mut told = Vec::new();
-        read(text.as_bytes(), &Name::root(), &mut |bytes| told.push(bytes)).unwrap();
-        assert_eq!(told.last(), Some(&text.len()));
-        assert!(told.len() > 2 && told.is_sorted(), "{told:?}");
+        let mut reported = Vec::new();
+        read(text.as_bytes(), &Name::root(), &mut |bytes| reported.push(bytes)).unwrap();
+        assert_eq!(reported.last(), Some(&text.len()));
+        assert!(reported.len() > 2 && reported.is_sorted(), "{reported:?}");
     }
 
     #[test]
-    fn progress_is_told_now_and_then() {
+    fn progress_is_reported_periodically() {
         let text = "; nothing but a comment\n".repeat(3 * PROGRESS_BYTES / 24);
-        let mut told = Vec::new();
-        read(text.as_bytes(), &Name::root(), &mut |bytes| told.push(bytes)).unwrap();
-        assert_eq!(told.len(), 3, "{told:?}");
-        assert!(told[0] >= PROGRESS_BYTES && told[1] - told[0] >= PROGRESS_BYTES, "{told:?}");
+        let mut reported = Vec::new();
+        read(text.as_bytes(), &Name::root(), &mut |bytes| reported.push(bytes)).unwrap();
+        assert_eq!(reported.len(), 3, "{reported:?}");
+        assert!(
+            reported[0] >= PROGRESS_BYTES && reported[1] - reported[0] >= PROGRESS_BYTES,
+            "{reported:?}"
+        );
     }
 
     /// The fault in a text that is read as the page `ct.`, with its place.

@@ -18,7 +18,7 @@ use tokio::{
 
 use super::{
     Shared, lock,
-    reachability::{Reachability, Way, is_global, public_v4},
+    reachability::{Reachability, RouterKind, is_global, public_v4},
 };
 use crate::{
     beacon::{Beacon, hints::Hints},
@@ -317,7 +317,9 @@ impl Shared {
             let reachability = self.reachability();
             let Some(own) = reachability.address.and_then(public_v4) else { continue };
             // Routers that filter by IP address only pass the test too, so only a machine without a router relies on it.
-            if reachability.way == Way::Open && reachability.is_reachable == Some(true) {
+            if reachability.router_kind == RouterKind::Open
+                && reachability.is_reachable == Some(true)
+            {
                 continue;
             }
             let (key, now) = (doorbell::key(*own.ip(), system::now()), system::ticks());
@@ -365,7 +367,7 @@ fn advice(address: SocketAddrV4, own: &Reachability) -> String {
     if own.is_reachable == Some(true) {
         return format!("the node at {ip} does not respond, and may be off");
     }
-    let whose = if own.way == Way::SymmetricRouter { "this" } else { "its" };
+    let whose = if own.router_kind == RouterKind::SymmetricRouter { "this" } else { "its" };
     format!(
         "the node at {ip} does not respond\n\
          It is off, or {whose} router needs a relay and no relay was found\n\
@@ -415,15 +417,17 @@ mod tests {
         doorbell.end(at, true);
         assert_eq!(doorbell.last_failed(5), None);
 
-        let said = |is_reachable, way| {
-            advice(at, &Reachability { address: None, is_reachable, way, port: 4242 })
+        let said = |is_reachable, router_kind| {
+            advice(at, &Reachability { address: None, is_reachable, router_kind, port: 4242 })
         };
-        for (way, cause) in [(Way::Router, "its router"), (Way::SymmetricRouter, "this router")] {
-            let said = said(Some(false), way);
+        for (router_kind, cause) in
+            [(RouterKind::Router, "its router"), (RouterKind::SymmetricRouter, "this router")]
+        {
+            let said = said(Some(false), router_kind);
             assert!(said.contains(cause) && said.contains("forward UDP port 4242"), "{said}");
         }
         assert_eq!(
-            said(Some(true), Way::Mapped),
+            said(Some(true), RouterKind::Mapped),
             "the node at 192.0.2.7 does not respond, and may be off"
         );
     }

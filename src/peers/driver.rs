@@ -169,8 +169,8 @@ impl Driver {
 
     /// Passes the sync settings of each page to the engine (N8).
     fn push_policies(&mut self) {
-        for (page, wish) in self.shared.node.wishes.all() {
-            self.shared.queue.push(Input::Wish { page, wish });
+        for (page, policy) in self.shared.node.wishes.all() {
+            self.shared.queue.push(Input::Wish { page, wish: policy });
         }
     }
 

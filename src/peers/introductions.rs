@@ -188,8 +188,8 @@ impl Shared {
     async fn call(&self, neighbour: &PublicKey, node: Introduced) -> Option<Peer> {
         let Introduced { key, beacon, address } = node;
         if let Some(beacon) = beacon {
-            let teller = Some(*neighbour);
-            self.queue.run(move |engine| engine.hear(&beacon, How::Exchange, teller));
+            let introducer = Some(*neighbour);
+            self.queue.run(move |engine| engine.hear(&beacon, How::Exchange, introducer));
         }
         // Both sides open their routers before an ordinary packet of the other side arrives (D8).
         if let Some(public) = public_v4(address)

@@ -245,9 +245,9 @@ mod tests {
 
     #[test]
     fn only_reachable_ipv4_sockets_are_mapped() {
-        let usual = Routers::default();
+        let defaults = Routers::default();
         let check = |address: &str, expect: bool| {
-            assert_eq!(is_for_routers(&address.parse().unwrap(), &usual), expect, "{address}");
+            assert_eq!(is_for_routers(&address.parse().unwrap(), &defaults), expect, "{address}");
         };
         check("[::]:31415", true);
         check("0.0.0.0:31415", true);

@@ -78,14 +78,14 @@ pub(crate) struct Reachability {
     pub address: Option<SocketAddr>,
     /// `None` before a peer has tested it.
     pub is_reachable: Option<bool>,
-    pub(super) way: Way,
+    pub(super) router_kind: RouterKind,
     /// The port on which this node listens.
     pub(super) port: u16,
 }
 
 /// The kind of router between this node and the internet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Way {
+pub(super) enum RouterKind {
     /// The machine has the public address itself, or the user has configured it.
     Open,
     /// A router that has granted a port mapping.
@@ -104,7 +104,8 @@ impl Request {
 impl Reachability {
     /// Whether the node was reached, or nothing is known to be in the way.
     pub(super) fn is_expected(&self) -> bool {
-        let is_open = self.address.is_some() && matches!(self.way, Way::Open | Way::Mapped);
+        let is_open = self.address.is_some()
+            && matches!(self.router_kind, RouterKind::Open | RouterKind::Mapped);
         self.is_reachable.unwrap_or(is_open)
     }
 
@@ -114,22 +115,22 @@ impl Reachability {
             return "no public address is known yet".to_owned();
         };
         let (ip, port) = (address.ip(), self.port);
-        match (self.is_reachable, self.way) {
+        match (self.is_reachable, self.router_kind) {
             (Some(true), _) => format!("reachable at {address}"),
-            (_, Way::SymmetricRouter) => format!(
+            (_, RouterKind::SymmetricRouter) => format!(
                 "not reachable at {ip}: the router uses another port for each peer, so friends behind routers need a relay"
             ),
-            (None, Way::Mapped) => {
+            (None, RouterKind::Mapped) => {
                 format!("the router forwards {address}; no peer has tested that yet")
             }
             (None, _) => {
                 format!("at {address}; no peer has tested yet whether it is reachable there")
             }
-            (Some(false), Way::Router) => format!(
+            (Some(false), RouterKind::Router) => format!(
                 "not reachable at {address}: the router lets no connection in, so this node connects \
                  to friends on request"
             ),
-            (Some(false), Way::Open | Way::Mapped) => format!(
+            (Some(false), RouterKind::Open | RouterKind::Mapped) => format!(
                 "not reachable at {address}: a firewall or another router blocks UDP port {port}, so this node \
                  connects to friends on request"
             ),
@@ -160,14 +161,16 @@ impl Shared {
         let public = beacon.iter().flat_map(Beacon::addresses).filter(|at| is_global(at));
         let address = public.min_by_key(|address| address.is_ipv6()).copied();
         let listening = self.listen_addresses();
-        let way = match address {
-            Some(address) if discovery::own_addresses(&listening).contains(&address) => Way::Open,
-            Some(address) if self.mapped_address() == Some(address) => Way::Mapped,
-            _ if seen.is_some_and(|seen| seen.port.is_none()) => Way::SymmetricRouter,
-            _ => Way::Router,
+        let router_kind = match address {
+            Some(address) if discovery::own_addresses(&listening).contains(&address) => {
+                RouterKind::Open
+            }
+            Some(address) if self.mapped_address() == Some(address) => RouterKind::Mapped,
+            _ if seen.is_some_and(|seen| seen.port.is_none()) => RouterKind::SymmetricRouter,
+            _ => RouterKind::Router,
         };
         let is_reachable = tested.filter(|(at, _)| Some(*at) == address).map(|(_, result)| result);
-        Reachability { address, is_reachable, way, port: self.listening_port() }
+        Reachability { address, is_reachable, router_kind, port: self.listening_port() }
     }
 
     /// The public address that DHT nodes see. Behind a symmetric router it has the listening port, which may be forwarded.
@@ -469,9 +472,12 @@ mod tests {
     #[test]
     fn only_a_tested_address_is_called_reachable() {
         let address = "192.0.2.1:31415".parse().ok();
-        for way in [Way::Open, Way::Mapped, Way::Router, Way::SymmetricRouter] {
+        for router_kind in
+            [RouterKind::Open, RouterKind::Mapped, RouterKind::Router, RouterKind::SymmetricRouter]
+        {
             for is_reachable in [None, Some(false), Some(true)] {
-                let words = Reachability { address, is_reachable, way, port: 31415 }.words();
+                let words =
+                    Reachability { address, is_reachable, router_kind, port: 31415 }.words();
                 assert_eq!(
                     words.starts_with("reachable at"),
                     is_reachable == Some(true),

@@ -28,15 +28,15 @@ pub struct PeerSockets {
 impl PeerSockets {
     /// Binds as many addresses as possible. A node without peers still answers the pages that it
     /// has.
-    pub fn open(door: &PeerListen) -> PeerSockets {
-        let mut doors = PeerSockets::default();
-        for address in door.addresses() {
+    pub fn open(listen: &PeerListen) -> PeerSockets {
+        let mut bound = PeerSockets::default();
+        for address in listen.addresses() {
             match bind(*address) {
-                Ok(socket) => doors.sockets.push(socket),
-                Err(error) => doors.notes.push(bind_notice(*address, &error)),
+                Ok(socket) => bound.sockets.push(socket),
+                Err(error) => bound.notes.push(bind_notice(*address, &error)),
             }
         }
-        doors
+        bound
     }
 }
 
@@ -97,9 +97,9 @@ mod tests {
     fn a_taken_port_is_explained_and_others_open() {
         let taken = UdpSocket::bind("127.0.0.1:0").unwrap();
         let at = taken.local_addr().unwrap();
-        let doors = PeerSockets::open(&PeerListen::At(vec![at, "127.0.0.1:0".parse().unwrap()]));
-        assert_eq!(doors.sockets.len(), 1);
-        let [note] = &doors.notes[..] else { panic!("{:?}", doors.notes) };
+        let bound = PeerSockets::open(&PeerListen::At(vec![at, "127.0.0.1:0".parse().unwrap()]));
+        assert_eq!(bound.sockets.len(), 1);
+        let [note] = &bound.notes[..] else { panic!("{:?}", bound.notes) };
         let pid = std::process::id().to_string();
         assert!(note.contains("is taken by") && note.contains(&pid), "{note}");
         assert!(note.contains("--listen") && note.contains("[peers]"), "{note}");
@@ -107,19 +107,19 @@ mod tests {
 
     #[test]
     fn the_ipv6_wildcard_accepts_ipv4() {
-        let doors = PeerSockets::open(&PeerListen::At(vec!["[::]:0".parse().unwrap()]));
-        let port = doors.sockets[0].local_addr().unwrap().port();
+        let bound = PeerSockets::open(&PeerListen::At(vec!["[::]:0".parse().unwrap()]));
+        let port = bound.sockets[0].local_addr().unwrap().port();
         let from = UdpSocket::bind("127.0.0.1:0").unwrap();
         from.send_to(b"x", (Ipv4Addr::LOCALHOST, port)).unwrap();
         let mut byte = [0];
-        doors.sockets[0].set_nonblocking(false).unwrap();
-        doors.sockets[0].set_read_timeout(Some(std::time::Duration::from_secs(10))).unwrap();
-        assert_eq!(doors.sockets[0].recv(&mut byte).unwrap(), 1);
+        bound.sockets[0].set_nonblocking(false).unwrap();
+        bound.sockets[0].set_read_timeout(Some(std::time::Duration::from_secs(10))).unwrap();
+        assert_eq!(bound.sockets[0].recv(&mut byte).unwrap(), 1);
     }
 
     #[test]
     fn off_opens_no_socket_without_a_notice() {
-        let doors = PeerSockets::open(&PeerListen::Off);
-        assert!(doors.sockets.is_empty() && doors.notes.is_empty());
+        let bound = PeerSockets::open(&PeerListen::Off);
+        assert!(bound.sockets.is_empty() && bound.notes.is_empty());
     }
 }

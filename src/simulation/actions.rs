@@ -6,7 +6,7 @@ use super::{
     Happening, World,
     byzantine::KeptFrom,
     member::Member,
-    network::Ways,
+    network::Connectivity,
     people::{self, BEGIN},
     scenario::{Deed, PagePlan},
 };
@@ -107,22 +107,22 @@ impl World<'_> {
             Deed::Part { groups } => {
                 for (n, member) in self.members.iter().enumerate() {
                     let group = groups.iter().position(|group| group.contains(&member.plan));
-                    self.ways.group[n] = group.unwrap_or(groups.len());
+                    self.connectivity.group[n] = group.unwrap_or(groups.len());
                 }
                 Ok(())
             }
             Deed::Mute { nodes, towards } => {
                 let pairs = self.pairs(nodes, towards);
-                self.ways.muted.extend(pairs);
+                self.connectivity.muted.extend(pairs);
                 Ok(())
             }
             Deed::Shield { nodes, from } => {
                 let pairs = self.pairs(from, nodes);
-                self.ways.shielded.extend(pairs);
+                self.connectivity.shielded.extend(pairs);
                 Ok(())
             }
             Deed::Heal {} => {
-                self.ways = Ways::new(self.members.len());
+                self.connectivity = Connectivity::new(self.members.len());
                 Ok(())
             }
             Deed::Clock { node, seconds } => {
@@ -180,7 +180,7 @@ impl World<'_> {
     /// once.
     fn keeps(&mut self, node: &str, from: Option<&KeptFrom>) {
         for n in self.planned(node) {
-            self.members[n].tale.kept = from.cloned();
+            self.members[n].deception.kept = from.cloned();
             self.members[n].is_honest = false;
             for page in self.pages.values().copied().collect::<Vec<_>>() {
                 self.input_now(n, Input::Changed { page });
@@ -350,7 +350,7 @@ impl World<'_> {
             ];
             let ballots = ballots.map(|ballot| people::sign_unchecked(&id, &ballot, &key));
             let crowd = self.crowd.approvals(&id, person, keys, &first);
-            let more = self.members[n].tale.more.entry(id).or_default();
+            let more = self.members[n].deception.more.entry(id).or_default();
             more.extend(operations.into_iter().chain(ballots).chain(crowd.iter().cloned()));
             // The node now hands out statements that its own page rejects.
             self.members[n].is_honest = false;

@@ -34,7 +34,7 @@ const PIECES_KEPT: u64 = 7_500;
 
 /// The false data of a node.
 #[derive(Clone, Default)]
-pub struct Tale {
+pub struct Deception {
     pub lies: Vec<Lie>,
     /// The node's key, for votes that contradict each other.
     pub key: Option<Arc<SecretKey>>,
@@ -45,7 +45,7 @@ pub struct Tale {
     /// The first reported state of each page.
     first: RefCell<BTreeMap<Id, LocalPage>>,
     /// The last reported open sets, with the roots of the true ones.
-    told: RefCell<BTreeMap<(Id, bool), Open>>,
+    open_sets: RefCell<BTreeMap<(Id, bool), Open>>,
 }
 
 /// The nodes from which ballots are withheld.
@@ -59,26 +59,26 @@ pub enum KeptFrom {
 type Open = (Id, usize, Arc<Trie>);
 
 /// A node's replica with its false data.
-pub struct Told<'a> {
+pub struct LyingReplica<'a> {
     pub node: &'a dyn Replica,
-    pub tale: &'a Tale,
+    pub deception: &'a Deception,
     /// The receiver of the data, or `None` for all.
     pub to: Option<&'a PublicKey>,
 }
 
-impl Tale {
+impl Deception {
     /// A node with this key that does not lie.
-    pub fn of(key: Arc<SecretKey>) -> Tale {
-        Tale { key: Some(key), ..Tale::default() }
+    pub fn of(key: Arc<SecretKey>) -> Deception {
+        Deception { key: Some(key), ..Deception::default() }
     }
 
     /// Adds statements to an open set, and removes ballots if they are withheld.
     fn open(&self, page: &Id, open: &Arc<Trie>, kept: Option<&dyn Replica>) -> Arc<Trie> {
         let more = self.more.get(page);
         let (root, count) = (open.root(), more.map_or(0, BTreeMap::len));
-        let mut told = self.told.borrow_mut();
+        let mut open_sets = self.open_sets.borrow_mut();
         let at = (*page, kept.is_some());
-        if let Some((of, with, open)) = told.get(&at)
+        if let Some((of, with, open)) = open_sets.get(&at)
             && (*of, *with) == (root, count)
         {
             return open.clone();
@@ -92,7 +92,7 @@ impl Tale {
             all = Trie::from_pairs(rest.map(|id| (id, Box::default())));
         }
         let all = Arc::new(all);
-        told.insert(at, (root, count, all.clone()));
+        open_sets.insert(at, (root, count, all.clone()));
         all
     }
 
@@ -113,14 +113,14 @@ impl Tale {
             && matches!(Notice::decode(notice), Ok(Notice::News(_)))
     }
 
-    fn tells(&self, lie: Lie) -> bool {
+    fn has(&self, lie: Lie) -> bool {
         self.lies.contains(&lie)
     }
 
     /// Changes an answer in transit. Returns whether every receiver can prove that it is false.
     pub fn change(&self, request: &[u8], answer: &mut Vec<u8>, chance: &mut Chance) -> bool {
         let is_false = self.change_items(request, answer, chance).unwrap_or(false);
-        if self.tells(Lie::Garbled) && !answer.is_empty() {
+        if self.has(Lie::Garbled) && !answer.is_empty() {
             garble(answer, chance);
             return false;
         }
@@ -144,8 +144,8 @@ impl Tale {
             None => asked.read_items(answer).ok()?,
         };
         let is_piece = matches!(asked, Request::Subtrees(_));
-        let is_spoiled = [Lie::Corrupt, Lie::Forged, Lie::OtherPage].iter().any(|l| self.tells(*l));
-        if self.tells(Lie::Withholds) {
+        let is_spoiled = [Lie::Corrupt, Lie::Forged, Lie::OtherPage].iter().any(|l| self.has(*l));
+        if self.has(Lie::Withholds) {
             match asked {
                 Request::Subtrees(_) => {
                     let kept = items.iter_mut().filter(|_| chance.happens(PIECES_KEPT));
@@ -157,7 +157,7 @@ impl Tale {
                 _ => {}
             }
         }
-        if is_piece && self.tells(Lie::Corrupt) {
+        if is_piece && self.has(Lie::Corrupt) {
             for last in items.iter_mut().filter_map(|item| item.0.last_mut()) {
                 *last ^= 1;
             }
@@ -170,7 +170,7 @@ impl Tale {
         };
         let is_shown = items.iter().any(|item| !item.0.is_empty());
         let is_read = match asked {
-            Request::Subtrees(_) => self.tells(Lie::Corrupt),
+            Request::Subtrees(_) => self.has(Lie::Corrupt),
             Request::Statements(_) => is_spoiled,
             _ => false,
         };
@@ -179,12 +179,12 @@ impl Tale {
 
     /// Whether all notices are sent twice.
     pub fn repeats(&self) -> bool {
-        self.tells(Lie::Repeats)
+        self.has(Lie::Repeats)
     }
 
     /// Tells half of the nodes the contrary of its votes.
     fn contradict(&self, messages: &mut RoundMessages, to: &PublicKey) {
-        let key = self.key.as_ref().filter(|_| self.tells(Lie::TwoFaced) && to.raw().0[0] & 1 == 1);
+        let key = self.key.as_ref().filter(|_| self.has(Lie::TwoFaced) && to.raw().0[0] & 1 == 1);
         let Some(key) = key else { return };
         let (place, me) = (messages.place, key.public().raw());
         let proposed = messages.proposals.first().map(|proposal| proposal.seal);
@@ -197,17 +197,17 @@ impl Tale {
 
     fn spoil(&self, page: &Id, mut bytes: Vec<u8>) -> Vec<u8> {
         let middle = bytes.len() / 2;
-        if self.tells(Lie::Corrupt)
+        if self.has(Lie::Corrupt)
             && let Some(last) = bytes.last_mut()
         {
             *last ^= 1;
         }
-        if self.tells(Lie::Forged)
+        if self.has(Lie::Forged)
             && let Some(byte) = bytes.get_mut(middle)
         {
             *byte ^= 0x10;
         }
-        if self.tells(Lie::OtherPage) {
+        if self.has(Lie::OtherPage) {
             let key = people::key("stranger");
             let other = Id::hash(&[b"another page than", page.as_bytes()]);
             let ballot = people::ballot(&key, 1, vec![(*page, Choice::Approve)]);
@@ -217,7 +217,7 @@ impl Tale {
     }
 }
 
-impl Replica for Told<'_> {
+impl Replica for LyingReplica<'_> {
     fn me(&self) -> PublicKey {
         self.node.me()
     }
@@ -228,13 +228,13 @@ impl Replica for Told<'_> {
 
     fn held(&self, page: &Id) -> Option<LocalPage> {
         let mut held = self.node.held(page)?;
-        if self.tale.tells(Lie::Old) {
-            let mut first = self.tale.first.borrow_mut();
+        if self.deception.has(Lie::Old) {
+            let mut first = self.deception.first.borrow_mut();
             held = first.entry(*page).or_insert(held).clone();
         }
-        let is_kept = self.tale.keeps_ballots(self.to);
-        if is_kept || self.tale.more.contains_key(page) {
-            held.open = self.tale.open(page, &held.open, is_kept.then_some(self.node));
+        let is_kept = self.deception.keeps_ballots(self.to);
+        if is_kept || self.deception.more.contains_key(page) {
+            held.open = self.deception.open(page, &held.open, is_kept.then_some(self.node));
         }
         Some(held)
     }
@@ -244,14 +244,14 @@ impl Replica for Told<'_> {
     }
 
     fn stored(&self, page: &Id, id: &Id) -> Option<Vec<u8>> {
-        if let Some(bytes) = self.tale.more.get(page).and_then(|more| more.get(id)) {
+        if let Some(bytes) = self.deception.more.get(page).and_then(|more| more.get(id)) {
             return Some(bytes.clone());
         }
         let bytes = self.node.stored(page, id)?;
-        if self.to.is_some() && self.tale.keeps_ballots(self.to) && is_ballot(&bytes) {
+        if self.to.is_some() && self.deception.keeps_ballots(self.to) && is_ballot(&bytes) {
             return None;
         }
-        Some(self.tale.spoil(page, bytes))
+        Some(self.deception.spoil(page, bytes))
     }
 
     fn window(&self, page: &Id) -> Option<Window> {
@@ -309,7 +309,7 @@ impl Replica for Told<'_> {
 
     fn round_request(&self, page: &Id, peer: &PublicKey) -> Option<RoundMessages> {
         let mut messages = self.node.round_request(page, peer)?;
-        self.tale.contradict(&mut messages, peer);
+        self.deception.contradict(&mut messages, peer);
         Some(messages)
     }
 
@@ -332,9 +332,9 @@ impl Replica for Told<'_> {
         // Its own node must not notice that it contradicts itself.
         messages
             .votes
-            .retain(|vote| !self.tale.tells(Lie::TwoFaced) || vote.node != self.me().raw());
+            .retain(|vote| !self.deception.has(Lie::TwoFaced) || vote.node != self.me().raw());
         let mut answer = self.node.take_round_messages(page, peer, &messages, is_answer)?;
-        answer.iter_mut().for_each(|answer| self.tale.contradict(answer, peer));
+        answer.iter_mut().for_each(|answer| self.deception.contradict(answer, peer));
         Ok(answer)
     }
 }

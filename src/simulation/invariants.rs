@@ -225,12 +225,12 @@ pub fn invariant_answer_was_signed(
 
 /// Replays the log of a page with every signature checked.
 fn replayed(member: &Member, node: &Node, id: &Id) -> Result<Governance, String> {
-    let told = |why: String| format!("{}: {why}", member.name);
-    let whole = node.read_whole(id).map_err(|error| told(error.to_string()))?;
+    let with_name = |why: String| format!("{}: {why}", member.name);
+    let whole = node.read_whole(id).map_err(|error| with_name(error.to_string()))?;
     let start = whole.start(Check::Full, &mut |_, _, _| {});
-    let start = start.map_err(|error| told(error.to_string()))?;
+    let start = start.map_err(|error| with_name(error.to_string()))?;
     let replayed = whole.replay(start.page, Check::Full, &mut |_, _, _| {});
-    replayed.map_err(|error| told(error.to_string()))
+    replayed.map_err(|error| with_name(error.to_string()))
 }
 
 /// Honest nodes that can reach each other have the same sealed state, ratified content and open operations.

@@ -12,7 +12,7 @@ use std::{
 };
 
 use super::{
-    byzantine::{Tale, Told},
+    byzantine::{Deception, LyingReplica},
     invariants::{invariant_logs_are_whole, invariant_nothing_acknowledged_is_lost},
     people::BEGIN,
 };
@@ -40,7 +40,7 @@ pub struct Member {
     pub address: SocketAddr,
     pub is_reachable: bool,
     pub is_honest: bool,
-    pub tale: Tale,
+    pub deception: Deception,
     /// `None` while it is stopped.
     pub node: Option<Arc<Node>>,
     pub machine: SyncEngine,
@@ -91,7 +91,7 @@ impl Member {
             address: SocketAddr::from((address, PORT)),
             is_reachable: true,
             is_honest: true,
-            tale: Tale::of(secret),
+            deception: Deception::of(secret),
             node: None,
             machine: SyncEngine::new(key, seed, None),
             life: 0,
@@ -220,8 +220,8 @@ impl Member {
     /// Passes input to the sync engine.
     pub fn handle(&mut self, ticks: u64, input: Input) -> Vec<Output> {
         let Some(node) = &self.node else { return Vec::new() };
-        let told = Told { node: &**node, tale: &self.tale, to: None };
-        let ledger: &dyn Replica = if self.is_honest { &**node } else { &told };
+        let lying = LyingReplica { node: &**node, deception: &self.deception, to: None };
+        let ledger: &dyn Replica = if self.is_honest { &**node } else { &lying };
         let unix = node.now();
         self.machine.handle(Moment { unix, ticks }, input, ledger)
     }
@@ -229,8 +229,8 @@ impl Member {
     /// Answers a request of another node.
     pub fn answer(&self, from: &Member, request: &[u8]) -> Option<Vec<u8>> {
         let node = self.node.as_ref()?;
-        let told = Told { node: &**node, tale: &self.tale, to: Some(&from.key) };
-        let ledger: &dyn Replica = if self.is_honest { &**node } else { &told };
+        let lying = LyingReplica { node: &**node, deception: &self.deception, to: Some(&from.key) };
+        let ledger: &dyn Replica = if self.is_honest { &**node } else { &lying };
         answer(&from.key, from.address, request, ledger, &self.machine.handed())
     }
 

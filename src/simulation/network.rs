@@ -12,7 +12,7 @@ use crate::{
 
 /// Which nodes can reach each other.
 #[derive(Default)]
-pub struct Ways {
+pub struct Connectivity {
     /// The partition of each node. Nodes of different partitions cannot reach each other.
     pub group: Vec<usize>,
     /// Messages from the first node to the second are lost.
@@ -21,9 +21,9 @@ pub struct Ways {
     pub shielded: BTreeSet<(usize, usize)>,
 }
 
-impl Ways {
-    pub fn new(nodes: usize) -> Ways {
-        Ways { group: vec![0; nodes], ..Ways::default() }
+impl Connectivity {
+    pub fn new(nodes: usize) -> Connectivity {
+        Connectivity { group: vec![0; nodes], ..Connectivity::default() }
     }
 
     /// Whether messages from `a` reach `b`.
@@ -47,8 +47,8 @@ impl World<'_> {
         match output {
             Output::Tell { peer, notice } => {
                 let Some(&to) = self.keys.get(&peer) else { return };
-                let count = if self.members[n].tale.repeats() { 2 } else { 1 };
-                if self.members[n].tale.keeps(&notice, &peer) {
+                let count = if self.members[n].deception.repeats() { 2 } else { 1 };
+                if self.members[n].deception.keeps(&notice, &peer) {
                     return;
                 }
                 for _ in 0..count {
@@ -110,7 +110,7 @@ impl World<'_> {
         };
         let mut is_false = false;
         if !self.members[to].is_honest {
-            is_false = self.members[to].tale.change(request, &mut answer, &mut self.chance);
+            is_false = self.members[to].deception.change(request, &mut answer, &mut self.chance);
         }
         if !self.is_lost(to, from) && self.asked.remove(&(from, ask)) {
             if is_false {
@@ -135,7 +135,7 @@ impl World<'_> {
         };
         let to = self.members.iter().position(is_there);
         let reached = to.filter(|to| {
-            self.ways.opens(from, *to)
+            self.connectivity.opens(from, *to)
                 && self.members[*to].is_reachable
                 && self.members[*to].node.is_some()
                 && *to != from
@@ -176,7 +176,8 @@ impl World<'_> {
             for peer in peers {
                 let Some(&b) = self.keys.get(&peer) else { continue };
                 let is_mutual = self.members[b].connected.contains(&self.members[a].key);
-                if !self.ways.carries(a, b) || !is_mutual || self.members[b].node.is_none() {
+                if !self.connectivity.carries(a, b) || !is_mutual || self.members[b].node.is_none()
+                {
                     self.part(a, b);
                 }
             }
@@ -207,6 +208,6 @@ impl World<'_> {
     }
 
     fn is_lost(&mut self, a: usize, b: usize) -> bool {
-        !self.ways.reaches(a, b) || self.chance.happens(self.scenario.network.lost)
+        !self.connectivity.reaches(a, b) || self.chance.happens(self.scenario.network.lost)
     }
 }

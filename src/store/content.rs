@@ -418,11 +418,15 @@ impl ContentStore {
     ///
     /// # Errors
     /// [`ContentError`].
-    pub fn verify(&self, content: &Id, tell: &mut dyn FnMut(u64)) -> Result<bool, ContentError> {
+    pub fn verify(
+        &self,
+        content: &Id,
+        on_progress: &mut dyn FnMut(u64),
+    ) -> Result<bool, ContentError> {
         if self.get(content).is_none() {
             return Err(ContentError::Absent(*content));
         }
-        Ok(hash_file(&self.path(content), tell)? == *content)
+        Ok(hash_file(&self.path(content), on_progress)? == *content)
     }
 
     /// Begins or continues to fetch a content.
@@ -654,7 +658,7 @@ fn survived(whole: &Path, content: &Id) -> Result<bool, ContentError> {
 }
 
 /// Hashes a file. Reports the bytes read.
-fn hash_file(path: &Path, tell: &mut dyn FnMut(u64)) -> Result<Id, ContentError> {
+fn hash_file(path: &Path, on_progress: &mut dyn FnMut(u64)) -> Result<Id, ContentError> {
     let mut file = File::open(path).map_err(failed(path))?;
     let (mut hasher, mut part, mut done) = (Sha256::new(), vec![0; CONTENT_PIECE_BYTES], 0);
     loop {
@@ -663,7 +667,7 @@ fn hash_file(path: &Path, tell: &mut dyn FnMut(u64)) -> Result<Id, ContentError>
             read => {
                 hasher.update(&part[..read]);
                 done += read as u64;
-                tell(done);
+                on_progress(done);
             }
         }
     }

@@ -66,11 +66,11 @@ impl Log {
         let mut scan = Scan::open(disk, path, page, CHUNK_STREAM)?;
         let (total, mut reported) = (scan.length(), 0);
         let mut passes = known.is_none_or(|known| known == scan.place());
-        let mut tell =
+        let mut report =
             |done_bytes| progress(Progress { page: *page, done_bytes, total_bytes: total });
         let mut verified = Verified::default();
         verified.extend(&scan.head().encode(), 0);
-        if earlier.bytes > verified.bytes && scan.begins_with(&earlier, &mut tell) {
+        if earlier.bytes > verified.bytes && scan.begins_with(&earlier, &mut report) {
             if let Some(known) = known.filter(|known| known.offset <= earlier.bytes) {
                 scan.seek(known.offset)?;
                 passes |= scan.place().digest == known.digest;
@@ -89,7 +89,7 @@ impl Log {
             passes |= known == Some(scan.place());
             if scan.place().offset >= reported + CHUNK_STREAM as u64 {
                 reported = scan.place().offset;
-                tell(reported);
+                report(reported);
             }
         }
         let end = scan.place();

@@ -33,7 +33,7 @@ impl StateFile {
     fn declared(self) -> &'static Declared {
         match self {
             StateFile::Peers => files::PEERS,
-            StateFile::Wishes => files::WISHES,
+            StateFile::Wishes => files::FOLLOW_POLICIES,
             StateFile::Asked => files::ASKED,
             StateFile::Keeps => files::KEEPS,
             StateFile::Announced => files::ANNOUNCED,

@@ -1,6 +1,6 @@
 //! Announces changes of a page to the peers that follow it (N4).
 //!
-//! Peers that this node connected to are told immediately. Inbound peers are told after a moment, unless they
+//! Peers that this node connected to are notified immediately. Inbound peers are notified after a moment, unless they
 //! have announced the same by then. So a change crosses most connections once, and changes that follow each other
 //! quickly are announced together.
 //!
@@ -65,7 +65,7 @@ pub fn announce(
             Some(before) => new_ids(before.seal, &before.open, held),
             None => new.get_or_insert_with(|| new_ids(seal, open, held)).clone(),
         };
-        manager.tell(peer, &Notice::News(News { standing, ids }));
+        manager.notify(peer, &Notice::News(News { standing, ids }));
     }
 }
 
@@ -80,7 +80,7 @@ pub fn run(held: &LocalPage, page: &mut PageContext, manager: &mut PeerManager) 
                     true => Vec::new(),
                     false => new_ids(before.seal, &before.open, held),
                 };
-                manager.tell(peer, &Notice::News(News { standing, ids }));
+                manager.notify(peer, &Notice::News(News { standing, ids }));
             }
             _ => next = next.into_iter().chain(state.news.as_ref().map(|news| news.at)).min(),
         }

@@ -359,7 +359,7 @@ impl Book {
         while chosen.len() < count && !rows.is_empty() {
             let best = (0..rows.len()).min_by_key(|at| spread.rank(&rows[*at]));
             let Some(row) = best.map(|best| rows.swap_remove(best)) else { break };
-            spread.count(row.how, row.group, row.teller);
+            spread.count(row.how, row.group, row.introducer);
             chosen.push(Candidate { key: row.key, addresses: row.addresses });
         }
         chosen
@@ -427,7 +427,7 @@ impl Book {
                     key: Some(*key),
                     how: known.how(),
                     group: addresses.first().map(Group::of),
-                    teller: known.source.teller,
+                    introducer: known.source.teller,
                     expired,
                     // Choices alternate between nodes that were reached before and new ones.
                     later: (known.met > 0) == (self.turns.is_multiple_of(2)),
@@ -445,7 +445,7 @@ impl Book {
                 key: None,
                 how: place.how,
                 group: Some(Group::of(address)),
-                teller: None,
+                introducer: None,
                 expired: false,
                 later: false,
                 failures: place.tries.failures,
@@ -458,9 +458,10 @@ impl Book {
 
     /// Whether the peer that passed on a beacon has quota for another beacon.
     fn has_capacity(&self, source: &Source) -> bool {
-        let Some(teller) = source.teller else { return true };
-        let told = self.heard.values().filter(|known| known.source.teller == Some(teller));
-        told.count() < BOOK_HEARD_PER_TELLER_MAX
+        let Some(introducer) = source.teller else { return true };
+        let introduced =
+            self.heard.values().filter(|known| known.source.teller == Some(introducer));
+        introduced.count() < BOOK_HEARD_PER_TELLER_MAX
     }
 
     /// Evicts an unverified node of this discovery method if there are too many. Candidates are those found by the
@@ -618,7 +619,7 @@ struct Row {
     key: Option<PublicKey>,
     how: How,
     group: Option<Group>,
-    teller: Option<PublicKey>,
+    introducer: Option<PublicKey>,
     expired: bool,
     later: bool,
     failures: u32,
@@ -631,15 +632,15 @@ struct Row {
 struct Spread {
     hows: BTreeMap<How, usize>,
     groups: BTreeMap<Option<Group>, usize>,
-    tellers: BTreeMap<Option<PublicKey>, usize>,
+    introducers: BTreeMap<Option<PublicKey>, usize>,
 }
 
 impl Spread {
-    fn count(&mut self, how: How, group: Option<Group>, teller: Option<PublicKey>) {
+    fn count(&mut self, how: How, group: Option<Group>, introducer: Option<PublicKey>) {
         *self.hows.entry(how).or_default() += 1;
         *self.groups.entry(group).or_default() += 1;
-        if teller.is_some() {
-            *self.tellers.entry(teller).or_default() += 1;
+        if introducer.is_some() {
+            *self.introducers.entry(introducer).or_default() += 1;
         }
     }
 
@@ -647,8 +648,8 @@ impl Spread {
     fn rank(&self, row: &Row) -> impl Ord + use<> {
         let hows = self.hows.get(&row.how).copied().unwrap_or(0);
         let groups = self.groups.get(&row.group).copied().unwrap_or(0);
-        let tellers = self.tellers.get(&row.teller).copied().unwrap_or(0);
-        (hows, tellers, groups, row.expired, row.later, row.failures, row.chance)
+        let introducers = self.introducers.get(&row.introducer).copied().unwrap_or(0);
+        (hows, introducers, groups, row.expired, row.later, row.failures, row.chance)
     }
 }
 

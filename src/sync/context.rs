@@ -21,7 +21,7 @@ pub const NEVER: u64 = u64::MAX;
 /// The shared state of one page.
 pub struct PageContext {
     pub id: Id,
-    pub wish: Wish,
+    pub policy: Wish,
     /// Whether the page names this node, so that the person's size limit does not stop it (N8).
     pub is_sealed_here: bool,
     /// None while the page is not held.
@@ -40,7 +40,7 @@ impl PageContext {
     pub fn new(id: Id) -> PageContext {
         PageContext {
             id,
-            wish: Wish { pace: Pace::Live, bytes_max: None, bytes_per_second_max: None },
+            policy: Wish { pace: Pace::Live, bytes_max: None, bytes_per_second_max: None },
             is_sealed_here: false,
             local: None,
             lookup: None,
@@ -62,13 +62,13 @@ impl PageContext {
 
     /// Bytes that the state may have: the person's limit, or that of a page that no person has chosen.
     pub fn bytes_max(&self) -> Option<u64> {
-        let wished = self.wish.bytes_max.filter(|_| !self.is_sealed_here);
-        wished.or_else(|| self.lookup.as_ref()?.bytes_max())
+        let chosen = self.policy.bytes_max.filter(|_| !self.is_sealed_here);
+        chosen.or_else(|| self.lookup.as_ref()?.bytes_max())
     }
 
     /// Why a state that is larger than this is not fetched, and what to do.
     pub fn too_large_message(&self, max: u64) -> String {
-        let lookup = self.lookup.as_ref().filter(|_| self.wish.bytes_max.is_none());
+        let lookup = self.lookup.as_ref().filter(|_| self.policy.bytes_max.is_none());
         match lookup {
             Some(PageLookup { name, .. }) => format!(
                 "it is larger than {max} bytes, the limit for a page that is fetched on demand. `djdns page join \
@@ -105,7 +105,7 @@ impl PageContext {
 
     /// When the rate limit allows the next request; none: now.
     pub fn blocked_until(&mut self, now: u64) -> Option<u64> {
-        let rate = self.wish.bytes_per_second_max;
+        let rate = self.policy.bytes_per_second_max;
         if self.rate_limiter.map(|limiter| limiter.rate()) != rate.map(|rate| rate.max(1)) {
             self.rate_limiter = rate.map(|rate| PageRate::new(rate, now));
         }

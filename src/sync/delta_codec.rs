@@ -112,7 +112,7 @@ impl History {
         History { versions: common.versions, bytes: common.history, ids: Vec::new() }
     }
 
-    fn told(&mut self, from: usize) {
+    fn remember_id(&mut self, from: usize) {
         if let Some(id) = statement_id(&self.bytes[from..]) {
             self.ids.extend(ID_HEAD);
             self.ids.extend(id.as_bytes());
@@ -208,7 +208,7 @@ impl Packer {
                 at += 1;
                 continue;
             }
-            self.tell_new(&item[new..at]);
+            self.write_new(&item[new..at]);
             let bytes = if kind == VERSION { 32 } else { count };
             write_length(count << 2 | kind, &mut self.out);
             if kind == COPY {
@@ -218,11 +218,11 @@ impl Packer {
             at += bytes;
             new = at;
         }
-        self.tell_new(&item[new..]);
-        self.history.told(start);
+        self.write_new(&item[new..]);
+        self.history.remember_id(start);
     }
 
-    fn tell_new(&mut self, bytes: &[u8]) {
+    fn write_new(&mut self, bytes: &[u8]) {
         if !bytes.is_empty() {
             write_length(bytes.len() << 2 | NEW, &mut self.out);
             self.out.extend(bytes);
@@ -276,14 +276,14 @@ pub fn unpack(
     items_max: usize,
 ) -> Result<Vec<Vec<u8>>, PackRefusal> {
     let mut history = History::new(common);
-    let (mut items, mut room) = (Vec::new(), bytes_max);
+    let (mut items, mut free_bytes) = (Vec::new(), bytes_max);
     while !packed.is_empty() {
         if items.len() == items_max {
             return Err(PackRefusal::TooMany(items_max));
         }
         let head = read_length(&mut packed)?;
         let length = head >> 1;
-        room = room.checked_sub(length).ok_or(PackRefusal::TooLarge(bytes_max))?;
+        free_bytes = free_bytes.checked_sub(length).ok_or(PackRefusal::TooLarge(bytes_max))?;
         if head & 1 == 1 {
             history.put_ids();
         }
@@ -292,7 +292,7 @@ pub fn unpack(
             step(&mut packed, &mut history, start + length)?;
         }
         items.push(history.bytes[start..].to_vec());
-        history.told(start);
+        history.remember_id(start);
     }
     Ok(items)
 }

@@ -164,7 +164,7 @@ impl SyncEngine {
                 self.note_need(&peer, replica);
                 self.parted(&peer);
             }
-            Input::Told { peer, notice } => self.told(&peer, &notice, replica),
+            Input::Told { peer, notice } => self.receive_notice(&peer, &notice, replica),
             Input::Untold { peer } => self.manager.send_standings_soon(&peer),
             Input::Unheard { peer } => self.unheard(&peer),
             Input::Answered { ask, answer } => self.answered(ask, answer, replica),
@@ -183,7 +183,7 @@ impl SyncEngine {
                     self.schedule(page);
                 }
             }
-            Input::Wish { page, wish } => self.wish(page, wish, replica),
+            Input::Wish { page, wish } => self.set_policy(page, wish, replica),
             Input::Found { beacon, how } => self.found(&beacon, how),
             Input::HeardAt { key, addresses } => {
                 addresses.iter().for_each(|address| self.manager.book.hint(&key, *address));
@@ -272,17 +272,17 @@ impl SyncEngine {
     fn send_standings(&mut self, key: &PublicKey) {
         for live in [true, false] {
             let pages = self.pages.values().map(|page| &page.context);
-            let pages = pages.filter(|page| (page.wish.pace == Pace::Live) == live);
+            let pages = pages.filter(|page| (page.policy.pace == Pace::Live) == live);
             let rows: Vec<Standing> =
                 pages.filter_map(PageContext::standing).take(PAGES_TOLD_MAX).collect();
             for standings in rows.chunks(FOLLOW_ROWS_MAX) {
                 let follow = Follow { live, standings: standings.to_vec() };
-                self.manager.tell(key, &Notice::Follow(follow));
+                self.manager.notify(key, &Notice::Follow(follow));
             }
         }
     }
 
-    fn told(&mut self, peer: &PublicKey, bytes: &[u8], replica: &dyn Replica) {
+    fn receive_notice(&mut self, peer: &PublicKey, bytes: &[u8], replica: &dyn Replica) {
         if !self.manager.listens(peer, bytes.len()) {
             return;
         }
@@ -313,11 +313,11 @@ impl SyncEngine {
             let state = page.peers.get_mut(peer);
             let is_new = state.is_some_and(|state| !replace(&mut state.follows, true));
             if let Some(ours) = page.standing().filter(|_| is_new) {
-                answers.entry(page.wish.pace == Pace::Live).or_default().push(ours);
+                answers.entry(page.policy.pace == Pace::Live).or_default().push(ours);
             }
         }
         for (live, standings) in answers {
-            self.manager.tell(peer, &Notice::Follow(Follow { live, standings }));
+            self.manager.notify(peer, &Notice::Follow(Follow { live, standings }));
         }
     }
 
@@ -478,12 +478,12 @@ impl SyncEngine {
         self.dirty.insert(id);
     }
 
-    fn wish(&mut self, id: Id, wish: Wish, replica: &dyn Replica) {
+    fn set_policy(&mut self, id: Id, policy: Wish, replica: &dyn Replica) {
         self.changed(id, replica);
         let page = &mut self.pages.entry(id).or_insert_with(|| Page::new(id)).context;
-        let was_live = page.wish.pace == Pace::Live;
-        page.wish = wish;
-        let live = wish.pace == Pace::Live;
+        let was_live = page.policy.pace == Pace::Live;
+        page.policy = policy;
+        let live = policy.pace == Pace::Live;
         if let Some(ours) = page.standing().filter(|_| live != was_live) {
             self.manager.notify_all(&Notice::Follow(Follow { live, standings: vec![ours] }));
         }
@@ -615,7 +615,7 @@ impl SyncEngine {
             beacon: beacon.map(|beacon| Rdata(beacon.bytes().into())).collect(),
             seen_as: super::message::Address::of(seen_as),
         };
-        self.manager.tell(key, &Notice::Hello(hello));
+        self.manager.notify(key, &Notice::Hello(hello));
     }
 
     fn found(&mut self, beacon: &Beacon, how: How) {
@@ -656,9 +656,9 @@ impl SyncEngine {
     }
 
     /// Adds a beacon to the address book.
-    pub(crate) fn hear(&mut self, beacon: &Beacon, how: How, teller: Option<PublicKey>) {
+    pub(crate) fn hear(&mut self, beacon: &Beacon, how: How, introducer: Option<PublicKey>) {
         let now = self.manager.now;
-        let heard = self.manager.book.hear(beacon, Source { how, teller }, now);
+        let heard = self.manager.book.hear(beacon, Source { how, teller: introducer }, now);
         if matches!(heard, BeaconOutcome::New | BeaconOutcome::Newer) {
             self.wake_seat_calls(&beacon.key());
         }

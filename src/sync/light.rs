@@ -242,7 +242,7 @@ impl LightSync {
         };
         self.is_held = true;
         let now = manager.now;
-        if page.wish.pace != Pace::Paused {
+        if page.policy.pace != Pace::Paused {
             self.poll(&copy, page, manager);
             let (mut wants, mut is_changed) =
                 self.update_buckets(&mut copy, pulls, now.ticks, now.unix);
@@ -277,7 +277,7 @@ impl LightSync {
 
     /// Asks some peers for their standing, on a page that is followed live.
     fn poll(&mut self, copy: &LightCopy, page: &mut PageContext, manager: &mut PeerManager) {
-        let (now, is_live) = (manager.now.ticks, page.wish.pace == Pace::Live);
+        let (now, is_live) = (manager.now.ticks, page.policy.pace == Pace::Live);
         if self.poll_at <= now {
             self.poll_at = manager.after(LIGHT_POLL);
             self.own_keys_checked = 0;

@@ -79,8 +79,8 @@ impl Question {
     pub fn decode(bytes: &[u8]) -> Option<Question> {
         let RawRequest::Membership(raw) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
         let salt = (*raw.salt.0).try_into().ok()?;
-        let is_usual = (1..=MEMBERSHIP_KEYS_MAX).contains(&raw.marks.len());
-        is_usual.then_some(Question { salt, marks: raw.marks })
+        let is_valid = (1..=MEMBERSHIP_KEYS_MAX).contains(&raw.marks.len());
+        is_valid.then_some(Question { salt, marks: raw.marks })
     }
 
     /// The memberships on these pages, as far as [`MEMBERSHIP_COMPARED_MAX`] participants reach. Small pages come first.
@@ -88,10 +88,10 @@ impl Question {
         self.find_within(MEMBERSHIP_COMPARED_MAX, pages.into_iter().collect())
     }
 
-    fn find_within<'p>(&self, mut room: usize, mut pages: Vec<&'p Page>) -> Vec<Membership> {
+    fn find_within<'p>(&self, mut budget: usize, mut pages: Vec<&'p Page>) -> Vec<Membership> {
         pages.sort_by_key(|page| (page.roster().len(), page.id()));
         let compared = pages.into_iter().map_while(|page| {
-            room = room.checked_sub(page.roster().len())?;
+            budget = budget.checked_sub(page.roster().len())?;
             Some(page)
         });
         let of_page = |page: &'p Page| {
@@ -208,9 +208,9 @@ mod tests {
         let question = Question::new(&[key(1)], SALT);
         assert_eq!(names(&question, &pages).len(), MEMBERSHIPS_MAX);
         let (large, small) = (page("large", 0..9), page("small", [1, 2]));
-        for (room, expect) in [(11, 2), (10, 1), (9, 1), (1, 0)] {
-            let found = question.find_within(room, vec![&large, &small]);
-            assert_eq!(found.len(), expect, "{room} participants");
+        for (budget, expect) in [(11, 2), (10, 1), (9, 1), (1, 0)] {
+            let found = question.find_within(budget, vec![&large, &small]);
+            assert_eq!(found.len(), expect, "{budget} participants");
             assert!(found.iter().all(|one| expect == 2 || one.page == small.id()));
         }
     }

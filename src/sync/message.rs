@@ -450,14 +450,14 @@ impl Request {
 
 /// An answer that is a list, of as many items as fit into `bytes_max`, but at least the first.
 pub fn write_items(items: impl IntoIterator<Item = Vec<u8>>, bytes_max: usize) -> Vec<u8> {
-    let mut room = bytes_max.saturating_sub(LIST_BYTES);
+    let mut free_bytes = bytes_max.saturating_sub(LIST_BYTES);
     let mut taken: Vec<Rdata> = Vec::new();
     for item in items {
         let bytes = item.len() + ITEM_BYTES;
-        if bytes > room && !taken.is_empty() {
+        if bytes > free_bytes && !taken.is_empty() {
             break;
         }
-        room = room.saturating_sub(bytes);
+        free_bytes = free_bytes.saturating_sub(bytes);
         taken.push(Rdata(item.into()));
     }
     codec::encode(&taken)

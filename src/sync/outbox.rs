@@ -211,8 +211,9 @@ impl Outbox {
             _ => true,
         };
         let Some(answer) = answer.filter(is_proved) else { return false };
-        let is_room = row.words.len() < PETITION_HOSTS_MAX || row.words.contains_key(&errand.host);
-        if !is_room {
+        let has_capacity =
+            row.words.len() < PETITION_HOSTS_MAX || row.words.contains_key(&errand.host);
+        if !has_capacity {
             return false;
         }
         let pause = match answer {

@@ -80,7 +80,7 @@ impl Page {
 
     /// Whether the operator chose how the page is followed.
     pub fn has_policy(&self) -> bool {
-        self.context.wish != PageContext::new(self.context.id).wish
+        self.context.policy != PageContext::new(self.context.id).policy
     }
 
     /// Updates this node's standing, tells peers about it, and requests what is missing.
@@ -119,7 +119,7 @@ impl Page {
     /// Whether changes are to be fetched now (N8).
     fn pulls(&mut self, manager: &mut PeerManager) -> bool {
         let now = manager.now.ticks;
-        match self.context.wish.pace {
+        match self.context.policy.pace {
             Pace::Paused => false,
             Pace::Live => true,
             Pace::Every(_) if now < self.pull_until => {
@@ -147,7 +147,7 @@ impl Page {
         manager: &mut PeerManager,
         replica: &dyn Replica,
     ) -> bool {
-        let limit = self.context.wish.bytes_max;
+        let limit = self.context.policy.bytes_max;
         self.context.is_sealed_here = limit.is_some() && held.governance.is_named(&manager.me);
         let Some(max) = limit.filter(|_| !self.context.is_sealed_here) else { return false };
         let page = held.governance.page();
@@ -274,7 +274,7 @@ impl Page {
         let Some(held) = held else {
             if page.local.take().is_some() {
                 let leave = Notice::Leave(vec![page.id]);
-                page.peers.keys().for_each(|peer| manager.tell(peer, &leave));
+                page.peers.keys().for_each(|peer| manager.notify(peer, &leave));
             }
             return;
         };
@@ -293,7 +293,7 @@ impl Page {
         if self.context.lookup.take().is_some() {
             manager.event(Event::Ready { page: self.context.id });
         }
-        let live = self.context.wish.pace == Pace::Live;
+        let live = self.context.policy.pace == Pace::Live;
         let follow = Notice::Follow(Follow { live, standings: vec![standing] });
         manager.notify_all(&follow);
     }
@@ -379,7 +379,7 @@ impl Page {
         let page = &self.context;
         // Statements may not count at another seal: that seal is fetched first, if it is due (N3).
         let passes = page.peers.get(peer).is_some_and(|state| page.exchanges(state, manager.now));
-        if passes && page.wish.pace == Pace::Live {
+        if passes && page.policy.pace == Pace::Live {
             self.want_list.on_news(peer, &news.ids, page, replica);
         }
     }
@@ -483,7 +483,7 @@ impl Page {
             replica.note_peers_in_step(&page.id, &mut page.peers.keys());
         }
         self.is_in_step = is_in_step;
-        if is_in_step && matches!(page.wish.pace, Pace::Every(_)) {
+        if is_in_step && matches!(page.policy.pace, Pace::Every(_)) {
             self.pull_until =
                 self.pull_until.min(manager.now.ticks + SETTLE_TIME.as_millis() as u64);
         }

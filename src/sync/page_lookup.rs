@@ -156,10 +156,10 @@ mod tests {
         let me = SecretKey::from_seed(&[1; 32]).public();
         let mut manager = PeerManager::new(me, 1, Book::new(me, 1));
         manager.linked_bytes_max = Some(KEPT_SUBPAGE_BYTES_MAX);
-        let mut check = |why, wished, expect: Option<u64>| {
+        let mut check = |why, chosen, expect: Option<u64>| {
             let mut page = PageContext::new(Id::ZERO);
             page.lookup = Some(PageLookup::new(Name::root(), why, Vec::new(), &mut manager));
-            page.wish = Wish { pace: Pace::Live, bytes_max: wished, bytes_per_second_max: None };
+            page.policy = Wish { pace: Pace::Live, bytes_max: chosen, bytes_per_second_max: None };
             assert_eq!(page.bytes_max(), expect);
         };
         check(Want::Resolve, None, Some(ASKED_PAGE_BYTES_MAX));

@@ -56,7 +56,7 @@ pub struct Peer {
     /// Consecutive timeouts.
     silences: u32,
     /// The average time of its answers, in milliseconds; none before the first.
-    usual: Option<u64>,
+    round_trip: Option<u64>,
     /// The last timeout, in ticks. Requests from before do not count again.
     silent_at: u64,
     /// Bytes of notices that it may still send.
@@ -163,7 +163,8 @@ impl Peer {
     fn late_after(&self) -> u64 {
         let [least, most, first] =
             [LATE_MIN, LATE_MAX, LATE_FIRST].map(|span| span.as_millis() as u64);
-        self.usual.map_or(first, |usual| (usual * LATE_USUAL_TIMES).clamp(least, most))
+        self.round_trip
+            .map_or(first, |round_trip| (round_trip * LATE_USUAL_TIMES).clamp(least, most))
     }
 
     /// Records an answer.
@@ -193,7 +194,8 @@ impl Peer {
     /// Records the milliseconds until an answer or a timeout.
     fn took(&mut self, span: u64) {
         let span = span.min(LATE_MAX.as_millis() as u64);
-        self.usual = Some(self.usual.map_or(span, |usual| (usual * 3 + span) / 4));
+        self.round_trip =
+            Some(self.round_trip.map_or(span, |round_trip| (round_trip * 3 + span) / 4));
     }
 }
 
@@ -257,7 +259,7 @@ impl PeerManager {
         std::mem::take(&mut self.outputs)
     }
 
-    pub fn tell(&mut self, peer: &PublicKey, notice: &Notice) {
+    pub fn notify(&mut self, peer: &PublicKey, notice: &Notice) {
         let Some(found) = self.peers.get_mut(peer) else { return };
         let notice = notice.encode();
         if found.sent_notice_bytes.has(notice.len() as u64, self.now.ticks) {
@@ -274,7 +276,7 @@ impl PeerManager {
 
     pub fn notify_all(&mut self, notice: &Notice) {
         let peers: Vec<PublicKey> = self.peers.keys().copied().collect();
-        peers.iter().for_each(|peer| self.tell(peer, notice));
+        peers.iter().for_each(|peer| self.notify(peer, notice));
     }
 
     /// Sends a peer the standings of this node soon.
@@ -365,7 +367,7 @@ impl PeerManager {
     pub fn joined(&mut self, key: PublicKey, address: SocketAddr, outbound: bool) -> bool {
         let named_by = self.named.named_by(Some(&key), &address);
         let refusal = self.refuses(&key);
-        if let Some(why) = refusal.or_else(|| self.make_room(&key, address, outbound, named_by)) {
+        if let Some(why) = refusal.or_else(|| self.free_slot(&key, address, outbound, named_by)) {
             self.push(Output::Close { peer: key, why });
             return false;
         }
@@ -390,7 +392,7 @@ impl PeerManager {
             is_without_rounds: false,
             share: ASKS_PER_PEER_MAX,
             silences: 0,
-            usual: None,
+            round_trip: None,
             silent_at: 0,
             notice_bytes: RateLimiter::new(NOTICE_RATE, now.ticks),
             sent_notice_bytes: RateLimiter::new(NOTICE_RATE, now.ticks),
@@ -408,7 +410,7 @@ impl PeerManager {
     }
 
     /// Disconnects an inbound peer if there is no capacity for another peer. Returns why there is still none.
-    fn make_room(
+    fn free_slot(
         &mut self,
         key: &PublicKey,
         address: SocketAddr,
@@ -549,7 +551,7 @@ impl PeerManager {
     /// again later.
     fn leave_silent(&mut self, key: &PublicKey) {
         let is_silent = |peer: &Peer| peer.silences >= SILENCES_MAX;
-        let answers = |peer: &Peer| peer.silences == 0 && peer.usual.is_some();
+        let answers = |peer: &Peer| peer.silences == 0 && peer.round_trip.is_some();
         let is_alone = !self.peers.iter().any(|(other, peer)| other != key && answers(peer));
         if is_alone || !self.peers.get(key).is_some_and(is_silent) {
             return;

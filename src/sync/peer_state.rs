@@ -9,7 +9,7 @@ use crate::{governance::forks::Forks, id::Id, limits::*, page::trie::Trie};
 #[derive(Default)]
 pub struct PeerState {
     pub standing: Standing,
-    /// Whether it asked to be told what is new.
+    /// Whether it asked to be notified of news.
     pub live: bool,
     /// Whether it sent a `follow` for the page, and got this node's standing in return.
     pub follows: bool,
@@ -139,8 +139,8 @@ impl PeerState {
     pub fn denies(&mut self, ids: &[Id]) -> bool {
         let is_again = ids.iter().any(|id| self.denied.contains(id));
         let is_much = self.denied.len() + ids.len() > DENIED_MAX;
-        let room = DENIED_MAX.saturating_sub(self.denied.len());
-        self.denied.extend(ids.iter().take(room));
+        let capacity = DENIED_MAX.saturating_sub(self.denied.len());
+        self.denied.extend(ids.iter().take(capacity));
         is_again || is_much
     }
 

@@ -76,17 +76,17 @@ pub fn write(held: &LocalPage, next: &SealsRequest, replica: &dyn Replica) -> Op
     let base_seal = records.first()?.seal.previous;
     let base = bit(next, &base_seal);
     let sender = Sender { held, next, replica, has_base: base != 0 };
-    let (mut items, mut sent, mut room) = (Vec::new(), Vec::new(), ANSWER_BYTES_MAX - 64);
+    let (mut items, mut sent, mut free_bytes) = (Vec::new(), Vec::new(), ANSWER_BYTES_MAX - 64);
     let mut applied = BTreeSet::new();
     for record in &records {
         // A peer that gets no seals fetches the state.
         let Some(bytes) = encoded(record, held.ladder.top(), next) else { break };
-        let left = room.checked_sub(bytes.len() + 64);
+        let left = free_bytes.checked_sub(bytes.len() + 64);
         if left.is_none() && !items.is_empty() {
             break;
         }
-        room = left.unwrap_or(0);
-        let statements = sender.lacking(&record.contents, &mut room).unwrap_or_default();
+        free_bytes = left.unwrap_or(0);
+        let statements = sender.lacking(&record.contents, &mut free_bytes).unwrap_or_default();
         items.extend(sender.encode(&record.contents, &statements));
         items.push(bytes);
         sent.extend(statements);
@@ -146,17 +146,17 @@ struct Sender<'a> {
 impl Sender<'_> {
     /// The statements of a seal that the requester is known to be missing, operations first. None unless all of them
     /// are stored, readable for it, and fit.
-    fn lacking(&self, contents: &Contents, room: &mut usize) -> Option<Vec<Statement>> {
+    fn lacking(&self, contents: &Contents, free_bytes: &mut usize) -> Option<Vec<Statement>> {
         let Contents { presences, operations, batches, ballots } = contents;
         let only = (!self.next.whole).then(|| self.unnamed_batches(batches));
         let ids = operations.iter().chain(presences).chain(batches).chain(ballots);
-        let (mut found, mut left) = (Vec::new(), *room);
+        let (mut found, mut left) = (Vec::new(), *free_bytes);
         for id in ids.filter(|id| only.as_ref().is_none_or(|only| only.contains(*id))) {
             let statement = self.stored(id).filter(|it| self.has_base || !it.is_covered())?;
             left = left.checked_sub(statement.bytes().len() + 64)?;
             found.push(statement);
         }
-        *room = left;
+        *free_bytes = left;
         Some(found)
     }
 

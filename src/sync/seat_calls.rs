@@ -129,7 +129,7 @@ impl SyncEngine {
             return self.ask_for_peers(id, connected);
         }
         let Some(page) = self.pages.get_mut(id) else { return NEVER };
-        let (is_paused, calls) = (page.context.wish.pace == Pace::Paused, &mut page.seat_calls);
+        let (is_paused, calls) = (page.context.policy.pace == Pace::Paused, &mut page.seat_calls);
         let since = calls.connected_at.take();
         if since.is_some_and(|since| now.ticks - since >= millis(VISIT_PAUSE_MAX)) {
             calls.visits = 0;
@@ -159,7 +159,7 @@ impl SyncEngine {
     fn ask_for_peers(&mut self, id: &Id, connected: Vec<PublicKey>) -> u64 {
         let now = self.manager.now.ticks;
         let Some(page) = self.pages.get_mut(id) else { return NEVER };
-        let (is_live, calls) = (page.context.wish.pace == Pace::Live, &mut page.seat_calls);
+        let (is_live, calls) = (page.context.policy.pace == Pace::Live, &mut page.seat_calls);
         if calls.connected_at.is_none() {
             (calls.connected_at, calls.ask_at) = (Some(now), now + millis(VISIT_ASK_AFTER));
         }

@@ -159,10 +159,10 @@ fn window(at: &WindowRequest, replica: &dyn Replica) -> Option<Vec<u8>> {
 /// The statements with these ids, and the operations of each batch among them. Operations come first, because the
 /// other statements depend on them.
 fn statements(is_held: bool, named: &StatementsRequest, replica: &dyn Replica) -> Vec<u8> {
-    let mut room = ANSWER_BYTES_MAX - 64;
+    let mut free_bytes = ANSWER_BYTES_MAX - 64;
     let mut fits = |bytes: &Vec<u8>| {
-        let left = room.checked_sub(bytes.len() + 64);
-        left.map(|left| room = left).is_some()
+        let left = free_bytes.checked_sub(bytes.len() + 64);
+        left.map(|left| free_bytes = left).is_some()
     };
     let is_readable = |bytes: &Vec<u8>| is_held && (named.is_for_seal() || !is_covered(bytes));
     let stored = |id: &Id| replica.stored(&named.page, id).filter(is_readable);

@@ -148,10 +148,10 @@ impl PeerManager {
     /// that are `needed`.
     fn least_useful(&mut self, needed: &BTreeSet<PublicKey>) -> Option<PublicKey> {
         let turn = self.chance();
-        let is_told =
+        let is_configured =
             |key: &PublicKey| self.book.get(key).is_none_or(|known| known.source.how == How::Told);
         let judged = self.peers.iter().filter(|(key, peer)| {
-            let stays = peer.named_by.is_some() || is_told(key) || needed.contains(*key);
+            let stays = peer.named_by.is_some() || is_configured(key) || needed.contains(*key);
             peer.outbound && self.is_proved(peer) && !stays
         });
         lowest(judged.map(|(key, peer)| (peer.gave_news_at, *key)), turn)

@@ -73,9 +73,9 @@ impl WantList {
         shares.map(|(peer, _)| *peer).collect()
     }
 
-    /// Makes room for one more statement of a peer, if its share allows one. In a full list the peer with the
+    /// Frees a slot for one more statement of a peer, if its share allows one. In a full list the peer with the
     /// largest share loses a row, so that peers which invent ids take no room from others.
-    fn make_room(&mut self, peer: &PublicKey) -> bool {
+    fn free_slot(&mut self, peer: &PublicKey) -> bool {
         let own = self.shares.get(peer).copied().unwrap_or_default();
         if own >= DUE_PER_PEER_MAX || self.rows.len() < DUE_MAX {
             return own < DUE_PER_PEER_MAX;
@@ -100,7 +100,7 @@ impl WantList {
             }
             return true;
         }
-        if !self.make_room(peer) {
+        if !self.free_slot(peer) {
             return false;
         }
         let from = vec![*peer];

@@ -171,8 +171,8 @@ mod tests {
     }
 
     #[test]
-    fn votes_are_told_as_people() {
-        let told = |missing: Group, least, most, enough: &[&str]| {
+    fn votes_are_described_as_people() {
+        let outlook = |missing: Group, least, most, enough: &[&str]| {
             let enough = enough.iter().map(|key| (*key).to_owned()).collect();
             let needed = Some(Needed::Between { least, most, enough });
             let votes =
@@ -180,13 +180,16 @@ mod tests {
             votes.line(READER).strip_prefix("You and ben agreed. ").unwrap().to_owned()
         };
         let three = || group(&["a", "b", "c"], 0);
-        assert_eq!(told(three(), 1, 1, &[]), "1 more vote is needed, from a, b or c.");
-        assert_eq!(told(three(), 2, 2, &[]), "2 more votes are needed, from any of a, b and c.");
-        assert_eq!(told(three(), 3, 3, &[]), "3 more votes are needed, from a, b and c.");
+        assert_eq!(outlook(three(), 1, 1, &[]), "1 more vote is needed, from a, b or c.");
+        assert_eq!(outlook(three(), 2, 2, &[]), "2 more votes are needed, from any of a, b and c.");
+        assert_eq!(outlook(three(), 3, 3, &[]), "3 more votes are needed, from a, b and c.");
         assert_eq!(
-            told(three(), 1, 3, &["a"]),
+            outlook(three(), 1, 3, &["a"]),
             "1 to 3 more votes are needed, depending on who votes. A vote from a would be enough."
         );
-        assert_eq!(told(group(&[], 299_998), 90_028, 90_028, &[]), "90,028 more votes are needed.");
+        assert_eq!(
+            outlook(group(&[], 299_998), 90_028, 90_028, &[]),
+            "90,028 more votes are needed."
+        );
     }
 }

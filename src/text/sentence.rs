@@ -145,7 +145,7 @@ impl Clause {
     }
 
     /// The words after "wants".
-    fn wish(&self) -> Text {
+    fn infinitive(&self) -> Text {
         let to = if self.subject.is_empty() { "to " } else { " to " };
         words![self.subject.clone(), to, &*self.verb, " ", self.rest.clone()]
     }
@@ -232,7 +232,8 @@ impl Description {
         let summary = self.summary();
         let clauses = if summary.is_some() { summary.as_slice() } else { &self.clauses };
         for (n, clause) in clauses.iter().enumerate() {
-            let clause = if tense == Tense::Done { clause.action(true) } else { clause.wish() };
+            let clause =
+                if tense == Tense::Done { clause.action(true) } else { clause.infinitive() };
             text = if n == 0 { text.and(clause) } else { text.and(", and ").and(clause) };
         }
         text
@@ -265,15 +266,15 @@ pub(crate) mod tests {
     pub(crate) const READER: Reader<'static> = Reader { name: &str::to_owned, own: Some("me") };
 
     #[test]
-    fn a_change_is_told_in_each_tense() {
+    fn a_change_is_described_in_each_tense() {
         let name = |name: &str| Word::Name(name.to_owned());
         let mut change =
             Description::of(Clause::about(name("a"), "point", words!["to ", name("b")]));
         change.clauses.push(Clause::act("remove", words![Word::Possessive("me".into()), " site"]));
-        let told = |author, tense| change.sentence(author, tense, READER).line(READER);
-        assert_eq!(told("ben", Tense::Wants), "ben wants a to point to b, and to remove your site");
-        assert_eq!(told("me", Tense::Wants), "You want a to point to b, and to remove your site");
-        assert_eq!(told("ben", Tense::Done), "ben made a point to b, and removed your site");
+        let line = |author, tense| change.sentence(author, tense, READER).line(READER);
+        assert_eq!(line("ben", Tense::Wants), "ben wants a to point to b, and to remove your site");
+        assert_eq!(line("me", Tense::Wants), "You want a to point to b, and to remove your site");
+        assert_eq!(line("ben", Tense::Done), "ben made a point to b, and removed your site");
         assert!(change.parts(Tense::Wants).is_empty());
 
         change.clauses.push(Clause::act("admit", "cleo".into()));

@@ -38,7 +38,7 @@ fn shown(home: &Home, arguments: &[&str]) -> String {
 }
 
 /// The encrypted listeners in `djdns status`.
-fn doors(home: &Home) -> serde_json::Value {
+fn listeners(home: &Home) -> serde_json::Value {
     let status: serde_json::Value =
         serde_json::from_str(&shown(home, &["status", "--json"])).expect("JSON");
     status["encrypted"].clone()
@@ -53,7 +53,7 @@ fn serve(home: &Home) -> Command {
 
 /// Asks over TLS for the address of `localhost.`, trusting only this certificate.
 fn ask(home: &Home, certificate: &Path) -> std::io::Result<Vec<u8>> {
-    let address: SocketAddr = doors(home)["dot"][0].as_str().unwrap().parse().unwrap();
+    let address: SocketAddr = listeners(home)["dot"][0].as_str().unwrap().parse().unwrap();
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_file(certificate).unwrap()).unwrap();
     let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
@@ -95,7 +95,7 @@ fn a_certificate_is_made_kept_and_shown() {
     let home = Home::new();
     let daemon = home.start_as(&mut serve(&home));
     let file = home.data_dir().join("dns-cert.pem");
-    let said = doors(&home);
+    let said = listeners(&home);
     assert_eq!(said["certificate"].as_str(), file.to_str());
     assert!(said["own"] == true && said["pin"].as_str().unwrap().len() == 44, "{said}");
     assert!(said["doh"][0].as_str().unwrap().ends_with("/dns-query"), "{said}");
@@ -104,8 +104,8 @@ fn a_certificate_is_made_kept_and_shown() {
     assert!(greeting.contains("also DoT on 127.0.0.1:"), "{greeting}");
     assert!(greeting.contains("; DoH on https://127.0.0.1:"), "{greeting}");
     assert!(greeting.contains(&words), "{greeting}");
-    let told = shown(&home, &["status"]);
-    assert!(told.contains("DoQ ") && told.contains("certificate "), "{told}");
+    let output = shown(&home, &["status"]);
+    assert!(output.contains("DoQ ") && output.contains("certificate "), "{output}");
     assert!(answers(&home, &file));
     let key = home.data_dir().join("dns-key.pem");
     assert_eq!(fs::metadata(key).unwrap().permissions().mode() & 0o777, 0o600);
@@ -117,7 +117,7 @@ fn a_certificate_is_made_kept_and_shown() {
     assert_eq!(daemon.terminate().code(), Some(0));
     let _again = home.start_as(&mut serve(&home));
     assert_eq!(fs::read(&file).unwrap(), kept);
-    assert_eq!(doors(&home)["pin"], said["pin"]);
+    assert_eq!(listeners(&home)["pin"], said["pin"]);
     assert!(answers(&home, &file));
 }
 
@@ -127,11 +127,11 @@ fn a_certificate_of_a_wrong_date_is_replaced() {
         let home = Home::new();
         let clock = Clock::new(home.write("clock", ""), years * 365 * 86_400);
         let _daemon = home.start_as(serve(&home).envs(clock.environment()));
-        let (file, pin) = (home.data_dir().join("dns-cert.pem"), doors(&home)["pin"].clone());
+        let (file, pin) = (home.data_dir().join("dns-cert.pem"), listeners(&home)["pin"].clone());
         assert!(!answers(&home, &file));
         clock.set(0);
         until(&|| answers(&home, &file));
-        assert_eq!(doors(&home)["pin"], pin);
+        assert_eq!(listeners(&home)["pin"], pin);
     }
 }
 
@@ -158,7 +158,7 @@ fn a_new_certificate_is_loaded_on_sighup_if_valid() {
     let second = third.data_dir().join("dns-cert.pem");
     assert!(answers(&home, &first) && !answers(&home, &second));
     assert!(!home.data_dir().join("dns-cert.pem").exists());
-    assert_eq!(doors(&home)["own"], false);
+    assert_eq!(listeners(&home)["own"], false);
     fs::write(&certificate, "none").unwrap();
     daemon.signal(Signal::HUP);
     home.errors_until("cert.pem has no certificate in PEM");

@@ -36,13 +36,13 @@ impl Upstream {
         socket.set_read_timeout(Some(Duration::from_millis(20))).expect("a time");
         let address = socket.local_addr().expect("it is bound");
         let (asked, is_gone) = (Arc::new(Mutex::new(Vec::new())), Arc::new(AtomicBool::new(false)));
-        let (told, gone) = (asked.clone(), is_gone.clone());
+        let (recorded, gone) = (asked.clone(), is_gone.clone());
         let serving = thread::spawn(move || {
             let mut query = [0; 1500];
             while !gone.load(Ordering::SeqCst) {
                 let Ok((len, from)) = socket.recv_from(&mut query) else { continue };
                 let query = &query[..len];
-                told.lock().expect("no thread panicked").push(name(query).to_ascii_lowercase());
+                recorded.lock().expect("no thread panicked").push(name(query).to_ascii_lowercase());
                 socket.send_to(&response(query), from).expect("loopback");
             }
         });
@@ -185,7 +185,7 @@ fn forwarded_names_are_cached_counted_and_traced() {
     assert!(forwarding["failures"].as_u64() >= Some(1), "{stats}");
     assert_eq!(forwarding["cache_entries"], 2);
     assert!(stats["upstreams"][0]["failures"].as_u64() >= Some(1), "{stats}");
-    let told = shown(&home, &["stats"]);
+    let output = shown(&home, &["stats"]);
     let queries = &stats["queries"];
     assert!(queries["sources"]["page"].as_u64() >= Some(1), "{stats}");
     assert!(queries["sources"]["cache"].as_u64() >= Some(2), "{stats}");
@@ -193,8 +193,8 @@ fn forwarded_names_are_cached_counted_and_traced() {
         (&queries["transports"]["tcp"], &queries["rcodes"]["SERVFAIL"]),
         (&1.into(), &1.into())
     );
-    assert!(told.contains("names outside the pages\n") && told.contains("ff.ct."), "{told}");
-    assert!(!told.contains("example"), "no name that was asked for: {told}");
+    assert!(output.contains("names outside the pages\n") && output.contains("ff.ct."), "{output}");
+    assert!(!output.contains("example"), "no name that was asked for: {output}");
 }
 
 #[test]

@@ -57,8 +57,8 @@ impl Node {
             command.args(["--peer", peer]);
         }
         let daemon = self.home.start_as(&mut command);
-        let Ok(Answer::Peers(told)) = daemon.ask(&Request::Peers) else { panic!("no peers") };
-        self.reached_at = told.listening[0].clone();
+        let Ok(Answer::Peers(report)) = daemon.ask(&Request::Peers) else { panic!("no peers") };
+        self.reached_at = report.listening[0].clone();
         self.daemon = Some(daemon);
     }
 

@@ -100,13 +100,13 @@ fn no_question_is_lost_during_a_reload() {
     // A fault changes nothing, and the daemon goes on.
     home.write("djdns.toml", "[overrides]\n\"printer.lan\" = [\"x\"]\n");
     daemon.signal(Signal::HUP);
-    let told = |words: &str| home.errors_until(words);
-    let said = told("configuration not reloaded");
+    let log_until = |words: &str| home.errors_until(words);
+    let said = log_until("configuration not reloaded");
     assert!(said.contains("line 2") && said.contains("is not an IP address"), "{said}");
     // Listeners stay as they are.
     home.write("djdns.toml", "dns = [\"127.0.0.1:5353\"]\n");
     daemon.signal(Signal::HUP);
-    told("needs a restart: dns");
+    log_until("needs a restart: dns");
     assert!(resolver.addresses("printer.lan.").is_empty());
 }
 

@@ -171,8 +171,8 @@ fn the_service_manager_is_notified_of_each_state() {
     let said = reload("hosts = false\n");
     assert!(said.starts_with("READY=1\nSTATUS=") && said.contains("changed: hosts"), "{said}");
     let said = reload("host = true\n");
-    let is_told = said.contains("configuration not reloaded") && said.contains("line 1");
-    assert!(said.starts_with("READY=1\n") && is_told, "{said}");
+    let is_reported = said.contains("configuration not reloaded") && said.contains("line 1");
+    assert!(said.starts_with("READY=1\n") && is_reported, "{said}");
     assert_eq!(daemon.terminate().code(), Some(0));
     assert!(manager.news().starts_with("STOPPING=1\n"));
 }

@@ -32,7 +32,7 @@ use super::{
     fixtures,
     listeners::{option, query as query_with},
     replay::{self, render},
-    streams::Told,
+    streams::GatedUpstream,
 };
 use djdns::{
     dns::{
@@ -59,13 +59,13 @@ struct Node {
     certificate: CertificateDer<'static>,
     witness: QueryObserver,
     /// A permit for each forwarded question that may be answered.
-    told: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
 }
 
 /// A node with one page, `ct.`, in which `www` is small and `many` is long. All other names are forwarded.
 fn start() -> Node {
-    let told = Arc::new(Semaphore::new(0));
-    start_with(page(), Some(Arc::new(Told(told.clone()))), told)
+    let permits = Arc::new(Semaphore::new(0));
+    start_with(page(), Some(Arc::new(GatedUpstream(permits.clone()))), permits)
 }
 
 fn page() -> View {
@@ -75,7 +75,7 @@ fn page() -> View {
     fixtures::with_page(&view, "ct.", &(lines + "www 300 A 192.0.2.1\n"))
 }
 
-fn start_with(view: View, outside: Option<Arc<dyn Resolver>>, told: Arc<Semaphore>) -> Node {
+fn start_with(view: View, outside: Option<Arc<dyn Resolver>>, permits: Arc<Semaphore>) -> Node {
     let (certificate, key) = certificate();
     let tls = Tls::new(std::slice::from_ref(&certificate), &key).unwrap();
     let any = vec![SocketAddr::from((Ipv4Addr::LOCALHOST, 0))];
@@ -90,7 +90,7 @@ fn start_with(view: View, outside: Option<Arc<dyn Resolver>>, told: Arc<Semaphor
     let listeners = Listeners::default().with_encrypted(encrypted, tls.clone());
     assert_eq!(listeners.doors().len(), 3);
     let serving = listeners.serve(&service).unwrap();
-    Node { views, places, serving, tls, certificate, witness, told }
+    Node { views, places, serving, tls, certificate, witness, permits }
 }
 
 impl Node {
@@ -317,7 +317,7 @@ async fn answers_come_as_soon_as_they_are_ready() {
         () = soon => {}
         _ = &mut late => panic!("there was no permit to answer"),
     }
-    node.told.add_permits(3);
+    node.permits.add_permits(3);
     let ((status, headers, body), by_quic, by_tls) = late.await;
     assert_eq!(
         (status, &headers["cache-control"].to_str().unwrap()),

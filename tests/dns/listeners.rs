@@ -251,7 +251,7 @@ pub fn queries() -> impl Strategy<Value = (usize, Vec<u8>)> {
 }
 
 /// The options that only a listener adds.
-fn by_the_door(answer: &[u8]) -> [Option<Vec<u8>>; 2] {
+fn listener_options(answer: &[u8]) -> [Option<Vec<u8>>; 2] {
     [option(answer, 10), option(answer, 11)]
 }
 
@@ -280,7 +280,7 @@ fn hickorys_server_gives_the_same_answers() {
                 Reply::Silence => panic!("a query: {query:02x?}"),
             };
             let face = over_udp(&udp, &query).await;
-            assert_eq!(by_the_door(&face), by_the_door(&own), "{query:02x?}");
+            assert_eq!(listener_options(&face), listener_options(&own), "{query:02x?}");
             let (own, face) = (replay::render(&own), replay::render(&face));
             // hickory compresses names less, so that less fits.
             if !face[0].contains(" tc") {

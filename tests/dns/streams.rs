@@ -18,9 +18,9 @@ use djdns::{
 };
 
 /// An upstream that answers once for each permit.
-pub struct Told(pub Arc<Semaphore>);
+pub struct GatedUpstream(pub Arc<Semaphore>);
 
-impl Resolver for Told {
+impl Resolver for GatedUpstream {
     fn resolve(&self, _: Wanted) -> Seeking<'_> {
         Box::pin(async {
             self.0.acquire().await.unwrap().forget();
@@ -33,7 +33,7 @@ struct Node {
     address: SocketAddr,
     serving: Serving,
     /// A permit for each forwarded question that may be answered.
-    told: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
 }
 
 /// A node with one page, `ct.`, in which `www` is small and `many` is long.
@@ -44,12 +44,12 @@ fn start() -> Node {
     let view = fixtures::with_page(&view, "ct.", &(lines + "www 300 A 192.0.2.1\n"));
     let listeners = Listeners::bind(&["127.0.0.1:0".parse().unwrap()]).unwrap();
     let address = listeners.addresses()[0];
-    let told = Arc::new(Semaphore::new(0));
+    let permits = Arc::new(Semaphore::new(0));
     let views = Arc::new(ArcSwap::from_pointee(view));
-    let service = Service::new(views, Some(Arc::new(Told(told.clone()))))
+    let service = Service::new(views, Some(Arc::new(GatedUpstream(permits.clone()))))
         .with_cookies(Cookies::new([7; 16], || 1_700_000_000));
     let serving = listeners.serve(&service).unwrap();
-    Node { address, serving, told }
+    Node { address, serving, permits }
 }
 
 fn query(id: u16, name: &str) -> Vec<u8> {
@@ -87,7 +87,7 @@ async fn answers_come_as_soon_as_they_are_ready() {
         let answer = receive(&mut tcp).await.unwrap();
         assert_eq!((id(&answer), answer[7]), (i, 1), "page names in their order, while 1 is stuck");
     }
-    node.told.add_permits(1);
+    node.permits.add_permits(1);
     assert_eq!(id(&receive(&mut tcp).await.unwrap()), 1);
     node.serving.shutdown().await;
 }
@@ -111,7 +111,7 @@ async fn stuck_forwards_on_a_connection_delay_no_page_name() {
         ids.insert(id(&answer));
     }
     assert_eq!(id(&receive(&mut greedy).await.unwrap()), asked, "while others are stuck");
-    node.told.add_permits(DNS_TCP_IN_FLIGHT_MAX);
+    node.permits.add_permits(DNS_TCP_IN_FLIGHT_MAX);
     for _ in 0..DNS_TCP_IN_FLIGHT_MAX {
         ids.insert(id(&receive(&mut greedy).await.unwrap()));
     }
@@ -226,7 +226,7 @@ async fn answers_in_flight_are_sent_when_either_side_ends() {
     while TcpStream::connect(node.address).await.is_ok() {
         tokio::task::yield_now().await;
     }
-    node.told.add_permits(2);
+    node.permits.add_permits(2);
     assert_eq!(id(&receive(&mut half).await.unwrap()), 1);
     assert_eq!(id(&receive(&mut whole).await.unwrap()), 2);
     assert_eq!(receive(&mut whole).await, None);

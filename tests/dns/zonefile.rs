@@ -274,12 +274,12 @@ fn a_million_names_are_read_in_a_moment() {
     let names = if cfg!(debug_assertions) { 20_000 } else { 1_000_000 };
     let text = speed_file(names);
     let page = Name::parse("ct").unwrap();
-    let mut told = 0;
+    let mut reported = 0;
     let start = Instant::now();
-    let contents = zonefile::read(text.as_bytes(), &page, &mut |bytes| told = bytes).unwrap();
+    let contents = zonefile::read(text.as_bytes(), &page, &mut |bytes| reported = bytes).unwrap();
     let read = start.elapsed();
     assert_eq!(contents.entries.len(), names);
-    assert_eq!(told, text.len());
+    assert_eq!(reported, text.len());
     let start = Instant::now();
     let mut out = String::new();
     zonefile::write(&page, 1, contents.entries.iter().map(|(o, s)| (o.clone(), s)), &mut out);

@@ -32,9 +32,9 @@ struct Refused {
 }
 
 /// The error of this decoder for the bytes.
-fn refusal(door: &str, bytes: &[u8]) -> Option<String> {
+fn refusal(decoder: &str, bytes: &[u8]) -> Option<String> {
     let text = |refusal: &dyn std::fmt::Display| refusal.to_string();
-    match door {
+    match decoder {
         "statement" => Statement::admit(bytes).err().map(|refusal| text(&refusal)),
         // A statement, but not one of the golden page.
         "page" => {
@@ -66,16 +66,16 @@ fn refusal(door: &str, bytes: &[u8]) -> Option<String> {
 fn invalid_bytes_are_refused_with_their_error() {
     for Refused { name, what, bytes } in made() {
         let path = format!("refused-v1/{name}");
-        let (door, _) = what.split_once(':').unwrap();
+        let (decoder, _) = what.split_once(':').unwrap();
         files::bless(&path, "hex", &files::write_hex(what, &bytes));
-        files::bless(&path, "err", &(refusal(door, &bytes).unwrap_or_default() + "\n"));
+        files::bless(&path, "err", &(refusal(decoder, &bytes).unwrap_or_default() + "\n"));
         assert_eq!(files::write_hex(what, &bytes), files::read(&path, "hex"), "{path}");
     }
     for name in files::names("refused-v1") {
         let path = format!("refused-v1/{name}");
         let comment = files::read(&path, "hex");
-        let (door, _) = comment.trim_start_matches("; ").split_once(':').unwrap();
-        let refusal = refusal(door, &files::read_hex(&path)).unwrap_or_else(|| {
+        let (decoder, _) = comment.trim_start_matches("; ").split_once(':').unwrap();
+        let refusal = refusal(decoder, &files::read_hex(&path)).unwrap_or_else(|| {
             panic!("{path} is accepted");
         });
         assert_eq!(refusal + "\n", files::read(&path, "err"), "{path}");

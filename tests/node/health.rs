@@ -135,8 +135,8 @@ fn explain_shows_waiting_changes_of_participants() {
     let id = power(&mut home, &key(1), 5, 3);
     let explained = home.explain("brick.new.ff.ct");
     assert_eq!(explained.status, "sealed");
-    let told = format!("proposed change to the participants of new.ff.ct.: {}", id.short());
-    assert!(explained.why.iter().any(|why| why.starts_with(&told)), "{:?}", explained.why);
+    let expected = format!("proposed change to the participants of new.ff.ct.: {}", id.short());
+    assert!(explained.why.iter().any(|why| why.starts_with(&expected)), "{:?}", explained.why);
     assert_eq!(explained.operations[0].id, id.to_string());
     assert_eq!(explained.operations[0].awaited.len(), 4);
 }

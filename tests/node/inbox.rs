@@ -209,7 +209,7 @@ fn replaced(home: &mut Home, of: u8) -> Vec<String> {
 }
 
 #[test]
-fn a_change_about_to_be_replaced_is_told() {
+fn a_change_about_to_be_replaced_is_reported() {
     let (mut home, _) = home();
     let of_one = home.propose(PAGE, &key(1), "brick", &["600 A 192.0.2.1"]).to_string();
     let of_two = home.propose(PAGE, &key(2), "brick", &["600 A 192.0.2.2"]).to_string();
@@ -224,7 +224,7 @@ fn a_change_about_to_be_replaced_is_told() {
 }
 
 #[test]
-fn a_replaced_change_is_told_until_its_author_acts() {
+fn a_replaced_change_is_shown_until_its_author_acts() {
     let mut scripted = ScriptedPage::of("told.ct", &SecretKey::from_seed(&[77; 32]));
     let own = [1, 2, 5].map(|who| {
         let id = scripted.propose(who, "brick", who);
@@ -238,8 +238,8 @@ fn a_replaced_change_is_told_until_its_author_acts() {
     scripted.seal_at(now - 7200);
     let mut home = Home::new();
     home.carry(&scripted.bundle()).unwrap();
-    let told = [1, 2, 5].map(|who| replaced(&mut home, who));
-    assert_eq!(told, [vec![own[0].clone()], vec![], vec![own[2].clone()]], "2 approved it");
+    let reported = [1, 2, 5].map(|who| replaced(&mut home, who));
+    assert_eq!(reported, [vec![own[0].clone()], vec![], vec![own[2].clone()]], "2 approved it");
     scripted.pass("brick", 1);
     scripted.seal_at(now - 3600);
     home.carry(&scripted.bundle()).unwrap();

@@ -153,14 +153,14 @@ fn withheld_ballots_change_nothing_in_the_end() {
 #[test]
 fn nodes_disagree_while_ballots_are_withheld() {
     let soon = text("withheld").replace("seconds = 600", "seconds = 190");
-    let told = |text: &str| {
+    let failure = |text: &str| {
         let scenario = read("withheld", text);
         let outcome = djdns::simulation::run("withheld", &scenario, 1, &mut Crowd::default());
         outcome.failure.unwrap_or_default()
     };
-    assert!(told(&soon).contains("different answers"), "{}", told(&soon));
+    assert!(failure(&soon).contains("different answers"), "{}", failure(&soon));
     let open = soon.replace("at = 3\ndo = \"withhold\"", "at = 185\ndo = \"withhold\"");
-    assert!(told(&open).contains("ends at height 1"), "{}", told(&open));
+    assert!(failure(&open).contains("ends at height 1"), "{}", failure(&open));
 }
 
 #[test]
@@ -255,6 +255,6 @@ fn an_old_copy_finds_peers_by_its_own_addresses() {
 
 #[test]
 fn the_same_seed_gives_the_same_run() {
-    let told = |outcomes: Vec<Outcome>| format!("{outcomes:?}");
-    assert_eq!(told(outcomes("lossy", 2)), told(outcomes("lossy", 2)));
+    let debug = |outcomes: Vec<Outcome>| format!("{outcomes:?}");
+    assert_eq!(debug(outcomes("lossy", 2)), debug(outcomes("lossy", 2)));
 }

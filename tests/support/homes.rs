@@ -28,7 +28,7 @@ pub struct Home {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Router {
     /// The same for all destinations, as most do.
-    Usual,
+    Cone,
     /// A random one for each destination.
     Symmetric,
 }

@@ -8,10 +8,10 @@ impl Random {
         Random(seed)
     }
 
-    /// The seed: `DJDNS_SEED` from the environment, or `usual`. It is printed, so that a run can be repeated.
-    pub fn seed(usual: u64) -> u64 {
+    /// The seed: `DJDNS_SEED` from the environment, or `default`. It is printed, so that a run can be repeated.
+    pub fn seed(default: u64) -> u64 {
         let seed = std::env::var("DJDNS_SEED").ok();
-        let seed = seed.map_or(usual, |seed| seed.parse().expect("DJDNS_SEED is a number"));
+        let seed = seed.map_or(default, |seed| seed.parse().expect("DJDNS_SEED is a number"));
         println!("seed {seed} (DJDNS_SEED={seed} does the same again)");
         seed
     }

@@ -94,7 +94,7 @@ fn items(inbox: &Inbox, names_key: bool, known: &Acquaintances, reviews: &Review
     let line = |text: &str| clean(text).replace('\n', " ");
     let role =
         if names_key { format!(" (you decide as {})", name(&inbox.key)) } else { String::new() };
-    let told = |id: Id| {
+    let review_lines = |id: Id| {
         let lines = reviews.get(&id.to_string()).map(|it| sentences::lines(it, it.tense, known));
         lines.into_iter().flatten().flat_map(|line| ["\n".to_owned(), line]).collect::<String>()
     };
@@ -110,7 +110,7 @@ fn items(inbox: &Inbox, names_key: bool, known: &Acquaintances, reviews: &Review
                 page.page,
                 id.short(),
                 name(author)
-            )) + &told(id),
+            )) + &review_lines(id),
         };
         for batch in &page.batches {
             items.push(item(

@@ -100,12 +100,12 @@ impl Listing<'_> {
             ]);
         };
         add(widest.clone());
-        let told = |event: &Event| match reviews.get(&event.id) {
+        let describe = |event: &Event| match reviews.get(&event.id) {
             Some(review) => sentences::lines(review, Tense::Wanted, known),
             None => vec![known.named(&event.what)],
         };
-        let mut told: Vec<Vec<String>> = events.iter().map(told).collect();
-        for (event, lines) in events.iter().zip(&mut told) {
+        let mut descriptions: Vec<Vec<String>> = events.iter().map(describe).collect();
+        for (event, lines) in events.iter().zip(&mut descriptions) {
             let cells = [
                 event.time.map_or(String::new(), date),
                 event.kind.clone(),
@@ -123,7 +123,7 @@ impl Listing<'_> {
         }
         let (head, rows) = table.lines(style);
         let mut out: String = head.filter(|_| is_first).map_or(String::new(), |head| head + "\n");
-        for ((row, event), lines) in rows.into_iter().skip(1).zip(events).zip(told) {
+        for ((row, event), lines) in rows.into_iter().skip(1).zip(events).zip(descriptions) {
             out += &(row + "\n");
             out.extend(lines.iter().flat_map(|line| ["    ", line, "\n"]));
             for line in &event.diff {
@@ -156,11 +156,11 @@ fn sealed(seal: &SealEvent, known: &Acquaintances, reviews: &Reviews) -> String 
         );
     }
     for (id, what) in seal.applied.iter().take(APPLIED_SHOWN) {
-        let told = match reviews.get(id) {
+        let description = match reviews.get(id) {
             Some(review) => sentences::lines(review, Tense::Done, known).join("\n      "),
             None => clean(&known.named(what)),
         };
-        out += &format!("    {} {told}\n", short(id));
+        out += &format!("    {} {description}\n", short(id));
     }
     if seal.applied.len() > APPLIED_SHOWN {
         out += &format!("    and {} more\n", seal.applied.len() - APPLIED_SHOWN);

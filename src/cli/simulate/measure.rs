@@ -59,14 +59,15 @@ fn idle(reports: &[Report]) -> (&'static str, Table) {
     for report in reports {
         let costs = &report.costs;
         let changes = [&costs.ballot, &costs.seal];
-        let told = changes.iter().map(|change| change.announced_again).sum::<f64>() / 2.0;
+        let announced_again =
+            changes.iter().map(|change| change.announced_again).sum::<f64>() / 2.0;
         table.row([
             number(report.nodes),
             number(format!("{:.0}", costs.connections)),
             number(costs.connections_max),
             number(format!("{:.0}", costs.idle_messages)),
             number(format!("{:.0}", costs.idle_bytes)),
-            number(format!("{told:.1}")),
+            number(format!("{announced_again:.1}")),
             number(changes.iter().map(|change| change.received_again).sum::<u64>()),
         ]);
     }

@@ -122,7 +122,7 @@ impl<'a> Writer<'a> {
         name: &str,
         size: u64,
         from: &mut dyn Read,
-        tell: &mut dyn FnMut(u64),
+        on_progress: &mut dyn FnMut(u64),
     ) -> Result<Id, Unwritten> {
         let mut header = Header::new_ustar();
         header.set_path(name).map_err(Unwritten::From)?;
@@ -145,7 +145,7 @@ impl<'a> Writer<'a> {
             hash.update(&self.chunk[..read]);
             self.out.write_all(&self.chunk[..read]).map_err(Unwritten::Out)?;
             left -= read as u64;
-            tell(read as u64);
+            on_progress(read as u64);
         }
         let over = (size % BLOCK as u64) as usize;
         let padding = [0; BLOCK];

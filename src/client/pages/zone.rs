@@ -53,7 +53,7 @@ pub fn parse(client: &Client, file: &Path, text: &[u8], name: &Name) -> Result<Z
     }
     let mut progress = client.progress();
     let total = text.len() as u64;
-    zonefile::read(text, name, &mut |done| progress.tell("reading", done as u64, total)).map_err(
+    zonefile::read(text, name, &mut |done| progress.update("reading", done as u64, total)).map_err(
         |first| {
             let mut message = format!("{}, {first}", file.display());
             for error in further(text, name, first) {

@@ -62,8 +62,8 @@ pub fn proposals(api: Api<'_>, page: &Governance, all: bool, after: usize) -> An
     let ended_ids: Vec<&Id> = closed.map(|(id, _)| id).collect();
     let mut operations: Vec<OperationReport> =
         open.iter().skip(after).take(REPORTED_MAX).map(|p| operation(page, &seats, p)).collect();
-    let room = REPORTED_MAX - operations.len();
-    let ended_ones = ended_ids.iter().skip(after.saturating_sub(open.len())).take(room);
+    let remaining = REPORTED_MAX - operations.len();
+    let ended_ones = ended_ids.iter().skip(after.saturating_sub(open.len())).take(remaining);
     operations.extend(ended_ones.filter_map(|id| ended(api.node, page, id)));
     add_seal_delay(api, page, &seats, &mut operations);
     let more = (open.len() + ended_ids.len()).saturating_sub(after.saturating_add(REPORTED_MAX));

@@ -103,8 +103,8 @@ fn forwarded(answer: &Answer) -> Option<ForwardedStep> {
     let is_local = [Source::Nowhere, Source::Page, Source::Special].contains(&answer.source);
     (!is_local).then(|| ForwardedStep {
         source: answer.source.word().to_owned(),
-        upstream: answer.told.as_ref().map(|told| told.by.to_string()),
-        age: answer.told.as_ref().map(|told| told.age),
+        upstream: answer.told.as_ref().map(|origin| origin.by.to_string()),
+        age: answer.told.as_ref().map(|origin| origin.age),
     })
 }
 

@@ -183,12 +183,12 @@ impl Api<'_> {
 }
 
 /// The addresses of DNS over TLS, HTTPS and QUIC, and the certificate to trust.
-pub fn encrypted_words(doors: &EncryptedDoors) -> Vec<String> {
-    let ways = [("DoT", &doors.dot), ("DoH", &doors.doh), ("DoQ", &doors.doq)];
+pub fn encrypted_words(encrypted: &EncryptedDoors) -> Vec<String> {
+    let ways = [("DoT", &encrypted.dot), ("DoH", &encrypted.doh), ("DoQ", &encrypted.doq)];
     let ways = ways.into_iter().filter(|(_, places)| !places.is_empty());
     let ways: Vec<String> =
         ways.map(|(way, places)| format!("{way} on {}", places.join(", "))).collect();
-    let EncryptedDoors { certificate, pin, own, .. } = doors;
+    let EncryptedDoors { certificate, pin, own, .. } = encrypted;
     let trust = match own {
         true => "clients must trust",
         false => "with",

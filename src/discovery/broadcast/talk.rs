@@ -187,8 +187,8 @@ mod tests {
         let mut talk = Talk::new(beacon(1), 1, 0);
         let hour = 3600 * 1000;
         let spoken = (0..hour).filter(|ticks| talk.speak(*ticks).is_some()).count() as u128;
-        let usual = u128::from(hour) / LAN_TELL_INTERVAL.as_millis();
-        assert!(spoken > usual / 2 && spoken < usual * 2, "{spoken}");
+        let expected = u128::from(hour) / LAN_TELL_INTERVAL.as_millis();
+        assert!(spoken > expected / 2 && spoken < expected * 2, "{spoken}");
         talk.restart(Some(beacon(3)), hour);
         assert!(Duration::from_millis(talk.speaks_at() - hour) <= LAN_SPEAK_GAP);
         let said = talk.speak(talk.speaks_at()).unwrap();

@@ -89,23 +89,23 @@ impl Agenda {
         Agenda { id, phase, appears_at, announced, published, searches, is_reachable, retries }
     }
 
-    /// The work that is due now: about `room` tasks at most. They count as done.
-    pub fn next(&mut self, now: Moment, facts: &Facts, room: usize) -> Vec<Task> {
+    /// The work that is due now: about `capacity` tasks at most. They count as done.
+    pub fn next(&mut self, now: Moment, facts: &Facts, capacity: usize) -> Vec<Task> {
         for (task, _) in self.retries.extract_if(.., |(_, at)| *at <= now.ticks) {
             match task {
                 Task::Announce(topic, _) => _ = self.announced.remove(&topic),
                 _ => self.published = None,
             }
         }
-        let mut tasks = self.finds(now, facts, room);
+        let mut tasks = self.finds(now, facts, capacity);
         let round = self.round(now.unix);
         let beacon = facts.beacon.map(|expires| (round / DHT_SLOTS_PER_ITEM, expires));
-        if beacon.is_some() && self.published != beacon && tasks.len() < room {
+        if beacon.is_some() && self.published != beacon && tasks.len() < capacity {
             self.published = beacon;
             tasks.push(Task::Publish);
         }
         for topic in self.topics(now, facts) {
-            if tasks.len() >= room {
+            if tasks.len() >= capacity {
                 return tasks;
             }
             if self.announced.get(&topic) != Some(&(round, facts.port)) {
@@ -176,7 +176,7 @@ impl Agenda {
         slot.into_iter().chain([Topic::Node(self.id)]).chain(pages).collect()
     }
 
-    fn finds(&mut self, now: Moment, facts: &Facts, room: usize) -> Vec<Task> {
+    fn finds(&mut self, now: Moment, facts: &Facts, capacity: usize) -> Vec<Task> {
         let lacking = facts.pages.iter().filter(|page| page.lacks_peers);
         let mut wanted: BTreeMap<Sought, &[PublicKey]> =
             lacking.map(|page| (Sought::Page(page.page), &page.nodes[..])).collect();
@@ -191,7 +191,7 @@ impl Agenda {
         let mut tasks = Vec::new();
         for (sought, nodes) in wanted {
             let search = self.searches.entry(sought).or_default();
-            if search.next.min(search.checks_at) > now.ticks || tasks.len() >= room {
+            if search.next.min(search.checks_at) > now.ticks || tasks.len() >= capacity {
                 continue;
             }
             search.checks_at = match watched.contains(&sought) {

@@ -242,10 +242,10 @@ async fn send(mut respond: SendResponse<Bytes>, answered: Answered, is_bare: boo
     let sending = async {
         while !rest.is_empty() {
             body.reserve_capacity(rest.len());
-            let Some(Ok(room)) = poll_fn(|context| body.poll_capacity(context)).await else {
+            let Some(Ok(capacity)) = poll_fn(|context| body.poll_capacity(context)).await else {
                 return;
             };
-            let part = rest.split_to(room.min(rest.len()));
+            let part = rest.split_to(capacity.min(rest.len()));
             if body.send_data(part, rest.is_empty()).is_err() {
                 return;
             }

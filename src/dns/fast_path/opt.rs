@@ -104,7 +104,7 @@ pub(super) fn stale_code(is_fresh: bool, rcode: Rcode) -> Option<u16> {
     }
 }
 
-impl<const ROOM: usize> Writer<'_, ROOM> {
+impl<const CAPACITY: usize> Writer<'_, CAPACITY> {
     /// Appends the OPT: the cookie, then the extended error, in the order of [`super::super::response`].
     #[inline(always)]
     pub(super) fn opt(&mut self, opt: &Opt, stale: Option<u16>) -> Option<()> {

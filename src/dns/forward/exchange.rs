@@ -331,18 +331,18 @@ impl Plain {
         question: &Question,
         draw: Draw<'_>,
     ) -> Result<Kept, ExchangeError> {
-        let mut usual = pin!(self.ask_with_edns(question, draw));
-        if let Ok(kept) = timeout(EDNS_PATIENCE, &mut usual).await {
+        let mut with_edns = pin!(self.ask_with_edns(question, draw));
+        if let Ok(kept) = timeout(EDNS_PATIENCE, &mut with_edns).await {
             return self.without_edns(kept?, question, draw).await;
         }
         // The answer may also be late, or lost.
         tokio::select! {
             biased;
-            kept = &mut usual => self.without_edns(kept?, question, draw).await,
+            kept = &mut with_edns => self.without_edns(kept?, question, draw).await,
             bare = self.exchange(|| question.ask_bare(draw())) => {
                 // The answer to the first query may still come.
                 let Ok(bare) = bare else {
-                    return self.without_edns(usual.await?, question, draw).await;
+                    return self.without_edns(with_edns.await?, question, draw).await;
                 };
                 if self.dropped.fetch_add(1, Ordering::Relaxed) + 1 >= DROPPED_MAX {
                     self.is_bare.fetch_or(bare.is_answer(), Ordering::Relaxed);
@@ -368,8 +368,8 @@ impl Plain {
             UdpOutcome::NeedsTcp => {}
             UdpOutcome::OtherCase => {
                 let (message, asked) = question.ask(draw());
-                let told = Box::pin(self.over_tcp(&message, &asked));
-                if let Ok(Ok(kept)) = timeout(TCP_PATIENCE, told).await {
+                let over_tcp = Box::pin(self.over_tcp(&message, &asked));
+                if let Ok(Ok(kept)) = timeout(TCP_PATIENCE, over_tcp).await {
                     return Ok(kept);
                 }
                 let kept = self.exchange(lowered).await?;

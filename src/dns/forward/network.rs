@@ -53,7 +53,7 @@ pub struct Network {
     /// May change on their own.
     overrides: ArcSwap<Overrides>,
     /// How to reach each upstream, in the order of `pool`.
-    ways: Vec<Way>,
+    protocols: Vec<Protocol>,
     roots: Roots,
     /// The name of each upstream, in the same order.
     called: Vec<Arc<str>>,
@@ -67,7 +67,7 @@ pub struct Network {
 
 /// The protocol of an upstream.
 #[derive(Clone)]
-enum Way {
+enum Protocol {
     Plain(Arc<Plain>),
     Secure(Arc<Line>),
 }
@@ -77,19 +77,19 @@ impl Network {
     pub fn new(rules: Rules, ambient: Ambient) -> Network {
         let all: Vec<Upstream> = rules.upstreams.all().into_iter().cloned().collect();
         let of_rules: HashSet<&Upstream> = rules.upstreams.of_rules().collect();
-        let way = |upstream: &Upstream| match Line::new(upstream, &rules.roots, ambient) {
-            Some(line) => Way::Secure(Arc::new(line)),
+        let protocol = |upstream: &Upstream| match Line::new(upstream, &rules.roots, ambient) {
+            Some(line) => Protocol::Secure(Arc::new(line)),
             None => {
                 // A rule that names a default upstream does not weaken the check of all other names.
                 let is_of_rule =
                     of_rules.contains(upstream) && !rules.upstreams.usual().contains(upstream);
                 let case = LetterCase::of(upstream.address.ip(), is_of_rule);
-                Way::Plain(Arc::new(Plain::upstream(upstream.address, case, ambient.now)))
+                Protocol::Plain(Arc::new(Plain::upstream(upstream.address, case, ambient.now)))
             }
         };
         Network {
             ambient,
-            ways: all.iter().map(way).collect(),
+            protocols: all.iter().map(protocol).collect(),
             roots: rules.roots,
             called: all.iter().map(|upstream| upstream.to_string().into()).collect(),
             trusted: all.iter().map(|upstream| rules.upstreams.trusts(upstream)).collect(),
@@ -155,7 +155,13 @@ impl Network {
         for (n, name) in self.probes.names().enumerate() {
             let raw = [name, &RecordType::A.0.to_be_bytes(), &CLASS_IN.to_be_bytes()].concat();
             let question = Question { raw: raw.into(), dnssec_ok: false, checking_disabled: false };
-            asked.spawn(attempt(n, self.ways[n].clone(), question, self.ambient, FORWARD_ATTEMPT));
+            asked.spawn(attempt(
+                n,
+                self.protocols[n].clone(),
+                question,
+                self.ambient,
+                FORWARD_ATTEMPT,
+            ));
         }
         while let Some(done) = asked.join_next().await {
             match done {
@@ -379,8 +385,9 @@ impl Network {
         loop {
             if let Some(n) = left.next() {
                 begun.push(Begun { n, since: now(), is_late: false });
-                let way = self.ways[n].clone();
-                let attempt = attempt(n, way, question.clone(), self.ambient, FORWARD_DEADLINE);
+                let protocol = self.protocols[n].clone();
+                let attempt =
+                    attempt(n, protocol, question.clone(), self.ambient, FORWARD_DEADLINE);
                 asked.push(Box::pin(attempt));
             } else if asked.is_empty() {
                 return Err(nothing);
@@ -486,21 +493,23 @@ async fn first_done<T>(attempts: &mut Vec<Pin<Box<impl Future<Output = T>>>>) ->
 /// allocator takes a kilobyte and more much more slowly.
 async fn attempt(
     n: usize,
-    way: Way,
+    protocol: Protocol,
     question: Question,
     ambient: Ambient,
     patience: Duration,
 ) -> (usize, Result<Kept, ExchangeError>, Duration) {
     let begun = (ambient.now)();
-    let result = match way {
+    let result = match protocol {
         // The caller has a deadline that comes first.
-        Way::Plain(plain) if patience >= FORWARD_DEADLINE => {
+        Protocol::Plain(plain) if patience >= FORWARD_DEADLINE => {
             plain.ask(&question, &ambient.random).await
         }
-        Way::Plain(plain) => timeout(patience, Box::pin(plain.ask(&question, &ambient.random)))
-            .await
-            .unwrap_or(Err(ExchangeError::Timeout)),
-        Way::Secure(line) => {
+        Protocol::Plain(plain) => {
+            timeout(patience, Box::pin(plain.ask(&question, &ambient.random)))
+                .await
+                .unwrap_or(Err(ExchangeError::Timeout))
+        }
+        Protocol::Secure(line) => {
             Box::pin(line.ask(&question, patience)).await.map_err(ExchangeError::from)
         }
     };

@@ -118,12 +118,13 @@ impl Pool {
     /// How long to wait before the second upstream is asked as well: twice the round-trip time of the fastest
     /// one.
     pub fn hedge_after(&self, order: &[usize]) -> Duration {
-        let usual = |n: &usize| self.servers.get(*n).filter(|one| one.failures == 0)?.round_trip;
+        let round_trip =
+            |n: &usize| self.servers.get(*n).filter(|one| one.failures == 0)?.round_trip;
         order
             .iter()
-            .filter_map(usual)
+            .filter_map(round_trip)
             .min()
-            .map_or(FORWARD_HEDGE_MAX, |usual| usual * 2)
+            .map_or(FORWARD_HEDGE_MAX, |round_trip| round_trip * 2)
             .clamp(FORWARD_HEDGE_MIN, FORWARD_HEDGE_MAX)
     }
 
@@ -135,7 +136,7 @@ impl Pool {
         }
         let Some(server) = self.servers.get_mut(n) else { return false };
         let smoothed = match server.round_trip {
-            Some(usual) if !server.is_tried => (usual * 7 + took) / 8,
+            Some(round_trip) if !server.is_tried => (round_trip * 7 + took) / 8,
             _ => took,
         };
         server.round_trip = Some(smoothed);
@@ -152,7 +153,7 @@ impl Pool {
     /// Records that another upstream answered first. This one takes at least `after`.
     pub fn outrun(&mut self, n: usize, after: Duration) {
         if let Some(server) = self.servers.get_mut(n) {
-            let longer = |usual: Duration| usual.max((usual * 7 + after) / 8);
+            let longer = |round_trip: Duration| round_trip.max((round_trip * 7 + after) / 8);
             server.round_trip = Some(server.round_trip.map_or(after, longer));
             server.measured();
         }
@@ -336,8 +337,8 @@ mod tests {
         let took = Duration::from_millis(1);
         assert!(!pool.failed(0, silent(), 0));
         assert!(!pool.answered(0, took), "it was not reported");
-        let told = [0, 1, 2].map(|now| pool.failed(0, silent(), now));
-        assert_eq!(told, [false, true, false]);
+        let reported = [0, 1, 2].map(|now| pool.failed(0, silent(), now));
+        assert_eq!(reported, [false, true, false]);
         assert_eq!([pool.answered(0, took), pool.answered(0, took)], [true, false]);
         // A late answer does not count.
         pool.failed(0, silent(), 0);

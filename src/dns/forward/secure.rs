@@ -87,13 +87,13 @@ pub struct Line {
 
 /// One connection at a time, with one way to check the certificate.
 struct Channel {
-    way: Arc<Way>,
+    connector: Arc<Connector>,
     /// The connection, the attempt to open one, or why that failed.
     living: Mutex<Option<watch::Receiver<Making>>>,
 }
 
 /// How to connect to an upstream.
-struct Way {
+struct Connector {
     upstream: Upstream,
     meeting: tls::Meeting,
     ambient: Ambient,
@@ -112,8 +112,8 @@ impl Line {
         };
         let channel = |dates| {
             let meeting = tls::Meeting::new(name, protocols, roots, dates);
-            let way = Way { upstream: upstream.clone(), meeting, ambient };
-            Channel { way: Arc::new(way), living: Mutex::default() }
+            let connector = Connector { upstream: upstream.clone(), meeting, ambient };
+            Channel { connector: Arc::new(connector), living: Mutex::default() }
         };
         let (checked, undated) = (channel(tls::Dates::Checked), channel(tls::Dates::Ignored));
         Some(Line { checked, undated, roots: roots.clone() })
@@ -137,7 +137,7 @@ impl Line {
 
     /// Whether the query is for a time server, and the certificate was rejected for its dates.
     fn may_ignore_dates(&self, question: &Question) -> bool {
-        self.checked.way.meeting.has_wrong_dates()
+        self.checked.connector.meeting.has_wrong_dates()
             && QueryName::read(&question.raw).is_some_and(|name| self.roots.is_time_server(&name))
     }
 }
@@ -184,7 +184,7 @@ impl Channel {
     /// Asks on a connection. If it is silent for [`FORWARD_ATTEMPT`], the question is repeated on a
     /// new connection, and the first answer counts. The old connection gets no more questions.
     async fn ask_on(&self, connection: &Connection, question: &Question) -> Result<Kept, Trouble> {
-        let begun = (self.way.ambient.now)();
+        let begun = (self.connector.ambient.now)();
         let mut asking = std::pin::pin!(connection.ask(question));
         if let Ok(result) = timeout(FORWARD_ATTEMPT, &mut asking).await {
             return result;
@@ -214,21 +214,21 @@ impl Channel {
     /// take longer than a client waits.
     fn making(&self) -> watch::Receiver<Making> {
         let mut living = lock(&self.living);
-        let now = (self.way.ambient.now)();
+        let now = (self.connector.ambient.now)();
         if let Some(making) = living.as_ref().filter(|making| is_of_use(making, now)) {
             return making.clone();
         }
         let (made, making) = watch::channel(None);
         *living = Some(making.clone());
-        let way = self.way.clone();
+        let connector = self.connector.clone();
         tokio::spawn(async move {
             let result = tokio::select! {
-                result = timeout(SECURE_CONNECT, connect(&way)) => result,
+                result = timeout(SECURE_CONNECT, connect(&connector)) => result,
                 // The upstreams were replaced.
                 () = made.closed() => return,
             };
             let result = result.unwrap_or_else(|_| Err(Trouble::Connect(UNCONNECTED.to_owned())));
-            let failed = |trouble| (trouble, (way.ambient.now)());
+            let failed = |trouble| (trouble, (connector.ambient.now)());
             let _ = made.send(Some(result.map(Arc::new).map_err(failed)));
         });
         making
@@ -291,7 +291,7 @@ struct Connection {
     /// Whether it has had a question.
     is_used: AtomicBool,
     /// Permits for further questions.
-    room: Semaphore,
+    permits: Semaphore,
 }
 
 /// The protocol on the connection.
@@ -299,15 +299,15 @@ enum Speech {
     Dot(mpsc::Sender<dot::Job>),
     Doh(h2::client::SendRequest<bytes::Bytes>, http::Uri),
     /// Opens further connections itself.
-    Http1(Arc<http1::Connections>, Arc<Way>),
+    Http1(Arc<http1::Connections>, Arc<Connector>),
 }
 
-async fn connect(way: &Arc<Way>) -> Result<Connection, Trouble> {
-    let address = way.upstream.address;
-    let stream = way.meeting.connect(address).await?;
-    let activity = Arc::new(Activity::new(way.ambient));
+async fn connect(connector: &Arc<Connector>) -> Result<Connection, Trouble> {
+    let address = connector.upstream.address;
+    let stream = connector.meeting.connect(address).await?;
+    let activity = Arc::new(Activity::new(connector.ambient));
     let living = activity.clone();
-    let (speech, task) = match &way.upstream.transport {
+    let (speech, task) = match &connector.upstream.transport {
         Transport::Https { host, path } if !is_http2(&stream) => {
             let url = doh::url(host, address.port(), path).map_err(Trouble::Connect)?;
             let connections = Arc::new(http1::Connections::new(url, stream).await?);
@@ -316,7 +316,7 @@ async fn connect(way: &Arc<Way>) -> Result<Connection, Trouble> {
                 living.idle().await;
                 open.upgrade().inspect(|open| open.close_idle());
             });
-            (Speech::Http1(connections, way.clone()), task)
+            (Speech::Http1(connections, connector.clone()), task)
         }
         Transport::Https { host, path } => {
             let url = doh::url(host, address.port(), path).map_err(Trouble::Connect)?;
@@ -335,9 +335,9 @@ async fn connect(way: &Arc<Way>) -> Result<Connection, Trouble> {
             (Speech::Dot(jobs), task)
         }
     };
-    let room = Semaphore::new(SECURE_WAITING_MAX);
+    let permits = Semaphore::new(SECURE_WAITING_MAX);
     let (task, lost) = (task.abort_handle(), AtomicBool::new(false));
-    Ok(Connection { speech, activity, task, lost, is_used: AtomicBool::new(false), room })
+    Ok(Connection { speech, activity, task, lost, is_used: AtomicBool::new(false), permits })
 }
 
 fn is_http2(stream: &TlsStream<TcpStream>) -> bool {
@@ -358,13 +358,13 @@ impl Connection {
     }
 
     async fn exchange(&self, question: &Question) -> Result<Kept, Trouble> {
-        let _room = self.room.try_acquire().map_err(|_| Trouble::Busy)?;
+        let _permit = self.permits.try_acquire().map_err(|_| Trouble::Busy)?;
         self.activity.asked();
         match &self.speech {
             Speech::Doh(send, url) => doh::ask(send.clone(), url, question, &self.activity).await,
-            Speech::Http1(connections, way) => {
+            Speech::Http1(connections, connector) => {
                 let connect = async {
-                    let stream = way.meeting.connect(way.upstream.address).await?;
+                    let stream = connector.meeting.connect(connector.upstream.address).await?;
                     // The server has changed, and gets a connection of the other kind.
                     if is_http2(&stream) { Err(Trouble::Closed) } else { Ok(stream) }
                 };

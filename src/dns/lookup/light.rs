@@ -7,7 +7,7 @@
 //! If the name has no entry, the lookup tries the wildcard below each name above it, from the closest name up to the first
 //! name that has an entry.
 
-use super::{At, Search};
+use super::{Position, Search};
 use crate::{
     dns::{
         answer::{Answer, EDE_NOT_READY, Lacking, Rcode},
@@ -47,7 +47,7 @@ fn entry<'v>(page: &'v PageView, owner: &[u8]) -> Result<Option<PackedName<'v>>,
 
 impl<'v> Search<'v> {
     /// [`Search::descend`] in a light copy.
-    pub(super) fn descend_light(&mut self, at: &At<'v, '_>) -> Option<QueryName> {
+    pub(super) fn descend_light(&mut self, at: &Position<'v, '_>) -> Option<QueryName> {
         self.descend_buckets(at).unwrap_or_else(|owner| {
             let meta = at.page.meta();
             // The owner is no longer than a name in the page: a wildcard replaces a label.
@@ -57,8 +57,8 @@ impl<'v> Search<'v> {
         })
     }
 
-    fn descend_buckets(&mut self, at: &At<'v, '_>) -> Result<Option<QueryName>, Missing> {
-        let At { page, name, cut, .. } = *at;
+    fn descend_buckets(&mut self, at: &Position<'v, '_>) -> Result<Option<QueryName>, Missing> {
+        let Position { page, name, cut, .. } = *at;
         if cut == 0 {
             self.exact(at, entry(page, b"")?);
             return Ok(None);

@@ -209,7 +209,7 @@ mod tests {
 
     /// The waits double: 1, 2, 4 … seconds.
     #[test]
-    fn a_silent_secondary_is_told_again_and_again() {
+    fn a_silent_secondary_is_notified_repeatedly() {
         let mut notifier = Notifier::default();
         let page = Name::parse("ct").unwrap();
         notifier.begin(SECONDARY.parse().unwrap(), &page, 7, 1000);

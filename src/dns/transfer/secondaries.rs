@@ -355,8 +355,8 @@ impl Secondary {
 
     /// The last refusal, while it is recent.
     fn refusal(&self, now: Moment) -> Option<String> {
-        let told = MIRROR_REFUSED_TOLD.as_millis() as u64;
-        let refused = self.refused.as_ref().filter(|one| now.ticks < one.last + told)?;
+        let shown_for = MIRROR_REFUSED_TOLD.as_millis() as u64;
+        let refused = self.refused.as_ref().filter(|one| now.ticks < one.last + shown_for)?;
         Some(format!("{} (since {})", refused.why, now.since(refused.since)))
     }
 }

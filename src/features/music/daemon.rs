@@ -164,10 +164,10 @@ impl Host for NodeLibrary {
     }
 }
 
-/// Binds the socket for players, if one is configured. Returns a notice if that fails. The usual address may be taken by
-/// another node on this machine, which is none.
-pub fn bind(door: Option<HttpListen>, access: &Access) -> (Option<Http>, Option<String>) {
-    let address = match door {
+/// Binds the socket for players, if one is configured. Returns a notice if that fails. The default address may be taken
+/// by another node on this machine, which is none.
+pub fn bind(listen: Option<HttpListen>, access: &Access) -> (Option<Http>, Option<String>) {
+    let address = match listen {
         None => return (Http::bind(USUAL).ok(), None),
         Some(HttpListen::Off) => return (None, None),
         Some(HttpListen::At(address)) => address,

@@ -95,8 +95,8 @@ pub fn handle(
         }
         ContentRequest::Verify { content } => {
             let size = store.get(&content).map_or(0, |held| held.tree.size());
-            let mut tell = |done| progress("reading", done, size);
-            let is_right = store.verify(&content, &mut tell).map_err(Failure::refused)?;
+            let mut on_progress = |done| progress("reading", done, size);
+            let is_right = store.verify(&content, &mut on_progress).map_err(Failure::refused)?;
             if !is_right {
                 store.demote(&content).map_err(Failure::refused)?;
             }

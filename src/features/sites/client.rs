@@ -249,7 +249,7 @@ impl Client {
             }
             self.call_or_explain(super::calls::store_part(Rdata(bytes.into())), UNSUPPORTED)?;
             done += u64::from(part.size);
-            progress.tell("storing", done, total);
+            progress.update("storing", done, total);
         }
         Ok(total)
     }
@@ -263,7 +263,7 @@ fn hash(client: &Client, folder: &Folder) -> Result<Layout> {
     let (mut progress, mut done) = (client.progress(), 0);
     let layout = Layout::of(&folder.files, &mut |file, range, bytes| {
         done += range.end - range.start;
-        progress.tell("hashing", done, total);
+        progress.update("hashing", done, total);
         folder.read(file, range, bytes)
     });
     layout.map_err(ClientError::refused)

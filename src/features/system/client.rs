@@ -27,7 +27,7 @@ pub(crate) mod show;
 
 use apply::{Done, Due};
 use files::{Root, Thing};
-use plan::{Plan, Wish};
+use plan::{DesiredSetup, Plan};
 use service::Machine;
 use show::SystemStatus;
 
@@ -214,12 +214,12 @@ impl Client {
         let root = options.writable_root()?;
         let daemon = if root.is_real() { probe::daemon(self) } else { None };
         let served = daemon.as_ref().map(|(_, domains)| domains.clone());
-        let wish = nameserver.wish(&root, served.unwrap_or_default())?;
-        may_enable(&root, &wish)?;
+        let desired = nameserver.desired(&root, served.unwrap_or_default())?;
+        may_enable(&root, &desired)?;
         if let Some((status, _)) = daemon {
             self.note(format!("djdns has {} pages: {}", status.pages, status.health));
         }
-        enable(self, &root, wish, options.force)
+        enable(self, &root, desired, options.force)
     }
 
     /// Returns what [`Client::system_enable`] would change.
@@ -236,10 +236,10 @@ impl Client {
         }
         let root = options.root();
         let daemon = if root.is_real() { probe::daemon(self) } else { None };
-        let wish =
-            nameserver.wish(&root, daemon.map(|(_, domains)| domains).unwrap_or_default())?;
-        let (record, plan) = apply::planned(&root, &wish)?;
-        let obstacle = may_enable(&root, &wish).err().map(|error| error.to_string());
+        let desired =
+            nameserver.desired(&root, daemon.map(|(_, domains)| domains).unwrap_or_default())?;
+        let (record, plan) = apply::planned(&root, &desired)?;
+        let obstacle = may_enable(&root, &desired).err().map(|error| error.to_string());
         Ok(SystemPlan { obstacle, ..SystemPlan::of(&root, &record.manager, &plan) })
     }
 
@@ -344,17 +344,17 @@ impl Client {
                 let Some(record) = record::Record::load(root)? else {
                     return Ok(SystemChange::NothingDue);
                 };
-                may_enable(root, &record.wish)?;
-                enable(self, root, record.wish, false)
+                may_enable(root, &record.desired)?;
+                enable(self, root, record.desired, false)
             }
             Due::Later(until) => {
                 let ending = later::schedule(root, options.program(), until)?;
                 Ok(SystemChange::Paused { until, ending })
             }
-            Due::Enable(wish) => {
-                may_enable(root, &wish)?;
+            Due::Enable(desired) => {
+                may_enable(root, &desired)?;
                 apply::adopt(root)?;
-                enable(self, root, wish, false)
+                enable(self, root, desired, false)
             }
         }
     }
@@ -391,13 +391,13 @@ impl NameserverOptions {
     }
 
     /// Fills in the defaults. `served` has the domains of the running daemon.
-    fn wish(&self, root: &Root, served: Vec<String>) -> Result<Wish> {
+    fn desired(&self, root: &Root, served: Vec<String>) -> Result<DesiredSetup> {
         let is_default = !self.split && self.domains.is_empty() && self.addresses.is_empty();
         if is_default && let Some(record) = record::Record::load(root)? {
-            return Ok(record.wish);
+            return Ok(record.desired);
         }
         let domains = self.domain_texts()?;
-        Ok(Wish {
+        Ok(DesiredSetup {
             addresses: if self.addresses.is_empty() {
                 addresses(root)
             } else {
@@ -409,11 +409,16 @@ impl NameserverOptions {
     }
 }
 
-fn enable(client: &Client, root: &Root, wish: Wish, force: bool) -> Result<SystemChange> {
-    let done = apply::enable(root, &wish, force, &mut runner(client, root))?;
+fn enable(
+    client: &Client,
+    root: &Root,
+    desired: DesiredSetup,
+    force: bool,
+) -> Result<SystemChange> {
+    let done = apply::enable(root, &desired, force, &mut runner(client, root))?;
     if root.is_real()
         && !done.already
-        && let Err(why) = probe::by_system(&wish)
+        && let Err(why) = probe::by_system(&desired)
     {
         let back = apply::disable(root, true, &mut runner(client, root))?;
         let failed = back.failed.iter().map(|failed| format!(". {failed}")).collect::<String>();
@@ -423,8 +428,8 @@ fn enable(client: &Client, root: &Root, wish: Wish, force: bool) -> Result<Syste
         )));
     }
     finish(client, &done)?;
-    let domains = if wish.split { wish.domains } else { Vec::new() };
-    Ok(SystemChange::Enabled { addresses: wish.addresses, domains, already: done.already })
+    let domains = if desired.split { desired.domains } else { Vec::new() };
+    Ok(SystemChange::Enabled { addresses: desired.addresses, domains, already: done.already })
 }
 
 /// Whether programs of this machine ask the server at one of these addresses. `None` if that is unknown.
@@ -444,8 +449,8 @@ pub(crate) fn asks(servers: &[String]) -> Option<bool> {
     Some(status.points_to_djdns || servers.iter().any(|server| server.parse() == Ok(first)))
 }
 
-fn may_enable(root: &Root, wish: &Wish) -> Result<()> {
-    if root.is_real() { probe::check(wish) } else { Ok(()) }
+fn may_enable(root: &Root, desired: &DesiredSetup) -> Result<()> {
+    if root.is_real() { probe::check(desired) } else { Ok(()) }
 }
 
 /// The default addresses: 127.0.0.1, and ::1 if a server answers there.

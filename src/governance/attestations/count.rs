@@ -19,14 +19,14 @@ pub struct Count {
     seating: Seating,
     now: u64,
     /// The counted attestation of each node, and the time at which it changes by itself.
-    told: BTreeMap<PublicKey, Told>,
+    counted: BTreeMap<PublicKey, Counted>,
     turns: BTreeSet<(u64, PublicKey)>,
     named: BTreeMap<(u64, Id), u64>,
     work: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Told {
+struct Counted {
     word: Option<Word>,
     turn: Option<u64>,
 }
@@ -61,23 +61,23 @@ impl Count {
             self.take((one, other, after));
         }
         self.seating = page.seating().clone();
-        nodes.iter().for_each(|node| self.tell(node));
+        nodes.iter().for_each(|node| self.recount(node));
     }
 
     /// Counts the current attestation of a node.
-    fn tell(&mut self, node: &PublicKey) {
+    fn recount(&mut self, node: &PublicKey) {
         self.work += 1;
         let turn = self.field.turn(node, self.now);
-        let told = Told { word: self.field.word(node, self.now), turn };
-        let before = self.told.get(node).copied();
-        before.and_then(|told| told.turn).map(|at| self.turns.remove(&(at, *node)));
+        let counted = Counted { word: self.field.word(node, self.now), turn };
+        let before = self.counted.get(node).copied();
+        before.and_then(|counted| counted.turn).map(|at| self.turns.remove(&(at, *node)));
         self.turns.extend(turn.map(|at| (at, *node)));
         let benches = self.seating.of_node(node).map(|(other, bench)| (*node, other, bench));
         let benches: Vec<Seats> = benches.collect();
         benches.iter().for_each(|seats| self.leave(*seats));
-        match told {
-            Told { word: None, turn: None } => self.told.remove(node),
-            told => self.told.insert(*node, told),
+        match counted {
+            Counted { word: None, turn: None } => self.counted.remove(node),
+            counted => self.counted.insert(*node, counted),
         };
         benches.iter().for_each(|seats| self.take(*seats));
     }
@@ -103,7 +103,7 @@ impl Count {
 
     /// The attested seal for these seats.
     fn seal_of(&self, (one, other, _): Seats) -> Option<(u64, Id)> {
-        let word = |node: PublicKey| Some((self.told.get(&node)?.word?, node));
+        let word = |node: PublicKey| Some((self.counted.get(&node)?.word?, node));
         let words = word(one).into_iter().chain(other.and_then(word));
         let (word, _) = words.max_by_key(Word::of_seat)?;
         Some((word.height, word.seal))

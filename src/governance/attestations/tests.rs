@@ -289,7 +289,7 @@ fn stories() -> impl Strategy<Value = (Vec<u32>, Vec<Said>, u64)> {
     (powers, said, any::<u64>())
 }
 
-fn told(page: &Governance, said: &[Said]) -> Vec<Attestation> {
+fn attestations(page: &Governance, said: &[Said]) -> Vec<Attestation> {
     let held = page.page().head();
     let of = |(of, which, minute): &Said| {
         let head = if *which == 0 { held } else { foreign(u64::from(*which), *which) };
@@ -314,7 +314,7 @@ proptest! {
     ) {
         let page = hosted(&powers);
         let now = SEALED + 120;
-        let mut said = told(&page, &said);
+        let mut said = attestations(&page, &said);
         let first = heard(&page, &said, now);
         let picture = first.picture(&page, now);
         prop_assert!(picture.attested <= picture.total);
@@ -343,14 +343,14 @@ proptest! {
     ) {
         let mut page = hosted(&powers);
         let now = SEALED + 1000;
-        let before = heard(&page, &told(&page, &said), now);
+        let before = heard(&page, &attestations(&page, &said), now);
         // This seat did not attest before: strength refers to the same T.
         let (one, best) = (powers.len() as u8, before.picture(&page, now));
         prop_assume!(best.attested > 0);
         let mut powers = powers;
         powers.push(1);
         page = hosted(&powers);
-        let before = heard(&page, &told(&page, &said), now);
+        let before = heard(&page, &attestations(&page, &said), now);
         let best = before.picture(&page, now);
         prop_assume!(said.iter().all(|(of, ..)| *of != one) && best.attested > 0);
         let named = &best.candidates[0];

@@ -134,7 +134,7 @@ impl Inbox {
         }
         check_date(petition.asking().created, now)?;
         self.check_quotas(&petition, source, now)?;
-        let dropped = self.room(now).ok_or(InboxRefusal::Full)?;
+        let dropped = self.to_evict(now).ok_or(InboxRefusal::Full)?;
         for id in &dropped {
             self.rows.remove(id);
         }
@@ -251,7 +251,7 @@ impl Inbox {
     }
 
     /// The petitions to drop so that one more fits; `None` when all of them still wait.
-    fn room(&self, now: u64) -> Option<Vec<Id>> {
+    fn to_evict(&self, now: u64) -> Option<Vec<Id>> {
         let missing = (self.rows.len() + 1).saturating_sub(PETITIONS_MAX);
         if missing == 0 {
             return Some(Vec::new());

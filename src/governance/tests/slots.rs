@@ -88,9 +88,9 @@ fn late_statements_of_a_former_participant_have_ended() {
         RosterChange::SetParameters(few),
         RosterChange::SetParameters(Parameters::default()),
     ];
-    let mut told = page.clone();
-    [&early, &in_a_slot].iter().for_each(|op| drop(told.admit(op).unwrap()));
-    for mut copy in [page, told] {
+    let mut informed = page.clone();
+    [&early, &in_a_slot].iter().for_each(|op| drop(informed.admit(op).unwrap()));
+    for mut copy in [page, informed] {
         for (n, change) in (1..).zip(changes.clone()) {
             let op = order(&copy, change);
             pass(&mut copy, &op, &[0, 1, 2, 3]);

@@ -228,9 +228,9 @@ impl State {
         let bytes = (bytes + to.len()) as u64;
         let pass = |quota: &mut Quota| quota.pass([from, to], bytes, &mut self.stats, now);
         match self.quota.as_mut().map_or(Verdict::NoPair, pass) {
-            Verdict::Forward => self.tell(&to, Kind::Deliver(end), from, message.packet),
+            Verdict::Forward => self.send_to(&to, Kind::Deliver(end), from, message.packet),
             Verdict::OverLimit => {}
-            Verdict::NoPair => self.tell(&from, Kind::Gone, to, Bytes::new()),
+            Verdict::NoPair => self.send_to(&from, Kind::Gone, to, Bytes::new()),
         }
     }
 
@@ -251,10 +251,10 @@ impl State {
         let Some(route) = self.routes.get(&address) else { return };
         (route.sent_at, route.last) = (now, packet.clone());
         let Path { relay, peer, end, .. } = route.path;
-        self.tell(relay.as_bytes(), Kind::Forward(end), peer, packet);
+        self.send_to(relay.as_bytes(), Kind::Forward(end), peer, packet);
     }
 
-    fn tell(&mut self, to: &KeyBytes, kind: Kind, key: KeyBytes, packet: Bytes) {
+    fn send_to(&mut self, to: &KeyBytes, kind: Kind, key: KeyBytes, packet: Bytes) {
         if let Some(carrier) = self.carriers.get_mut(to) {
             carrier.send(&Message { kind, key, packet });
         }
@@ -268,7 +268,7 @@ impl State {
         self.routes.relay_left(key);
         let others = self.quota.as_mut().map(|quota| quota.leave(key.as_bytes()));
         for other in others.unwrap_or_default() {
-            self.tell(&other, Kind::Gone, *key.as_bytes(), Bytes::new());
+            self.send_to(&other, Kind::Gone, *key.as_bytes(), Bytes::new());
         }
     }
 

@@ -263,8 +263,8 @@ async fn peers_that_do_not_read_are_reported() {
     let what = named(async |to, bob| {
         let raw = raw(to, 4096).await;
         let key = secret(66).public();
-        let told = (0..1000).filter(|_| bob.tell(&key, vec![0; 65_536])).count();
-        assert!((1..1000).contains(&told), "{told} of them waited");
+        let queued = (0..1000).filter(|_| bob.tell(&key, vec![0; 65_536])).count();
+        assert!((1..1000).contains(&queued), "{queued} of them waited");
         raw.connection.closed().await;
         drop(raw.theirs);
     });
@@ -311,8 +311,8 @@ async fn the_slowest_reader_is_disconnected() {
     let ended = |n: usize| hoarders[n].0.connection.closed();
     timeout(SURELY, ended(0)).await.expect("the first is the slowest reader");
     assert!(hoarders[1].0.connection.close_reason().is_none());
-    let told = std::iter::from_fn(|| bob.events.try_recv().ok());
-    assert!(told.into_iter().all(|event| !matches!(event, Event::Misbehaved(..))));
+    let events = std::iter::from_fn(|| bob.events.try_recv().ok());
+    assert!(events.into_iter().all(|event| !matches!(event, Event::Misbehaved(..))));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

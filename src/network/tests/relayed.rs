@@ -57,7 +57,7 @@ async fn nodes_talk_through_a_relay() {
     assert!(bob.network.peers().iter().any(|look| look.address == address));
     assert_eq!(bob.ask(&alice.key, &number(500_000), 500_000).await.unwrap().len(), 500_000);
     assert!(alice.network.tell(&bob.key, vec![7]));
-    bob.until(|event| (event == Event::Told(alice.key, vec![7])).then_some(())).await;
+    bob.until(|event| (event == Event::Notice(alice.key, vec![7])).then_some(())).await;
     assert!(relay.events.try_recv().is_err());
     let stats = relay.network.relay_stats();
     assert!(

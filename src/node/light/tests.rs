@@ -365,8 +365,8 @@ fn a_page_changes_between_light_and_whole() {
 #[test]
 fn a_paused_copy_requests_nothing() {
     let mut lab = Lab::with_light_copy(1, hosts(2000));
-    let wish = Wish { pace: Pace::Paused, bytes_max: None, bytes_per_second_max: None };
-    lab.run(Input::Wish { page: lab.page, wish });
+    let policy = Wish { pace: Pace::Paused, bytes_max: None, bytes_per_second_max: None };
+    lab.run(Input::Wish { page: lab.page, wish: policy });
     lab.change(0, "n1", Some(101));
     lab.exchanges.clear();
     lab.wait(300);

@@ -337,7 +337,7 @@ fn evidence_of_a_fork_is_checked_and_kept() {
 }
 
 #[test]
-fn a_listener_is_told_of_every_change() {
+fn a_listener_is_notified_of_every_change() {
     let (a, b, id, _) = two();
     let heard = Arc::new(AtomicUsize::new(0));
     let count = heard.clone();
@@ -355,6 +355,7 @@ fn a_listener_is_told_of_every_change() {
 }
 
 mod behind;
+mod capacity;
 mod checkpoints;
 mod clocks;
 mod covered;
@@ -365,7 +366,6 @@ mod late;
 mod memory;
 mod network;
 mod repair;
-mod room;
 mod rounds;
 mod steps;
 mod tours;

@@ -30,10 +30,10 @@ impl LastQueried {
     /// message is returned.
     pub fn open(store: &Store, ticks: u64) -> (LastQueried, Option<String>) {
         let read = read(&store.load(files::ASKED));
-        let told = read.as_ref().err().map(|line| {
+        let warning = read.as_ref().err().map(|line| {
             format!("line {line} of the file `asked` is damaged, so every page counts as queried just now")
         });
-        (LastQueried { rows: read.unwrap_or_default(), saved: ticks, is_changed: false }, told)
+        (LastQueried { rows: read.unwrap_or_default(), saved: ticks, is_changed: false }, warning)
     }
 
     /// Notes that the pages in `queried` were queried now. Pages in `here` without a time start with

@@ -44,8 +44,8 @@ pub struct Row {
 pub enum Reason {
     /// It was not queried for long.
     Idle,
-    /// There is no room for all, and the others were queried later.
-    Room,
+    /// Not all pages fit, and the others were queried later.
+    Capacity,
 }
 
 /// The parents of the pages for which `stays` holds.
@@ -76,7 +76,7 @@ pub fn to_remove(rows: &[Row], bounds: Bounds, idle_since: Option<u64>) -> Vec<(
         let reason =
             match !rank.is_hosted && idle_since.is_some_and(|since| rank.queried_at < since) {
                 true => Reason::Idle,
-                false if pages > bounds.pages || bytes > bounds.bytes => Reason::Room,
+                false if pages > bounds.pages || bytes > bounds.bytes => Reason::Capacity,
                 false => continue,
             };
         (pages, bytes) = (pages - 1, bytes.saturating_sub(row.bytes));
@@ -90,7 +90,7 @@ pub fn to_remove(rows: &[Row], bounds: Bounds, idle_since: Option<u64>) -> Vec<(
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
     is_hosted: bool,
-    /// When it was queried last. It is 0 for a page with more than half of all the room, which
+    /// When it was queried last. It is 0 for a page with more than half of the capacity, which
     /// would drive out the others.
     rank_time: u64,
     queried_at: u64,
@@ -146,7 +146,7 @@ mod tests {
         check(3, 55, None, &[1]);
         check(4, 54, None, &[1]);
         check(1, 60, None, &[1, 0, 3]);
-        // A page with more than half of the room goes before others have to.
+        // A page with more than half of the capacity goes before others have to.
         check(4, 50, None, &[1]);
         check(4, 49, None, &[3]);
         check(4, 29, None, &[3, 1]);
@@ -242,7 +242,7 @@ mod tests {
             let first_left = could_go().map(|row| ranks[&row.page]).min();
             for (page, reason) in &gone {
                 match reason {
-                    Reason::Room => prop_assert!(first_left.is_none_or(|first| ranks[page] <= first)),
+                    Reason::Capacity => prop_assert!(first_left.is_none_or(|first| ranks[page] <= first)),
                     Reason::Idle => prop_assert!(Some(ranks[page].queried_at) < idle_since),
                 }
             }
@@ -250,7 +250,7 @@ mod tests {
                 prop_assert!(idle_since.is_none_or(|since| ranks[&row.page].queried_at >= since));
             }
             // No more pages go than necessary.
-            let last = gone.iter().rposition(|(_, reason)| *reason == Reason::Room);
+            let last = gone.iter().rposition(|(_, reason)| *reason == Reason::Capacity);
             if let Some(last) = last {
                 let since = &gone[last..];
                 let back = rows.iter().filter(|row| since.iter().any(|(id, _)| *id == row.page));

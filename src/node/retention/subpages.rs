@@ -34,7 +34,7 @@ impl Node {
     /// fetched now, and take no place.
     pub(crate) fn choose_subpages(&self, refused: &BTreeSet<Id>) -> Vec<Lacking> {
         let (mut kept, mut missing) = (BTreeSet::new(), Vec::new());
-        let mut room = KEPT_SUBPAGE_LOGS_BYTES_MAX;
+        let mut free_bytes = KEPT_SUBPAGE_LOGS_BYTES_MAX;
         for link in self.links_of_hosted_pages() {
             if kept.len() == KEPT_SUBPAGES_MAX {
                 break;
@@ -42,8 +42,8 @@ impl Node {
             match self.page(&link.page) {
                 Some(held) if *held.page().name() == link.name && self.is_small_page(&held) => {
                     let bytes = self.store.bytes(&link.page).unwrap_or_default();
-                    if bytes <= room && kept.insert(link.page) {
-                        room -= bytes;
+                    if bytes <= free_bytes && kept.insert(link.page) {
+                        free_bytes -= bytes;
                     }
                 }
                 Some(_) => {}

@@ -315,7 +315,7 @@ fn bitmaps_have_one_form() {
 }
 
 #[test]
-fn a_record_tells_which_name_it_points_at() {
+fn a_record_reports_which_name_it_points_at() {
     let target_of = |rtype: &str, text: &str| {
         let rdata = parse(rtype, text).unwrap();
         let mut name = String::new();

@@ -215,16 +215,16 @@ fn shown(tree: Subtree<'_>, depth: usize, bytes_max: usize) -> Vec<ChosenSubtree
     let mut shown = vec![ChosenSubtree { tree, depth, extent: Extent::Hidden }];
     let is_copy = bytes_max >= COPY_BYTES;
     let small = if is_copy { bytes_max } else { SMALL_BYTES };
-    let mut room = bytes_max;
+    let mut free_bytes = bytes_max;
     let mut next = 0;
-    while next < shown.len() && (next == 0 || room > HIDDEN_BYTES) {
+    while next < shown.len() && (next == 0 || free_bytes > HIDDEN_BYTES) {
         let ChosenSubtree { tree, depth, .. } = shown[next];
         let whole = bytes(tree.size());
-        let is_whole = whole <= room.min(small) || tree.leaf().is_some();
+        let is_whole = whole <= free_bytes.min(small) || tree.leaf().is_some();
         let cost = if is_whole { whole } else { tree.children(depth).count() * HIDDEN_BYTES };
         let is_later = is_copy && !is_whole && whole <= small;
-        if next == 0 || cost <= room && !is_later {
-            room = room.saturating_sub(cost);
+        if next == 0 || cost <= free_bytes && !is_later {
+            free_bytes = free_bytes.saturating_sub(cost);
             shown[next].extent = if is_whole { Extent::Whole } else { Extent::Top(shown.len()) };
             if !is_whole {
                 let below =

@@ -18,7 +18,7 @@ use crate::{
     page::record::RecordType,
     peers::{
         Shared, lock,
-        reachability::{Way, is_global},
+        reachability::{RouterKind, is_global},
     },
     system,
 };
@@ -32,7 +32,8 @@ impl Shared {
             let (now, slot) = (system::ticks(), Topic::slot(system::now()));
             let reachability = self.reachability();
             let port = self.global_ipv6().map(|address| address.port());
-            let is_open = reachability.way == Way::Open && reachability.is_expected();
+            let is_open =
+                reachability.router_kind == RouterKind::Open && reachability.is_expected();
             let offered =
                 port.filter(|_| is_open && !self.has_only_ipv6() && announced != Some(slot));
             let is_seeking = self.has_only_ipv6() && self.introducers().len() < INTRODUCERS_WANTED;

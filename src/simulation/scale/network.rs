@@ -71,7 +71,7 @@ pub struct Node {
 enum Happening {
     Input(usize, Input),
     Wake(usize),
-    Told { from: usize, to: usize, notice: Vec<u8> },
+    Notice { from: usize, to: usize, notice: Vec<u8> },
     Request { from: usize, to: usize, ask: u64, request: Vec<u8> },
     Answered { from: usize, to: usize, ask: u64, answer: Vec<u8> },
     Joined { from: usize, to: usize },
@@ -323,7 +323,7 @@ impl Network {
                     self.input(n, Input::Wake);
                 }
             }
-            Happening::Told { from, to, notice } if self.is_linked(to, from) => {
+            Happening::Notice { from, to, notice } if self.is_linked(to, from) => {
                 if is_about_changes(&notice, true)
                     && self.nodes[to].replica.stage() >= self.spreading
                 {
@@ -338,7 +338,7 @@ impl Network {
             Happening::Answered { from, to, ask, answer } if self.is_linked(to, from) => {
                 self.input(to, Input::Answered { ask, answer: Ok(answer) });
             }
-            Happening::Told { .. } | Happening::Request { .. } | Happening::Answered { .. } => {}
+            Happening::Notice { .. } | Happening::Request { .. } | Happening::Answered { .. } => {}
             Happening::Joined { from, to } => self.join(from, to),
         }
     }
@@ -407,7 +407,7 @@ impl Network {
             Output::Tell { peer, notice } => {
                 if let Some(&to) = self.keys.get(&peer) {
                     let size = (notice.len(), is_about_changes(&notice, true));
-                    self.send(n, to, size, Happening::Told { from: n, to, notice });
+                    self.send(n, to, size, Happening::Notice { from: n, to, notice });
                 }
             }
             Output::Ask { ask, peer, request, .. } => {
@@ -461,7 +461,7 @@ impl Network {
         for notice in [Notice::Hello(hello), Notice::Follow(Follow { live: true, standings })] {
             let notice = notice.encode();
             let size = (notice.len(), false);
-            self.send(n, to, size, Happening::Told { from: n, to, notice });
+            self.send(n, to, size, Happening::Notice { from: n, to, notice });
         }
     }
 }

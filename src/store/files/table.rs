@@ -33,7 +33,7 @@ files! {
         "DoT, DoH and DoQ use another key, so clients have to trust a new certificate";
     ANCHORS = "anchors" Choice Framed(*b"djdnsan1"), Always, "the trusted pages",
         "Page names do not resolve, and only names under public top-level domains are forwarded. `djdns page join NAME PAGE-ID` trusts a page again";
-    WISHES = "wishes" Choice Framed(*b"djdnswi1"), Always, "the follow settings",
+    FOLLOW_POLICIES = "wishes" Choice Framed(*b"djdnswi1"), Always, "the follow settings",
         "Every page is followed live and without limits, until you run `djdns page follow` again";
     HISTORY = "history" Choice Framed(*b"djdnshi1"), Always, "the settings for history",
         "No log is shortened. `djdns page follow PAGE --history` sets what a page keeps";

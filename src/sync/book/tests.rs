@@ -39,8 +39,8 @@ fn by(how: How) -> Source {
     Source { how, teller: None }
 }
 
-fn told_by(teller: u32) -> Source {
-    Source { how: How::Exchange, teller: Some(key(teller)) }
+fn introduced_by(introducer: u32) -> Source {
+    Source { how: How::Exchange, teller: Some(key(introducer)) }
 }
 
 fn book() -> Book {
@@ -154,10 +154,10 @@ fn connections_are_spread_over_methods_and_networks() {
 fn sources_are_limited_and_liars_avoided() {
     let mut book = book();
     for bogus in bogus() {
-        book.hear(bogus, told_by(666), NOW);
+        book.hear(bogus, introduced_by(666), NOW);
     }
     assert_eq!(book.len(), BOOK_HEARD_PER_TELLER_MAX);
-    assert_eq!(book.hear(&beacon(1, "10.0.0.1:1"), told_by(5), NOW), BeaconOutcome::New);
+    assert_eq!(book.hear(&beacon(1, "10.0.0.1:1"), introduced_by(5), NOW), BeaconOutcome::New);
     let chosen = keys(&book.candidates(&[], 2, NOW));
     assert!(chosen.contains(&Some(key(1))), "{chosen:?}");
     book.lied(key(1), "a seal that is forged", NOW);
@@ -348,7 +348,7 @@ fn only_valid_beacons_of_reached_nodes_are_passed_on() {
 fn files_round_trip_and_malformed_ones_are_refused() {
     let mut book = book();
     met(&mut book, 1, "10.0.0.1:1", How::Lan);
-    book.hear(&beacon(2, "[2001:db8::1]:1"), told_by(1), NOW);
+    book.hear(&beacon(2, "[2001:db8::1]:1"), introduced_by(1), NOW);
     book.hear_place(at("10.0.0.9:9"), How::Told);
     book.lied(key(3), "it forged a seal", NOW);
     let bytes = book.write();
@@ -383,11 +383,11 @@ fn a_full_book_fits_its_file() {
 }
 
 /// Adds invented nodes by one discovery method.
-fn invent(book: &mut Book, way: How, tellers: u32, order: u64, times: u64) {
+fn invent(book: &mut Book, way: How, introducers: u32, order: u64, times: u64) {
     // A few hundred beacons are enough, because evicted ones count as new again.
     for n in 0..times {
         let bogus = &bogus()[(n.wrapping_mul(order | 1) % bogus().len() as u64) as usize];
-        let teller = (way == How::Exchange).then(|| teller(n as u32 % tellers));
+        let teller = (way == How::Exchange).then(|| introducer(n as u32 % introducers));
         book.hear(bogus, Source { how: way, teller }, later(n));
         if n % 100 == 0 {
             book.failed(Some(&bogus.key()), &[], later(n));
@@ -396,13 +396,13 @@ fn invent(book: &mut Book, way: How, tellers: u32, order: u64, times: u64) {
 }
 
 /// Keys of peers that pass on beacons, created once.
-fn teller(n: u32) -> PublicKey {
+fn introducer(n: u32) -> PublicKey {
     static KEYS: OnceLock<Vec<PublicKey>> = OnceLock::new();
     KEYS.get_or_init(|| (0..50).map(|n| key(5000 + n)).collect())[n as usize]
 }
 
 /// Adds honest nodes, then invented ones by one discovery method, and checks that the honest ones remain.
-fn check_inventions(seed: u64, way: How, tellers: u32, order: u64, times: u64) {
+fn check_inventions(seed: u64, way: How, introducers: u32, order: u64, times: u64) {
     let mut book = Book::new(key(0), seed);
     let ways = [How::Lan, How::Broadcast, How::Exchange, How::Page, How::Dht, How::Told];
     let address = |n: u32| format!("192.{n}.2.1:1");
@@ -413,7 +413,7 @@ fn check_inventions(seed: u64, way: How, tellers: u32, order: u64, times: u64) {
     for n in 13..=22 {
         book.hear(&beacon(n, &address(n)), by(others[n as usize % others.len()]), NOW);
     }
-    invent(&mut book, way, tellers, order, times);
+    invent(&mut book, way, introducers, order, times);
     for n in 1..=22 {
         assert!(book.get(&key(n)).is_some(), "{n} was pushed out");
     }
@@ -439,10 +439,10 @@ proptest! {
     fn invented_nodes_evict_no_honest_ones(
         seed in any::<u64>(),
         way in prop::sample::select(vec![How::Lan, How::Broadcast, How::Exchange, How::Page, How::Dht]),
-        tellers in 1u32..50,
+        introducers in 1u32..50,
         order in any::<u64>(),
     ) {
-        check_inventions(seed, way, tellers, order, 1000);
+        check_inventions(seed, way, introducers, order, 1000);
     }
 
     #[test]

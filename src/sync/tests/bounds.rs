@@ -112,25 +112,25 @@ fn reconnecting_does_not_restore_credit() {
     let house = &mut town.houses[0];
     let peer = node_key(1).public();
     let mut ticks = 0;
-    let mut tell = |input| {
+    let mut feed = |input| {
         ticks += 10;
         let now = crate::sync::Moment { unix: BEGIN, ticks };
         house.sync.handle(now, input, &house.shelf)
     };
     let mut visit = |is_honest: bool| {
         let joined = Input::Joined { peer, address: address(1), outbound: false };
-        let outputs = tell(joined);
+        let outputs = feed(joined);
         let is_let_in =
             !outputs.iter().any(|output| matches!(output, crate::sync::Output::Close { .. }));
         let mut outputs = Vec::new();
         if !is_honest {
-            outputs = tell(Input::Misbehaved { peer, what: "too many requests".to_owned() });
+            outputs = feed(Input::Misbehaved { peer, what: "too many requests".to_owned() });
         }
-        tell(Input::Left { peer });
-        let is_told = |output: &crate::sync::Output| {
+        feed(Input::Left { peer });
+        let is_expected = |output: &crate::sync::Output| {
             matches!(output, crate::sync::Output::Event(Event::LetGo { .. }))
         };
-        (is_let_in, outputs.iter().any(is_told))
+        (is_let_in, outputs.iter().any(is_expected))
     };
     for _ in 0..10 {
         assert_eq!(visit(true), (true, false));
@@ -152,11 +152,11 @@ fn the_engine_is_deterministic() {
         town.lost = 20;
         town.mesh();
         town.run(60_000);
-        let told: Vec<(usize, usize)> =
+        let traffic: Vec<(usize, usize)> =
             town.houses.iter().map(|house| (house.sent_notice_bytes, house.asked)).collect();
         let events: Vec<Vec<Event>> =
             town.houses.iter().map(|house| house.events.clone()).collect();
-        (told, events)
+        (traffic, events)
     };
     assert_eq!(run(), run());
 }

@@ -75,11 +75,11 @@ fn idle_pages_cost_little() {
     let before: Vec<(usize, usize)> =
         town.houses.iter().map(|house| (house.sent_notice_bytes, house.asked)).collect();
     town.run(3_600_000);
-    for (house, (told, asked)) in town.houses.iter().zip(before) {
+    for (house, (sent, asked)) in town.houses.iter().zip(before) {
         assert!(
-            house.sent_notice_bytes - told <= 60 * 16,
+            house.sent_notice_bytes - sent <= 60 * 16,
             "{} bytes",
-            house.sent_notice_bytes - told
+            house.sent_notice_bytes - sent
         );
         assert!(house.asked - asked <= 6, "{} requests", house.asked - asked);
     }
@@ -183,13 +183,13 @@ fn peers_that_do_not_follow_get_no_news() {
     town.line();
     town.join(0, 2);
     town.run(5000);
-    let told = town.houses[0].sent_notice_bytes;
-    let wish = Wish { pace: Pace::Paused, bytes_max: None, bytes_per_second_max: None };
-    town.input(2, Input::Wish { page: id, wish });
+    let sent = town.houses[0].sent_notice_bytes;
+    let policy = Wish { pace: Pace::Paused, bytes_max: None, bytes_per_second_max: None };
+    town.input(2, Input::Wish { page: id, wish: policy });
     town.run(1000);
     say(&mut town, 0, &proposal(&page, 0, 0, "brick", 9));
     town.run(5000);
-    assert_eq!(town.houses[0].sent_notice_bytes, told, "no peer follows the page live");
+    assert_eq!(town.houses[0].sent_notice_bytes, sent, "no peer follows the page live");
     assert!(!is_in(&town, 2, &page, "brick"));
 }
 
@@ -344,10 +344,10 @@ fn pages_are_updated_at_the_chosen_pace() {
     let id = page.page().id();
     let mut town = town(3, 12, &page);
     town.mesh();
-    let wish = |pace| Wish { pace, bytes_max: None, bytes_per_second_max: None };
+    let policy = |pace| Wish { pace, bytes_max: None, bytes_per_second_max: None };
     let often = Pace::Every(Duration::from_secs(600));
-    town.input(1, Input::Wish { page: id, wish: wish(often) });
-    town.input(2, Input::Wish { page: id, wish: wish(Pace::Paused) });
+    town.input(1, Input::Wish { page: id, wish: policy(often) });
+    town.input(2, Input::Wish { page: id, wish: policy(Pace::Paused) });
     town.run(400_000);
     say(&mut town, 0, &proposal(&page, 0, 0, "one", 1));
     say(&mut town, 2, &proposal(&page, 1, 0, "two", 2));
@@ -357,7 +357,7 @@ fn pages_are_updated_at_the_chosen_pace() {
     town.run(800_000);
     assert!(is_in(&town, 1, &page, "one") && is_in(&town, 1, &page, "two"));
     assert!(!is_in(&town, 2, &page, "one"), "it is paused");
-    town.input(2, Input::Wish { page: id, wish: wish(Pace::Live) });
+    town.input(2, Input::Wish { page: id, wish: policy(Pace::Live) });
     town.until(10_000, |town| is_equal(town, &page));
     no_lies(&town);
 }
@@ -498,8 +498,8 @@ fn deferred_statements_follow_their_dependency() {
     town.houses[0].shelf.say(&hosting_after(&page, attested));
     town.input(0, Input::Wake);
     town.houses[0].shelf.attest(&id, &node_key(0), BEGIN);
-    let wish = Wish { pace: Pace::Live, bytes_max: None, bytes_per_second_max: Some(700) };
-    town.input(1, Input::Wish { page: id, wish });
+    let policy = Wish { pace: Pace::Live, bytes_max: None, bytes_per_second_max: Some(700) };
+    town.input(1, Input::Wish { page: id, wish: policy });
     town.join(0, 1);
     town.until(15_000, |town| is_equal(town, &page));
     assert_eq!(town.houses[1].came[&attested], 2, "it came before the presence");

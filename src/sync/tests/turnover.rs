@@ -68,7 +68,7 @@ fn chosen_peers_get_news_first() {
         let notice = Notice::Follow(follow).encode();
         lone.input(Input::Told { peer: node_key(n).public(), notice });
     }
-    let told = |outputs: &[Output]| {
+    let news_in = |outputs: &[Output]| {
         let news = outputs.iter().filter_map(|output| match output {
             Output::Tell { peer, notice } => match Notice::decode(notice) {
                 Ok(Notice::News(news)) => Some((*peer, news)),
@@ -79,7 +79,7 @@ fn chosen_peers_get_news_first() {
         news.collect::<Vec<_>>()
     };
     lone.house.shelf.say(&proposal(&page, 0, 0, "brick", 1));
-    let first = told(&lone.input(Input::Changed { page: id }));
+    let first = news_in(&lone.input(Input::Changed { page: id }));
     assert_eq!(first.len(), NEWS_AT_ONCE);
     for (peer, news) in &first {
         assert!((5..=count).any(|n| node_key(n).public() == *peer), "it is an inbound peer");
@@ -92,7 +92,7 @@ fn chosen_peers_get_news_first() {
     let mut later = Vec::new();
     for _ in 0..40 {
         lone.ticks += NEWS_PAUSE.as_millis() as u64 / 20;
-        later.extend(told(&lone.input(Input::Wake)));
+        later.extend(news_in(&lone.input(Input::Wake)));
     }
     let mut peers: Vec<PublicKey> = later.iter().map(|(peer, _)| *peer).collect();
     let mut expected = [2, 3, 4].map(|n| node_key(n).public());

@@ -103,7 +103,7 @@ impl Cheat {
 fn agents_in_three_homes_work_together() {
     let mut internet = Internet::new();
     let [server, other] = [internet.machine(), internet.machine()];
-    let homes = [(); 3].map(|()| internet.home(1, Router::Usual));
+    let homes = [(); 3].map(|()| internet.home(1, Router::Cone));
     let contacts = [&server, &other].map(|node| format!("\"{}:{PORT}\"", node.address)).join(", ");
     let peers = format!("lan = false\nport-mapping = false\ncontact = [{contacts}]");
     let mut host = Node::start(&server, "lan = false\nport-mapping = false");

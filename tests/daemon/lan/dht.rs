@@ -36,7 +36,7 @@ fn knows(dht: &Machine) -> String {
 fn a_page_is_found_in_another_home() {
     let mut internet = Internet::new();
     let public = internet.machine();
-    let homes = [internet.home(1, Router::Usual), internet.home(1, Router::Usual)];
+    let homes = [internet.home(1, Router::Cone), internet.home(1, Router::Cone)];
     let _neighbour = Node::start(&public, "port-mapping = false");
     let met = format!("lan = false\nport-mapping = false\ncontact = [\"{}\"]", public.address);
     let [ann, ben] = homes.each_ref().map(|home| Node::start(&home.machines[0], &met));
@@ -137,7 +137,7 @@ fn the_dht_is_joined_once_there_is_a_network() {
     let mut internet = Internet::new();
     let dht = internet.machine();
     let _dht = plain_dht(&dht, None);
-    let home = internet.home(1, Router::Usual);
+    let home = internet.home(1, Router::Cone);
     home.machines[0].unplug();
     let node = Node::start(&home.machines[0], &knows(&dht));
     node.types_until(&["peers"], "DHT: not joined");

@@ -79,9 +79,8 @@ fn follow(node: &Node, line: &str) {
 fn five_friends_share_a_page_without_any_setting() {
     let mut internet = Internet::new();
     let dht = PublicDht::start(&mut internet);
-    let homes = FRIENDS.map(|name| {
-        internet.home(1, if name == "eve" { Router::Symmetric } else { Router::Usual })
-    });
+    let homes = FRIENDS
+        .map(|name| internet.home(1, if name == "eve" { Router::Symmetric } else { Router::Cone }));
     let _upnp = Miniupnpd::start(&homes[2], Offer::All);
     let nodes = homes.each_ref().map(|home| laptop(home, &dht));
     let [ann, ben, cleo, _, eve] = &nodes;
@@ -135,7 +134,7 @@ fn five_friends_share_a_page_without_any_setting() {
 fn two_closed_homes_meet_within_a_minute() {
     let mut internet = Internet::new();
     let dht = PublicDht::start(&mut internet);
-    let homes = [(); 2].map(|()| internet.home(1, Router::Usual));
+    let homes = [(); 2].map(|()| internet.home(1, Router::Cone));
     let [ann, ben] = homes.each_ref().map(|home| laptop(home, &dht));
     found_alone(&ann);
     follow(&ben, &invitation(&ann));
@@ -151,7 +150,7 @@ fn two_closed_homes_meet_within_a_minute() {
 fn a_configured_contact_is_rung() {
     let mut internet = Internet::new();
     let dht = PublicDht::start(&mut internet);
-    let homes = [(); 2].map(|()| internet.home(1, Router::Usual));
+    let homes = [(); 2].map(|()| internet.home(1, Router::Cone));
     let [mut ann, mut ben] = homes.each_ref().map(|home| laptop(home, &dht));
     for node in [&ann, &ben] {
         found_alone(node);
@@ -179,7 +178,7 @@ fn a_configured_contact_is_rung() {
 fn an_invitation_works_while_its_author_is_off() {
     let mut internet = Internet::new();
     let dht = PublicDht::start(&mut internet);
-    let homes = [(); 3].map(|()| internet.home(1, Router::Usual));
+    let homes = [(); 3].map(|()| internet.home(1, Router::Cone));
     let [mut ann, ben, cleo] = homes.each_ref().map(|home| laptop(home, &dht));
     found_alone(&ann);
     let line = invitation(&ann);
@@ -195,7 +194,7 @@ fn an_invitation_works_while_its_author_is_off() {
 fn a_node_enters_the_dht_only_for_its_user() {
     let mut internet = Internet::new();
     let dht = PublicDht::start(&mut internet);
-    let homes = [(); 4].map(|()| internet.home(1, Router::Usual));
+    let homes = [(); 4].map(|()| internet.home(1, Router::Cone));
     let start = |n: usize, settings, options| {
         Node::start_with_resolver(&homes[n].machines[0], &dht, settings, options)
     };

@@ -47,8 +47,7 @@ fn hosts(node: &Node) -> usize {
 fn five_friends_found_a_page_as_documented() {
     let mut internet = Internet::new();
     let dht = PublicDht::start(&mut internet);
-    let homes: BTreeMap<&str, _> =
-        PEOPLE.map(|name| (name, internet.home(1, Router::Usual))).into();
+    let homes: BTreeMap<&str, _> = PEOPLE.map(|name| (name, internet.home(1, Router::Cone))).into();
     let mut story = Story::default();
     for (name, home) in &homes {
         let mut node = Node::with_clock(&home.machines[0]);

@@ -49,7 +49,7 @@ fn mirror(machine: &Machine) -> SocketAddr {
 fn routers_show_one_port_or_several() {
     let mut internet = Internet::new();
     let servers = [internet.machine(), internet.machine()];
-    for kind in [Router::Usual, Router::Symmetric] {
+    for kind in [Router::Cone, Router::Symmetric] {
         let home = internet.home(1, kind);
         let mirrors = [mirror(&servers[0]), mirror(&servers[1])];
         let seen = home.machines[0].spawn(move || {
@@ -66,7 +66,7 @@ fn routers_show_one_port_or_several() {
         let seen = seen.join().expect("it ends");
         assert_eq!(seen.map(|address| address.ip()), [IpAddr::from(home.address()); 2]);
         match kind {
-            Router::Usual => assert_eq!(seen.map(|address| address.port()), [PORT; 2]),
+            Router::Cone => assert_eq!(seen.map(|address| address.port()), [PORT; 2]),
             Router::Symmetric => assert_ne!(seen[0], seen[1]),
         }
     }
@@ -86,8 +86,8 @@ fn routers_show_one_port_or_several() {
 fn two_homes_meet_through_a_neighbour() {
     let mut internet = Internet::new();
     let server = internet.machine();
-    let homes = [internet.home(1, Router::Usual), internet.home(1, Router::Usual)];
-    let hotel = internet.home(1, Router::Usual);
+    let homes = [internet.home(1, Router::Cone), internet.home(1, Router::Cone)];
+    let hotel = internet.home(1, Router::Cone);
     let mut common = Node::start(&server, &knowing(&[]));
     let [mut ann, ben] =
         homes.each_ref().map(|home| Node::start(&home.machines[0], &knowing(&[&server])));
@@ -121,7 +121,7 @@ fn two_homes_meet_through_a_neighbour() {
 fn a_symmetric_router_is_named() {
     let mut internet = Internet::new();
     let servers = [internet.machine(), internet.machine()];
-    let homes = [internet.home(1, Router::Usual), internet.home(1, Router::Symmetric)];
+    let homes = [internet.home(1, Router::Cone), internet.home(1, Router::Symmetric)];
     let settings = format!("{}\nrelay = false", knowing(&[]));
     let _common = servers.each_ref().map(|server| Node::start(server, &settings));
     let contacts = knowing(&[&servers[0], &servers[1]]);

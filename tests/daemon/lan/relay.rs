@@ -71,7 +71,7 @@ fn pass_song(from: &Node, to: &Node, bytes: usize) {
 fn everything_works_through_a_stranger() {
     let mut internet = Internet::new();
     let server = internet.machine();
-    let homes = [Router::Usual, Router::Symmetric].map(|kind| internet.home(1, kind));
+    let homes = [Router::Cone, Router::Symmetric].map(|kind| internet.home(1, kind));
     ip(&homes[1].machines[0], "ip link set eth0 mtu 1280");
     let stranger = start(&server, "relay-stranger-pair-rate = \"200K\"");
     let nodes = homes.each_ref().map(|home| start(&home.machines[0], &contacts([&server])));

@@ -77,7 +77,7 @@ fn for_each(offers: &[Offer], test: impl Fn(Offer) + Sync) {
 fn a_mapping_lasts_through_a_router_restart() {
     for_each(&[Offer::Upnp, Offer::Pcp, Offer::NatPmp], |offer| {
         let mut internet = Internet::new();
-        let (home, outside) = (internet.home(1, Router::Usual), internet.machine());
+        let (home, outside) = (internet.home(1, Router::Cone), internet.machine());
         let router = Miniupnpd::start(&home, offer);
         let mut node = Node::start(&home.machines[0], MAPPING);
         let address = mapped(&node, &home);
@@ -100,7 +100,7 @@ fn a_mapping_lasts_through_a_router_restart() {
 fn a_second_machine_keeps_its_external_port() {
     for_each(&[Offer::Upnp, Offer::Pcp], |offer| {
         let mut internet = Internet::new();
-        let home = internet.home(2, Router::Usual);
+        let home = internet.home(2, Router::Cone);
         let _router = Miniupnpd::start(&home, offer);
         let mut first = Node::start(&home.machines[0], MAPPING);
         assert_eq!(mapped(&first, &home).port(), PORT);
@@ -122,7 +122,7 @@ fn a_second_machine_keeps_its_external_port() {
 fn a_providers_nat_is_named_in_plain_words() {
     for_each(&[Offer::All, Offer::Upnp], |offer| {
         let mut internet = Internet::new();
-        let home = internet.home(1, Router::Usual);
+        let home = internet.home(1, Router::Cone);
         let _router = Miniupnpd::start_without_address(&home, offer);
         let node = Node::start(&home.machines[0], MAPPING);
         let said = node.types_until(&["peers"], "provider's NAT") + &node.types(&["status"]);
@@ -136,7 +136,7 @@ fn a_providers_nat_is_named_in_plain_words() {
 fn a_pinhole_is_opened_for_the_stable_address() {
     for_each(&[Offer::Upnp, Offer::Pcp], |offer| {
         let mut internet = Internet::new();
-        let home = internet.home(1, Router::Usual);
+        let home = internet.home(1, Router::Cone);
         let machine = &home.machines[0];
         home.router.ip("address add 2001:db8:0::1/64 dev eth0 nodad");
         home.router.ip("address add 2001:db8:1::1/64 dev bridge nodad");
@@ -165,7 +165,7 @@ fn a_pinhole_is_opened_for_the_stable_address() {
 #[test]
 fn a_network_that_comes_late_is_used() {
     let mut internet = Internet::new();
-    let home = internet.home(2, Router::Usual);
+    let home = internet.home(2, Router::Cone);
     let _router = Miniupnpd::start(&home, Offer::All);
     let [late, neighbour] = &home.machines[..] else { panic!("two machines") };
     late.ip("link set eth0 down");
@@ -242,7 +242,7 @@ fn polling_notices_an_unannounced_restart() {
     }
     for_each(&[Offer::Pcp, Offer::NatPmp], |offer| {
         let mut internet = Internet::new();
-        let home = internet.home(1, Router::Usual);
+        let home = internet.home(1, Router::Cone);
         let router = Miniupnpd::start(&home, offer);
         router.drop_announcements();
         let node = Node::start(&home.machines[0], MAPPING);

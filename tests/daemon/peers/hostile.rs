@@ -279,7 +279,12 @@ fn hostile_peers_are_named_and_limited() {
     assert!(hoarders.iter().chain(&slow).all(Siege::goes_on));
     let (_, peak) = town.resident();
     let grown = peak.saturating_sub(before);
-    assert!(grown < room(), "{} MiB more than before, and {} may be", grown >> 20, room() >> 20);
+    assert!(
+        grown < memory_budget(),
+        "{} MiB more than before, and {} may be",
+        grown >> 20,
+        memory_budget() >> 20
+    );
     assert!(
         grown > HOARDERS * NETWORK_ANSWERS_BYTES_PER_PEER / 2,
         "no answers were hoarded: {grown}"
@@ -294,7 +299,7 @@ fn hostile_peers_are_named_and_limited() {
 }
 
 /// The memory that all limits together allow the attackers of this test.
-fn room() -> usize {
+fn memory_budget() -> usize {
     let hoarder = NETWORK_ANSWERS_BYTES_PER_PEER;
     // Answers under way, requests, statements that are not admitted yet, and notices.
     let each = NETWORK_WINDOW_BYTES as usize

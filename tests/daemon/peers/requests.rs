@@ -59,7 +59,7 @@ fn petitions_for_one_name_add_up() {
 /// G13 accepts: a petition that states no edit, as those of version 0.3.
 /// G13 refuses: such a petition, if it may replace records that its author did not see.
 #[test]
-fn history_tells_what_a_petition_without_edit_changes() {
+fn history_shows_what_a_petition_without_edit_changes() {
     let (one, two) = hosts();
     // This message leaves no room for the edit.
     let message = "x".repeat(REASON_BYTES_MAX);

@@ -42,8 +42,8 @@ fn secondaries_are_notified_and_may_transfer() {
     let (daemon, config) = start(&home, &mirror);
     let mut message = [0; 2048];
     let len = mirror.recv(&mut message).expect("it is told");
-    let told = tsig::take(&message[..len]).expect("well formed").expect("it is signed");
-    assert_eq!(told.check(&key(), &[], system::now()), Ok(()));
+    let signature = tsig::take(&message[..len]).expect("well formed").expect("it is signed");
+    assert_eq!(signature.check(&key(), &[], system::now()), Ok(()));
     assert_eq!(message[2] >> 3, 4, "NOTIFY");
     let page = Name::parse("ff.ct").expect("a name");
     let rcode = |request: Vec<u8>| messages(daemon.dns(), &request, 2)[0][3] & 15;
@@ -81,8 +81,8 @@ fn secondaries_are_notified_and_may_transfer() {
 /// Answers as the secondary of one page until it was notified of all four pages of the demonstration.
 fn answer_as_mirror_of(page: &str, mirror: &UdpSocket) {
     let key = Arc::new(key());
-    let mut told = BTreeSet::new();
-    while told.len() < 4 {
+    let mut notified = BTreeSet::new();
+    while notified.len() < 4 {
         let mut message = [0; 2048];
         let (len, daemon) = mirror.recv_from(&mut message).expect("it is told");
         let asked = tsig::take(&message[..len]).expect("well formed").expect("it is signed");
@@ -92,7 +92,7 @@ fn answer_as_mirror_of(page: &str, mirror: &UdpSocket) {
         (answer[2], answer[3]) = (answer[2] | 0x80, if name == page { 0 } else { 9 });
         asked.signer(key.clone()).sign(&mut answer, system::now());
         mirror.send_to(&answer, daemon).expect("loopback");
-        told.insert(name);
+        notified.insert(name);
     }
 }
 

@@ -20,7 +20,7 @@ pub fn find(client: &Client, paths: &[PathBuf]) -> Result<Vec<TaggedFile>> {
     let (mut progress, count) = (client.progress(), files.len() as u64);
     let (mut found, mut errors) = (Vec::new(), Vec::new());
     for (n, Candidate { path, is_named }) in files.into_iter().enumerate() {
-        progress.tell("reading tags", n as u64, count);
+        progress.update("reading tags", n as u64, count);
         match tags::read(&path) {
             Ok(tags) => found.push(TaggedFile { path, tags }),
             Err(Refusal::Unsupported(why)) if !is_named => left_out.push((path, why)),

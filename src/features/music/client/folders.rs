@@ -114,7 +114,7 @@ pub fn group(
     }
     let (mut found, mut progress, count) = (Found::default(), client.progress(), folders.len());
     for (n, (path, mut folder)) in folders.into_iter().enumerate() {
-        progress.tell("finding albums", n as u64, count as u64);
+        progress.update("finding albums", n as u64, count as u64);
         folder.read_others(&path);
         let name = tags::plain(&name_of(&path));
         let is_album =

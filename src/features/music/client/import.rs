@@ -84,7 +84,7 @@ impl Import {
                 break;
             }
             at += length;
-            progress.tell(if self.dry_run { "hashing" } else { "storing" }, at, size);
+            progress.update(if self.dry_run { "hashing" } else { "storing" }, at, size);
         }
         let digested =
             digester.finish().ok_or_else(|| ClientError::refused("the file is empty"))?;

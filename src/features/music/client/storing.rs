@@ -56,7 +56,7 @@ pub fn recognize(client: &mut Client, found: &mut Found, listed: &[ListedAlbum])
         let key = (title_key(&file.track.album), file.track.size);
         let Some(tracks) = known.get(&key).filter(|_| titles.contains(&key.0)) else { continue };
         if !file.is_added {
-            progress.tell("comparing files", file.source as u64, found.sources.len() as u64);
+            progress.update("comparing files", file.source as u64, found.sources.len() as u64);
             if let Ok(stored) = hasher.file(client, &found.sources[file.source].path) {
                 set_hashes(&mut file.track, stored);
             }
@@ -82,7 +82,7 @@ pub fn store_files(client: &mut Client, found: &mut Found, dry_run: bool) -> Res
             name_tracks(client, files, number, count);
         }
         for file in files.iter_mut().filter(|file| file.is_added) {
-            progress.tell(&format!("{task} albums"), done, total);
+            progress.update(&format!("{task} albums"), done, total);
             let stored = import.file(client, &found.sources[file.source].path)?;
             done += stored.size;
             set_hashes(&mut file.track, stored);
@@ -127,7 +127,7 @@ pub fn store_covers(
         if album.cover.is_some() && !*has_first_track {
             continue;
         }
-        progress.tell("reading covers", n, count);
+        progress.update("reading covers", n, count);
         let files = groups.iter().flat_map(|group| &found.groups[*group]);
         let sources = files.filter(|file| file.is_added).map(|file| &found.sources[file.source]);
         let Some(bytes) = picture(client, &sources.collect::<Vec<_>>()) else { continue };

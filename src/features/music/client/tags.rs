@@ -191,7 +191,7 @@ pub fn picture_type(bytes: &[u8]) -> Option<&'static str> {
 }
 
 /// Reads the picture of an album from its folder. Says why one is not used.
-pub fn picture_in(folder: &Path, tell: &dyn Fn(String)) -> Option<Vec<u8>> {
+pub fn picture_in(folder: &Path, warn: &dyn Fn(String)) -> Option<Vec<u8>> {
     const NAMES: [&str; 4] = ["cover", "folder", "front", "album"];
     const ENDINGS: [&str; 7] = ["jpg", "jpeg", "png", "gif", "webp", "svg", "bmp"];
     let lower =
@@ -213,7 +213,7 @@ pub fn picture_in(folder: &Path, tell: &dyn Fn(String)) -> Option<Vec<u8>> {
             Some(_) if bytes.len() > CONTENT_PICTURE_BYTES_MAX => "it is larger than 16 MiB",
             Some(_) => return Some(bytes),
         };
-        tell(format!("the picture {} is not used: {why}", path.display()));
+        warn(format!("the picture {} is not used: {why}", path.display()));
         None
     })
 }

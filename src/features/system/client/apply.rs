@@ -7,7 +7,7 @@ use super::{
     detect::{Governor, RESOLV_CONF, Sight, detect, nameservers},
     files::{Root, Thing},
     managers::plan,
-    plan::{HEAD, Plan, Wish},
+    plan::{DesiredSetup, HEAD, Plan},
     record::{Change, FileState, Phase, RECORD, RECORD_DIR, Record},
 };
 use crate::client::{ClientError, Result};
@@ -47,16 +47,16 @@ fn held(root: &Root) -> Result<Option<Record>> {
 }
 
 /// Plans the changes for [`enable`], from the machine's state without djdns.
-pub fn planned(root: &Root, wish: &Wish) -> Result<(Record, Plan)> {
+pub fn planned(root: &Root, desired: &DesiredSetup) -> Result<(Record, Plan)> {
     let held = held(root)?;
     let sight = Sight::new(root, held.as_ref());
     let found = detect(root, &sight)?;
-    let plan = plan(&found, &sight, wish)?;
+    let plan = plan(&found, &sight, desired)?;
     let mut record = Record {
         version: 1,
         phase: Phase::Enabling,
         manager: found.manager.name().to_owned(),
-        wish: wish.clone(),
+        desired: desired.clone(),
         paused_until: None,
         changes: Vec::new(),
         directories: held.as_ref().map_or(Vec::new(), |held| held.directories.clone()),
@@ -80,12 +80,12 @@ pub fn planned(root: &Root, wish: &Wish) -> Result<(Record, Plan)> {
 ///
 /// # Errors
 /// When a file was edited since, with the difference; or when a file cannot be read or written.
-pub fn enable(root: &Root, wish: &Wish, force: bool, run: Run) -> Result<Done> {
-    let (mut record, plan) = planned(root, wish)?;
+pub fn enable(root: &Root, desired: &DesiredSetup, force: bool, run: Run) -> Result<Done> {
+    let (mut record, plan) = planned(root, desired)?;
     if let Some(mut held) = held(root)? {
         refuse_edits(root, &held, force)?;
-        let same =
-            (held.phase, &held.wish, &held.changes) == (Phase::Enabled, wish, &record.changes);
+        let same = (held.phase, &held.desired, &held.changes)
+            == (Phase::Enabled, desired, &record.changes);
         if same
             && held.paused_until.is_none()
             && held.edits(root)?.is_empty()
@@ -185,7 +185,7 @@ pub enum Due {
     Later(u64),
     /// Call [`enable`]: a pause is over, a change was interrupted, or a program replaced
     /// `/etc/resolv.conf`.
-    Enable(Wish),
+    Enable(DesiredSetup),
 }
 
 /// Finds the next step in the record.
@@ -193,8 +193,8 @@ pub fn due(root: &Root, now: u64) -> Result<Due> {
     let Some(held) = Record::load(root)? else { return Ok(Due::Nothing) };
     Ok(match (held.phase, held.paused_until) {
         (_, Some(until)) if until > now => Due::Later(until),
-        (_, Some(_)) | (Phase::Enabling, None) => Due::Enable(held.wish),
-        _ if rewritten(root, &held)?.is_some() => Due::Enable(held.wish),
+        (_, Some(_)) | (Phase::Enabling, None) => Due::Enable(held.desired),
+        _ if rewritten(root, &held)?.is_some() => Due::Enable(held.desired),
         _ => Due::Nothing,
     })
 }
@@ -223,7 +223,7 @@ fn rewritten(root: &Root, held: &Record) -> Result<Option<Thing>> {
     let Thing::File { content, .. } = &now else { return Ok(None) };
     let text = String::from_utf8_lossy(&content.bytes()).into_owned();
     let own: Vec<String> =
-        held.wish.addresses.iter().map(|address| address.ip().to_string()).collect();
+        held.desired.addresses.iter().map(|address| address.ip().to_string()).collect();
     let others = nameservers(&text).iter().any(|server| !own.iter().any(|own| own == server));
     Ok((others && !text.contains(HEAD)).then_some(now))
 }

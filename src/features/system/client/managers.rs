@@ -5,7 +5,7 @@
 use super::{
     detect::{Governor, RESOLV_CONF, ResolverSetup, Sight},
     network_manager, plain,
-    plan::{HEAD, Plan, Wish},
+    plan::{DesiredSetup, HEAD, Plan},
     resolvconf, resolved,
 };
 use crate::client::{ClientError, Result};
@@ -14,23 +14,23 @@ use crate::client::{ClientError, Result};
 ///
 /// # Errors
 /// When the machine does not support the options, with an alternative.
-pub fn plan(found: &ResolverSetup, sight: &Sight, wish: &Wish) -> Result<Plan> {
-    if wish.split && wish.domains.is_empty() {
+pub fn plan(found: &ResolverSetup, sight: &Sight, desired: &DesiredSetup) -> Result<Plan> {
+    if desired.split && desired.domains.is_empty() {
         return Err(ClientError::refused(
             "the domains of your pages are not known. Start the daemon, or name them with --domain",
         ));
     }
     let mut plan = match found.manager {
-        Governor::Resolved => resolved::plan(found, wish),
-        manager if wish.split => Err(no_split(manager)),
-        Governor::NetworkManager => network_manager::plan(found, wish),
-        Governor::Resolvconf => resolvconf::plan_parts(sight, wish),
-        Governor::Openresolv => resolvconf::plan_settings(sight, wish),
-        Governor::Plain => plain::plan(found, wish),
+        Governor::Resolved => resolved::plan(found, desired),
+        manager if desired.split => Err(no_split(manager)),
+        Governor::NetworkManager => network_manager::plan(found, desired),
+        Governor::Resolvconf => resolvconf::plan_parts(sight, desired),
+        Governor::Openresolv => resolvconf::plan_settings(sight, desired),
+        Governor::Plain => plain::plan(found, desired),
     }?;
     if found.resolved_beside {
         // systemd-resolved would treat the server in resolv.conf as one of several.
-        let mut beside = resolved::plan(found, wish)?;
+        let mut beside = resolved::plan(found, desired)?;
         beside.notes.clear();
         plan.files.append(&mut beside.files);
         plan.commands.append(&mut beside.commands);
@@ -50,7 +50,7 @@ pub fn plan(found: &ResolverSetup, sight: &Sight, wish: &Wish) -> Result<Plan> {
     } else if touches && found.container {
         plan.note("this is a container, and its next start may restore the old resolv.conf");
     }
-    unbound(found, wish, &mut plan);
+    unbound(found, desired, &mut plan);
     Ok(plan)
 }
 
@@ -66,12 +66,15 @@ fn no_split(manager: Governor) -> ClientError {
 }
 
 /// Exempts names of pages from Unbound's validation, since they are not signed by DNSSEC.
-fn unbound(found: &ResolverSetup, wish: &Wish, plan: &mut Plan) {
-    if !found.unbound || wish.domains.is_empty() {
+fn unbound(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut Plan) {
+    if !found.unbound || desired.domains.is_empty() {
         return;
     }
-    let lines: String =
-        wish.domains.iter().map(|domain| format!("    domain-insecure: \"{domain}\"\n")).collect();
+    let lines: String = desired
+        .domains
+        .iter()
+        .map(|domain| format!("    domain-insecure: \"{domain}\"\n"))
+        .collect();
     if found.unbound_parts {
         let path = "/etc/unbound/unbound.conf.d/djdns.conf";
         plan.put(path, format!("{HEAD}server:\n{lines}"));

@@ -9,17 +9,17 @@
 use super::{
     detect::ResolverSetup,
     plain,
-    plan::{HEAD, Plan, Wish},
+    plan::{DesiredSetup, HEAD, Plan},
 };
 use crate::client::Result;
 
 const DROP_INS: &str = "/etc/NetworkManager/conf.d";
 
-pub fn plan(found: &ResolverSetup, wish: &Wish) -> Result<Plan> {
+pub fn plan(found: &ResolverSetup, desired: &DesiredSetup) -> Result<Plan> {
     let mut plan = Plan::default();
     let path = format!("{DROP_INS}/{}", found.network_manager_part);
     plan.put(&path, format!("{HEAD}[main]\ndns=none\n"));
-    plain::replace(found, wish, &mut plan)?;
+    plain::replace(found, desired, &mut plan)?;
     // NetworkManager applies the setting only after a reload.
     plan.run("nmcli general reload");
     if found.network_manager_dns.as_deref() == Some("dnsmasq") {

@@ -2,16 +2,16 @@
 
 use super::{
     detect::{RESOLV_CONF, ResolverSetup, nameservers},
-    plan::{HEAD, Plan, Wish},
+    plan::{DesiredSetup, HEAD, Plan},
 };
 use crate::client::Result;
 
 /// A copy of the old file, from which djdns also reads the network's servers.
 pub const KEPT: &str = "/etc/resolv.conf.before-djdns";
 
-pub fn plan(found: &ResolverSetup, wish: &Wish) -> Result<Plan> {
+pub fn plan(found: &ResolverSetup, desired: &DesiredSetup) -> Result<Plan> {
     let mut plan = Plan::default();
-    replace(found, wish, &mut plan)?;
+    replace(found, desired, &mut plan)?;
     if found.wsl {
         plan.note(
             "WSL replaces resolv.conf at every start\n\
@@ -30,12 +30,12 @@ pub fn plan(found: &ResolverSetup, wish: &Wish) -> Result<Plan> {
 }
 
 /// Adds the copy of the old file and the new file to a plan.
-pub fn replace(found: &ResolverSetup, wish: &Wish, plan: &mut Plan) -> Result<()> {
+pub fn replace(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut Plan) -> Result<()> {
     let mut text = HEAD.to_owned();
     for address in nameservers(&found.text) {
         text += &format!("# was: nameserver {address}\n");
     }
-    for address in wish.plain_addresses()? {
+    for address in desired.plain_addresses()? {
         text += &format!("nameserver {address}\n");
     }
     let kept = ["search", "domain", "options", "sortlist"];

@@ -15,7 +15,7 @@ pub const HEAD: &str =
 
 /// The options of `djdns system enable`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Wish {
+pub struct DesiredSetup {
     /// The addresses of djdns.
     pub addresses: Vec<SocketAddr>,
     /// Whether only names below `domains` go to djdns.
@@ -24,7 +24,7 @@ pub struct Wish {
     pub domains: Vec<String>,
 }
 
-impl Wish {
+impl DesiredSetup {
     /// The addresses for `resolv.conf`.
     ///
     /// # Errors

@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use super::plan::Wish;
+use super::plan::DesiredSetup;
 use crate::{
     api::calls,
     client::{
@@ -85,12 +85,13 @@ const BETWEEN: Duration = Duration::from_secs(2);
 const ELSEWHERE: &str = "example.com";
 
 /// Checks that djdns resolves names at each address that the machine will use.
-pub fn check(wish: &Wish) -> Result<()> {
-    wish.addresses.iter().try_for_each(|address| check_one(*address, wish))
+pub fn check(desired: &DesiredSetup) -> Result<()> {
+    desired.addresses.iter().try_for_each(|address| check_one(*address, desired))
 }
 
-fn check_one(address: SocketAddr, wish: &Wish) -> Result<()> {
-    let name = if wish.split { wish.domains.first().map_or("", |name| name) } else { ELSEWHERE };
+fn check_one(address: SocketAddr, desired: &DesiredSetup) -> Result<()> {
+    let name =
+        if desired.split { desired.domains.first().map_or("", |name| name) } else { ELSEWHERE };
     let mut rcode = SERVFAIL;
     for tried in 0..TRIES {
         if tried > 0 {
@@ -121,8 +122,9 @@ fn check_one(address: SocketAddr, wish: &Wish) -> Result<()> {
 ///
 /// # Errors
 /// What the C library says, if it gets no answer.
-pub fn by_system(wish: &Wish) -> Result<(), String> {
-    let name = if wish.split { wish.domains.first().map_or("", |name| name) } else { ELSEWHERE };
+pub fn by_system(desired: &DesiredSetup) -> Result<(), String> {
+    let name =
+        if desired.split { desired.domains.first().map_or("", |name| name) } else { ELSEWHERE };
     let mut last = String::new();
     // The C library has waited for some seconds each time.
     for tried in 0..2 {

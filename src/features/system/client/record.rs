@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use super::{
     files::{Root, Thing},
-    plan::Wish,
+    plan::DesiredSetup,
 };
 use crate::client::{ClientError, Result};
 
@@ -49,7 +49,7 @@ pub struct Record {
     /// The program that managed `/etc/resolv.conf`.
     pub manager: String,
     #[serde(flatten)]
-    pub wish: Wish,
+    pub desired: DesiredSetup,
     /// The end of the pause, in seconds since 1970 (UTC).
     pub paused_until: Option<u64>,
     pub changes: Vec<Change>,

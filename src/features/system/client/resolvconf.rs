@@ -5,7 +5,7 @@
 
 use super::{
     detect::Sight,
-    plan::{HEAD, Plan, Wish},
+    plan::{DesiredSetup, HEAD, Plan},
 };
 use crate::client::Result;
 
@@ -15,10 +15,13 @@ const SETTINGS: &str = "/etc/resolvconf.conf";
 /// The plan for Debian's resolvconf.
 ///
 /// djdns is listed first. The update.d/libc script always appends the servers of the network.
-pub fn plan_parts(sight: &Sight, wish: &Wish) -> Result<Plan> {
+pub fn plan_parts(sight: &Sight, desired: &DesiredSetup) -> Result<Plan> {
     let mut plan = Plan::default();
-    let lines: String =
-        wish.plain_addresses()?.iter().map(|address| format!("nameserver {address}\n")).collect();
+    let lines: String = desired
+        .plain_addresses()?
+        .iter()
+        .map(|address| format!("nameserver {address}\n"))
+        .collect();
     plan.put(PARTS_HEAD, format!("{}{HEAD}{lines}", whole(sight.text(PARTS_HEAD)?)));
     plan.run("resolvconf -u");
     plan.note(
@@ -28,9 +31,10 @@ pub fn plan_parts(sight: &Sight, wish: &Wish) -> Result<Plan> {
 }
 
 /// The plan for openresolv, which lists only local servers if there is one (`resolv_conf_local_only`).
-pub fn plan_settings(sight: &Sight, wish: &Wish) -> Result<Plan> {
+pub fn plan_settings(sight: &Sight, desired: &DesiredSetup) -> Result<Plan> {
     let mut plan = Plan::default();
-    let addresses: Vec<String> = wish.plain_addresses()?.iter().map(ToString::to_string).collect();
+    let addresses: Vec<String> =
+        desired.plain_addresses()?.iter().map(ToString::to_string).collect();
     // A shell reads the file, so the last value counts.
     let line = format!("name_servers=\"{}\"\n", addresses.join(" "));
     plan.put(SETTINGS, format!("{}{HEAD}{line}", whole(sight.text(SETTINGS)?)));

@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 
 use super::{
     detect::ResolverSetup,
-    plan::{HEAD, Plan, Wish},
+    plan::{DesiredSetup, HEAD, Plan},
 };
 use crate::client::{ClientError, Result};
 
@@ -62,15 +62,15 @@ const BUILT_IN: [&str; 33] = [
     "test",
 ];
 
-pub fn plan(found: &ResolverSetup, wish: &Wish) -> Result<Plan> {
+pub fn plan(found: &ResolverSetup, desired: &DesiredSetup) -> Result<Plan> {
     let mut plan = Plan::default();
-    if wish.split {
-        split(found, wish, &mut plan)?;
+    if desired.split {
+        split(found, desired, &mut plan)?;
     } else {
-        whole(found, wish, &mut plan);
+        whole(found, desired, &mut plan);
     }
-    if !wish.domains.is_empty() {
-        plan.put(NEGATIVE, negative(found, wish));
+    if !desired.domains.is_empty() {
+        plan.put(NEGATIVE, negative(found, desired));
     }
     if found.uplink {
         plan.note(
@@ -91,17 +91,17 @@ pub fn plan(found: &ResolverSetup, wish: &Wish) -> Result<Plan> {
 /// traffic has `~.` as well, and then both are asked. So the domains of pages are listed, too: only the
 /// longest match is asked (systemd-resolved.service(8), "Protocols and Routing"). `DNSOverTLS=no`,
 /// because djdns answers without TLS on localhost.
-fn whole(found: &ResolverSetup, wish: &Wish, plan: &mut Plan) {
-    let dnssec = if wish.domains.is_empty() { "DNSSEC=no\n" } else { "" };
+fn whole(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut Plan) {
+    let dnssec = if desired.domains.is_empty() { "DNSSEC=no\n" } else { "" };
     plan.put(
         &format!("{DROP_INS}/{}", found.resolved_part),
         format!(
             "{HEAD}[Resolve]\nDNS=\nDNS={}\nDomains=~. {}\nDNSOverTLS=no\n{dnssec}",
-            servers(wish),
-            routes(wish)
+            servers(desired),
+            routes(desired)
         ),
     );
-    if wish.domains.is_empty() {
+    if desired.domains.is_empty() {
         plan.note(
             "systemd-resolved does not validate DNSSEC now, because the domains of your pages are unknown\n\
                  To keep validation, name them with --domain",
@@ -119,8 +119,8 @@ fn whole(found: &ResolverSetup, wish: &Wish, plan: &mut Plan) {
 /// Sends only names of pages to djdns.
 ///
 /// Before version 258 the servers of all files are one list, so that those of earlier files would be asked as well.
-fn split(found: &ResolverSetup, wish: &Wish, plan: &mut Plan) -> Result<()> {
-    let (servers, routes) = (servers(wish), routes(wish));
+fn split(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut Plan) -> Result<()> {
+    let (servers, routes) = (servers(desired), routes(desired));
     if found.systemd.is_some_and(|version| version >= DELEGATES_SINCE) {
         plan.put(DELEGATE, format!("{HEAD}[Delegate]\nDNS={servers}\nDomains={routes}\n"));
     } else if found.strict {
@@ -140,12 +140,12 @@ fn split(found: &ResolverSetup, wish: &Wish, plan: &mut Plan) -> Result<()> {
     Ok(())
 }
 
-fn servers(wish: &Wish) -> String {
-    wish.addresses.iter().map(server).collect::<Vec<_>>().join(" ")
+fn servers(desired: &DesiredSetup) -> String {
+    desired.addresses.iter().map(server).collect::<Vec<_>>().join(" ")
 }
 
-fn routes(wish: &Wish) -> String {
-    let domains = wish.domains.iter().map(String::as_str).chain([SUFFIX]);
+fn routes(desired: &DesiredSetup) -> String {
+    let domains = desired.domains.iter().map(String::as_str).chain([SUFFIX]);
     domains.map(|domain| format!("~{domain}")).collect::<Vec<_>>().join(" ")
 }
 
@@ -154,11 +154,11 @@ fn server(address: &SocketAddr) -> String {
     if address.port() == 53 { address.ip().to_string() } else { address.to_string() }
 }
 
-fn negative(found: &ResolverSetup, wish: &Wish) -> String {
+fn negative(found: &ResolverSetup, desired: &DesiredSetup) -> String {
     let mut text = format!(
         "; Written by `djdns system enable`: names of pages are signed, but not by DNSSEC.\n{}\n\
          {SUFFIX}\n",
-        wish.domains.join("\n")
+        desired.domains.join("\n")
     );
     if !found.other_negative_anchors {
         text += "; What is taken for unsigned as long as there is no such file:\n";

@@ -109,13 +109,13 @@ pub fn status(root: &Root, now: u64) -> Result<SystemStatus> {
         Some(Phase::Enabling | Phase::Undoing) => SystemState::Interrupted,
     };
     let written = changes.iter().all(|change| change.state == FileState::AsWritten);
-    let wish = held.as_ref().map(|held| &held.wish);
+    let desired = held.as_ref().map(|held| &held.desired);
     let asks_first = |address: &SocketAddr| {
         nameservers.first().is_some_and(|first| *first == address.ip().to_string())
     };
-    let points = wish.is_some_and(|wish| match found.manager {
+    let points = desired.is_some_and(|desired| match found.manager {
         Governor::Resolved => true,
-        _ => wish.addresses.iter().any(asks_first),
+        _ => desired.addresses.iter().any(asks_first),
     });
     let mut status = SystemStatus {
         state,
@@ -127,9 +127,9 @@ pub fn status(root: &Root, now: u64) -> Result<SystemStatus> {
         },
         nameservers,
         points_to_djdns: state == SystemState::Enabled && written && points,
-        split: wish.is_some_and(|wish| wish.split),
-        domains: wish.map_or(Vec::new(), |wish| wish.domains.clone()),
-        addresses: wish.map_or(Vec::new(), |wish| wish.addresses.clone()),
+        split: desired.is_some_and(|desired| desired.split),
+        domains: desired.map_or(Vec::new(), |desired| desired.domains.clone()),
+        addresses: desired.map_or(Vec::new(), |desired| desired.addresses.clone()),
         paused_until: held.as_ref().and_then(|held| held.paused_until),
         changes,
         advice: Vec::new(),

@@ -129,9 +129,9 @@ fn resolvconf_and_openresolv_name_the_servers() {
 
 /// The steps of `djdns system resume`, which a unit runs after a change of the file and at a start.
 fn resume(root: &Root, now: u64) -> bool {
-    let Due::Enable(wish) = apply::due(root, now).unwrap() else { return false };
+    let Due::Enable(desired) = apply::due(root, now).unwrap() else { return false };
     apply::adopt(root).unwrap();
-    apply::enable(root, &wish, false, &mut |_| Vec::new()).unwrap();
+    apply::enable(root, &desired, false, &mut |_| Vec::new()).unwrap();
     true
 }
 
@@ -237,8 +237,8 @@ fn systemd_resolved_beside_a_file_is_changed_too() {
             ("/etc/nsswitch.conf", hosts),
         ]);
         enable_on(&Root::new(dir.path()), false).unwrap();
-        let told = dir.path().join("etc/systemd/resolved.conf.d/zz-djdns.conf").exists();
-        assert_eq!(told, expect, "{hosts}");
+        let is_configured = dir.path().join("etc/systemd/resolved.conf.d/zz-djdns.conf").exists();
+        assert_eq!(is_configured, expect, "{hosts}");
     };
     check("passwd: files\nhosts: files resolve [!UNAVAIL=return] dns\n", true);
     check("hosts: files myhostname dns\n", false);

@@ -63,9 +63,9 @@ fn plain() -> tempfile::TempDir {
     ])
 }
 
-fn wish(split: bool) -> Wish {
+fn desired(split: bool) -> DesiredSetup {
     let addresses = vec![([127, 0, 0, 1], 53).into()];
-    Wish { addresses, split, domains: vec!["ct".to_owned()] }
+    DesiredSetup { addresses, split, domains: vec!["ct".to_owned()] }
 }
 
 /// Every file, link and directory of a machine.
@@ -92,7 +92,7 @@ pub(super) fn picture(dir: &Path) -> BTreeMap<String, String> {
 }
 
 pub(super) fn enable_on(root: &Root, force: bool) -> Result<Done> {
-    apply::enable(root, &wish(false), force, &mut |_| Vec::new())
+    apply::enable(root, &desired(false), force, &mut |_| Vec::new())
 }
 
 pub(super) fn disable_on(root: &Root, force: bool) -> Result<Done> {
@@ -103,9 +103,9 @@ pub(super) fn text(dir: &Path, path: &str) -> String {
     fs::read_to_string(dir.join(path.trim_start_matches('/'))).unwrap()
 }
 
-fn planned(dir: &tempfile::TempDir, wish: &Wish) -> String {
+fn planned(dir: &tempfile::TempDir, desired: &DesiredSetup) -> String {
     let root = Root::new(dir.path());
-    match apply::planned(&root, wish) {
+    match apply::planned(&root, desired) {
         Ok((record, plan)) => SystemPlan::of(&root, &record.manager, &plan).to_string(),
         Err(error) => error.to_string(),
     }
@@ -114,7 +114,7 @@ fn planned(dir: &tempfile::TempDir, wish: &Wish) -> String {
 #[test]
 fn each_manager_gets_its_own_files() {
     let check = |dir: tempfile::TempDir, manager: &str, wanted: &[&str]| {
-        let shown = planned(&dir, &wish(false));
+        let shown = planned(&dir, &desired(false));
         assert!(shown.starts_with(&format!("resolv.conf is managed by {manager}.")), "{shown}");
         for wanted in wanted {
             assert!(shown.contains(wanted), "{wanted}\n--\n{shown}");
@@ -174,7 +174,7 @@ fn each_manager_gets_its_own_files() {
 
 #[test]
 fn only_systemd_resolved_supports_split() {
-    let old = planned(&resolved(), &wish(true));
+    let old = planned(&resolved(), &desired(true));
     assert!(
         old.contains("DNS=\n    DNS=127.0.0.1\n    Domains=~ct ~djdns.alt\n")
             && old.contains("note: systemd before 258"),
@@ -184,15 +184,15 @@ fn only_systemd_resolved_supports_split() {
     let library = new.path().join("usr/lib/systemd/libsystemd-shared-258.2-1.so");
     fs::create_dir_all(library.parent().unwrap()).unwrap();
     fs::write(library, "").unwrap();
-    let new = planned(&new, &wish(true));
+    let new = planned(&new, &desired(true));
     let delegate = "write /etc/systemd/dns-delegate.d/djdns.dns-delegate\n";
     assert!(new.contains(delegate) && new.contains("    [Delegate]\n    DNS=127.0.0.1\n"), "{new}");
     assert!(!new.contains("resolved.conf.d") && !new.contains("note:"), "{new}");
     for dir in [network_manager(), resolvconf(), openresolv(), plain()] {
-        let refused = planned(&dir, &wish(true));
+        let refused = planned(&dir, &desired(true));
         assert!(refused.contains("Leave out --split"), "{refused}");
     }
-    let unknown = Wish { domains: Vec::new(), ..wish(true) };
+    let unknown = DesiredSetup { domains: Vec::new(), ..desired(true) };
     assert!(planned(&resolved(), &unknown).contains("--domain"));
 }
 
@@ -204,7 +204,7 @@ fn the_files_of_djdns_come_last() {
         let at = dir.path().join(other.trim_start_matches('/'));
         fs::create_dir_all(at.parent().unwrap()).unwrap();
         fs::write(at, "").unwrap();
-        let shown = planned(&dir, &wish(false));
+        let shown = planned(&dir, &desired(false));
         assert!(shown.contains(&format!("write {expect}\n")), "{other}: {shown}");
         // The next time its own file is none of the others.
         let root = Root::new(dir.path());
@@ -227,7 +227,7 @@ fn split_needs_a_resolver_that_asks_without_tls() {
         let at = dir.path().join("etc/systemd/resolved.conf");
         fs::create_dir_all(at.parent().unwrap()).unwrap();
         fs::write(at, format!("[Resolve]\nDNSOverTLS={value}\n")).unwrap();
-        let shown = planned(&dir, &wish(true));
+        let shown = planned(&dir, &desired(true));
         assert_eq!(shown.contains("requires TLS"), expect, "{value}: {shown}");
     };
     check("yes", true);
@@ -237,7 +237,7 @@ fn split_needs_a_resolver_that_asks_without_tls() {
 
 #[test]
 fn other_ports_than_53_need_systemd_resolved() {
-    let high = Wish { addresses: vec![([127, 0, 0, 1], 5300).into()], ..wish(false) };
+    let high = DesiredSetup { addresses: vec![([127, 0, 0, 1], 5300).into()], ..desired(false) };
     assert!(planned(&resolved(), &high).contains("DNS=127.0.0.1:5300\n"));
     for dir in [network_manager(), resolvconf(), openresolv(), plain()] {
         assert!(planned(&dir, &high).contains("supports only port 53"));
@@ -253,9 +253,9 @@ fn containers_get_a_warning_about_the_next_start() {
             "551 530 8:1 /var/x/resolv.conf /etc/resolv.conf rw - ext4 /dev/sda1 rw\n",
         ),
     ]);
-    assert!(planned(&mounted, &wish(false)).contains("is a mount point"));
+    assert!(planned(&mounted, &desired(false)).contains("is a mount point"));
     let container = machine(&[("/etc/resolv.conf", "nameserver 192.0.2.1\n"), ("/.dockerenv", "")]);
-    assert!(planned(&container, &wish(false)).contains("this is a container"));
+    assert!(planned(&container, &desired(false)).contains("this is a container"));
 }
 
 #[test]
@@ -362,7 +362,7 @@ fn enabling_with_other_options_keeps_old_files() {
     let root = Root::new(dir.path());
     assert!(!enable_on(&root, false).unwrap().already);
     assert!(enable_on(&root, false).unwrap().already);
-    apply::enable(&root, &wish(true), false, &mut |_| Vec::new()).unwrap();
+    apply::enable(&root, &desired(true), false, &mut |_| Vec::new()).unwrap();
     let drop_in = text(dir.path(), "/etc/systemd/resolved.conf.d/zz-djdns.conf");
     assert!(drop_in.contains("Domains=~ct ~djdns.alt\n") && !drop_in.contains("~."), "{drop_in}");
     let record = Record::load(&root).unwrap().unwrap();
@@ -390,8 +390,8 @@ fn a_pause_restores_old_files_until_it_ends() {
     assert_eq!(apply::due(&root, 899).unwrap(), Due::Later(900));
     let overdue = show::render(&show::status(&root, 900).unwrap());
     assert!(overdue.contains("the pause is over"), "{overdue}");
-    assert_eq!(apply::due(&root, 900).unwrap(), Due::Enable(wish(false)));
-    apply::enable(&root, &wish(false), false, &mut run).unwrap();
+    assert_eq!(apply::due(&root, 900).unwrap(), Due::Enable(desired(false)));
+    apply::enable(&root, &desired(false), false, &mut run).unwrap();
     let status = show::status(&root, 901).unwrap();
     assert!(status.points_to_djdns && status.paused_until.is_none());
     assert_eq!(apply::due(&root, 901).unwrap(), Due::Nothing);
@@ -421,7 +421,7 @@ fn a_failed_command_is_reported_and_can_be_undone() {
     let dir = resolved();
     let (root, before) = (Root::new(dir.path()), picture(dir.path()));
     let mut fails = |_: &[Vec<String>]| vec!["`systemctl` did not run".to_owned()];
-    let done = apply::enable(&root, &wish(false), false, &mut fails).unwrap();
+    let done = apply::enable(&root, &desired(false), false, &mut fails).unwrap();
     assert_eq!(done.failed, ["`systemctl` did not run"]);
     disable_on(&root, false).unwrap();
     assert_eq!(picture(dir.path()), before);
@@ -462,7 +462,7 @@ fn a_server_must_answer_before_it_is_used() {
             server.send_to(&query[..length], from).unwrap();
         }
     });
-    let here = Wish { addresses: vec![at], ..wish(false) };
+    let here = DesiredSetup { addresses: vec![at], ..desired(false) };
     probe::check(&here).unwrap();
     assert!(probe::check(&here).unwrap_err().to_string().contains("--split"));
     answering.join().unwrap();

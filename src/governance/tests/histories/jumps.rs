@@ -8,13 +8,13 @@ use crate::governance::{
 };
 
 /// A history with the statements that its own copy sends.
-struct Told {
+struct Served {
     records: Vec<SealRecord>,
     ladder: CertificateChain,
 }
 
 impl History {
-    fn told(&self) -> Told {
+    fn served(&self) -> Served {
         let mut page = founded();
         let (mut ladder, mut records) = (CertificateChain::new(page.page()), Vec::new());
         for event in &self.events {
@@ -29,19 +29,19 @@ impl History {
                 }
             }
         }
-        Told { records, ladder }
+        Served { records, ladder }
     }
 
     fn snapshot(&self, above: u64) -> Snapshot {
-        let told = self.told();
+        let served = self.served();
         let seal = |id: &Id| -> Option<(Seal, Contents)> {
-            let record = told.records.iter().find(|record| record.seal.id() == *id)?;
+            let record = served.records.iter().find(|record| record.seal.id() == *id)?;
             Some((record.seal.clone(), record.contents.clone()))
         };
         let page = self.page.page();
         Snapshot {
             genesis: page.genesis().encode(),
-            proofs: told.ladder.above(above),
+            proofs: served.ladder.above(above),
             state: page.state().clone(),
             window: Window::gather(page, &seal, &|id| self.find(id)),
         }
@@ -132,8 +132,8 @@ proptest! {
         }
         let (mut jumped, changed) = jump.unwrap();
         for (owner, sets) in away.contents() {
-            let is_told = changed.contains(&owner);
-            prop_assert!(is_told || jumped.ratified(&owner).0 == sets, "{}", owner);
+            let is_reported = changed.contains(&owner);
+            prop_assert!(is_reported || jumped.ratified(&owner).0 == sets, "{}", owner);
         }
         offer(&mut jumped, open(&history.page).iter());
         let mut alice = history.page.clone();
@@ -255,7 +255,7 @@ fn a_window_gives_back_the_past() {
     let read = read.unwrap();
     assert_eq!((&read.proofs, &read.window), (&snapshot.proofs, &snapshot.window));
     let jumped = Governance::from_snapshot(&read).unwrap();
-    let times: Vec<u64> = history.told().records.iter().map(|record| record.seal.time).collect();
+    let times: Vec<u64> = history.served().records.iter().map(|record| record.seal.time).collect();
     for time in times {
         let now = history.page.page().parameters().open_operations_max;
         assert_eq!(jumped.past.slots_since(time, now), history.page.past.slots_since(time, now));

@@ -207,9 +207,9 @@ fn an_operation_needs_a_signature_or_a_batch() {
     };
     network.connect(0, 1);
     network.run(60);
-    let is_told =
+    let is_expected =
         |event: &Event| matches!(event, Event::Lied { what, .. } if what.contains("no signature"));
-    assert!(network.members[1].events.iter().any(is_told), "{:?}", network.members[1].events);
+    assert!(network.members[1].events.iter().any(is_expected), "{:?}", network.members[1].events);
     assert_eq!(network.height(1, &id), Some(2));
 }
 

@@ -337,8 +337,8 @@ fn the_driver_removes_pages_and_saves_query_times() {
     };
     let holds = |home: &Home, expect: &[usize]| {
         let held = || (0..BELOW).filter(|n| home.node.page(&below[*n]).is_some());
-        let told = || format!("it holds {:?}, not {expect:?}", held().collect::<Vec<_>>());
-        waits_until(told, || held().eq(expect.iter().copied()));
+        let describe = || format!("it holds {:?}, not {expect:?}", held().collect::<Vec<_>>());
+        waits_until(describe, || held().eq(expect.iter().copied()));
         // The bounds were applied since the pages came, by the present time.
         let is_noted = |n: &usize| home.node.last_queried().of(&below[*n]).is_some();
         waits_until(|| "each is noted".to_owned(), || expect.iter().all(is_noted));

@@ -23,9 +23,9 @@ use crate::{
 
 fn is_forked(network: &TestNetwork, at: usize, id: &Id) -> bool {
     let member = &network.members[at];
-    let told = member.events.contains(&Event::Forked { page: *id });
-    assert_eq!(told, member.home.node.forked_at(id).is_some());
-    told
+    let is_reported = member.events.contains(&Event::Forked { page: *id });
+    assert_eq!(is_reported, member.home.node.forked_at(id).is_some());
+    is_reported
 }
 
 /// T4 accepts: the other seal, from a peer with another history, at whatever height the two
@@ -78,8 +78,8 @@ fn two_seals_by_copies_of_a_key_are_detected() {
         // A node that took a snapshot above the fork cannot judge the other history, and reports
         // it.
         assert!(heads.contains(&network.members[4].home.page(&id).page().head()));
-        let is_told = |event: &Event| matches!(event, Event::Stuck { why, .. } if why.contains("another history"));
-        assert!(network.members[4].events.iter().any(is_told), "{:?}", network.members[4].events);
+        let is_stuck = |event: &Event| matches!(event, Event::Stuck { why, .. } if why.contains("another history"));
+        assert!(network.members[4].events.iter().any(is_stuck), "{:?}", network.members[4].events);
         // The page is not sealed any further.
         clock.fetch_add(3600, Ordering::Relaxed);
         network.members[2].home.node.seal_due();
@@ -315,8 +315,9 @@ fn a_decision_shared_with_peers_syncs_at_once() {
     }
     assert_eq!((network.height(0, &id), network.height(1, &id)), (Some(13), Some(3)));
     // The operator is told that peers decided otherwise.
-    let told = |event: &Event| matches!(event, Event::Stuck { why, .. } if why.contains("decided"));
-    assert!(network.members[1].events.iter().any(told), "{:?}", network.members[1].events);
+    let is_stuck =
+        |event: &Event| matches!(event, Event::Stuck { why, .. } if why.contains("decided"));
+    assert!(network.members[1].events.iter().any(is_stuck), "{:?}", network.members[1].events);
     decide(&network.members[1].home, &id, &ours).unwrap();
     network.run(5);
     assert_eq!(head(&network, 1, &id), head(&network, 0, &id));

@@ -1,6 +1,6 @@
 //! Tests of pages that need more memory than a node may use.
 
-use super::{network::TestNetwork, room::large, *};
+use super::{capacity::large, network::TestNetwork, *};
 use crate::{
     control::sync_status,
     daemon::api::Api,

@@ -320,7 +320,7 @@ fn authors_see_that_an_operation_was_superseded() {
     let clock = clock();
     let (id, raw) = found("club.ct");
     let home = sealer(11, &clock, &raw, &id, 2);
-    let told = |home: &Home, who: u8| {
+    let inbox_of = |home: &Home, who: u8| {
         let raw = key(who).public().raw();
         let Ok(Answer::Inbox(inbox)) = Api::offline(&home.node).awaiting(raw, home.node.now())
         else {
@@ -333,7 +333,7 @@ fn authors_see_that_an_operation_was_superseded() {
     clock.fetch_add(1, Ordering::Relaxed);
     let won = home.pass(&id, 202, &[2, 3])[0].id().to_string();
     let check = |home: &Home, height: Option<u64>| {
-        let rows = told(home, 1);
+        let rows = inbox_of(home, 1);
         assert_eq!(
             rows.iter().map(|row| (&row.id, &row.by.id)).collect::<Vec<_>>(),
             [(&lost, &won)]
@@ -342,7 +342,7 @@ fn authors_see_that_an_operation_was_superseded() {
             (rows[0].height, rows[0].by.author.clone()),
             (height, key(1).public().to_string())
         );
-        assert_eq!(told(home, 2), []);
+        assert_eq!(inbox_of(home, 2), []);
     };
     check(&home, None);
     clock.fetch_add(61, Ordering::Relaxed);
@@ -350,7 +350,7 @@ fn authors_see_that_an_operation_was_superseded() {
     check(&home, Some(3));
     check(&home.again(), Some(3));
     clock.fetch_add(SUPERSEDED_TOLD.as_secs() + 1, Ordering::Relaxed);
-    assert_eq!(told(&home, 1), []);
+    assert_eq!(inbox_of(&home, 1), []);
 }
 
 /// T6, T7: the node's own newest seal is dated ahead, and no other node can attest it before that

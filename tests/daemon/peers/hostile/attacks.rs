@@ -47,7 +47,7 @@ struct Stranger {
     connection: Connection,
     notices: SendStream,
     /// Notices of the target: kept open, and not read.
-    _told: RecvStream,
+    _incoming: RecvStream,
     _endpoint: Endpoint,
 }
 
@@ -80,9 +80,9 @@ impl Target {
         let (endpoint, connection) = self.connect(window).await?;
         let mut notices = connection.open_uni().await.ok()?;
         notices.write_all(&[1]).await.ok()?;
-        let mut told = connection.accept_uni().await.ok()?;
-        told.read_exact(&mut [0]).await.ok()?;
-        Some(Stranger { connection, notices, _told: told, _endpoint: endpoint })
+        let mut incoming = connection.accept_uni().await.ok()?;
+        incoming.read_exact(&mut [0]).await.ok()?;
+        Some(Stranger { connection, notices, _incoming: incoming, _endpoint: endpoint })
     }
 
     async fn stranger(&self) -> Option<Stranger> {
@@ -91,7 +91,7 @@ impl Target {
 }
 
 impl Stranger {
-    async fn tell(&mut self, notice: &[u8]) -> Option<()> {
+    async fn notify(&mut self, notice: &[u8]) -> Option<()> {
         let head = NoticeHead(notice.len() as u32).write();
         self.notices.write_all(&[&head[..], notice].concat()).await.ok()
     }
@@ -229,7 +229,7 @@ pub async fn opener(target: &Target) {
 /// Sends an invalid notice.
 pub async fn babbler(target: &Target) {
     let Some(mut stranger) = target.stranger().await else { return };
-    let _ = stranger.tell(&[0xc1; 9]).await;
+    let _ = stranger.notify(&[0xc1; 9]).await;
     stranger.stay().await;
 }
 
@@ -240,7 +240,7 @@ pub async fn talker(target: &Target) {
         let row = |page| Standing { page, height: 5, seal: page, open: page };
         let standings = ids(n * FOLLOW_ROWS_MAX, FOLLOW_ROWS_MAX).into_iter().map(row).collect();
         let notice = Notice::Follow(Follow { live: true, standings }).encode();
-        if stranger.tell(&notice).await.is_none() {
+        if stranger.notify(&notice).await.is_none() {
             return;
         }
     }
@@ -254,7 +254,7 @@ async fn announce(target: &Target, count: usize, what: impl Fn(&Request) -> Opti
     for n in 0..count.div_ceil(NEWS_IDS_MAX) {
         let ids = ids(from + n * NEWS_IDS_MAX, NEWS_IDS_MAX.min(count));
         let notice = news(differing(standing, from + n), ids);
-        if stranger.tell(&notice).await.is_none() {
+        if stranger.notify(&notice).await.is_none() {
             return;
         }
     }
@@ -289,7 +289,7 @@ pub async fn staller(target: &Target) {
     let from = system::random_words()[0] as usize >> 8;
     for n in 0..4 {
         let ids = ids(from + n * NEWS_IDS_MAX, NEWS_IDS_MAX);
-        let _ = stranger.tell(&news(differing(standing, from + n), ids)).await;
+        let _ = stranger.notify(&news(differing(standing, from + n), ids)).await;
     }
     stranger.stay().await;
 }
@@ -314,7 +314,7 @@ pub async fn carrier(target: &Target) {
     let Some(mut stranger) = target.stranger().await else { return };
     let Some(standing) = stranger.standing(target).await else { return };
     let (id, bytes) = (target.elsewhere.id(), target.elsewhere.bytes().to_vec());
-    let _ = stranger.tell(&news(differing(standing, 0), vec![id])).await;
+    let _ = stranger.notify(&news(differing(standing, 0), vec![id])).await;
     let answer = |request: &Request| match request {
         Request::Statements(named) => Some(packed(&named.page, std::slice::from_ref(&bytes))),
         _ => nothing(request),
@@ -329,7 +329,7 @@ async fn climb(target: &Target, seals: impl AsyncFn(&Stranger, Standing) -> Opti
     let Some(shown) = seals(&stranger, standing).await else { return };
     let higher = Standing { height: standing.height + 1, seal: ids(0, 1)[0], ..standing };
     let follow = Notice::Follow(Follow { live: true, standings: vec![higher] });
-    let _ = stranger.tell(&follow.encode()).await;
+    let _ = stranger.notify(&follow.encode()).await;
     let answer = |request: &Request| match request {
         Request::Seals(next) => Some([vec![0], packed(&next.page, &shown)].concat()),
         _ => nothing(request),

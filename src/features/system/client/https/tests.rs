@@ -31,7 +31,7 @@ impl Fixture {
     }
 
     fn on(&self, label: &str) -> Result<SystemChange> {
-        self.client.system_https(&wish(label), &self.options)
+        self.client.system_https(&https_options(label), &self.options)
     }
 
     fn off(&self, labels: &[&str]) -> Result<SystemChange> {
@@ -48,7 +48,7 @@ impl Fixture {
     }
 }
 
-fn wish(label: &str) -> HttpsOptions {
+fn https_options(label: &str) -> HttpsOptions {
     HttpsOptions { labels: vec![Name::parse(label).unwrap()], address: None }
 }
 
@@ -83,7 +83,8 @@ fn labels_are_added_and_removed_one_by_one() {
 fn a_dry_run_shows_every_file_and_no_key() {
     let fixture = Fixture::with(&[]);
     let before = picture(fixture.dir.path());
-    let plan = fixture.client.plan_system_https(&wish("ourclub"), &fixture.options).unwrap();
+    let plan =
+        fixture.client.plan_system_https(&https_options("ourclub"), &fixture.options).unwrap();
     assert_eq!(picture(fixture.dir.path()), before);
     assert!(!plan.to_string().contains("PRIVATE KEY"));
     fixture.on("ourclub").unwrap();
@@ -127,13 +128,16 @@ fn bad_input_changes_nothing() {
         assert!(error.contains(why), "{error}");
         assert_eq!(picture(fixture.dir.path()), before);
     };
-    check(wish("com"), "top-level domain of the public DNS");
-    check(wish("www.ourclub"), "give `ourclub`");
-    check(wish("."), "all names");
-    check(wish("ourclub"), "the policies of Firefox cannot be read");
+    check(https_options("com"), "top-level domain of the public DNS");
+    check(https_options("www.ourclub"), "give `ourclub`");
+    check(https_options("."), "all names");
+    check(https_options("ourclub"), "the policies of Firefox cannot be read");
     let near = [[127, 0, 0, 2], [169, 254, 0, 1], [192, 168, 1, 1], [100, 64, 0, 1]];
     for address in near.into_iter().chain([[0, 0, 0, 0], [224, 0, 0, 1]]) {
-        check(HttpsOptions { address: Some(address.into()), ..wish("ourclub") }, "cannot be");
+        check(
+            HttpsOptions { address: Some(address.into()), ..https_options("ourclub") },
+            "cannot be",
+        );
     }
 }
 
@@ -155,7 +159,7 @@ fn an_interrupted_change_is_finished_or_undone() {
         let fixture = Fixture::with(&[(FIREFOX_POLICIES, ADMINISTRATORS)]);
         let (root, before) = (fixture.options.root(), picture(fixture.dir.path()));
         let (_, on, _) =
-            fixture.client.enabling(&root, &wish("ourclub"), &fixture.options).unwrap();
+            fixture.client.enabling(&root, &https_options("ourclub"), &fixture.options).unwrap();
         root.fuse.set(Some(steps));
         let is_finished = on.apply(&root, &mut |_| Vec::new()).is_ok();
         if steps % 2 == 0 {

@@ -75,13 +75,13 @@ fn a_download_is_forgotten_by_its_trusted_name() {
     let (id, raw) = large("club.ct", 1);
     let node = Home::on(FakeDisk::new(), 12, &clock).node;
     let name = Name::parse("club.ct").unwrap();
-    let is_told = |forgotten: &str| {
+    let assert_reported = |forgotten: &str| {
         let failure = forget(Api::offline(&node), &"club.ct".to_owned(), false).unwrap_err();
         assert!(failure.message.contains(forgotten), "{failure}");
     };
-    is_told("there is no page `club.ct`");
+    assert_reported("there is no page `club.ct`");
     node.set_anchor(&name, Some(id)).unwrap();
-    is_told("--untrust");
+    assert_reported("--untrust");
     for selector in ["club.ct".to_owned(), id.to_string()] {
         node.stash(&id, Some(&raw.genesis), &[]).unwrap();
         let forgotten = forget(Api::offline(&node), &selector, false).unwrap();
