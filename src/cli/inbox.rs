@@ -195,7 +195,7 @@ pub fn superseded(one: &Superseded, known: &Acquaintances) -> String {
         (Some(_), Some(time)) => {
             format!("was replaced: {other} became final instead, {}", date(time))
         }
-        _ => format!("will be replaced: {other} has more votes and becomes final instead"),
+        _ => format!("will be replaced: {other} takes precedence and becomes final instead"),
     };
     output::clean(&format!(
         "your operation {} ({}) on {page} {how}. If you still want it, propose it again",
@@ -302,7 +302,7 @@ mod tests {
         assert_eq!(
             said("", None),
             format!(
-                "your operation aaaaaaaa (set www A 1) on club. will be replaced: bbbbbbbb has more votes and \
+                "your operation aaaaaaaa (set www A 1) on club. will be replaced: bbbbbbbb takes precedence and \
                  becomes final instead{end}"
             )
         );

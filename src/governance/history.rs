@@ -140,6 +140,11 @@ impl Past {
         self.joined.get(author).is_none_or(|joined| *joined <= base_time)
     }
 
+    /// The time of the seal under which a key last joined, also if it has left since. Known for 30 days of seal time.
+    pub(crate) fn joined_at(&self, key: &PublicKey) -> Option<u64> {
+        self.joined.get(key).copied()
+    }
+
     /// The least `open_operations_max` under every seal from that of `base_time` on; `now` is that
     /// of the newest (G10).
     pub fn slots_since(&self, base_time: u64, now: u32) -> u32 {

@@ -329,6 +329,13 @@ impl Governance {
         self.past.heads()
     }
 
+    /// Whether a key became a participant at this time or later, also if it has left since.
+    pub(crate) fn has_joined_since(&self, key: &PublicKey, time: u64) -> bool {
+        // A seal's date can be up to one interval before its signing.
+        let interval = u64::from(self.page().parameters().seal_interval);
+        self.past.joined_at(key).is_some_and(|joined| joined.saturating_add(interval) > time)
+    }
+
     /// The roster and the parameters after a change of the sealed ones (G4).
     ///
     /// # Errors

@@ -147,7 +147,7 @@ impl Cards<'_, '_> {
                         }
                     }
                 }
-                Some(Outvoted) => { p .dim .small { "Another change of the same name has more votes. To apply this change as well, propose it again." } }
+                Some(Outvoted) => { p .dim .small { "Another change of the same name takes precedence. To apply this change as well, propose it again." } }
                 Some(Withdrawn) => { p .dim .small { "The author withdrew this. An approval opens it again." } }
                 Some(Waiting | Faulty) => { (notice(Tone::Notice, "", html! { p { (sentence(&people.named(&operation.reason))) } })) }
                 _ => {}

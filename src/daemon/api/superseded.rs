@@ -14,6 +14,7 @@ use crate::{
         Governance, Proposal, State,
         ballot::Choice,
         history::{Ended, Outcome},
+        operation::Change,
         statement::Statement,
     },
     id::{Id, Kind},
@@ -26,13 +27,13 @@ use crate::{
 /// The operations of an author that were superseded in the last days, or are about to be. `now` is
 /// in seconds since 1970.
 ///
-/// Omits operations that the author has proposed again, or whose rival the author approves.
+/// Omits operations that the author has proposed again, or in whose place the author approves another operation.
 pub fn of(node: &Node, page: &Governance, author: &PublicKey, now: u64) -> Vec<Superseded> {
     let own = || page.proposals().filter(|one| one.statement().author() == *author);
     let about_to_be = own().filter_map(|one| {
         let by = excluded_by(page, one)?;
-        let is_settled =
-            approves(page, author, &by) || is_open_again(page, author, one.statement());
+        let is_settled = approves(page, author, &by) && is_alternative(node, one.statement(), &by)
+            || is_open_again(page, author, one.statement());
         (!is_settled).then(|| row(node, page, one.statement(), &by, None))?
     });
     about_to_be.chain(ended(node, page, author, now)).take(SUPERSEDED_TOLD_MAX).collect()
@@ -54,13 +55,22 @@ fn ended<'a>(
     let superseded: Vec<_> = recent(page.closed(), author, times).collect();
     let rivals = superseded.iter().map(|(_, by, _)| *by).collect();
     let approved = approved(node, &page.page().id(), author, &rivals);
-    let superseded = superseded.into_iter().filter(move |(_, by, _)| !approved.contains(by));
-    superseded.filter_map(move |(id, by, sealed)| {
+    superseded.into_iter().filter_map(move |(id, by, sealed)| {
         let statement = operations::read_statement(node, &id)?;
-        let is_settled = is_open_again(page, author, &statement)
+        let is_settled = approved.contains(&by) && is_alternative(node, &statement, &by)
+            || is_open_again(page, author, &statement)
             || has_ended_again(node, page, author, &statement, sealed.0);
         (!is_settled).then(|| row(node, page, &statement, &by, Some(sealed)))?
     })
+}
+
+/// Whether a vote for the rival is a choice against this operation. Any two changes of participants are rivals, also if
+/// they are about different people (G4).
+fn is_alternative(node: &Node, statement: &Statement, rival: &Id) -> bool {
+    let change = statement.as_operation().map(|operation| &operation.change);
+    !matches!(change, Some(Change::SetRoster(_)))
+        || operations::read_statement(node, rival)
+            .is_some_and(|rival| proposes_the_same(&rival, statement))
 }
 
 /// Whether the author approves an open operation.

@@ -190,9 +190,12 @@ pub(crate) fn rows(node: &Node, page: &Id, all: bool, now: u64) -> Result<Vec<Ro
     })
 }
 
-/// Whether the author of a petition asked to take part in the page, and does now.
+/// Whether the author of a petition asked to take part in the page, and was admitted. The author may have left since.
 pub(crate) fn has_joined(page: &Governance, petition: &Petition) -> bool {
-    petition.joining().is_some() && page.page().roster().power(&petition.author()).is_some()
+    let author = petition.author();
+    petition.joining().is_some()
+        && (page.page().roster().power(&author).is_some()
+            || page.has_joined_since(&author, petition.asking().created))
 }
 
 /// Whether a petition needs no answer any more: its author takes part, the page has what it asks for, or a participant has

@@ -88,6 +88,30 @@ fn a_request_reaches_a_host_that_is_known_later() {
     ann.says(&["inbox"], "join as fay");
 }
 
+/// The author is admitted without an answer in this host's inbox, as when a participant on another node admits her.
+#[test]
+fn a_granted_request_stays_decided_after_a_removal() {
+    let ann = Node::start(&[]);
+    let fay = Node::start(&[&ann.reached_at]);
+    ann.types(&["key", "new", "ann"]);
+    let create =
+        "page create ourclub --participant ann=9 --param min_voters=1 --param seal_interval=1";
+    ann.types(&create.split(' ').collect::<Vec<_>>());
+    let line = ann.invites("ourclub");
+    ann.types(&["host", "ourclub"]);
+    fay.types(&["join", &line, "--name", "fay"]);
+    ann.says(&["inbox"], "join as fay");
+    let key: serde_json::Value =
+        serde_json::from_str(&fay.types(&["key", "show", "fay", "--json"])).expect("JSON");
+    let key = key["key"].as_str().expect("a key");
+    let code = fay.types(&["page", "accept", "ourclub"]);
+    ann.types(&["propose", "ourclub", "participant", "add", key, "--acceptance", code.trim()]);
+    ann.says(&["page", "participants", "ourclub"], key);
+    ann.types(&["propose", "ourclub", "participant", "remove", key]);
+    fay.says(&["inbox"], "you were removed");
+    assert!(!ann.types(&["inbox"]).contains("join as fay"));
+}
+
 /// G13 accepts: a request to join that is made before the page arrives, and outlives a restart.
 /// G14 accepts: a founding that ends with fewer friends.
 #[test]
