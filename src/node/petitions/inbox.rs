@@ -71,7 +71,7 @@ pub fn hand_in(node: &Node, from: IpAddr, bytes: &[u8], now: u64) -> PetitionAns
                 check_chosen(node, &page)?;
                 admit(node, inbox, &petition, Source::Address(from), now)?;
             }
-            Ok(told(inbox, &petition.id(), now))
+            Ok(answer_about(inbox, &petition.id(), now))
         })?;
         Ok(unless_renewed(node, &page, answer))
     });
@@ -81,7 +81,7 @@ pub fn hand_in(node: &Node, from: IpAddr, bytes: &[u8], now: u64) -> PetitionAns
 /// The fate of a petition, as a peer is answered.
 pub fn fate(node: &Node, page: &Id, petition: &Id, now: u64) -> PetitionAnswer {
     let known = held(node, page).and_then(|held| {
-        let answer = with_inbox(node, page, |inbox| Ok(told(inbox, petition, now)))?;
+        let answer = with_inbox(node, page, |inbox| Ok(answer_about(inbox, petition, now)))?;
         Ok(unless_renewed(node, &held, answer))
     });
     known.unwrap_or(PetitionAnswer::Unknown(*petition))
@@ -164,7 +164,7 @@ fn refused(reason: impl std::fmt::Display) -> Failure {
 }
 
 /// The fate of a petition in an inbox.
-fn told(inbox: &Inbox, petition: &Id, now: u64) -> PetitionAnswer {
+fn answer_about(inbox: &Inbox, petition: &Id, now: u64) -> PetitionAnswer {
     let Some(row) = inbox.row(petition) else { return PetitionAnswer::Unknown(*petition) };
     match row.fate(now) {
         Fate::Waiting => PetitionAnswer::Waiting(row.received),
