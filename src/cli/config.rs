@@ -43,9 +43,9 @@ enum Action {
     ///
     /// Its active lines are the defaults, so it changes nothing.
     #[command(after_help = match Platform::CURRENT {
-        Platform::Linux => "EXAMPLE\n  djdns config example > ~/.config/djdns/djdns.toml",
-        Platform::MacOs => "EXAMPLE\n  djdns config example > ~/'Library/Application Support/djdns/djdns.toml'",
-        Platform::Windows => "EXAMPLE\n  djdns config example > $env:LOCALAPPDATA\\djdns\\djdns.toml",
+        Platform::Linux => "EXAMPLE\n  djdns config example\n  mkdir -p ~/.config/djdns\n  djdns config example > ~/.config/djdns/djdns.toml",
+        Platform::MacOs => "EXAMPLE\n  djdns config example\n  mkdir -p ~/'Library/Application Support/djdns'\n  djdns config example > ~/'Library/Application Support/djdns/djdns.toml'",
+        Platform::Windows => "EXAMPLE\n  djdns config example\n  mkdir -Force $env:LOCALAPPDATA\\djdns\n  djdns config example > $env:LOCALAPPDATA\\djdns\\djdns.toml",
     })]
     Example,
     /// Make the running daemon read its configuration again.

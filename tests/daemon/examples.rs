@@ -74,7 +74,7 @@ const BEFORE: &[(&[&str], &str)] = &[
     ),
     (&["frank"], "djdns -q key new frank"),
     (&["zoe"], "djdns -q key new zoe"),
-    (&["djdns"], "djdns -q host ff.ct --as alice"),
+    (&["host", "peers", "attest", "lend", "seal"], "djdns -q host ff.ct --as alice"),
     (&["ff.ct.zone"], "djdns -q page export ff.ct > ff.ct.zone"),
     (&["friends.zone"], "printf 'www A 192.0.2.1\\n' > friends.zone"),
 ];
