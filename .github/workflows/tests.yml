@@ -41,3 +41,5 @@ jobs:
         run: cargo clippy --locked --all-targets -- -D warnings
       - name: Tests
         run: tests/run
+      - name: Slow tests
+        run: tests/run slow

@@ -218,7 +218,7 @@ fn a_page_fetched_from_dishonest_nodes_is_checked() {
 /// The honest state is served, whatever the dishonest node and its thousand keys send.
 #[test]
 fn three_honest_seats_of_four_decide() {
-    check("byzantine", 20);
+    check("byzantine", if IS_SLOW { 20 } else { 300 });
 }
 
 /// The same where keys count instead of power: then the honest state cannot win.
