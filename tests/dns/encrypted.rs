@@ -32,7 +32,7 @@ use super::{
     fixtures,
     listeners::{option, query as query_with},
     replay::{self, render},
-    streams::GatedUpstream,
+    streams::{GatedUpstream, until_disconnected},
 };
 use djdns::{
     dns::{
@@ -507,8 +507,7 @@ async fn clients_that_do_not_read_are_disconnected() {
     let node = start();
     let mut dot = node.dot().await;
     let asked = framed(&fixtures::query("many.ct.", 1, None));
-    let written = async { while dot.0.write_all(&asked).await.is_ok() {} };
-    timeout(Duration::from_secs(3600), written).await.expect("it was let go");
+    until_disconnected(async { while dot.0.write_all(&asked).await.is_ok() {} }).await;
     node.serving.shutdown().await;
 }
 

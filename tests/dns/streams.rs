@@ -181,6 +181,20 @@ async fn silent_and_unfinished_clients_are_disconnected() {
     node.serving.shutdown().await;
 }
 
+/// Waits for a client's work to end, for at most an hour of the paused clock.
+///
+/// That clock also jumps while the kernel has yet to deliver a packet, so the kernel gets real time after each minute.
+pub async fn until_disconnected(client: impl Future<Output = ()>) {
+    let mut client = std::pin::pin!(client);
+    for _ in 0..60 {
+        if tokio::time::timeout(Duration::from_secs(60), &mut client).await.is_ok() {
+            return;
+        }
+        djdns::system::pause(Duration::from_millis(50));
+    }
+    panic!("the server keeps the connection");
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_client_that_does_not_read_is_disconnected() {
     let node = start();
@@ -188,8 +202,7 @@ async fn a_client_that_does_not_read_is_disconnected() {
     let framed = [&[0, 25][..], &query(1, "many.ct.")].concat();
     assert_eq!(framed.len(), 2 + 12 + 9 + 4, "the length is right");
     // Until the server reads no more, and then until the connection is gone.
-    let written = async { while tcp.write_all(&framed).await.is_ok() {} };
-    tokio::time::timeout(Duration::from_secs(3600), written).await.expect("it was let go");
+    until_disconnected(async { while tcp.write_all(&framed).await.is_ok() {} }).await;
     node.serving.shutdown().await;
 }
 
