@@ -5,8 +5,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// The files in a folder and below it, or the file itself.
+/// The files in a folder and below it, or the file itself. Symbolic links are left out.
 pub fn files(path: &Path) -> Vec<PathBuf> {
+    if path.is_symlink() {
+        return Vec::new();
+    }
     let Ok(entries) = fs::read_dir(path) else { return vec![path.to_owned()] };
     entries.flat_map(|entry| files(&entry.expect("a directory entry is read").path())).collect()
 }
