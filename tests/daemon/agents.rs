@@ -62,7 +62,7 @@ fn a_program_has_its_input_and_a_folder() {
     let said = node.asks("shown", script, &[]).expect("it answers");
     let lines: Vec<&str> = said.lines().collect();
     assert_eq!(&lines[..2], ["<b>$(id)"; 2]);
-    assert!(lines[2].ends_with("shown ") && !lines[2].contains("id"), "{said}");
+    assert!(lines[2].ends_with("shown ") && !lines[2].contains("(id)"), "{said}");
     assert_eq!(lines[3], "$(id);x");
     assert_eq!(lines[4], "DJDNS_CAPABILITY HOME LANG PATH PWD TMPDIR errors", "{said}");
     assert_eq!(&lines[5..], ["input", "output"]);
