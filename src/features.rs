@@ -239,7 +239,7 @@ pub(crate) fn problems(api: Api<'_>) -> Vec<Problem> {
     problems
 }
 
-/// The problems with the settings of features. They are listed earlier, near those of the core's settings.
+/// The problems with the settings of features. They are listed earlier, near the problems with the core's settings.
 pub(crate) fn setting_problems(api: Api<'_>) -> Vec<Problem> {
     agents::handlers::policy::problems(api.node)
 }

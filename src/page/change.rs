@@ -1,4 +1,4 @@
-//! Changes of single records: those that a node is asked to make, and those that a comparison finds.
+//! Changes of single records, as a node is asked to make them or as a comparison finds them.
 
 use serde::{Deserialize, Serialize};
 

@@ -65,7 +65,7 @@ class World:
         """Gives a plugged namespace a new public address, in place of its old one."""
         n = next(self.numbers)
         if version == 4:
-            # 48 networks of four addresses lie below those of the DHT. The first twelve stay with their owners.
+            # 48 networks of four addresses lie below the DHT's networks. The first twelve stay with their owners.
             n = n if n < 12 else 12 + n % 132
             address, gateway, bits = *(f"{NETWORKS[n % 3]}.{n // 3 * 4 + host}" for host in (1, 2)), 30
         else:
