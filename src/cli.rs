@@ -104,6 +104,9 @@ struct Global {
     /// Print one JSON value with stable field names; times are seconds since 1970 (UTC)
     #[arg(long, global = true, help_heading = "Global options")]
     json: bool,
+    /// Also show keys, ids, records and vote power
+    #[arg(long, global = true, help_heading = "Global options")]
+    details: bool,
     /// Log more to standard error. Give it twice to log everything
     #[arg(short, long, global = true, action = ArgAction::Count, help_heading = "Global options")]
     verbose: u8,

@@ -15,6 +15,8 @@ use crate::{
 /// A [`Client`] that talks to the terminal.
 pub struct Context {
     pub json: bool,
+    /// Whether to show keys, ids, records and vote power too.
+    pub details: bool,
     pub quiet: bool,
     pub style: Style,
     /// The newest log lines, kept if this process is a daemon.
@@ -33,7 +35,7 @@ impl Context {
         };
         let client = Client::new(options).with_ui(Terminal::new(global.quiet));
         let (json, quiet, style) = (global.json, global.quiet, Style::of_stdout());
-        Context { json, quiet, style, recent, client }
+        Context { json, details: global.details, quiet, style, recent, client }
     }
 
     /// Shows text, through a pager if it is long. Disconnects first, because reading takes time.
