@@ -15,7 +15,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::BEHIND_NEWCOMERS_MAX,
-    store::{StoreError, backup::BEHIND_ON_ALL, files},
+    store::{StoreError, Vote, backup::BEHIND_ON_ALL, files},
     sync::Book,
 };
 
@@ -151,7 +151,10 @@ impl Node {
             !newcomers.contains(*peer)
                 && (newcomers.len() < BEHIND_NEWCOMERS_MAX || page.is_named(peer))
         };
-        if peers.filter(counts).count() > 0 && self.lost_seal(&state, page).is_none() {
+        if peers.filter(counts).count() > 0
+            && self.lost_seal(&state, page).is_none()
+            && self.update_journal(page).is_ok()
+        {
             state.behind.pages.remove(id);
             state.of(id).held_back = None;
             self.save_behind(&state.behind.pages);
@@ -177,6 +180,7 @@ impl Node {
                 )));
             }
             Some(_) => {
+                self.update_journal(page).map_err(Failure::refused)?;
                 state.behind.pages.remove(&id);
                 self.save_behind(&state.behind.pages);
                 state.of(&id).seal_at(Some(0));
@@ -185,6 +189,18 @@ impl Node {
             None => {}
         }
         Ok(message.is_some())
+    }
+
+    /// Adds the newest seal to the vote journal of a sole sealer. A restored journal lacks the seals that came back from
+    /// peers, and would not show it if the log lost them again. Other sealers store their open height before they vote.
+    fn update_journal(&self, page: &Governance) -> Result<(), StoreError> {
+        let (id, key, head) = (page.page().id(), self.key().raw(), page.page().head());
+        // Sealing reports a damaged journal.
+        let Ok(vote) = self.store.vote(&id, &key) else { return Ok(()) };
+        if vote.map_or(0, |vote| vote.height) < head.height && self.seals_alone(page) {
+            self.store.note_vote(&id, &key, Vote { height: head.height, seal: head.seal })?;
+        }
+        Ok(())
     }
 
     /// The height of a seal that the vote journal knows of and the log lacks.

@@ -79,3 +79,24 @@ fn a_short_log_waits_for_the_missing_seals() {
     in_step(&a, &id, &b.node.key());
     a.pass(&id, 9, &[1]);
 }
+
+/// S5 refuses: a change after the log has lost a seal that a restored node got back from a peer.
+#[test]
+fn a_log_that_is_cut_after_a_restore_is_noticed() {
+    let (a, b, id) = sole_sealer(true);
+    let log = a.node.store.log_path(&id);
+    let (short, journal) = (a.disk.bytes(&log), a.node.store.vote(&id, &a.node.key().raw()));
+    a.pass(&id, 7, &[1, 2, 3]);
+    let lost = a.sealed(&id);
+    a.disk.set_bytes(&log, &short);
+    a.node.store.note_vote(&id, &a.node.key().raw(), journal.unwrap().unwrap()).unwrap();
+    let a = restored(&a);
+    a.node.follow(&id, &b.node.key(), vec![lost]).unwrap();
+    in_step(&a, &id, &b.node.key());
+    assert_eq!(a.node.behind_message(&a.node.state(), &b.page(&id)), None);
+
+    a.disk.set_bytes(&log, &short);
+    let a = a.again();
+    let said = b.pass(&id, 8, &[1]);
+    assert!(a.node.submit(&said).unwrap_err().message.contains("at height 2 already"));
+}
