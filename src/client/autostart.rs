@@ -1,4 +1,4 @@
-//! Starts the user's daemon, now and at each login.
+//! Starts the user's daemon and `djdns watch`, now and at each login.
 
 use std::{
     path::{self, Path, PathBuf},
@@ -6,7 +6,11 @@ use std::{
 };
 
 use super::{Client, ClientError, Result};
-use crate::{features::system::client::service, os::autostart, system};
+use crate::{
+    features::system::client::service,
+    os::autostart::{self, Program},
+    system,
+};
 
 /// How often the client checks whether the new daemon runs, and the pause between two checks (choice: 30 s).
 const START_POLLS: usize = 300;
@@ -37,24 +41,11 @@ impl Client {
             ))
         };
         service::check_not_served(&self.data_dir()?)?;
-        let text = |path: &Path| {
-            let path = path::absolute(path).map_err(|error| failed(&error))?;
-            path.into_os_string()
-                .into_string()
-                .map_err(|_| failed(&"the path of djdns or of one of its files is not valid UTF-8"))
-        };
-        let mut command = vec![
-            text(program)?,
-            "serve".to_owned(),
-            "--data-dir".to_owned(),
-            text(&self.data_dir()?)?,
-        ];
-        if let Some(file) = &self.options().config_file {
-            command.extend(["--config".to_owned(), text(file)?]);
-        }
+        let command = self.login_command(program, "serve", true).map_err(|error| failed(&error))?;
         // The daemon needs the lock of the data directory.
         self.disconnect();
-        let started = autostart::enable(&command).map_err(|error| failed(&error))?;
+        let started =
+            autostart::enable(Program::Daemon, &command, true).map_err(|error| failed(&error))?;
         for _ in 0..START_POLLS {
             if self.daemon_runs()? {
                 return Ok(StartedDaemon {
@@ -69,4 +60,60 @@ impl Client {
             started.file.display()
         )))
     }
+
+    /// The files that start this client's daemon and `djdns watch` at login. On Windows, values in the registry.
+    ///
+    /// # Errors
+    /// If the configuration is invalid, or the user has no home directory.
+    pub fn login_entries(&self) -> Result<Vec<PathBuf>> {
+        let mut entries = Vec::new();
+        for program in [Program::Daemon, Program::Watcher] {
+            entries.extend(autostart::entries(program, &self.login_argument(program)?));
+        }
+        Ok(entries)
+    }
+
+    /// Removes the [`Client::login_entries`], and returns them.
+    ///
+    /// A running daemon continues to run. The `djdns watch` of the login ends with the daemon, or within a minute.
+    ///
+    /// # Errors
+    /// If an entry cannot be removed.
+    pub fn remove_login_entries(&self) -> Result<Vec<PathBuf>> {
+        let mut removed = Vec::new();
+        for program in [Program::Daemon, Program::Watcher] {
+            let entries = autostart::disable(program, &self.login_argument(program)?);
+            removed.extend(entries.map_err(|error| {
+                ClientError::refused(format!("cannot end the start at login: {error}"))
+            })?);
+        }
+        Ok(removed)
+    }
+
+    /// The argument by which this client knows its own entry.
+    fn login_argument(&self, program: Program) -> Result<String> {
+        absolute(&match program {
+            Program::Daemon => self.data_dir()?,
+            Program::Watcher => self.key_dir()?,
+        })
+    }
+
+    /// A command of `program` that needs neither this process's environment nor its working directory.
+    fn login_command(&self, program: &Path, name: &str, has_dir: bool) -> Result<Vec<String>> {
+        let mut command = vec![absolute(program)?, name.to_owned()];
+        if has_dir {
+            command.extend(["--data-dir".to_owned(), absolute(&self.data_dir()?)?]);
+        }
+        if let Some(file) = &self.options().config_file {
+            command.extend(["--config".to_owned(), absolute(file)?]);
+        }
+        Ok(command)
+    }
+}
+
+fn absolute(path: &Path) -> Result<String> {
+    let path = path::absolute(path).map_err(ClientError::refused)?;
+    path.into_os_string().into_string().map_err(|_| {
+        ClientError::refused("the path of djdns or of one of its files is not valid UTF-8")
+    })
 }

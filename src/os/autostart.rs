@@ -1,4 +1,4 @@
-//! Starts a program now and at each login of the user.
+//! Starts the daemon and `djdns watch` at each login of the user.
 
 use std::{
     fs, io,
@@ -15,6 +15,25 @@ mod run_key;
 pub(crate) use launch_agent::LAUNCH_AGENT;
 pub(crate) use linux::{restart_command, unit_command};
 
+/// A program that can start at each login.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Program {
+    /// `djdns serve`.
+    Daemon,
+    /// `djdns watch`.
+    Watcher,
+}
+
+impl Program {
+    /// The name of its entry on Linux and Windows.
+    fn name(self) -> &'static str {
+        match self {
+            Program::Daemon => "djdns",
+            Program::Watcher => "djdns-watch",
+        }
+    }
+}
+
 /// A program that starts at each login.
 pub(crate) struct Autostart {
     /// The file that starts the program. On Windows, the registry key.
@@ -23,27 +42,63 @@ pub(crate) struct Autostart {
     pub disable_command: Option<String>,
 }
 
-/// Starts `command`, which is `djdns serve` with its arguments.
+/// Starts `command` at each login, and with `now` also immediately.
 ///
 /// # Errors
-/// If another command is set up to start in this way, or the program cannot be started.
-pub(crate) fn enable(command: &[String]) -> io::Result<Autostart> {
+/// If another command is set up for this program, or the program cannot be started.
+pub(crate) fn enable(program: Program, command: &[String], now: bool) -> io::Result<Autostart> {
     if command.iter().any(|word| word.contains(char::is_control)) {
         return Err(io::Error::other(
             "the path of djdns or of one of its files has a control character",
         ));
     }
-    let directory =
-        |name| std::env::var_os(name).map(PathBuf::from).filter(|dir| dir.is_absolute());
-    let home = || directory("HOME").ok_or_else(|| io::Error::other("$HOME is not set"));
     match Platform::CURRENT {
-        Platform::Linux => match directory("XDG_CONFIG_HOME") {
-            Some(config_home) => linux::enable(&config_home, command),
-            None => linux::enable(&home()?.join(".config"), command),
-        },
-        Platform::MacOs => launch_agent::enable(&home()?, command),
-        Platform::Windows => run_key::enable(command),
+        Platform::Linux => linux::enable(&config_home()?, program, command, now),
+        Platform::MacOs => launch_agent::enable(&home()?, program, command, now),
+        Platform::Windows => run_key::enable(program, command, now),
     }
+}
+
+/// The entries that start a program with this argument. Entries with other arguments belong to another node.
+pub(crate) fn entries(program: Program, argument: &str) -> Vec<PathBuf> {
+    let found = match Platform::CURRENT {
+        Platform::Linux => config_home().map(|dir| linux::entries(&dir, program, argument)),
+        Platform::MacOs => home().map(|dir| launch_agent::entries(&dir, program, argument)),
+        Platform::Windows => Ok(run_key::entries(program, argument)),
+    };
+    found.unwrap_or_default()
+}
+
+/// Removes the [`entries`] of a program, and returns them. A running program continues to run.
+///
+/// # Errors
+/// If an entry cannot be removed.
+pub(crate) fn disable(program: Program, argument: &str) -> io::Result<Vec<PathBuf>> {
+    let entries = entries(program, argument);
+    for entry in &entries {
+        match Platform::CURRENT {
+            Platform::Linux => linux::remove(entry)?,
+            Platform::MacOs => fs::remove_file(entry)?,
+            Platform::Windows => run_key::remove(program)?,
+        }
+    }
+    Ok(entries)
+}
+
+fn directory(variable: &str) -> Option<PathBuf> {
+    std::env::var_os(variable).map(PathBuf::from).filter(|dir| dir.is_absolute())
+}
+
+fn home() -> io::Result<PathBuf> {
+    directory("HOME").ok_or_else(|| io::Error::other("$HOME is not set"))
+}
+
+fn config_home() -> io::Result<PathBuf> {
+    directory("XDG_CONFIG_HOME").map_or_else(|| Ok(home()?.join(".config")), Ok)
+}
+
+fn file_contains(file: &Path, part: &str) -> bool {
+    fs::read_to_string(file).is_ok_and(|text| text.contains(part))
 }
 
 /// Starts a command that outlives this process and its terminal.

@@ -60,7 +60,7 @@ pub(crate) fn plist(label: &str, command: &[String], more: &str) -> String {
 }
 
 /// A text as the content of an XML element.
-fn escaped(text: &str) -> String {
+pub(super) fn escaped(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }
 

@@ -2,36 +2,77 @@
 
 use std::{
     fs, io,
-    path::Path,
+    path::{Path, PathBuf},
     process::{Command, Stdio},
 };
 
-use super::{Autostart, start_detached, write_new};
+use super::{Autostart, Program, file_contains, start_detached, write_new};
 
 const UNIT: &str = "djdns.service";
 /// The daemon keeps running if the kernel kills a task of an agent. Older versions wrote the unit without this line.
 const OOM_POLICY: &str = "OOMPolicy=continue\n";
 
+fn unit_file(config_home: &Path, program: Program) -> PathBuf {
+    config_home.join(format!("systemd/user/{}.service", program.name()))
+}
+
+fn desktop_file(config_home: &Path, program: Program) -> PathBuf {
+    config_home.join(format!("autostart/{}.desktop", program.name()))
+}
+
 /// `config_home` is the user's configuration directory.
-pub(super) fn enable(config_home: &Path, command: &[String]) -> io::Result<Autostart> {
+pub(super) fn enable(
+    config_home: &Path,
+    program: Program,
+    command: &[String],
+    now: bool,
+) -> io::Result<Autostart> {
     if systemctl(&["show-environment"]).is_ok() {
-        let file = config_home.join("systemd/user").join(UNIT);
-        let unit = unit(command);
+        let (file, name) = (unit_file(config_home, program), program.name());
+        let unit = unit(program, command);
         match fs::read_to_string(&file) {
             Ok(present) if present == unit.replace(OOM_POLICY, "") => fs::write(&file, unit)?,
             _ => write_new(&file, &unit)?,
         }
         systemctl(&["daemon-reload"])?;
-        systemctl(&["enable", "--now", UNIT])?;
-        return Ok(Autostart {
-            file,
-            disable_command: Some("systemctl --user disable --now djdns".to_owned()),
-        });
+        let service = format!("{name}.service");
+        if now {
+            systemctl(&["enable", "--now", &service])?;
+        } else {
+            systemctl(&["enable", &service])?;
+        }
+        let disable = format!("systemctl --user disable --now {name}");
+        return Ok(Autostart { file, disable_command: Some(disable) });
     }
-    let file = config_home.join("autostart/djdns.desktop");
-    write_new(&file, &desktop_entry(command))?;
-    start_detached(command)?;
+    let file = desktop_file(config_home, program);
+    write_new(&file, &desktop_entry(program, command))?;
+    if now {
+        start_detached(command)?;
+    }
     Ok(Autostart { file, disable_command: None })
+}
+
+pub(super) fn entries(config_home: &Path, program: Program, argument: &str) -> Vec<PathBuf> {
+    let argument = [argument.to_owned()];
+    let candidates = [
+        (unit_file(config_home, program), unit_command(&argument)),
+        (desktop_file(config_home, program), desktop_command(&argument)),
+    ];
+    let found = candidates.into_iter().filter(|(file, word)| file_contains(file, word));
+    found.map(|(file, _)| file).collect()
+}
+
+/// Removes one of the [`entries`].
+pub(super) fn remove(file: &Path) -> io::Result<()> {
+    let name = file.file_name().unwrap_or_default().to_string_lossy();
+    if !name.ends_with(".service") {
+        return fs::remove_file(file);
+    }
+    // Outside a session systemd cannot be reached. It then ignores its link to the missing file.
+    let _ = systemctl(&["disable", &name]);
+    fs::remove_file(file)?;
+    let _ = systemctl(&["daemon-reload"]);
+    Ok(())
 }
 
 /// The command that restarts a process, if the process is the user service of [`enable`].
@@ -64,23 +105,28 @@ pub(crate) fn unit_command(command: &[String]) -> String {
     })
 }
 
-fn unit(command: &[String]) -> String {
-    let command = unit_command(command);
+fn unit(program: Program, command: &[String]) -> String {
+    let (name, command) = (program.name(), unit_command(command));
+    let kind = if program == Program::Daemon { "notify" } else { "simple" };
     format!(
-        "[Unit]\nDescription=djdns\n\n[Service]\nType=notify\nExecStart={command}\nRestart=on-failure\nRestartSec=2s\n\
+        "[Unit]\nDescription={name}\n\n[Service]\nType={kind}\nExecStart={command}\nRestart=on-failure\nRestartSec=2s\n\
          {OOM_POLICY}TimeoutStartSec=300s\n\n[Install]\nWantedBy=default.target\n"
     )
 }
 
 /// The Desktop Entry Specification unescapes the value twice: as a string, and as a command line.
-fn desktop_entry(command: &[String]) -> String {
-    let command = quoted(command, |c| match c {
+fn desktop_command(command: &[String]) -> String {
+    quoted(command, |c| match c {
         '\\' => r"\\\\".to_owned(),
         '"' | '`' | '$' => format!(r"\\{c}"),
         '%' => "%%".to_owned(),
         _ => c.to_string(),
-    });
-    format!("[Desktop Entry]\nType=Application\nName=djdns\nExec={command}\nNoDisplay=true\n")
+    })
+}
+
+fn desktop_entry(program: Program, command: &[String]) -> String {
+    let (name, command) = (program.name(), desktop_command(command));
+    format!("[Desktop Entry]\nType=Application\nName={name}\nExec={command}\nNoDisplay=true\n")
 }
 
 #[cfg(test)]
@@ -90,7 +136,9 @@ mod tests {
     #[test]
     fn paths_stay_text_in_both_formats() {
         let command = ["/a b/djdns", r#"50% "$x" \"#].map(str::to_owned);
-        assert!(unit(&command).contains(r#"ExecStart="/a b/djdns" "50%% \"$$x\" \\""#));
-        assert!(desktop_entry(&command).contains(r#"Exec="/a b/djdns" "50%% \\"\\$x\\" \\\\""#));
+        let daemon = Program::Daemon;
+        assert!(unit(daemon, &command).contains(r#"ExecStart="/a b/djdns" "50%% \"$$x\" \\""#));
+        let entry = desktop_entry(daemon, &command);
+        assert!(entry.contains(r#"Exec="/a b/djdns" "50%% \\"\\$x\\" \\\\""#));
     }
 }

@@ -1,22 +1,30 @@
 //! The start at login on Windows: a value in the user's `Run` key.
 
-use std::io;
+use std::{io, path::PathBuf};
 
-use super::{Autostart, start_detached};
+use super::{Autostart, Program, start_detached};
 
 const KEY: &str = r"Software\Microsoft\Windows\CurrentVersion\Run";
-const VALUE: &str = "djdns";
 
 /// Windows ignores a longer command ("Run and RunOnce Registry Keys").
 const LINE_CHARACTERS_MAX: usize = 260;
 
-pub(super) fn enable(command: &[String]) -> io::Result<Autostart> {
-    set_new(&line(command)?)?;
-    start_detached(command)?;
+pub(super) fn enable(program: Program, command: &[String], now: bool) -> io::Result<Autostart> {
+    let name = program.name();
+    set_new(name, &line(command)?)?;
+    if now {
+        start_detached(command)?;
+    }
     Ok(Autostart {
         file: format!(r"HKCU\{KEY}").into(),
-        disable_command: Some(format!(r"reg delete HKCU\{KEY} /v {VALUE} /f")),
+        disable_command: Some(format!(r"reg delete HKCU\{KEY} /v {name} /f")),
     })
+}
+
+pub(super) fn entries(program: Program, argument: &str) -> Vec<PathBuf> {
+    let (name, word) = (program.name(), quoted_for_windows(&[argument.to_owned()]));
+    let line = get(name).filter(|line| line.contains(&word));
+    Vec::from_iter(line.map(|_| PathBuf::from(format!(r"HKCU\{KEY}\{name}"))))
 }
 
 /// The command line for the key. Windows opens a console window for it, which `--background` closes again.
@@ -32,19 +40,39 @@ fn line(command: &[String]) -> io::Result<String> {
 
 /// Sets the value, unless it exists with another command: that may start another node.
 #[cfg(windows)]
-fn set_new(line: &str) -> io::Result<()> {
+fn set_new(name: &str, line: &str) -> io::Result<()> {
     let key = windows_registry::CURRENT_USER.create(KEY)?;
-    match key.get_string(VALUE) {
+    match key.get_string(name) {
         Ok(present) if present == line => Ok(()),
         Ok(_) => Err(io::Error::other(format!(
-            r"the value {VALUE} in HKCU\{KEY} already starts another command"
+            r"the value {name} in HKCU\{KEY} already starts another command"
         ))),
-        Err(_) => Ok(key.set_string(VALUE, line)?),
+        Err(_) => Ok(key.set_string(name, line)?),
     }
 }
 
+#[cfg(windows)]
+fn get(name: &str) -> Option<String> {
+    windows_registry::CURRENT_USER.open(KEY).ok()?.get_string(name).ok()
+}
+
+#[cfg(windows)]
+pub(super) fn remove(program: Program) -> io::Result<()> {
+    Ok(windows_registry::CURRENT_USER.create(KEY)?.remove_value(program.name())?)
+}
+
 #[cfg(not(windows))]
-fn set_new(_line: &str) -> io::Result<()> {
+fn set_new(_name: &str, _line: &str) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
+#[cfg(not(windows))]
+fn get(_name: &str) -> Option<String> {
+    None
+}
+
+#[cfg(not(windows))]
+pub(super) fn remove(_program: Program) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
