@@ -6,3 +6,6 @@ pub mod calls;
 pub mod change;
 pub mod problem;
 pub mod quorum;
+pub mod trace;
+pub mod undo;
+pub mod uninstall;

@@ -63,6 +63,8 @@ mod stats;
 mod status;
 pub(crate) mod table;
 mod terminal;
+mod undo;
+mod uninstall;
 mod vote;
 mod welcome;
 mod wrap;
@@ -138,6 +140,7 @@ commands! {
         Propose(propose::Propose),
         Proposals(proposals::Proposals),
         Vote(vote::Vote),
+        Undo(undo::Undo),
         Host(presence::Host),
         Unhost(presence::Unhost),
         Delegate(presence::Delegate),
@@ -154,6 +157,7 @@ commands! {
         Backup(backup::Backup),
         Restore(restore::Restore),
         Repair(repair::Repair),
+        Uninstall(uninstall::Uninstall),
         Simulate(simulate::Simulate),
         Completions(shell::Completions),
         Man(shell::Man),

@@ -97,6 +97,8 @@ pub(crate) mod signing;
 pub(crate) mod status;
 pub(crate) mod text;
 mod ui;
+pub(crate) mod undo;
+pub(crate) mod uninstall;
 mod vote;
 
 pub use error::{ClientError, ErrorKind, Result};

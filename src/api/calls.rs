@@ -134,6 +134,7 @@ declare_calls! {
     resolve(name: Name, rtype: RecordType, offline: bool) -> Resolution
         = Request::Resolve { name, rtype, offline }, Answer::Resolved(resolution) => resolution;
     explain(name: Name) -> Explanation = Request::Explain { name }, Answer::Explained(explanation) => explanation;
+    trace(name: Name) -> super::trace::Trace = Request::Trace { name }, Answer::Trace(trace) => trace;
     peers() -> Box<Peers> = Request::Peers, Answer::Peers(peers) => peers;
     connect(to: String) -> Connected = Request::Connect { to }, Answer::Connected(connected) => connected;
     connections() -> Connections = Request::Connections, Answer::Connections(connections) => connections;
@@ -221,6 +222,9 @@ declare_calls! {
         Answer::Proposals { page, batches, operations, more, batch } => Proposals { page, batches, operations, more, batch };
     effect(page: &str, prefix: &str, after: usize) -> Effect
         = Request::Effect { page: page.into(), prefix: prefix.into(), after }, Answer::Effect(effect) => effect;
+    /// Replies with `None` if these keys have no proposal to undo.
+    undo(page: Option<String>, authors: Vec<RawKey>) -> Option<Box<super::undo::Undo>>
+        = Request::Undo { page, authors }, Answer::Undo(undo) => undo;
     open_already(page: &str, changes: Vec<Id>) -> OpenAlready
         = Request::OpenAlready { page: page.into(), changes }, Answer::OpenAlready(open) => open;
     admissions(page: &str) -> Admissions = Request::Admissions { page: page.into() }, Answer::Admissions(open) => open;

@@ -16,6 +16,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
     (
         "Pages and people",
         &[
+            "undo",
             "page",
             "name",
             "key",
@@ -32,7 +33,10 @@ const GROUPS: [(&str, &[&str]); 8] = [
     ("Sites and services", &[FEATURES]),
     ("Music and agents", &[FEATURES, "mcp"]),
     ("Peers", &["peers", "connect", "beacon"]),
-    ("This machine", &["config", "backup", "restore", "repair", "logs", "stats", "cache", "clock"]),
+    (
+        "This machine",
+        &["config", "backup", "restore", "repair", "logs", "stats", "cache", "clock", "uninstall"],
+    ),
     ("Tools", &["completions", "man", "simulate"]),
 ];
 

@@ -56,14 +56,11 @@ pub fn recent(console: &mut Console<'_>, page: &PageSummary, most: usize) -> Mar
 /// The newest changes that are searched for the origin of a name (choice: a short read of the log).
 const ORIGINS_SEARCHED: usize = 50;
 
-/// The recent final change that an explanation cites by its short id, as an item of a `ul.rows`. Empty if there is none.
-pub fn cited(console: &mut Console<'_>, page: &str, explanation: &[String]) -> Markup {
+/// The recent final change that has this operation, as an item of a `ul.rows`. Empty if there is none.
+pub fn cited(console: &mut Console<'_>, page: &str, operation: crate::id::Id) -> Markup {
     let changes =
         timeline(console, page, None, ORIGINS_SEARCHED, true).map_or(Vec::new(), |it| it.changes);
-    let is_cited = |change: &&FinalChange<Review>| {
-        let id = short(&change.review.id.to_string());
-        explanation.iter().any(|words| words.contains(&id))
-    };
+    let is_cited = |change: &&FinalChange<Review>| change.review.id == operation;
     let voice = Voice::of(console);
     html! {
         @if let Some(change) = changes.iter().find(is_cited) {

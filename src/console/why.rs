@@ -147,8 +147,10 @@ fn answers(resolved: &Resolution, explanation: &Explanation) -> Markup {
 /// The pages and resolvers that the answer came through, and the daemon's explanation.
 fn path(console: &mut Console<'_>, resolved: &Resolution, explanation: &Explanation) -> Markup {
     let is_final = NameStatus::parse(&explanation.status) == Some(NameStatus::Sealed);
-    let origin = match explanation.page.as_ref().filter(|_| is_final) {
-        Some(page) => history::cited(console, &page.page_id, &explanation.why),
+    let name = Name::parse(&explanation.name).ok();
+    let set_by = name.and_then(|name| console.call(calls::trace(name)).ok()?.set_by);
+    let origin = match explanation.page.as_ref().filter(|_| is_final).zip(set_by) {
+        Some((page, operation)) => history::cited(console, &page.page_id, operation),
         None => html! {},
     };
     let named = |text: &str| sentence(&console.people.named(text));

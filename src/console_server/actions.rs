@@ -5,6 +5,7 @@ mod people;
 mod record_fields;
 mod records;
 mod start;
+mod undo;
 mod uploads;
 mod votes;
 
@@ -14,8 +15,15 @@ use super::{
 };
 use crate::console::OwnKey;
 
-const PARTS: &[fn(&mut Submission<'_>) -> Parsed] =
-    &[names::parse, records::parse, uploads::parse, people::parse, start::parse, votes::parse];
+const PARTS: &[fn(&mut Submission<'_>) -> Parsed] = &[
+    names::parse,
+    records::parse,
+    uploads::parse,
+    people::parse,
+    start::parse,
+    votes::parse,
+    undo::parse,
+];
 
 /// Checks a form, writes its equivalent command, and returns its action. It changes nothing yet.
 ///

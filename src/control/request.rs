@@ -193,6 +193,10 @@ pub enum Request {
     Confirm { page: PageSelector },
     /// Sets whether a page keeps its whole history, or returns to the default (N13).
     KeepHistory { page: PageSelector, is_whole: Option<bool> },
+    /// The site or service of a name, and the origin of its records.
+    Trace { name: Name },
+    /// What undoing the latest proposal of these keys would do, on one page or on any. Changes nothing.
+    Undo { page: Option<PageSelector>, authors: Vec<RawKey> },
     /// [`Request::Status`] with the list of problems.
     Problems,
 }
@@ -322,6 +326,8 @@ pub enum Answer {
     Confirmed(bool),
     /// Whether the page keeps its whole history.
     KeepsHistory(bool),
+    Trace(crate::api::trace::Trace),
+    Undo(Option<Box<crate::api::undo::Undo>>),
     Problems(Box<StatusWithProblems>),
     /// The response to a [`Request::Review`] that accepts data.
     Changes(super::review::ReviewAnswer<crate::api::change::Change>),

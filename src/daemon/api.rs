@@ -41,8 +41,10 @@ pub(crate) mod stats;
 pub mod status;
 pub(crate) mod superseded;
 mod survey;
+mod trace;
 pub(crate) mod trust;
 mod unchosen;
+mod undo;
 pub(crate) mod undone;
 
 /// The sources of reports: a node, and the daemon that serves it.

@@ -189,6 +189,10 @@ impl Session for NodeSession {
             }
             Request::Machines(of) => Answer::Machines(super::machines::report(api, &of)?),
             Request::Light(request) => Answer::Light(super::light::handle(api, request, progress)?),
+            Request::Trace { name } => Answer::Trace(super::trace::of(api, &name)),
+            Request::Undo { page, authors } => {
+                Answer::Undo(super::undo::latest(api, page.as_deref(), &authors, progress)?)
+            }
             Request::OwnPetitions => petitions::own(&node, node.now())?,
             Request::Refuse { refusal } => petitions::refuse(&node, &refusal, node.now())?,
             Request::Inbox { key } => {

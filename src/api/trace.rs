@@ -1,0 +1,52 @@
+//! Where a name leads and how that is proved, as plain data beside the sentences of an explanation.
+
+use serde::{Deserialize, Serialize};
+
+use crate::id::Id;
+
+/// The facts about a name that DNS records do not show.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Trace {
+    /// The pages on the way to the name whose links could not be verified.
+    pub unproved: Vec<Id>,
+    /// The operation that set the name's final records.
+    pub set_by: Option<Id>,
+    pub web: Option<Web>,
+}
+
+/// The site or the service that a name leads to.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Web {
+    /// The address at the gateway's own port. `None` if the gateway is off.
+    pub url: Option<String>,
+    pub kind: WebKind,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum WebKind {
+    Site { files: u32, bytes: u64, is_complete: bool, is_invalid: bool },
+    Service(ServiceMachine),
+}
+
+/// The machine that shares a service.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ServiceMachine {
+    /// The name of the member whose machine it is.
+    pub owner: Option<String>,
+    pub state: MachineState,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum MachineState {
+    /// It is this machine.
+    Here {
+        is_shared: bool,
+        is_listening: bool,
+    },
+    On,
+    /// It is off or offline. `seconds` have passed since it was last seen.
+    Away {
+        seconds: Option<u64>,
+    },
+    Unknown,
+}

@@ -1,0 +1,1 @@
+//! What removing djdns from this machine would do, as plain data.

@@ -1,0 +1,1 @@
+//! Undoes the user's latest proposal.

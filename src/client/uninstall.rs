@@ -1,0 +1,1 @@
+//! Removes djdns from this machine.
