@@ -160,7 +160,11 @@ pub use attendance::{Attendance, Attendee, NodeContact, PageAttendance};
 pub use autostart::StartedDaemon;
 pub use beacon::{Beacon, DecodedBeacon};
 pub use configuration::{ConfigCheck, EffectiveConfig, Setting};
-pub use keys::actions::{Identity, SecretText};
+pub use keys::{
+    actions::{Identity, SecretText},
+    code::RecoveryCode,
+    replacement::{KeyProposal, ReplacedKey},
+};
 pub use lookup::{AnswerRecord, AnswerStatus, Explanation, ProvenPage, Resolution, ResponseCode};
 pub use monitoring::{Log, LogLevel, LogLine, Stats};
 pub use names::{Claim, ClaimOptions, ClaimedName, Release, ReleaseOptions};

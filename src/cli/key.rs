@@ -17,6 +17,7 @@ use super::{
 use crate::client::{ClientError, Identity, Passphrase, Result, keys::ring::Keyring};
 
 pub mod passphrase;
+pub mod recovery;
 
 /// Create, show, import and export identity keys.
 #[derive(Args)]
@@ -75,6 +76,28 @@ enum Action {
         #[arg(long, requires = "name", conflicts_with = "key")]
         forget: bool,
     },
+    /// Show your recovery code, to write on paper.
+    ///
+    /// The code is your key in one line. With the code and any invitation, `djdns join --recover` makes you a member
+    /// again on a new machine, without a vote. Anyone who has the code can vote as you, even if the key has a passphrase.
+    #[command(after_help = "EXAMPLE\n  djdns key code")]
+    Code {
+        /// The key's name [default: your only key]
+        name: Option<String>,
+    },
+    /// Replace your key, after it was stolen or copied.
+    ///
+    /// Creates a new key, and proposes in each of your clubs that the new key takes over your vote. The other members
+    /// vote on that. Once the change is final, the old key and its recovery code are worthless, and your next djdns
+    /// command switches this machine to the new key. Your other machines then need the new recovery code.
+    #[command(after_help = "EXAMPLE\n  djdns key replace")]
+    Replace {
+        /// The name of the key to replace [default: your only key]
+        name: Option<String>,
+        /// Do not ask first
+        #[arg(long)]
+        yes: bool,
+    },
     /// Import a key file that `key export` wrote.
     #[command(after_help = "EXAMPLE\n  djdns key import alice /media/stick/alice.key")]
     Import {
@@ -121,6 +144,8 @@ impl Key {
                 Ok(())
             }
             Action::List => list(context),
+            Action::Code { name } => recovery::code(context, name.as_deref()),
+            Action::Replace { name, yes } => recovery::replace(context, name.as_deref(), !yes),
             Action::Show { name } => show(context, &context.key(name.as_deref())?),
             Action::Name { name: None, .. } => people(context),
             Action::Name { name: Some(name), key, forget } => {

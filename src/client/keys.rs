@@ -1,7 +1,10 @@
 //! Identity keys, which belong to a person and never enter the data directory (P4).
 
 pub(super) mod actions;
+pub(crate) mod code;
+pub(crate) mod copies;
 pub(crate) mod file;
 pub(crate) mod people;
 pub(crate) mod recovery;
+pub(crate) mod replacement;
 pub(crate) mod ring;

@@ -33,7 +33,7 @@ pub struct Identity {
 }
 
 impl Identity {
-    fn of(stored: StoredKey) -> Identity {
+    pub(super) fn of(stored: StoredKey) -> Identity {
         let StoredKey { name, path, file } = stored;
         Identity { name, key: file.public(), is_encrypted: file.is_encrypted(), file: path }
     }

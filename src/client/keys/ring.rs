@@ -185,6 +185,31 @@ impl Keyring {
             && self.path(name).symlink_metadata().is_err()
     }
 
+    /// `wanted`, or else that name with the first number that makes it free.
+    pub(crate) fn free_name(&self, wanted: &str) -> String {
+        let wanted: String = wanted.chars().take(NAME_CHARS_MAX - 3).collect();
+        let mut names =
+            std::iter::once(wanted.clone()).chain((2..100).map(|n| format!("{wanted}-{n}")));
+        names.find(|name| self.is_free(name)).unwrap_or_else(|| wanted.clone())
+    }
+
+    /// Gives a key another name, which has to be free.
+    pub(crate) fn rename(&self, key: &StoredKey, name: &str) -> Result<()> {
+        check_name(name)?;
+        self.move_file(key, &self.path(name))
+    }
+
+    /// Takes a key out of use. Its file stays in the directory, with another ending.
+    pub(crate) fn set_aside(&self, key: &StoredKey) -> Result<()> {
+        let public = key.file.public().short_form();
+        self.move_file(key, &self.dir.join(format!("{}.{public}.replaced", key.name)))
+    }
+
+    fn move_file(&self, key: &StoredKey, to: &Path) -> Result<()> {
+        let moved = file_system::rename_new(&key.path, to).and_then(|()| sync_dir(&self.dir));
+        moved.map_err(|error| ClientError::file("renamed", &key.path, &error))
+    }
+
     /// The error for a name whose file exists, perhaps in another case.
     fn taken(&self, name: &str) -> ClientError {
         let names = self.names().unwrap_or_default();
