@@ -24,7 +24,6 @@ mod page;
 mod pages;
 mod participants;
 mod peers;
-mod people;
 mod proposals;
 pub(crate) mod records;
 pub(crate) mod response;
@@ -36,8 +35,9 @@ mod why;
 pub use form::RefusedForm;
 pub use joining::PendingJoin;
 pub use markup::{bare, link, short, typed_line};
-pub use people::People;
 pub use this_machine::Machine;
+
+pub use crate::text::people::People;
 
 use std::sync::Arc;
 

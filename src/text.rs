@@ -1,6 +1,7 @@
 //! Turns the data of [`crate::api`] into sentences, for the command line, the console and MCP alike.
 
 pub mod change;
+pub mod people;
 pub mod problem;
 pub mod quorum;
 pub mod review;
@@ -10,6 +11,12 @@ pub mod sentence;
 pub(crate) fn capitalized(text: &str) -> String {
     let mut letters = text.chars();
     letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
+}
+
+/// A domain name without its final dot. The root stays a dot.
+pub(crate) fn bare(name: impl ToString) -> String {
+    let name = name.to_string();
+    name.strip_suffix('.').filter(|bare| !bare.is_empty()).unwrap_or(&name).to_owned()
 }
 
 /// Cuts a long text, and adds its length.

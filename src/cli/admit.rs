@@ -140,27 +140,33 @@ pub fn admit(
         return print_json(context, page, people, admitted.founding);
     }
     for (applicant, proposal) in people {
+        let who = if context.details || applicant.name.is_empty() {
+            describe(applicant)
+        } else {
+            clean(&applicant.name)
+        };
         output::print(&match admitted.founding {
-            FoundingState::Ended => format!(
-                "you approved {} in proposal {}\n",
-                describe(applicant),
-                short(&proposal.to_string())
-            ),
-            _ => format!("{} is admitted\n", describe(applicant)),
+            FoundingState::Ended => {
+                format!("you approved {who} in proposal {}\n", short(&proposal.to_string()))
+            }
+            _ => format!("{who} is admitted\n"),
         })?;
     }
     context.note(match admitted.founding {
         FoundingState::Open { places } => {
-            format!("{name} expects {}. To end the founding sooner: `djdns admit {name} --done`", counted(places, "more friend"))
+            format!(
+                "{name} expects {}. To end the founding sooner: `djdns admit {name} --done`",
+                counted(places, "more friend")
+            )
         }
         FoundingState::Closing => format!(
             "all votes become equal once every friend hosts {name} and a friend has approved this\n\
              A waiting `djdns join` does both. Otherwise each friend runs `djdns host {name}`\n\
  If all friends already host the page, one friend approves in `djdns inbox`\n\
- This machine seals that change, so it has to be online afterwards"
+ This machine makes that change final, so it has to be online afterwards"
         ),
         FoundingState::Ended => format!(
-            "a new participant needs 70 % of the votes. The other participants vote in `djdns inbox`\n\
+            "a new member needs 70 % of the votes. The other members vote in `djdns inbox`\n\
              `djdns proposals {name}` shows the votes"
         ),
     });

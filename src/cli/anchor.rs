@@ -4,6 +4,7 @@ use crate::{
     cli::{context::Context, output},
     client::{Result, TrustedPage},
     control::shell_word::typed,
+    text::bare,
 };
 
 /// Prints where the names come from now, and how to go back.
@@ -13,6 +14,10 @@ use crate::{
 pub fn report(context: &Context, trusted: &TrustedPage) -> Result<()> {
     let (name, page) = (&trusted.name, trusted.page);
     output::print(&match trusted.is_here() {
+        true if !context.details => format!("this machine now has the names of {}\n", bare(name)),
+        false if !context.details => {
+            format!("{} has not arrived yet. Its names will resolve when it arrives\n", bare(name))
+        }
         true => format!("{name} and all names below it now come from the page {page}\n"),
         false => format!(
             "the page {name} has not arrived yet. Its names will resolve when it arrives\n\

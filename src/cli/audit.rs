@@ -83,7 +83,8 @@ impl Audit {
             Format::Json => output::print(&log.export(times, AuditFormat::Json)),
             Format::Csv => output::print(&log.export(times, AuditFormat::Csv)),
             Format::Table => {
-                let text = table(&log.during(times), &Acquaintances::of(context), context.style);
+                let text =
+                    table(&log.during(times), &Acquaintances::with_keys(context), context.style);
                 context.print_paged(&text)
             }
         }

@@ -8,7 +8,7 @@ use super::{
     terminal::Terminal,
 };
 use crate::{
-    client::{Client, Options, Result},
+    client::{Client, Options, Result, signing::Acquaintances},
     daemon::log_buffer::LogBuffer,
 };
 
@@ -36,6 +36,11 @@ impl Context {
         let client = Client::new(options).with_ui(Terminal::new(global.quiet));
         let (json, quiet, style) = (global.json, global.quiet, Style::of_stdout());
         Context { json, details: global.details, quiet, style, recent, client }
+    }
+
+    /// The names of people. With `--details`, a name that a person has chosen comes with the key.
+    pub fn people(&mut self) -> Acquaintances {
+        if self.details { Acquaintances::with_keys(self) } else { Acquaintances::of(self) }
     }
 
     /// Shows text, through a pager if it is long. Disconnects first, because reading takes time.

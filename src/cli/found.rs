@@ -22,6 +22,7 @@ use crate::{
     control::shell_word::typed_page,
     plural::counted,
     system,
+    text::bare,
 };
 
 /// Found a page for you and your friends.
@@ -93,7 +94,7 @@ impl FoundCommand {
         }
         context.note(format!(
             "{} is {}founded. Send this line to your {}, who run `djdns join LINE`:",
-            self.page,
+            bare(&self.page),
             if founded.is_new { "" } else { "already " },
             counted(founded.friends, "friend")
         ));

@@ -18,6 +18,7 @@ use crate::{
         presence::person_name,
     },
     control::shell_word::typed_page,
+    text::bare,
 };
 
 /// Join a page with the line that a friend sent you.
@@ -103,7 +104,10 @@ impl Join {
             }
             if waits {
                 context.wait_for_admission(page, request)?;
-                context.note(format!("you are admitted\nthis machine now seals {name} for you"));
+                context.note(format!(
+                    "you are admitted\nthis machine now makes changes of {} final for you",
+                    bare(name)
+                ));
             }
         }
         if !context.json {
@@ -125,7 +129,7 @@ fn explain_missing_page(context: &Context, trusted: &TrustedPage, is_inviter_rea
     context.note(format!("{}\n`djdns status` shows when the page is here", clean(&joining.words)));
     if !is_inviter_reachable {
         context.note(format!(
-            "this invitation does not lead to a node that is online\n\
+            "this invitation does not lead to a machine that is online\n\
              If the page does not arrive, ask your friend for a new line from `djdns page invite {}`",
             typed_page(&trusted.name)
         ));
@@ -138,7 +142,8 @@ fn explain_request(
     request: &JoinRequest,
     waits: bool,
 ) {
-    let (name, host) = (&trusted.name, format!("`djdns host {}`", typed_page(&trusted.name)));
+    let name = bare(&trusted.name);
+    let host = format!("`djdns host {}`", typed_page(&trusted.name));
     if trusted.is_here() {
         context.note_founding(&trusted.page.to_string());
     }

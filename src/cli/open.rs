@@ -45,9 +45,7 @@ impl Open {
                     &serde_json::json!({ "name": name.to_string(), "url": url }),
                 );
             }
-            if self.print || !start_browser(&url) {
-                output::print(&format!("{url}\n"))?;
-            } else if Platform::CURRENT == Platform::MacOs {
+            if self.show(context, &url)? && Platform::CURRENT == Platform::MacOs {
                 context.note(format!(
                     "note: Safari may not find names below localhost\nIn that case, open {url} in Firefox or Chrome"
                 ));
@@ -69,9 +67,7 @@ impl Open {
         let serving = serving
             .map_err(|error| ClientError::refused(format!("the console cannot start: {error}")))?;
         let address = format!("http://{}/{}", serving.address(), site.entrance());
-        if self.print || !start_browser(&address) {
-            output::print(&format!("{address}\n"))?;
-        }
+        self.show(context, &address)?;
         context.note("the console is open until you press Ctrl-C");
         while site.idle_for() < CONSOLE_IDLE {
             system::pause(CONSOLE_IDLE.saturating_sub(site.idle_for()));
@@ -79,5 +75,18 @@ impl Open {
         site.discard_uploads();
         context.note("the console was closed because no browser used it");
         Ok(())
+    }
+
+    /// Opens an address in the browser, or else prints it. Returns whether a browser was started.
+    fn show(&self, context: &Context, address: &str) -> Result<bool> {
+        if !self.print {
+            if start_browser(address) {
+                return Ok(true);
+            }
+            context.note(
+                "no browser could be started. Open this address in a browser on this machine:",
+            );
+        }
+        output::print(&format!("{address}\n")).map(|()| false)
     }
 }

@@ -68,7 +68,7 @@ impl Requests {
             context.note(format!("{} has no petitions", listing.page));
             return Ok(());
         }
-        let known = Acquaintances::of(context);
+        let known = Acquaintances::with_keys(context);
         let text = render(&listing.petitions, &known, context.style, true);
         context.print_paged(&text)
     }
@@ -83,7 +83,7 @@ impl Requests {
 
     /// Shows present petitions, then new ones, until interrupted.
     fn follow(self, context: &mut Context) -> Result<()> {
-        let known = Acquaintances::of(context);
+        let known = Acquaintances::with_keys(context);
         let mut seen = BTreeMap::new();
         loop {
             let is_first = seen.is_empty();

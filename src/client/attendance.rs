@@ -56,7 +56,7 @@ pub struct PageAttendance {
 pub struct Attendee {
     /// The participant's key.
     pub key: PublicKey,
-    /// The user's name for the key, or else the participant's own choice with the key prefix, or the prefix alone.
+    /// The user's name for the key, or else the participant's own choice. An ambiguous or missing name has the key prefix.
     pub name: String,
     /// Whether the user has this key.
     pub is_own: bool,

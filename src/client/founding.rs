@@ -18,6 +18,7 @@ use crate::{
     governance::founding::{self, FRIENDS_MAX},
     key::{PublicKey, SecretKey},
     page::name::Name,
+    text::bare,
 };
 
 /// Options of [`Client::found`].
@@ -90,6 +91,7 @@ impl Client {
             None => (self.create_for_friends(name, friends, &key)?, friends),
         };
         if expected != friends {
+            let name = bare(name);
             self.hint(format!("{name} was founded for {expected} friends, and that number stays"));
         }
         // Each step is repeated, in case the earlier call was interrupted.
@@ -152,8 +154,8 @@ impl Client {
     fn warn_of_few_friends(&self, friends: u32) {
         if friends < 3 {
             self.warn(format!(
-                "with {} participants, every change of participants and every seal needs all of them\n\
-                 One lost key then locks the list of participants. With 4 or more participants it does not",
+                "with {} members, all of them are needed to change the members and to make changes final\n\
+                 One lost key then locks the list of members. With 4 or more members it does not",
                 friends + 1
             ));
         }

@@ -79,7 +79,7 @@ impl Client {
     /// [`ClientError::NoDaemon`], or if the daemon cannot be reached.
     pub fn peers(&mut self) -> Result<Peers> {
         let report = self.call_daemon(calls::peers())?;
-        let known = Acquaintances::of(self);
+        let known = Acquaintances::with_keys(self);
         let connections = self.connections(&known);
         let connected = report.peers.iter().map(|one| peer(one, connections.as_ref()));
         Ok(Peers {

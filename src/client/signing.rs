@@ -11,7 +11,6 @@ use crate::{
     api::calls,
     control::{
         excerpt::{ExcerptOf, Subject},
-        people,
         report::{BatchReport, OperationReport, PageReport},
         request::{Draft, Failure, FailureKind},
         shares::Shares,
@@ -30,6 +29,7 @@ use crate::{
     page::{entry::Rdata, name::Owner},
     pasted,
     plural::whole_or_padded_percent,
+    text,
 };
 
 /// Attempts to sign statements again after another command took their slot or sequence number (choice).
@@ -195,14 +195,24 @@ pub(crate) fn is_demonstration(key: &PublicKey) -> bool {
 }
 
 /// Names for public keys in tables and messages.
-pub(crate) struct Acquaintances(Vec<(PublicKey, String)>);
+pub(crate) struct Acquaintances(text::people::People);
 
 impl Acquaintances {
     /// The names of the user's keys, of people, and of the demonstration's keys. Participants whom this user has not
-    /// named are shown with the name that they give themselves and their key. Unreadable files are skipped.
+    /// named have the name that they give themselves, with their key if that name could be mistaken for another name.
+    /// Unreadable files are skipped.
     pub fn of(client: &mut Client) -> Acquaintances {
+        Acquaintances::with_keys(client).shortened()
+    }
+
+    /// As [`Acquaintances::of`], but every name that a participant has chosen comes with the key.
+    pub fn with_keys(client: &mut Client) -> Acquaintances {
         let names = names(client);
         Acquaintances::with(client, names)
+    }
+
+    fn shortened(self) -> Acquaintances {
+        Acquaintances(self.0.shortened())
     }
 
     /// [`Acquaintances::of`] for reports about these operations of a page, at a cost that other pages do not raise.
@@ -216,7 +226,7 @@ impl Acquaintances {
             && let Ok(excerpt) = client.call(calls::excerpt(ExcerptOf::only(page, Subject::People)))
             && let Some(names) = excerpt.people
         {
-            return Acquaintances::with(client, names);
+            return Acquaintances::with(client, names).shortened();
         }
         Acquaintances::of(client)
     }
@@ -229,25 +239,23 @@ impl Acquaintances {
         let own = Keyring::open(client).and_then(|ring| ring.all()).unwrap_or_default();
         let own = own.0.into_iter().map(|stored| (stored.file.public(), stored.name));
         let people = People::open(client).map(|people| people.rows).unwrap_or_default();
-        let mut known: Vec<(PublicKey, String)> = own.chain(people).chain(demo).collect();
-        for (key, name) in names {
-            let Ok(key) = PublicKey::parse(&key) else { continue };
-            if known.iter().all(|(other, _)| *other != key) {
-                known.push((key, format!("{name} ({})", key.stub())));
-            }
-        }
-        Acquaintances(known)
+        let chosen = names.into_iter().filter_map(|(key, name)| {
+            let key = PublicKey::parse(&key).ok()?;
+            Some((key, format!("{name} ({})", key.stub())))
+        });
+        let known = own.chain(people).chain(demo).chain(chosen);
+        Acquaintances(text::people::People::new(known.map(|(key, name)| (key.to_string(), name))))
     }
 
     /// All keys with their names.
     pub fn rows(self) -> impl Iterator<Item = (String, String)> {
-        self.0.into_iter().map(|(key, name)| (key.to_string(), name))
+        self.0.rows()
     }
 
     /// A single name.
     #[cfg(test)]
     pub fn just(key: PublicKey, name: &str) -> Acquaintances {
-        Acquaintances(vec![(key, name.to_owned())])
+        Acquaintances(text::people::People::new([(key.to_string(), name.to_owned())]))
     }
 
     /// A short text for a key: its name, or its first letters.
@@ -262,16 +270,12 @@ impl Acquaintances {
 
     /// A sentence with its keys replaced by [`Acquaintances::short`].
     pub fn named(&self, sentence: &str) -> String {
-        people::named(sentence, |word| match word.ends_with('…') {
-            true => self.0.iter().find(|(key, _)| key.stub() == word).map(|(_, name)| name.clone()),
-            false => word.starts_with("did:key:").then(|| self.short(word)),
-        })
+        self.0.named(sentence)
     }
 
     /// The name of a key, if it has one.
     pub fn name(&self, key: &str) -> Option<&str> {
-        let public = PublicKey::parse(key).ok()?;
-        self.0.iter().find(|(known, _)| *known == public).map(|(_, name)| name.as_str())
+        self.0.known(&PublicKey::parse(key).ok()?.to_string())
     }
 }
 

@@ -106,7 +106,7 @@ impl Client {
         problems.extend(unused.map(|message| Problem::other(ProblemArea::General, message)));
         problems.sort_by_key(Problem::area);
         compat::status::set_sentences(&mut report, &problems);
-        let known = Acquaintances::of(self);
+        let known = Acquaintances::with_keys(self);
         let connections = report.peers.as_ref().and_then(|_| self.connections(&known));
         let web = report.daemon.and_then(|_| self.gateway_address());
         let https = report.daemon.and_then(|_| self.https_report());

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{report::PageReport, shell_word::typed_page};
-use crate::{governance::founding, id::Id, key::RawKey, plural::counted};
+use crate::{governance::founding, id::Id, key::RawKey, plural::counted, text::bare};
 
 /// The open operations that admit participants or end the founding of a page.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -46,7 +46,7 @@ pub(crate) fn founding_notice(page: &PageReport, name: impl Fn(&str) -> String) 
         format!("{admitted} of {} admitted so far", counted(friends, "friend"))
     } else if without_node.is_empty() {
         format!(
-            "All votes become equal once a friend has approved that in `djdns inbox`, and the founder's machine has sealed it. \
+            "All votes become equal once a friend has approved that in `djdns inbox`, and the founder's machine has made it final. \
              If no such proposal is open, the founder runs `djdns admit {page_name} --done`"
         )
     } else {
@@ -55,6 +55,6 @@ pub(crate) fn founding_notice(page: &PageReport, name: impl Fn(&str) -> String) 
             without_node.join(", ")
         )
     };
-    let rule = if is_open { "decides alone" } else { "has nearly all of the vote power" };
-    Some(format!("{} is being founded, and {founder} {rule}. {next}", page.summary.name))
+    let rule = if is_open { "decides alone" } else { "still has the deciding vote" };
+    Some(format!("{} is being founded, and {founder} {rule}. {next}", bare(&page.summary.name)))
 }

@@ -2,7 +2,7 @@
 //!
 //! A name may have any octet, which it shows as `\032`. A shell would take the backslash away.
 
-use crate::os::platform::Platform;
+use crate::{os::platform::Platform, text::bare};
 
 /// A single quote inside single quotes. On Windows the shell is PowerShell.
 const QUOTE: &str = match Platform::CURRENT {
@@ -22,8 +22,7 @@ pub(crate) fn typed(word: impl ToString) -> String {
 
 /// A page's name as people type it in a command: without the final dot.
 pub(crate) fn typed_page(name: impl std::fmt::Display) -> String {
-    let name = name.to_string();
-    typed(name.strip_suffix('.').filter(|name| !name.is_empty()).unwrap_or(&name))
+    typed(bare(name))
 }
 
 #[cfg(test)]

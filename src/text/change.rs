@@ -8,7 +8,10 @@ mod roster;
 pub mod summary;
 pub mod undo;
 
-use super::sentence::{Clause, Description, Text, Word, count, number, words};
+use super::{
+    bare,
+    sentence::{Clause, Description, Text, Word, count, number, words},
+};
 use crate::{
     api::change::{Change, Content, Effect, EffectKind, Operations},
     features,
@@ -79,7 +82,7 @@ fn of_operations(change: &Change, operations: &Operations) -> Description {
     if *foreign > 0 {
         description.warn(words![
             format!(
-                "{} in this batch came from other participants, not from ",
+                "{} in this batch came from other members, not from ",
                 count(*foreign, "change")
             ),
             Word::Person(key_text(change.author)),
@@ -102,7 +105,7 @@ fn of_operations(change: &Change, operations: &Operations) -> Description {
 
 fn counted(kind: EffectKind, n: usize) -> String {
     match kind {
-        EffectKind::Governance => count(n, "change") + " of participants, rules or links",
+        EffectKind::Governance => count(n, "change") + " of members, rules or links",
         EffectKind::Delegation => count(n, "change") + " of who controls a name",
         EffectKind::Wildcard => count(n, "wildcard"),
         EffectKind::Removal => count(n, "removed name"),
@@ -175,15 +178,11 @@ fn key_stub(key: RawKey) -> String {
 
 /// A whole domain name without the final dot. International labels stay in their `xn--` form, which has no look-alikes.
 pub fn full_name(page: &Name, owner: &Owner) -> String {
-    bare(&owner.at(page).map_or_else(|_| owner.to_string(), |name| name.to_string()))
+    bare(owner.at(page).map_or_else(|_| owner.to_string(), |name| name.to_string()))
 }
 
 pub(crate) fn name(page: &Name, owner: &Owner) -> Word {
     Word::Name(full_name(page, owner))
-}
-
-fn bare(name: &str) -> String {
-    name.strip_suffix('.').filter(|bare| !bare.is_empty()).unwrap_or(name).to_owned()
 }
 
 /// A user's text. If it is too long, the sentence says that it is cut.

@@ -95,7 +95,7 @@ impl Timeline<Change> {
 impl Group {
     fn text(&self, last: &str) -> Text {
         if self.named.is_empty() {
-            return count(self.more, "participant").into();
+            return count(self.more, "member").into();
         }
         let people = self.named.iter().map(|voter| Word::Person(voter.key.clone()).into());
         Text::list(people, self.more, last)
@@ -120,10 +120,7 @@ impl Votes {
         let mut sentences = match &self.needed {
             None => return Vec::new(),
             Some(Needed::Blocked) => {
-                vec![
-                    "Too few votes remain. A participant who voted against must agree instead."
-                        .into(),
-                ]
+                vec!["Too few votes remain. A member who voted against must agree instead.".into()]
             }
             Some(Needed::About { least, most }) => {
                 vec![words!["About ", votes(*least, *most), ". Lent votes can change that number."]]

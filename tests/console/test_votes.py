@@ -36,7 +36,7 @@ class Voting(lab.Test):
             "wants to remove printer.ourclub, with the address 192.0.2.11",
             "wants to change the share of votes for a change of names from 30.01 % to 40 %",
             "wants to admit dan",
-            "A change of participants or rules then needs 3 of 4 votes (now 3 of 3).",
+            "A change of members or rules then needs 3 of 4 votes (now 3 of 3).",
             "wants dan.ourclub to point to 192.0.2.44",
         ]
         ann.sees(*sentences, "ben wants wiki", "Easier to remember", "Agreed ben", "1 more vote is needed, from", "2 more votes are needed, from")

@@ -256,7 +256,7 @@ impl Participants {
             return output::print_json(&report.roster);
         }
         context.note_founding(&self.page);
-        let known = Acquaintances::of(context);
+        let known = context.people();
         let mut table = Table::new(["KEY", "POWER", "SHARE", "NAME", "NODE", "LENDS TO"]);
         for participant in &report.roster {
             let share = participant.share_bp;
@@ -378,6 +378,8 @@ impl Join {
             let state = trusted.joining.map_or_else(|| "held".to_owned(), |joining| joining.state);
             return output::print_json(&Joined { name, page_id, state, replaced });
         }
+        // The user has chosen the page by its id, and compares it.
+        context.details = true;
         anchor::report(context, &trusted)?;
         if let Some(joining) = trusted.joining {
             output::print(&format!("{}: {}\n", joining.state, clean(&joining.words)))?;

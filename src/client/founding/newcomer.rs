@@ -15,6 +15,7 @@ use crate::{
     id::Id,
     key::{PublicKey, SecretKey},
     system,
+    text::bare,
 };
 
 /// The pause between two checks of the page (choice).
@@ -143,8 +144,8 @@ impl Client {
         {
             self.vote_with(id, &[handover.to_string()], Choice::Approve, "", key)?;
             self.note(format!(
-                "you approved the end of the founding of {}: all participants get equal power",
-                page.summary.name
+                "you approved the end of the founding of {}: every member gets one vote",
+                bare(&page.summary.name)
             ));
         }
         if page.roster.iter().any(|seat| seat.node.is_none()) {

@@ -221,7 +221,7 @@ impl NewAnchor<'_> {
         // Without readable keys the user is no participant of any page.
         let members = participant::members(client, &comparison.current.to_string());
         let is_participant = members.is_ok_and(|keys| !keys.is_empty());
-        let people = Acquaintances::of(client);
+        let people = Acquaintances::with_keys(client);
         question::describe(self, comparison, is_participant, &people)
     }
 

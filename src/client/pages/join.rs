@@ -19,6 +19,7 @@ use crate::{
     os::service_manager::OR_START_SERVICE,
     page::{entry::Rdata, name::Name},
     system,
+    text::bare,
 };
 
 /// Options for [`Client::join`].
@@ -136,19 +137,18 @@ impl Client {
             if let Some(member) =
                 members.iter().find(|member| is_meant(&member.file.public().to_string()))
             {
-                self.note(format!("you are already a participant of {}", trusted.name));
+                self.note(format!("you are already a member of {}", bare(&trusted.name)));
                 // A second `join` completes the first.
                 if self.pages_to_host()?.contains(&trusted.name) {
                     let (key, name) = (Some(member.name.clone()), options.name.clone());
                     self.host(&page, &HostOptions { key, name, ..HostOptions::default() })?;
-                    self.note(format!("this machine now seals {} for you", trusted.name));
+                    let name = bare(&trusted.name);
+                    self.note(format!("this machine now makes changes of {name} final for you"));
                 }
                 return Ok(None);
             }
             if let Some(waiting) = participant::waiting(self, &page, is_meant)? {
-                self.note(
-                    "you have already sent a request, and the participants have not decided yet",
-                );
+                self.note("you have already sent a request, and the members have not decided yet");
                 return Ok(Some(JoinRequest {
                     key: field::key(&waiting.author)?,
                     petition: field::id(&waiting.id)?,
@@ -214,7 +214,7 @@ impl Client {
 /// Starts the search for the node that invited. False if that node is known to be out of reach.
 fn look_for_inviter(client: &mut Client, invitation: &Invitation, line: &str) -> bool {
     if invitation.beacon.is_some() {
-        client.note("looking for the node that invited you");
+        client.note("looking for the machine that invited you");
     }
     let line = format!("{invitation} {}", Hints::find(line));
     if client.call_optional(calls::accept_invitation(line)) == Some(true) {
@@ -224,7 +224,7 @@ fn look_for_inviter(client: &mut Client, invitation: &Invitation, line: &str) ->
     let connected = client.call(calls::connect(Code::Long(beacon.clone()).to_string()));
     if let Err(error) = &connected {
         client.hint(format!(
-            "the node that invited you cannot be reached ({error}). Other nodes may have the page"
+            "the machine that invited you cannot be reached ({error}). Other machines may have the page"
         ));
     }
     connected.is_ok()

@@ -127,7 +127,7 @@ fn resolve(call: &mut Call) -> Result<Value> {
 fn explain(call: &mut Call) -> Result<Value> {
     let name = call.name()?;
     let explanation = call.client.explain(&name)?;
-    let people = Acquaintances::of(&mut call.client);
+    let people = Acquaintances::with_keys(&mut call.client);
     let reasons: Vec<String> = explanation.reasons.iter().map(|it| people.named(it)).collect();
     let proposals = explanation.proposals.iter().take(MCP_ROWS_MAX).map(ToString::to_string);
     Ok(json!({
@@ -176,7 +176,7 @@ fn read_page(call: &mut Call) -> Result<Value> {
     let report = call.client.page_report(&selector)?;
     let page = Page::of(report.summary.clone())?;
     let (records, next) = export::some_records(&mut call.client, &page, after, MCP_ROWS_MAX)?;
-    let people = Acquaintances::of(&mut call.client);
+    let people = Acquaintances::with_keys(&mut call.client);
     let participants = report.roster.iter().take(if after.is_none() { MCP_ROWS_MAX } else { 0 });
     let participants: Vec<Value> = participants
         .map(|it| json!({ "key": it.key, "name": people.name(&it.key), "power": it.power }))
@@ -225,7 +225,7 @@ fn list_proposals(call: &mut Call) -> Result<Value> {
     };
     let more = list.more + list.proposals.len().saturating_sub(MCP_ROWS_MAX);
     list.proposals.truncate(MCP_ROWS_MAX);
-    let people = Acquaintances::of(&mut call.client);
+    let people = Acquaintances::with_keys(&mut call.client);
     list.batches.truncate(MCP_ROWS_MAX);
     let ids = list.batches.iter().map(|batch| &batch.report.id);
     let reviews =
@@ -269,7 +269,7 @@ fn propose(call: &mut Call) -> Result<Value> {
     };
     let proposed = call.client.propose_without_vote(&page, &change, key)?;
     let reviews = call.client.reviews(&page, [&proposed.report.id]);
-    let mut result = proposal(&proposed, &reviews, &Acquaintances::of(&mut call.client));
+    let mut result = proposal(&proposed, &reviews, &Acquaintances::with_keys(&mut call.client));
     result["next_step"] = "People vote on it in the console, or with `djdns inbox`.".into();
     Ok(result)
 }

@@ -34,7 +34,9 @@ pub(crate) fn from_command_line(line: &str) -> Command {
 /// Opens a web address in the user's browser. Returns false if there is none.
 pub(crate) fn start_browser(address: &str) -> bool {
     let opener = if cfg!(target_os = "macos") { "/usr/bin/open" } else { "xdg-open" };
-    Command::new(opener).arg(address).status().is_ok_and(|status| status.success())
+    // Without a browser, xdg-open writes a line for each program that it has tried.
+    let status = Command::new(opener).arg(address).stderr(std::process::Stdio::null()).status();
+    status.is_ok_and(|status| status.success())
 }
 
 /// The resident memory of this process, if known (proc_pid_statm(5)). POSIX reports only the peak.

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use super::{bare, diff::data_text, key_text, name, quoted};
 use crate::{
     api::change::{EntryEffect, PageContext},
-    id::Id,
     key::PublicKey,
     limits::REVIEW_VALUES_MAX,
     page::{
@@ -181,11 +180,11 @@ impl Entry<'_> {
         if self.before.page_link().is_some_and(|old| old.page == link.page) {
             return None;
         }
-        warn_of_link(self.page, self.owner, &link.page, description);
+        warn_of_link(self.page, self.owner, description);
         Some(match self.effect.linked_participants.filter(|people| *people > 1) {
             Some(people) => Clause::act(
                 "link",
-                words![self.name.clone(), " to a page with ", count(people, "participant")],
+                words![self.name.clone(), " to a page with ", count(people, "member")],
             ),
             None => Clause::act("claim", words![self.name.clone(), " as a separate page"]),
         })
@@ -273,22 +272,18 @@ impl Entry<'_> {
     fn machine(&self, node: &PublicKey) -> Text {
         match self.effect.hosts.iter().find(|(host, _)| *host == node.raw()) {
             Some((_, owner)) => words![Word::Possessive(key_text(*owner)), " machine"],
-            None => format!("a machine that hosts this page for no participant ({})", node.stub())
-                .into(),
+            None => {
+                format!("a machine that hosts this page for no member ({})", node.stub()).into()
+            }
         }
     }
 }
 
 /// Says what a link to a subpage grants (U1).
-pub(super) fn warn_of_link(
-    page: &PageContext,
-    owner: &Owner,
-    linked: &Id,
-    description: &mut Description,
-) {
+pub(super) fn warn_of_link(page: &PageContext, owner: &Owner, description: &mut Description) {
     let votes = percent(page.track2_bp);
     description.warn(words![
-        format!("The owner of that page ({}) then controls ", linked.short()),
+        "The owner of that page then controls ",
         name(&page.name, owner),
         format!(
             " and all names below it, without a vote. Taking them back needs {votes} of the votes."

@@ -15,14 +15,14 @@ use crate::{
 
 pub(super) fn of_link(page: &PageContext, link: &SetLink) -> Description {
     let name = name(&page.name, &link.owner);
-    let Some(linked) = link.page.first() else {
+    if link.page.is_empty() {
         let rest = words![name.clone(), " back from its separate page"];
         let mut description = Description::of(Clause::act("take", rest));
         description.warn(words![name, " and all names below it then stop working."]);
         return description;
-    };
+    }
     let mut description = Description::of(Clause::act("link", words![name, " to another page"]));
-    warn_of_link(page, &link.owner, linked, &mut description);
+    warn_of_link(page, &link.owner, &mut description);
     description
 }
 
@@ -54,7 +54,7 @@ pub(super) fn describe(change: &Change, effect: &RosterEffect) -> Description {
             Description::of(Clause::act("remove", words![person(*key), " from ", name]))
         }
         RosterChange::SetPower(_) if effect.ends_founding => {
-            let rest = words!["the founding of ", name, ", so that every participant has one vote"];
+            let rest = words!["the founding of ", name, ", so that every member has one vote"];
             Description::of(Clause::act("end", rest))
         }
         RosterChange::SetPower(new) => {
@@ -102,7 +102,7 @@ pub(super) fn of_join(change: &Change, thresholds: Option<&Thresholds>) -> Descr
 fn note_outlook(outlook: &RosterOutlook, description: &mut Description) {
     if outlook.earlier > 0 {
         description.note(format!(
-            "This takes effect only after {} of participants.",
+            "This takes effect only after {} of members.",
             count(outlook.earlier, "earlier change")
         ));
     }
@@ -118,14 +118,14 @@ fn note_outlook(outlook: &RosterOutlook, description: &mut Description) {
 }
 
 fn note_thresholds(thresholds: &Thresholds, description: &mut Description) {
-    for (threshold, what) in thresholds.iter().zip(["names", "participants or rules"]) {
+    for (threshold, what) in thresholds.iter().zip(["names", "members or rules"]) {
         let Some((old, new)) = threshold else { continue };
         if old != new {
             let (old, new) = (votes(old), votes(new));
             description.note(format!("A change of {what} then needs {new} votes (now {old})."));
         }
         if new.least == 1 && old.least > 1 {
-            description.warn(format!("One participant can then change {what} alone."));
+            description.warn(format!("One member can then change {what} alone."));
         }
     }
 }
@@ -176,10 +176,10 @@ fn rule_texts(parameters: &Parameters) -> [(&'static str, String); 6] {
     } = parameters;
     [
         ("the share of votes for a change of names", percent(*track1_bp)),
-        ("the share of votes for a change of participants or rules", percent(*track2_bp)),
+        ("the share of votes for a change of members or rules", percent(*track2_bp)),
         ("the minimum number of people who must agree", number(*min_voters as usize)),
         ("the time until changes become final", exactly(*seal_interval)),
         ("the cache time of changes that are not final", exactly(*soft_ttl_max)),
-        ("the limit of open proposals for each participant", number(*open_operations_max as usize)),
+        ("the limit of open proposals for each member", number(*open_operations_max as usize)),
     ]
 }

@@ -135,7 +135,7 @@ fn a_request_waits_for_its_page() {
     let said = remarks(&fay, &["join", line]);
     assert!(
         said.contains("you approved the end of the founding")
-            && said.contains("now seals ourclub."),
+            && said.contains("now makes changes of ourclub final"),
         "{said}"
     );
     assert_eq!(remarks(&fay, &["key", "list"]), "");

@@ -54,7 +54,7 @@ pub fn print(context: &mut Context, permissions: &AgentPermissions) -> Result<()
         });
         [first.to_owned()].into_iter().chain(paths).collect::<Vec<_>>().join(", ")
     };
-    let known = Acquaintances::of(context);
+    let known = Acquaintances::with_keys(context);
     let senders = only_from.iter().map(|sender| clean(known.name(sender).unwrap_or(sender)));
     let senders = senders.collect::<Vec<_>>().join(", ");
     output::print(&format!(

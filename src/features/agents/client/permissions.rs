@@ -132,7 +132,7 @@ impl Client {
         let reports = if senders.is_empty() { None } else { self.call_optional(call) };
         let Some(reports) = reports else { return vec![None; senders.len()] };
         let has_people = reports.iter().any(|report| !report.people.is_empty());
-        let known = has_people.then(|| signing::Acquaintances::of(self));
+        let known = has_people.then(|| signing::Acquaintances::with_keys(self));
         let names = reports.into_iter().map(|report| {
             let people =
                 report.people.iter().map(|key| PublicKey::admitted_before(*key).to_string());

@@ -1,4 +1,4 @@
-//! The names by which the console shows keys.
+//! The names by which all faces show keys.
 
 use std::collections::HashMap;
 
@@ -73,6 +73,11 @@ impl People {
     /// The name of a key, if it has one.
     pub fn known(&self, key: &str) -> Option<&str> {
         self.names.get(key).map(String::as_str)
+    }
+
+    /// All keys with their names.
+    pub fn rows(self) -> impl Iterator<Item = (String, String)> {
+        self.names.into_iter()
     }
 
     /// Names in a line.
