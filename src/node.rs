@@ -52,6 +52,7 @@ mod announced;
 mod append_seal;
 pub(crate) mod behind;
 mod carrying;
+mod changes;
 mod consensus;
 pub(crate) mod damage;
 pub(crate) mod dht_memory;
@@ -135,6 +136,8 @@ pub struct Node {
     state: Mutex<ManuallyDrop<State>>,
     /// Wakes the thread that seals.
     pub(crate) alarm: Alarm,
+    /// Wakes the clients that wait for a change.
+    pub(crate) change_counter: changes::ChangeCounter,
     /// The served view. Replaced only while `state` is locked, so that no change of it is lost.
     pub(crate) view: ManuallyDrop<Arc<ArcSwap<View>>>,
     /// The daemon's handle, only for released functions that take no daemon (`daemon::attached`).
@@ -332,6 +335,7 @@ impl Node {
             memory_max,
             state: Mutex::new(ManuallyDrop::new(state)),
             alarm: Alarm::default(),
+            change_counter: changes::ChangeCounter::default(),
             view: ManuallyDrop::new(Arc::new(ArcSwap::from_pointee(view))),
             attached: OnceLock::new(),
             inboxes: Inboxes::default(),
@@ -420,6 +424,7 @@ impl Node {
             listener(page);
         }
         self.notify_secondaries(page);
+        self.change_counter.raise();
     }
 
     pub(crate) fn notify_secondaries(&self, page: &Id) {

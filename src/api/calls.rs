@@ -241,6 +241,14 @@ declare_calls! {
     own_petitions() -> Vec<PetitionReport> = Request::OwnPetitions, Answer::Petitions { petitions, .. } => petitions;
 }
 
+// News for members. Version 0.3 does not know these calls.
+declare_calls! {
+    /// Replies with the node's count of changes, once it differs from `known` or the time is over.
+    await_change(known: Option<u64>, milliseconds: u64) -> u64
+        = Request::AwaitChange { known, milliseconds }, Answer::ChangeCount(count) => count;
+    news(keys: Vec<crate::key::PublicKey>) -> Vec<super::news::ClubNews> = Request::News { keys }, Answer::News(clubs) => clubs;
+}
+
 // Version 0.3 responds with sentences in place of data.
 declare_calls! {
     reviews(page: &str, ids: Vec<Id>, viewers: Vec<RawKey>) -> Vec<Review>

@@ -199,6 +199,10 @@ pub enum Request {
     Undo { page: Option<PageSelector>, authors: Vec<RawKey> },
     /// [`Request::Status`] with the list of problems.
     Problems,
+    /// Waits until the node's count of changes differs from `known`, for at most a minute.
+    AwaitChange { known: Option<u64>, milliseconds: u64 },
+    /// The news of the clubs of these keys. Without keys, the news for all members.
+    News { keys: Vec<crate::key::PublicKey> },
 }
 
 /// The answer to a request.
@@ -331,6 +335,8 @@ pub enum Answer {
     Problems(Box<StatusWithProblems>),
     /// The response to a [`Request::Review`] that accepts data.
     Changes(super::review::ReviewAnswer<crate::api::change::Change>),
+    ChangeCount(u64),
+    News(Vec<crate::api::news::ClubNews>),
 }
 
 /// The settings to change (see [`Request::Follow`]). `None` keeps a setting.

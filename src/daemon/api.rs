@@ -24,6 +24,7 @@ mod light;
 mod lost_nodes;
 mod machines;
 mod names;
+mod news;
 pub(crate) mod open_already;
 pub(crate) mod operations;
 mod petition_changes;

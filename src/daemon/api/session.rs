@@ -193,6 +193,10 @@ impl Session for NodeSession {
             Request::Undo { page, authors } => {
                 Answer::Undo(super::undo::latest(api, page.as_deref(), &authors, progress)?)
             }
+            Request::AwaitChange { known, milliseconds } => {
+                Answer::ChangeCount(super::news::await_change(&node, known, milliseconds))
+            }
+            Request::News { keys } => Answer::News(super::news::of(api, &keys)?),
             Request::OwnPetitions => petitions::own(&node, node.now())?,
             Request::Refuse { refusal } => petitions::refuse(&node, &refusal, node.now())?,
             Request::Inbox { key } => {

@@ -156,6 +156,7 @@ fn admit(
     }
     keep(node, &after, &petition.id())?;
     *inbox = after;
+    node.change_counter.raise();
     Ok(())
 }
 

@@ -1,0 +1,79 @@
+//! What the members of a club should know about: the data behind `djdns watch` and `djdns` alone.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{id::Id, key::PublicKey, page::name::Name};
+
+/// The current news of one club.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ClubNews {
+    pub page: Name,
+    pub page_id: Id,
+    pub items: Vec<NewsItem>,
+}
+
+/// One thing that waits, or that has happened.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct NewsItem {
+    /// The proposal, batch or request. For news about machines, the newest seal.
+    pub id: Id,
+    pub kind: NewsKind,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum NewsKind {
+    /// A proposal waits for the reader's vote.
+    Vote,
+    /// A person asks to join.
+    Join { name: String },
+    /// A person who is not a member asks for a name.
+    Request,
+    /// The reader's proposal will soon expire.
+    Expiring,
+    /// The reader's proposal was decided. `is_partial`: only some changes of a batch.
+    Decided { result: Verdict, is_partial: bool },
+    /// A change waits for its seal, and too few machines are online. `offline` has some members whose machines are missing.
+    MachineNeeded { own: Option<OwnMachine>, offline: Vec<PublicKey> },
+}
+
+/// How a proposal was decided.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Verdict {
+    Accepted,
+    Rejected,
+    /// A conflicting proposal was accepted.
+    Replaced,
+    Expired,
+    /// It no longer fits the club's members, rules or names.
+    Dropped,
+}
+
+/// The machine that seals for the reader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum OwnMachine {
+    This,
+    /// Another machine, which is not online.
+    Offline,
+    /// The reader has named no machine.
+    Unnamed,
+}
+
+impl NewsKind {
+    /// The name of the kind for scripts. Each id gets one notice under each name.
+    pub fn topic(&self) -> &'static str {
+        match self {
+            NewsKind::Vote => "vote",
+            NewsKind::Join { .. } => "join",
+            NewsKind::Request => "request",
+            NewsKind::Expiring => "expiring",
+            NewsKind::Decided { result: Verdict::Accepted, .. } => "accepted",
+            NewsKind::Decided { .. } => "failed",
+            NewsKind::MachineNeeded { .. } => "machine",
+        }
+    }
+
+    /// Whether the reader has something to do.
+    pub fn is_waiting(&self) -> bool {
+        !matches!(self, NewsKind::Decided { .. })
+    }
+}
