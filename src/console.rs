@@ -20,6 +20,7 @@ pub(crate) mod invite;
 mod joining;
 mod machines;
 pub(crate) mod markup;
+mod notices;
 mod page;
 mod pages;
 mod participants;
@@ -52,6 +53,7 @@ use crate::{
         request::{Failure, FailureKind},
     },
     demo, features,
+    id::Id,
 };
 
 /// A key with which the user of the console signs.
@@ -74,6 +76,8 @@ pub struct Console<'s> {
     pub machine: Option<Machine>,
     /// The user's requests to join pages.
     pub joins: &'s [PendingJoin],
+    /// The notices that the user has dismissed.
+    pub dismissed: &'s [Id],
     /// The outcome of the last action.
     pub report: Option<ActionReport>,
     /// When an invitation view last asked the daemon to enter the DHT. `None` makes the view ask now.

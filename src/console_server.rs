@@ -4,6 +4,7 @@
 
 mod actions;
 mod command_line;
+mod dismissed;
 mod form_ui;
 mod gate;
 mod joins;

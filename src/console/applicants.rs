@@ -65,10 +65,10 @@ pub fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup, Fai
             ul .rows {
                 @for seat in &friends {
                     @if seat.node.is_some() { (person(&seat.key, "", badge(Tone::Good, "Joined"))) }
-                    @else { (person(&seat.key, "Finishes joining when their console is open", badge(Tone::Notice, "Admitted"))) }
+                    @else { (person(&seat.key, "Finishes joining when their console is open", badge(Tone::Dim, "Admitted"))) }
                 }
                 @for key in &coming {
-                    @if founder.is_some() { (person(key, "", badge(Tone::Notice, "Admitted"))) }
+                    @if founder.is_some() { (person(key, "", badge(Tone::Dim, "Admitted"))) }
                     @else { (person(key, "Needs 70 % of the votes", html! { a href=(link("page", &[("id", id)])) { "Show the votes" } })) }
                 }
                 @for one in asking.iter().take(REQUESTS_SHOWN) { (asks(one, &deciders)) }
@@ -78,7 +78,7 @@ pub fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup, Fai
         @if !asking.is_empty() {
             p .dim .small {
                 @if is_closing { "More people can be admitted when the founding has ended." }
-                @else { "Anyone who has the invitation can ask, under any name. If in doubt, ask your friend for the code." }
+                @else { "Anyone who has the invitation can ask, under any name. If in doubt, ask your friend how the key begins." }
             }
         }
         @if is_closing {
@@ -92,7 +92,7 @@ pub fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup, Fai
     Ok(ui::card(if founder.is_some() { "Your friends" } else { "Requests to join" }, aside, body))
 }
 
-/// A request with its buttons. The name is the person's own choice, so the code is always shown.
+/// A request with its buttons. The name is the person's own choice, so the beginning of the key is always shown.
 fn asks(request: &PetitionReport, deciders: &[OwnKey]) -> Markup {
     let name = request.joins_as.as_deref().unwrap_or_default();
     let who = html! { span .visually-hidden { " " (plain(name)) } };
@@ -101,7 +101,7 @@ fn asks(request: &PetitionReport, deciders: &[OwnKey]) -> Markup {
             (ui::avatar(name))
             div .row-text {
                 div .row-title { (plain(name)) " asks to join" }
-                div .row-details { "Code " (founding::code(&request.author)) }
+                div .row-details { "Key begins with " (founding::code(&request.author)) }
             }
             @if !deciders.is_empty() {
                 form .row-end .decide-request method="post" action="do" {

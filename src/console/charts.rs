@@ -229,7 +229,7 @@ fn upstreams(upstreams: &[UpstreamReport]) -> Markup {
     };
     let body = html! {
         @if upstreams.is_empty() {
-            (ui::notice(Tone::Notice, "No upstream resolver is known", html! { p { "Names outside the pages do not resolve." } }))
+            (ui::notice(Tone::Dim, "No upstream resolver is known", html! { p { "Names outside the pages do not resolve." } }))
         } @else {
             p .dim { "djdns forwards queries for internet names to these servers." }
             ul .rows {

@@ -81,15 +81,15 @@ fn by_keys(console: &Console<'_>, keys: &[OwnKey]) -> Markup {
         html! { select name="me" { @for key in keys { option value=(key.name) { (key.name) } } } };
     html! {
         details .fold .start-form open[form.is_refused()] {
-            summary { "I already have the other participants' keys" }
+            summary { "I already have the other members' keys" }
             div .card {
                 @if keys.is_empty() { (welcome::new_key("found")) } @else {
                     form .stack method="post" action="do" {
                         (form.marker()) (hidden("act", "found"))
-                        (form.input(Input::new("name", "Name of the page")))
-                        (form.input(Input::new("friends", "Other participants").hint("Their keys, or the names that you gave these keys, separated by commas.")))
+                        (form.input(Input::new("name", "Name of the club")))
+                        (form.input(Input::new("friends", "Other members").hint("Their keys, or the names that you gave these keys, separated by commas.")))
                         (ui::field("Your key", own, "", ""))
-                        div .buttons { button { "Found the page" } }
+                        div .buttons { button { "Found it with these keys" } }
                         (command(&["page", "create", "NAME", "--participant", "KEY"]))
                     }
                 }
@@ -118,12 +118,12 @@ pub fn state(page: &PageReport, people: &People) -> Option<String> {
         )
     } else if without_node.is_empty() {
         format!(
-            "{founder} still has nearly all of the vote power. All votes become equal about a minute after a friend has approved that, \
+            "{founder} still has the deciding vote. All votes become equal about a minute after a friend has agreed to that, \
              while {founder}'s machine is on."
         )
     } else {
         format!(
-            "{founder} still has nearly all of the vote power. All votes become equal when these people have opened their console \
+            "{founder} still has the deciding vote. All votes become equal when these people have opened their console \
              and finished joining: {}.",
             people.names(&without_node)
         )
@@ -137,6 +137,15 @@ pub fn notice(page: &PageReport, people: &People) -> Markup {
             (ui::notice(Tone::Dim, &format!("{} is being founded", bare(&page.summary.name)), html! { p { (plain(&state)) } }))
         }
     }
+}
+
+/// The [`notice`], which the user can dismiss until the founding takes its next step.
+pub fn dismissible_notice(console: &Console<'_>, page: &PageReport) -> Markup {
+    let state = state(page, console.people).unwrap_or_default();
+    console.dismissible(
+        &format!("founding {} {state}", page.summary.page_id),
+        notice(page, console.people),
+    )
 }
 
 /// A page with all its participants, if they are few enough for a founding.
@@ -161,7 +170,7 @@ pub fn end_form(report: &PageReport, seats: &[OwnKey]) -> Markup {
     }
     let form = html! {
         form .stack method="post" action="do" {
-            p { "End the founding with the friends who are here. Then all votes are equal, and a new participant needs 70 % of the votes." }
+            p { "End the founding with the friends who are here. Then all votes are equal, and a new member needs 70 % of the votes." }
             (hidden("page", &page.page_id)) (signature(founder))
             div .buttons { button .secondary name="act" value="end-founding" { "End the founding" } }
             (command(&["admit", bare(&page.name), "--done"]))

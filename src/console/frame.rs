@@ -13,7 +13,7 @@ use crate::features;
 const SECTIONS: [(Route, &str, &str, Icon); 6] = [
     (Route::Home, "./", "Home", Icon::Home),
     (Route::Inbox, "inbox", "Votes", Icon::Vote),
-    (Route::Pages, "pages", "Pages", Icon::Page),
+    (Route::Pages, "pages", "Clubs", Icon::People),
     (Route::Music, "music", "Music", Icon::Music),
     (Route::Peers, "peers", "Network", Icon::Network),
     (Route::Why, "why", "Why?", Icon::Search),
@@ -122,7 +122,12 @@ fn outcome(report: &ActionReport) -> Markup {
     };
     html! {
         div .stack {
-            (notice(if report.succeeded { Tone::Good } else { Tone::Bad }, &headline, body))
+            div .dismissible {
+                (notice(if report.succeeded { Tone::Good } else { Tone::Bad }, &headline, body))
+                button .dismiss .quiet .small .icon-only .needs-script type="button" data-dismiss-outcome aria-label="Dismiss this message" title="Dismiss" {
+                    (icon(Icon::Cross))
+                }
+            }
             @for warning in warnings {
                 (notice(Tone::Notice, "", paragraph(warning)))
             }

@@ -90,7 +90,8 @@ pub fn section(
         return events(console, page, query);
     };
     let all = html! { a href=(address(page, &[("events", "all")])) { "All events" } };
-    let founding = html! { (plain(bare(&page.name))) " was founded with " (counted(founded.1, "participant")) };
+    let founding =
+        html! { (plain(bare(&page.name))) " was founded with " (counted(founded.1, "member")) };
     // An update can read the page's whole log. Earlier changes stay as they are.
     let is_large = page.entries + page.participants > LARGE_PAGE;
     let body = html! {

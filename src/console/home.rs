@@ -1,4 +1,4 @@
-//! The home view: the user's own pages, and then this machine and the demonstration.
+//! The home view: the sites and services of the user's clubs, what waits for the user, the clubs, and this machine.
 
 use maud::{Markup, html};
 
@@ -26,8 +26,11 @@ const PAGES_SEARCHED: usize = 32;
 /// The most rows of each list (choice: the lists of a page fit on one screen).
 const VOTES_SHOWN: usize = 5;
 const PEOPLE_SHOWN: usize = 8;
-const LINKS_SHOWN: usize = 8;
 const CHANGES_SHOWN: usize = 5;
+/// The sites and services in sight (choice: waiting votes still begin on the first screen of a phone).
+const LINKS_SHOWN: usize = 6;
+/// The sites and services in the fold below them (choice: a few screens).
+const LINKS_FOLDED: usize = 60;
 
 pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
     let report = console.call(calls::problems())?;
@@ -56,18 +59,62 @@ pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
         }
         (this_machine::trouble(console, &report))
         (joining::card(console)?)
+        @if !shown.is_empty() { (sites(console, &shown, &links)) }
         (votes(console, has_seat))
-        @for (page, seats) in &shown { (club(console, page, seats, &links)) }
+        (this_machine::warnings(console, &report))
+        @for (page, seats) in &shown { (club(console, page, seats, shown.len() == 1)) }
         @if own.len() > shown.len() {
-            p { a href="pages" { "Show " (counted(own.len() - shown.len(), "more page")) } }
+            p { a href="pages" { "Show " (counted(own.len() - shown.len(), "more club")) } }
         }
         div .home-last {
             (this_machine::card(console, &report, example.as_deref()))
             @if !is_new { (charts::summary(console)) }
-            @if has_demonstration && !is_new { (welcome::demonstration_card()) }
+            @if has_demonstration && !is_new { (console.dismissible("demonstration", welcome::demonstration_card())) }
         }
     };
     Ok(View::new("Home", main))
+}
+
+/// The sites and services of all clubs, with those of the first club first.
+fn sites(
+    console: &Console<'_>,
+    clubs: &[(&PageSummary, Vec<OwnKey>)],
+    links: &[WebLink],
+) -> Markup {
+    let mut all: Vec<&WebLink> = Vec::new();
+    for (club, _) in clubs {
+        all.extend(links.iter().filter(|link| link.page == club.page_id));
+    }
+    let (first, more) = all.split_at(all.len().min(LINKS_SHOWN));
+    let tiles = |links: &[&WebLink]| {
+        html! { ul .launch { @for link in links.iter().take(LINKS_FOLDED) { (web_row(console, link)) } } }
+    };
+    // With several clubs, each club has its own button.
+    let add = match clubs {
+        [(club, seats)] => add_site(club, seats),
+        _ => html! {},
+    };
+    html! {
+        section .sites aria-labelledby="sites" {
+            header { h2 #sites { "Sites and services" } (add) }
+            @if all.is_empty() {
+                ul .card .rows {
+                    (ui::row(ui::tile(Icon::Globe, Tone::Dim), html! { "No site yet" }, html! { "A folder with an index.html is enough." }, html! {}))
+                }
+            } @else { (tiles(first)) }
+            @if !more.is_empty() {
+                (ui::fold(&format!("{} more", more.len()), html! {
+                    (tiles(more))
+                    @if more.len() > LINKS_FOLDED { p { a href="pages" { "Find the rest among the names of a club" } } }
+                }))
+            }
+        }
+    }
+}
+
+fn add_site(club: &PageSummary, seats: &[OwnKey]) -> Markup {
+    let href = link("page", &[("id", &club.page_id), ("show", "site")]);
+    html! { @if !seats.is_empty() { a .button .secondary .small href=(href) { (icon(Icon::Plus)) "Add a site" } } }
 }
 
 /// The proposals that wait for the user's vote.
@@ -84,45 +131,33 @@ fn votes(console: &mut Console<'_>, has_seat: bool) -> Markup {
     }
 }
 
-/// One page: its people, its sites and services, and its last changes.
-fn club(
-    console: &mut Console<'_>,
-    page: &PageSummary,
-    seats: &[OwnKey],
-    links: &[WebLink],
-) -> Markup {
+/// One club: its people and its last changes.
+fn club(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey], is_only: bool) -> Markup {
     let tab = |show: &str| link("page", &[("id", &page.page_id), ("show", show)]);
     let report = founding::small_page(console, page);
     let heading = format!("page-{}", page.page_id);
     let part = |title: &str, more: Markup, body: Markup| html! { div .card { header { h3 { (title) } (more) } (body) } };
-    let links: Vec<&WebLink> = links.iter().filter(|link| link.page == page.page_id).collect();
-    let add_site = html! { @if !seats.is_empty() { a .button .secondary[!links.is_empty()] .small href=(tab("site")) { "Add a site" } } };
     html! {
         section .club aria-labelledby=(heading) {
             header {
                 h2 id=(heading) { a href=(tab("")) { (plain(pages::title(page))) } }
                 div .buttons {
+                    @if !is_only { (add_site(page, seats)) }
                     a .button .secondary .small href=(tab("")) { (icon(Icon::Name)) "Names" }
                     @if !seats.is_empty() { a .button .secondary .small href=(tab("invite")) { (icon(Icon::Invite)) "Invite" } }
                 }
             }
-            @if let Some(report) = &report { (founding::notice(report, console.people)) }
+            @if let Some(report) = &report { (founding::dismissible_notice(console, report)) }
             @if !page.linked {
-                (ui::notice(Tone::Notice, "", html! { p { "This page's names do not resolve on this machine. " a href=(tab("")) { "Show why" } } }))
+                (console.dismissible(&format!("not trusted {}", page.page_id), ui::notice(Tone::Notice, "", html! {
+                    p { "These names do not work on this machine yet. " a href=(tab("")) { "Make them work" } }
+                })))
             }
             div .club-parts {
                 (part("People", html! { a href=(tab("people")) { "Show all" } }, match &report {
                     Some(report) => people(console, report, seats),
-                    None => html! { p .dim { (counted(page.participants, "participant")) } },
+                    None => html! { p .dim { (counted(page.participants, "member")) } },
                 }))
-                @if links.is_empty() {
-                    (part("Sites and services", html! {}, ui::empty(Icon::Globe, "No site yet", "A folder with an index.html is enough.", add_site)))
-                } @else {
-                    (part("Sites and services", add_site, html! {
-                        ul .rows { @for link in links.iter().take(LINKS_SHOWN) { (web_row(console, link)) } }
-                        @if links.len() > LINKS_SHOWN { p { a href=(tab("")) { "Find more among the names" } } }
-                    }))
-                }
                 (part("Changed lately", html! { a href=(tab("history")) { "History" } }, changes(console, page)))
             }
         }

@@ -116,7 +116,7 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
     let count: usize = pages.iter().map(|page| page.items.len() + page.more).sum();
     let shown: HashSet<&str> =
         pages.iter().flat_map(|page| &page.items).map(|item| item.id()).collect();
-    let lead = html! { @if count > 0 { (counted(count, "decision")) @if count == 1 { " waits" } @else { " wait" } " for you." } };
+    let lead = html! { @if count > 0 { (counted(count, "vote")) @if count == 1 { " waits" } @else { " wait" } " for you." } };
     let main = html! {
         (page_header("Votes", lead, html! {}))
         @for inbox in &inboxes { (notices(console, inbox)) }
@@ -126,7 +126,7 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
             }))
         } @else if count == 0 {
             (empty(Icon::Success, "Nothing waits for your vote", "Proposals appear here as your friends make them.", html! {
-                a .button .secondary href="pages" { "Propose a change on a page" }
+                a .button .secondary href="pages" { "Propose a change" }
             }))
         }
         @for page in &pages { (of_page(console, page)) }
@@ -163,11 +163,11 @@ fn notices(console: &mut Console<'_>, inbox: &InboxReport) -> Markup {
     };
     html! {
         @for page in &inbox.unhosted {
-            (notice(Tone::Notice, &format!("No machine hosts {} for you yet", bare(page)), html! {
-                p { "Changes become final when enough participants' machines sign them." }
+            (notice(Tone::Notice, &format!("You have no machine in {} yet", bare(page)), html! {
+                p { "Changes become final when enough members' machines sign them." }
                 form method="post" action="do" {
                     (hidden("page", page)) (hidden("back", "inbox")) (signature(&own))
-                    button name="act" value="host" { "Host the page" }
+                    button name="act" value="host" { "Use this machine" }
                 }
                 (command(&["host", bare(page)]))
             }))
@@ -187,7 +187,7 @@ fn notices(console: &mut Console<'_>, inbox: &InboxReport) -> Markup {
         }
         @for one in &inbox.removed {
             (notice(Tone::Notice, "", html! { p {
-                "You are no longer a participant of " (plain(bare(&one.page))) ", as " (plain(&people.name(&one.by))) " proposed"
+                "You are no longer a member of " (plain(bare(&one.page))) ", as " (plain(&people.name(&one.by))) " proposed"
                 @if !one.reason.is_empty() { ": " (plain(&one.reason)) } "."
             } }))
         }
@@ -279,7 +279,7 @@ fn own_request(console: &mut Console<'_>, one: &PetitionReport) -> Markup {
 
 fn keys(keys: &[OwnKey]) -> Markup {
     let body = html! {
-        @if !keys.is_empty() { p { "These are your public keys, which you can share. Friends can found a page with them." } }
+        @if !keys.is_empty() { p { "These are your public keys, which you can share. Friends can found a club with them." } }
         @for key in keys { p { strong { (plain(&key.name)) } } (copy_box(&format!("the key {}", key.name), &key.key)) }
         (super::welcome::new_key("inbox"))
     };

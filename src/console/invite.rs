@@ -42,10 +42,10 @@ pub fn section(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup, 
     let (line, has_address) = console.call(calls::invite(&page.page_id))?;
     let daemon_runs = welcome::daemon_runs(console);
     let invitation = html! {
-        p { "Send this line to your friends. They open their console, choose “Join a club” and paste it." }
         // Each line is signed with the time, but a code must hold still for a camera. A line of another length has other addresses.
         div .stack id={ "invitation-" (line.len()) "-" (console.now / RENEWED_SECONDS) } data-keep {
             (ui::copy_box("the invitation", &line))
+            p { "Send it to your friends. They open their console, choose “Join a club” and paste it." }
             @if let Some(code) = drawn(&line) { (code) }
         }
         // The daemon sends the notice only once, so updates must not remove it.

@@ -101,7 +101,7 @@ impl Progress {
     fn of_petition(petition: Option<&PetitionReport>) -> Progress {
         use OperationState::{Defeated, Dropped, Expired, Open, Superseded};
         let sending = || {
-            let words = "Your request is delivered when a participant's machine is on.";
+            let words = "Your request is delivered when a member's machine is on.";
             Progress::waits(Step::Send, words)
         };
         let Some(petition) = petition else { return sending() };
@@ -117,10 +117,10 @@ impl Progress {
             (_, Some(Defeated | Dropped | Expired | Superseded)) => {
                 Progress::failed(Step::Decide, "The proposal to admit you has failed.")
             }
-            (_, Some(Open)) => Progress::waits(Step::Decide, "The participants are voting."),
+            (_, Some(Open)) => Progress::waits(Step::Decide, "The members are voting."),
             (_, Some(_)) | (Some(PetitionState::TakenUp), None) => Progress::waits(
                 Step::Decide,
-                "You are accepted. This becomes final when the participants' machines have signed it.",
+                "You are accepted. This becomes final when the members' machines have signed it.",
             ),
             (Some(PetitionState::Waiting), None) => {
                 Progress::waits(Step::Decide, "Your request has arrived.")
@@ -131,7 +131,7 @@ impl Progress {
                 let why = why.unwrap_or("it gave no reason");
                 Progress::waits(
                     Step::Send,
-                    format!("A participant's machine did not accept your request: {why}"),
+                    format!("A member's machine did not accept your request: {why}"),
                 )
             }
             _ => sending(),
@@ -218,13 +218,13 @@ pub fn steps_view(console: &mut Console<'_>, query: &Fields) -> Result<View, Fai
         page.as_ref().and_then(admissions::founder).map(|(key, _)| console.people.name(key));
     let decide = match &founder {
         Some(founder) => format!("{founder} admits you"),
-        None => "The participants admit you".to_owned(),
+        None => "The members admit you".to_owned(),
     };
     let steps = [
         (Step::Fetch, format!("Find {name}")),
         (Step::Send, "Ask to join".to_owned()),
         (Step::Decide, decide),
-        (Step::Host, format!("Host {name} on this machine")),
+        (Step::Host, format!("Set up this machine for {name}")),
     ];
     let main = html! {
         (ui::page_header(&title, html! {}, html! {}))
@@ -242,7 +242,7 @@ pub fn steps_view(console: &mut Console<'_>, query: &Fields) -> Result<View, Fai
                             @if is_current {
                                 @for line in progress.words.lines() { p .dim { (sentence(line)) } }
                                 @if *step == Step::Decide && !progress.has_failed {
-                                    p .dim { "If you are asked for your code, it is " (founding::code(&join.key)) }
+                                    p .dim { "If you are asked, your key begins with " (founding::code(&join.key)) }
                                 }
                             }
                         }
@@ -274,7 +274,7 @@ fn next(
         } @else if progress.step == Step::Host && !join.is_automatic {
             form .stack method="post" action="do" {
                 (hidden("act", "host")) (hidden("page", &join.page)) (hidden("back", "joining")) (signature(&own))
-                div .buttons { button { "Host the page" } }
+                div .buttons { button { "Use this machine" } }
                 (command(&["host", bare(&join.name)]))
             }
         } @else if progress.has_failed || progress.step == Step::Fetch {
@@ -288,7 +288,7 @@ fn next(
         } @else if progress.step != Step::Host {
             p .dim .small {
                 @if join.is_automatic && own.iter().all(|own| !own.locked) {
-                    "After the admission, the console hosts the page for you, and approves the end of a founding. "
+                    "After the admission, the console sets up this machine, and agrees to the end of a founding. "
                     "If you close the console before that, it continues when you open it again. Your request is valid for 14 days."
                 } @else {
                     "Your request stays valid for 14 days. Come back here after the decision, for the last step."
@@ -305,7 +305,7 @@ pub fn card(console: &mut Console<'_>) -> Result<Markup, Failure> {
         let Progress { words, has_failed, .. } = Joining::of(console, join)?.progress;
         let tile = match has_failed {
             true => ui::tile(Icon::Error, Tone::Bad),
-            false => ui::tile(Icon::Clock, Tone::Notice),
+            false => ui::tile(Icon::Clock, Tone::Dim),
         };
         let href = link("joining", &[("id", &join.page)]);
         let steps = html! { a .button .secondary .small href=(href) { "Show the steps" } };

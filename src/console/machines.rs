@@ -8,7 +8,7 @@ use super::{
     Console,
     markup::{Tone, badge, counted, plain, time},
     proposals::{Voice, advice},
-    ui::{Icon, avatar, progress, row, status, tile},
+    ui::{Icon, avatar, fold, progress, row, status, tile},
 };
 use crate::{
     api::calls,
@@ -87,8 +87,8 @@ impl Network {
     fn machine(&self, one: &Participant, now: u64) -> (Markup, Markup) {
         let Some(node) = one.node.as_ref().or(one.voting_node.as_ref()) else {
             return (
-                status(Tone::Notice, "No machine"),
-                html! { "No machine hosts the page for this person" },
+                status(Tone::Dim, "No machine"),
+                html! { "Has not chosen a machine for this club yet" },
             );
         };
         if *node == self.machines.node {
@@ -120,15 +120,17 @@ impl Network {
 /// How far the changes of a page are from being final.
 pub fn seal(console: &Console<'_>, seal: &NextSeal) -> Markup {
     let (now, people) = (console.now, console.people);
-    let needs =
-        html! { "A change becomes final when the machines of " (seal.quorum) " have signed it." };
+    let needs = fold(
+        "When is a change final?",
+        html! { p { "When the machines of " (seal.quorum) " have signed it." } },
+    );
     let waits = html! { (counted(seal.waiting, "change")) @if seal.waiting == 1 { " is" } @else { " are" } " not final yet" };
     let (picture, title, about) = match seal.waiting {
         0 => {
-            let about = html! { "Last signed " (time(seal.sealed.min(now), now)) ". " (needs) };
+            let about = html! { "Last made final " (time(seal.sealed.min(now), now)) ". " (needs) };
             (tile(Icon::Success, Tone::Good), html! { "All accepted changes are final" }, about)
         }
-        _ if seal.obstacle.is_some() => (tile(Icon::Warning, Tone::Notice), waits, needs),
+        _ if seal.obstacle.is_some() => (tile(Icon::Clock, Tone::Dim), waits, needs),
         _ if seal.due > now && seal.delay.is_none() => (
             tile(Icon::Clock, Tone::Dim),
             waits,
@@ -141,7 +143,7 @@ pub fn seal(console: &Console<'_>, seal: &NextSeal) -> Markup {
                 html! { @if !seal.awaited.is_empty() { (Voice::of(console).text(&awaited)) } };
             let bar = progress("Signatures", seal.percent, 100);
             (
-                tile(Icon::Clock, Tone::Notice),
+                tile(Icon::Clock, Tone::Dim),
                 waits,
                 html! { (bar) (seal.percent) " % of the signatures are here. " (awaited) (needs) },
             )
@@ -152,6 +154,6 @@ pub fn seal(console: &Console<'_>, seal: &NextSeal) -> Markup {
     html! {
         ul .rows .seal { (row(picture, title, about, html! {})) }
         @if let Some(why) = &obstacle { (advice(Tone::Notice, people, why)) }
-        @if let Some(why) = &seal.delay { (advice(Tone::Notice, people, &Advice::of_lines(why))) }
+        @if let Some(why) = &seal.delay { (advice(Tone::Dim, people, &Advice::of_lines(why))) }
     }
 }

@@ -13,7 +13,7 @@ use super::{
     form::Form,
     founding, history, invite,
     markup::{Tone, bare, clean, counted, link, sentence},
-    participants,
+    pages, participants,
     proposals::{self, hidden},
     ui::{self, Icon, icon},
 };
@@ -23,7 +23,6 @@ use crate::{
         excerpt::{Excerpt, ExcerptOf, Subject},
         report::PageReport,
         request::Failure,
-        sync_status,
     },
     page::name::{Name, Owner},
 };
@@ -54,6 +53,10 @@ impl OpenPage {
 
     fn title(&self) -> &str {
         bare(&self.report.summary.name)
+    }
+
+    fn noun(&self) -> &'static str {
+        pages::noun(&self.report.summary)
     }
 
     /// The address of one of the page's views.
@@ -115,15 +118,15 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
         "settings" => settings::section(console, &page, &sealed_by, sealed_by_count),
         "invite" => html! {
             @if report.roster.iter().all(|seat| seat.node.is_none()) {
-                (ui::notice(Tone::Notice, "No node hosts this page", html! {
-                    p { "Requests to join reach no participant. A participant must host the page first." }
+                (ui::notice(Tone::Notice, "Requests to join cannot arrive yet", html! {
+                    p { "A member has to choose a machine for this " (page.noun()) " first." }
                 }))
                 (next_steps::host_form(report, seats))
             }
             (invite::section(console, summary)?)
         },
         _ => html! {
-            (founding::notice(report, console.people))
+            (founding::dismissible_notice(console, report))
             (next_steps::missing(report, console, seats))
             (table::section(console, &page, &names, more, query))
             @if query.get("find").is_empty() && query.get("after").is_empty() {
@@ -138,7 +141,7 @@ fn head(console: &Console<'_>, page: &OpenPage, show: &str) -> Markup {
     let summary = &page.report.summary;
     let lead = html! {
         @if summary.demonstration { "A demonstration that anyone can change. " }
-        (counted(summary.participants, "participant")) " decide" @if summary.participants == 1 { "s" }
+        (counted(summary.participants, "member")) " decide" @if summary.participants == 1 { "s" }
         " on these names."
     };
     let actions = html! {
@@ -151,6 +154,8 @@ fn head(console: &Console<'_>, page: &OpenPage, show: &str) -> Markup {
         }
     };
     let show = if OTHER_VIEWS.contains(&show) { show } else { "" };
+    // On a phone, these buttons would push the invitation off the first screen.
+    let (lead, actions) = if show == "invite" { (html! {}, html! {}) } else { (lead, actions) };
     let tabs = [
         ("", "Names", true),
         ("people", "People", true),
@@ -160,17 +165,16 @@ fn head(console: &Console<'_>, page: &OpenPage, show: &str) -> Markup {
     ];
     let tabs = tabs.into_iter().filter(|(.., exists)| *exists);
     let tabs: Vec<_> = tabs.map(|(tab, text, _)| (page.link(tab), text, tab == show)).collect();
-    let remarks = sync_status::of(summary);
+    let notice = |title: &str, details: &str| {
+        let details =
+            ui::fold("Details", html! { p { (sentence(&console.people.named(details))) } });
+        console
+            .dismissible(&format!("{title} {}", page.id()), ui::notice(Tone::Dim, title, details))
+    };
     html! {
         (ui::page_header(page.title(), lead, actions))
-        (ui::tabs("Page", &tabs))
-        @if !page.report.fresh {
-            (ui::notice(Tone::Notice, "This copy of the page may be out of date", html! {
-                p { (sentence(&console.people.named(&page.report.freshness))) }
-            }))
-        }
-        @if !remarks.is_empty() {
-            (ui::notice(Tone::Dim, "", html! { p { "State of this copy: " (sentence(&remarks)) "." } }))
-        }
+        (ui::tabs(page.title(), &tabs))
+        @if !page.report.fresh { (notice("This machine may not have the newest changes", &page.report.freshness)) }
+        @if let Some((state, details)) = pages::copy_state(summary) { (notice(state, &details)) }
     }
 }

@@ -4,13 +4,14 @@ use maud::{Markup, html};
 
 use super::{
     Console, Fields, KEYS_ASKED, View, founding,
-    markup::{Tone, badge, bare, command, counted, link, number, plain, short},
+    markup::{Tone, badge, bare, command, counted, link, number, plain},
     proposals::hidden,
     ui::{self, Icon, icon},
 };
 use crate::{
     api::calls,
     control::{
+        excerpt::{ExcerptOf, Subject},
         light::LightReport,
         report::{Kept, PageSummary},
         request::Failure,
@@ -50,17 +51,17 @@ fn offered(console: &mut Console<'_>) -> Markup {
             @for page in &offered {
                 form .card method="post" action="do" {
                     p {
-                        "You are a participant of " strong { (plain(bare(&page.page))) } ", which a peer has. Compare its id with the id that your friends \
+                        "You are a member of " strong { (plain(bare(&page.page))) } ", which another machine has. Compare its id with the id that your friends \
                          see: " code { (page.page_id) }
                     }
-                    @if let Some(other) = &page.replaces {
+                    @if page.replaces.is_some() {
                         (ui::notice(Tone::Notice, "", html! {
-                            p { "Page " (short(other)) " currently serves this name. “Fetch the page” compares the two pages first." }
+                            p { "Another page has this name on this machine. Press “Fetch the club” to compare the two first." }
                         }))
                     }
                     @if page.replaces.is_some() || OutsideUse::of_text(&page.page).is_some() { (replace_box(&page.page)) }
                     (hidden("act", "trust")) (hidden("page", &page.page_id)) (hidden("name", &page.page))
-                    div .buttons { button { "Fetch the page" } }
+                    div .buttons { button { "Fetch the club" } }
                     (command(&["page", "join", bare(&page.page), &page.page_id]))
                 }
             }
@@ -78,6 +79,40 @@ const ROWS_WITHOUT_SEARCH: usize = 10;
 /// Whether a user of this machine chose the page, or participates in it.
 pub(super) fn is_own(page: &PageSummary) -> bool {
     !page.demonstration && page.kept.is_none_or(Kept::is_users_choice)
+}
+
+/// The everyday word for a page.
+pub(super) fn noun(page: &PageSummary) -> &'static str {
+    if is_own(page) && page.name != "." { "club" } else { "page" }
+}
+
+/// What is unusual about this machine's copy of a page, in a sentence and in detail. Staleness has its own notice.
+pub(super) fn copy_state(page: &PageSummary) -> Option<(&'static str, String)> {
+    let plain = PageSummary {
+        linked: true,
+        demonstration: false,
+        stale: false,
+        kept: None,
+        ..page.clone()
+    };
+    let details = sync_status::of(&plain);
+    let state = if page.damaged.is_some() {
+        "This machine cannot read its copy"
+    } else if page.forked.is_some() {
+        "The machines disagree about what is final"
+    } else {
+        "This machine is not in sync with the other machines yet"
+    };
+    (!details.is_empty()).then_some((state, details))
+}
+
+/// The number of names in use, including the names that are not final yet.
+fn names_in_use(console: &mut Console<'_>, page: &PageSummary) -> usize {
+    if page.soft_entries == 0 {
+        return page.entries;
+    }
+    let of = ExcerptOf { names: 1, ..ExcerptOf::only(&page.page_id, Subject::Overview) };
+    console.call(calls::excerpt(of)).map_or(page.entries, |found| found.names.len() + found.more)
 }
 
 /// The name of a page for people.
@@ -103,28 +138,28 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
         a .button .secondary href="join" { "Join a club" }
     };
     let has_own = pages.iter().chain(copies.iter().map(|copy| &copy.summary)).any(is_own);
-    let lead = html! { "A page holds the names of one club." };
+    let lead = html! { "Each club has its own names, sites and services." };
     let main = html! {
-        (ui::page_header("Pages", lead, html! { @if has_own && console.keys.is_some() { (begin) } }))
+        (ui::page_header("Clubs", lead, html! { @if has_own && console.keys.is_some() { (begin) } }))
         @if pages.len() + copies.len() > ROWS_WITHOUT_SEARCH || !find.is_empty() {
             form .find role="search" {
-                (ui::field("Find a page", html! { input type="search" name="find" value=(find); }, "", ""))
+                (ui::field("Find a club or page", html! { input type="search" name="find" value=(find); }, "", ""))
                 button .secondary { "Find" }
             }
         }
         @if console.keys.is_some() { (offered(console)) }
         @if !find.is_empty() && own.len() + fetched.len() + light.len() + demonstration.len() == 0 {
-            (ui::empty(Icon::Search, "No page matches", "", html! { a .button .secondary href="pages" { "Show all pages" } }))
+            (ui::empty(Icon::Search, "Nothing matches", "", html! { a .button .secondary href="pages" { "Show all" } }))
         } @else if !has_own && find.is_empty() {
-            div .card { (ui::empty(Icon::Page, "You have no page yet", "Found a club with your friends, or join with an invitation.", begin)) }
+            div .card { (ui::empty(Icon::People, "You have no club yet", "Found a club with your friends, or join with an invitation.", begin)) }
         }
-        (group(console, "Your pages", &own))
-        (group(console, "Fetched for queries", &fetched))
+        (group(console, "Your clubs", &own))
+        (group(console, "Pages fetched for queries", &fetched))
         (light_group(&light))
         (group(console, "Demonstration", &demonstration))
         (command(&["page", "list"]))
     };
-    Ok(View::new("Pages", main))
+    Ok(View::new("Clubs", main))
 }
 
 /// A card with a list of pages. Empty without pages.
@@ -136,7 +171,8 @@ fn group(console: &mut Console<'_>, title: &str, pages: &[&PageSummary]) -> Mark
         ul .rows {
             @for (n, page) in pages.iter().take(ROWS_SHOWN).enumerate() {
                 @let report = (n < ROSTERS_READ && is_own(page)).then(|| founding::small_page(console, page)).flatten();
-                (row(page, report.and_then(|report| founding::state(&report, console.people))))
+                @let names = if n < ROSTERS_READ { names_in_use(console, page) } else { page.entries };
+                (row(page, names, report.and_then(|report| founding::state(&report, console.people))))
             }
         }
         @if pages.len() > ROWS_SHOWN { p .dim { "The first " (ROWS_SHOWN) " of " (number(pages.len())) ". Search for the other pages." } }
@@ -168,23 +204,22 @@ fn light_group(copies: &[&LightReport]) -> Markup {
     ui::card("Light copies", html! {}, body)
 }
 
-fn row(page: &PageSummary, founding: Option<String>) -> Markup {
-    // The title of the group says why the page is here.
-    let remarks =
-        sync_status::of(&PageSummary { demonstration: false, kept: None, ..page.clone() });
+fn row(page: &PageSummary, names: usize, founding: Option<String>) -> Markup {
     let tile = match page {
         _ if page.damaged.is_some() || page.forked.is_some() => ui::tile(Icon::Error, Tone::Bad),
-        _ if is_own(page) => ui::tile(Icon::Page, Tone::Good),
+        _ if is_own(page) => ui::tile(Icon::People, Tone::Good),
         _ => ui::tile(Icon::Page, Tone::Dim),
     };
     let name = html! { a href=(link("page", &[("id", &page.page_id)])) { (plain(title(page))) } };
     let details = html! {
-        (counted(page.entries, "name")) " · " (counted(page.participants, "participant"))
-        @if !remarks.is_empty() { " · " (plain(&remarks)) }
+        (counted(names, "name")) " · " (counted(page.participants, "member"))
+        @if !page.linked { br; "Its names do not work on this machine" }
+        @if page.stale { br; "This machine may not have the newest changes" }
+        @if let Some((state, _)) = copy_state(page) { br; (state) }
         @if let Some(founding) = founding { br; "Being founded: " (plain(&founding)) }
     };
     let open = html! {
-        @if page.open_operations > 0 { (badge(Tone::Notice, &counted(page.open_operations, "open proposal"))) }
+        @if page.open_operations > 0 { (badge(Tone::Dim, &counted(page.open_operations, "open proposal"))) }
     };
     ui::row(tile, name, details, open)
 }

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, OwnKey,
+    Console, OwnKey, founding,
     machines::{self, Network},
     markup::{bare, clean, command, counted, link, number, plain, time},
     proposals::{hidden, signature},
@@ -12,6 +12,7 @@ use super::{
 use crate::limits::BASIS_POINTS;
 use crate::{
     control::{
+        admissions,
         machines::MachinesOf,
         report::{PageReport, Participant},
     },
@@ -22,7 +23,9 @@ pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -
     let PageReport { summary, roster, .. } = page;
     let network = Network::ask(console, MachinesOf::Page(summary.page_id.clone()));
     let console = &*console;
-    let is_equal = roster.iter().all(|one| one.power == roster[0].power);
+    // A founder's large power is only a means of the founding, which has its own notice.
+    let is_equal = roster.iter().all(|one| one.power == roster[0].power)
+        || admissions::founder(page).is_some();
     let invite = html! {
         @if !seats.is_empty() && !summary.demonstration {
             a .button .secondary .small href=(link("page", &[("id", &summary.page_id), ("show", "invite")])) { (icon(Icon::Invite)) "Invite a friend" }
@@ -31,12 +34,13 @@ pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -
     let people = html! {
         (network.people(console, roster, &|one| vote(console, one, is_equal)))
         @if summary.participants > roster.len() {
-            p .dim .small { "The " (roster.len()) " with the most vote power, of " (number(summary.participants)) "." }
+            p .dim .small { "The " (roster.len()) " with the most votes, of " (number(summary.participants)) "." }
         }
         (command(&["page", "participants", bare(&summary.name)]))
     };
     html! {
-        (card(&counted(summary.participants, "participant"), invite, people))
+        (founding::dismissible_notice(console, page))
+        (card(&counted(summary.participants, "member"), invite, people))
         @for one in &network.machines.pages { (card("Final changes", html! {}, machines::seal(console, &one.seal))) }
         @if !seats.is_empty() && roster.len() > 1 { (lending(console, page, seats)) }
         @if console.keys.is_some() { (naming(console, page)) }
@@ -53,7 +57,7 @@ fn share_text(basis_points: u32) -> String {
 /// A participant's share if the shares differ, and to whom the vote is lent.
 fn vote(console: &Console<'_>, one: &Participant, is_equal: bool) -> Markup {
     html! {
-        @if !is_equal { " · " (share_text(one.share_bp)) " of the vote power" }
+        @if !is_equal { " · " (share_text(one.share_bp)) " of the votes" }
         @if !one.away.is_empty() { p { "Lends " (loans(console, one)) } }
     }
 }
@@ -141,11 +145,11 @@ fn naming(console: &Console<'_>, page: &PageReport) -> Markup {
     let body = html! {
         p .dim { "People can call themselves anything. A name that you give stays with the person's key, and only you see it." }
         details .fold #name-key open[form.is_refused()] {
-            summary { "Name a participant" }
+            summary { "Name a member" }
             div {
                 form method="post" action="do" {
                     (hidden("page", &page.summary.page_id)) (form.marker())
-                    div .fields { (field("Participant", person, "", "")) (field("Name", name, "", error)) }
+                    div .fields { (field("Member", person, "", "")) (field("Name", name, "", error)) }
                     button name="act" value="name-key" { "Save the name" }
                 }
                 (command(&["key", "name", "NAME", "KEY"]))

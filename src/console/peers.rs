@@ -35,7 +35,7 @@ pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
             let main = html! {
                 (header)
                 @if super::welcome::daemon_runs(console) {
-                    (advice(Tone::Notice, console.people, &Advice::of_lines(&why.message)))
+                    (advice(Tone::Dim, console.people, &Advice::of_lines(&why.message)))
                 } @else {
                     (super::welcome::stopped(console))
                 }
@@ -73,7 +73,7 @@ fn this_machine(console: &Console<'_>, peers: &Peers, network: &Network) -> Mark
         ),
         (Some(false), _) => (
             Icon::Machine,
-            Tone::Notice,
+            Tone::Dim,
             "Not reachable from the internet",
             "This is common behind a router. This machine connects to friends itself, or through a friend's machine.",
         ),
@@ -96,13 +96,13 @@ fn this_machine(console: &Console<'_>, peers: &Peers, network: &Network) -> Mark
             dt { "Listens on" } dd { (peers.listening.join(", ")) }
             @if let Some(router) = &peers.router { dt { "Router" } dd { (sentence(router)) } }
             @if let Some(dht) = &peers.dht { dt { "DHT" } dd { (sentence(dht)) } }
-            dt { "Node key" } dd { code { (stub(&peers.node)) } }
+            dt { "Key of this machine" } dd { code { (stub(&peers.node)) } }
         }
         @if let Some(beacon) = &peers.beacon { (copy_box("this machine's beacon", beacon)) }
     };
     let body = html! {
         ul .rows { (row(tile(symbol, tone), html! { (title) }, html! { (meaning) }, html! {})) }
-        @for remark in &peers.remarks { (advice(Tone::Notice, console.people, &Advice::of_lines(remark))) }
+        @for remark in &peers.remarks { (advice(Tone::Dim, console.people, &Advice::of_lines(remark))) }
         (fold("Addresses and details", facts))
     };
     card("This machine", html! {}, body)
@@ -121,17 +121,18 @@ fn people(console: &Console<'_>, page: &PageMachines, network: &Network) -> Mark
 
 fn connections(console: &Console<'_>, peers: &Peers, network: &Network) -> Markup {
     let more = peers.peers.len().saturating_sub(ROWS_SHOWN);
-    let invite = html! { a .button .secondary href="pages" { "Invite friends to a page" } };
+    let invite = html! { a .button .secondary href="pages" { "Invite friends to a club" } };
     let body = html! {
         @if peers.peers.is_empty() {
-            (empty(Icon::Network, "No other machine is connected", "Machines connect by themselves when they share a page and are on.", invite))
+            (empty(Icon::Network, "No other machine is connected", "Machines connect by themselves when they are in the same club and are on.", invite))
         } @else {
             ul .rows { @for peer in peers.peers.iter().take(ROWS_SHOWN) { (connection(peer, network)) } }
             @if more > 0 { p .dim .small { "and " (number(more)) " more" } }
             (fold("Keys and addresses", addresses(peers, network)))
         }
         @for faulty in &peers.liars {
-            (notice(Tone::Bad, &format!("The machine {} is blocked", stub(&faulty.key)), html! { p { (plain(&faulty.what)) } }))
+            (console.dismissible(&format!("blocked {}", faulty.key), notice(Tone::Dim, "djdns has blocked a machine that sent false data",
+                fold("Details", html! { p { code { (stub(&faulty.key)) } ": " (plain(&faulty.what)) } }))))
         }
         @if console.keys.is_some() { (connect(console)) }
     };
@@ -144,13 +145,13 @@ fn connection(peer: &Peer, network: &Network) -> Markup {
     let title = html! {
         @match route.and_then(|route| route.name.as_ref()) {
             Some(name) => { "The machine of " (plain(name)) }
-            None => { "A machine of no known participant" }
+            None => { "A machine of no known member" }
         }
     };
     let about = html! {
         @if let Some(route) = route { (network.way(route)) " · " }
         "connected for " (lasted(peer.connected_seconds))
-        @if !peer.pages.is_empty() { " · shares " (counted(peer.pages.len(), "page")) }
+        @if peer.pages.len() > 1 { " · shares " (counted(peer.pages.len(), "page")) }
     };
     let state = match peer.silent_seconds {
         Some(seconds) => status(Tone::Notice, &format!("Silent for {}", lasted(seconds))),

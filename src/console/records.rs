@@ -149,10 +149,10 @@ pub fn describe(rtype: RecordType, data: &[u8]) -> Option<Description> {
         }
         (_, RecordType::TRACK | RecordType::TAGS) => return None,
         (_, RecordType::SERVICE) => (Icon::Service, "Service", "Shared from a machine".to_owned()),
-        (_, RecordType::PAGE) => (Icon::Page, "Subpage", "Has its own participants".to_owned()),
+        (_, RecordType::PAGE) => (Icon::Page, "Subpage", "Has its own members".to_owned()),
         (_, RecordType::AGENT) => (Icon::Service, "Agent", "A program that takes tasks".to_owned()),
         (_, RecordType::BEACON) => {
-            (Icon::Network, "Beacon", "Leads to a host of the page".to_owned())
+            (Icon::Network, "Beacon", "Leads to a member's machine".to_owned())
         }
         _ => {
             let (label, value) = (rtype.to_string(), field("data").to_owned());

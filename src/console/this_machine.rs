@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use super::{
     Console,
     markup::{Tone, command, counted, sentence},
-    ui,
+    notices, ui,
 };
 use crate::{
     api::problem::{Problem, ProblemKind, Severity, StatusWithProblems},
@@ -15,6 +15,9 @@ use crate::{
         problem::{details, headline, worst},
     },
 };
+
+/// The most warnings above the clubs on the home view (choice: half a screen of a phone). The card has the rest.
+const WARNINGS_SHOWN: usize = 3;
 
 /// How this machine's programs reach djdns.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,22 +53,42 @@ pub fn trouble(console: &Console<'_>, report: &StatusWithProblems) -> Markup {
     }
 }
 
+/// The first problems that ask the user to do something.
+fn urgent<'r>(console: &Console<'_>, report: &'r StatusWithProblems) -> Vec<&'r Problem> {
+    let asking = details(&report.problems).filter(|problem| {
+        notices::tone(problem) == Tone::Notice && !notices::is_dismissed(console, problem)
+    });
+    asking.take(WARNINGS_SHOWN).collect()
+}
+
+/// The warnings for the upper part of the home view.
+pub fn warnings(console: &Console<'_>, report: &StatusWithProblems) -> Markup {
+    html! { @for problem in urgent(console, report) { (notices::of_problem(console, problem)) } }
+}
+
 /// The card at the end of the home view. `example` is a name of the user's page.
 pub fn card(console: &Console<'_>, report: &StatusWithProblems, example: Option<&str>) -> Markup {
     let status = &report.status;
-    let notices: Vec<String> = details(&report.problems).map(Problem::to_string).collect();
+    let urgent = urgent(console, report);
+    let (dismissed, rest): (Vec<&Problem>, Vec<&Problem>) = details(&report.problems)
+        .filter(|problem| !urgent.contains(problem))
+        .partition(|problem| notices::is_dismissed(console, problem));
     let state = match status.daemon {
         Some(_) => ui::status(Tone::Good, "Running"),
         None => ui::status(Tone::Dim, "Not running"),
     };
-    let list = html! { ul .machine-notices { @for notice in &notices { li { (lines(&console.people.named(notice))) } } } };
+    let list = |problems: &[&Problem], noun: &str| {
+        let all = html! { @for problem in problems { (notices::of_problem(console, problem)) } };
+        html! { @if !problems.is_empty() { (ui::fold(&counted(problems.len(), noun), all)) } }
+    };
     let body = html! {
         @match &console.machine {
             Some(machine) => (programs(machine, example)),
             None if status.daemon.is_none() => p .dim { "djdns starts when you found or join a club." },
             None => p .dim { "djdns answers DNS queries at " (status.dns.join(" and ")) "." },
         }
-        @if !notices.is_empty() { (ui::fold(&counted(notices.len(), "notice"), list)) }
+        (list(&rest, "notice"))
+        (list(&dismissed, "dismissed notice"))
         (command(&["status"]))
     };
     html! { div #machine { (ui::card("This machine", state, body)) } }
@@ -83,8 +106,8 @@ fn programs(machine: &Machine, example: Option<&str>) -> Markup {
     };
     html! {
         p .dim {
-            @if machine.asks_djdns { "All programs on this machine can use the names in your pages." }
-            @else { "Sites and services open from this console. Other programs do not know the names in your pages yet." }
+            @if machine.asks_djdns { "All programs on this machine can use the names of your clubs." }
+            @else { "Sites and services open from this console. Other programs do not know the names of your clubs yet." }
         }
         @if !machine.root_line.is_empty() {
             @let summary = match example.filter(|_| Platform::CURRENT == Platform::Linux) {
@@ -93,16 +116,5 @@ fn programs(machine: &Machine, example: Option<&str>) -> Markup {
             };
             (ui::fold(&summary, html! { div .stack { (line) } }))
         }
-    }
-}
-
-/// A sentence whose further lines are a list of remedies.
-fn lines(text: &str) -> Markup {
-    let mut lines = text.lines();
-    let first = lines.next().unwrap_or_default();
-    let ways: Vec<&str> = lines.map(|line| line.trim_start().trim_start_matches("- ")).collect();
-    html! {
-        (sentence(first))
-        @if !ways.is_empty() { ul { @for way in ways { li { (sentence(way)) } } } }
     }
 }

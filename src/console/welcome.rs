@@ -76,7 +76,7 @@ pub fn demonstration_view(console: &mut Console<'_>) -> Result<View, Failure> {
                         (row(Icon::Vote, "Propose and vote", "Add a name as alice, and approve it as bob. Two of the five votes are enough.",
                             &tab("add"), "Propose a name"))
                     }
-                    (row(Icon::People, "Meet the participants", "Each participant has a vote. A new participant needs four of the five.",
+                    (row(Icon::People, "Meet the members", "Each member has a vote. A new member needs four of the five.",
                         &tab("people"), "Show the people"))
                     (row(Icon::Search, "Ask why", "Every answer can be traced to a page, and to the people who decided on it.",
                         &link("why", &[("name", DEMONSTRATION_NAME)]), "Explain a name"))

@@ -10,6 +10,7 @@ mod uploads;
 mod votes;
 
 use super::{
+    dismissed,
     form_ui::passphrase_needed,
     submission::{Action, Parsed, Refusal, Submission},
 };
@@ -23,6 +24,7 @@ const PARTS: &[fn(&mut Submission<'_>) -> Parsed] = &[
     start::parse,
     votes::parse,
     undo::parse,
+    dismissed::parse,
 ];
 
 /// Checks a form, writes its equivalent command, and returns its action. It changes nothing yet.

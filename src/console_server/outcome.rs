@@ -55,7 +55,7 @@ pub fn requested(client: &mut Client, page: &str, id: Id) -> String {
     let message = describe(client, page, id, "You sent the request.", &|review| {
         words!["You asked ", review.description.aim(), "."]
     });
-    message + "\nThe participants decide. “Votes” shows what became of your request."
+    message + "\nThe members decide. “Votes” shows what became of your request."
 }
 
 /// The headline, and a line about the votes. `plain` is the headline if the daemon is too old for sentences.

@@ -14,7 +14,7 @@ use hyper::{
 };
 
 use super::{
-    actions,
+    actions, dismissed,
     form_ui::{self, FormUi},
     gate::{Gate, Passage},
     joins::Joins,
@@ -89,8 +89,8 @@ impl ConsoleSite {
         // A live update must not take the outcome that the next view is about to show.
         let is_update = request.headers().get("x-djdns").is_some_and(|kind| kind == "update");
         let report = if is_update { None } else { lock(&self.report).take() };
-        let report =
-            report.map(|report| ActionReport { result: people.named(&report.result), ..report });
+        let report = report.map(|report| named(report, &people));
+        let dismissed = dismissed::all(&client);
         let dht_entered_at = *lock(&self.dht_entered_at);
         let mut console = Console {
             transport: &mut *client,
@@ -98,6 +98,7 @@ impl ConsoleSite {
             keys: Some(&keys),
             machine,
             joins: &joins,
+            dismissed: &dismissed,
             report,
             dht_entered_at: dht_entered_at.filter(|_| is_update),
             host: host_of(request).unwrap_or_default(),
@@ -114,8 +115,10 @@ impl ConsoleSite {
     fn act(&self, request: &HttpRequest<Bytes>) -> Response<Full<Bytes>> {
         let (report, back) = self.submit(&Fields::read(request.body()));
         let folder = lock(&self.gate).folder();
-        // A refused form leads back to its view, which shows the input and the error.
-        let back = if report.succeeded { Some(back) } else { referring_view(request, &folder) };
+        // A refused form leads back to its view, which shows the input and the error. So does an action without a result.
+        let is_silent = report.succeeded && report.result.is_empty();
+        let view = referring_view(request, &folder).filter(|_| is_silent || !report.succeeded);
+        let back = view.or(report.succeeded.then_some(back));
         // A script that sends a form reads the response, and navigates by itself.
         let is_script = request.headers().contains_key("x-djdns");
         let Some(back) = back else {
@@ -124,7 +127,7 @@ impl ConsoleSite {
             return response::of_page(Page { status, ..page });
         };
         let to = format!("{folder}{back}");
-        *lock(&self.report) = Some(report);
+        *lock(&self.report) = (!is_silent).then_some(report);
         if is_script { plain(StatusCode::OK, to) } else { redirect(&to) }
     }
 
@@ -161,6 +164,15 @@ impl ConsoleSite {
         let notes = sort(&lock(&notes));
         (ActionReport { command, succeeded: refused.is_none(), result, notes, refused }, form.back)
     }
+}
+
+/// A report with names in place of its keys, except in the details.
+fn named(mut report: ActionReport, people: &People) -> ActionReport {
+    let notes = report.notes.remarks.iter_mut().chain(&mut report.notes.warnings);
+    for text in notes.chain([&mut report.result]) {
+        *text = people.named(text);
+    }
+    report
 }
 
 /// The relative address of the view from which a form was sent.

@@ -44,6 +44,7 @@ pub fn answer(
         keys: None,
         machine: None,
         joins: &[],
+        dismissed: &[],
         report: None,
         dht_entered_at: None,
         host: asked.host,

@@ -60,7 +60,7 @@ def story(width, keyboard=False, checked=("ann", "ben", "cleo")):
             for friend in (self.ben, self.cleo):
                 friend.sees("ann admits you", "Your request has arrived")
                 code = friend.js("return document.querySelector('.steps code').innerText")
-                self.ann.sees(f"{friend.name} asks to join Code {code}")
+                self.ann.sees(f"{friend.name} asks to join Key begins with {code}")
             self.check(self.ben, "5-waiting")
             self.check(self.ann, "6-requests")
 

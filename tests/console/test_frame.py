@@ -8,7 +8,7 @@ from people import Person
 
 AUDIO = "const audio = document.querySelector('#player audio');"
 PART = "return document.querySelector(`#player [data-part=${args[0]}]`).textContent"
-SECTIONS = ("Home", "Votes", "Pages", "Music", "Network", "Why?")
+SECTIONS = ("Home", "Votes", "Clubs", "Music", "Network", "Why?")
 
 
 class Frame(lab.Test):
@@ -128,7 +128,7 @@ class Frame(lab.Test):
         ann.sees("This address is read-only")
         self.open_album()
         ann.click("Play Early Train")
-        ann.click("Pages", selector="#sections a")
+        ann.click("Clubs", selector="#sections a")
         ann.click("ourclub")
         ann.sees("wiki.ourclub")
         self.plays("Early Train")

@@ -118,8 +118,8 @@ class Names(lab.Test):
         page = self.home.run("page", "create", "diary", "--participant", "ann", "-q")
         self.home.run("page", "join", "diary", page)
         self.ann.go("page?id=diary&show=settings")
-        self.ann.sees("You are the only participant")
-        self.ann.click("Stop trusting the page")
+        self.ann.sees("You are the only member")
+        self.ann.click("Stop trusting the club")
         self.ann.click("Stop trusting diary")
         self.ann.sees("This may be the only copy")
         self.assertEqual(self.ann.faults(), [])
@@ -135,7 +135,7 @@ class Names(lab.Test):
     def test_a_participant_leaves(self):
         choir = lab.Club("choir", self.home, self.ben)
         self.ann.go("page?id=choir&show=settings")
-        self.ann.click("Leave the page")
+        self.ann.click("Leave the club")
         self.ann.click("Leave choir")
         self.ann.sees("You proposed")
         proposal = self.home.json("proposals", "choir")["operations"][0]["id"]

@@ -36,8 +36,8 @@ class Start(lab.Test):
         self.check(ben, "demonstration")
         ben.click("Show the names")
         ben.sees("brickwindows")
-        ben.click("Pages", selector="#sections a")
-        ben.sees("You have no page yet", "Demonstration")
+        ben.click("Clubs", selector="#sections a")
+        ben.sees("You have no club yet", "Demonstration")
         self.check(ben, "pages-empty")
         self.assertFalse((ben.home.folder / ".config/autostart").exists())
 
@@ -120,7 +120,7 @@ class Start(lab.Test):
     def test_replacing_and_a_passphrase_need_the_user(self):
         cleo = Person(lab.Home("cleo"), scripts=False)
         cleo.go("found")
-        cleo.click("I already have the other participants' keys")
+        cleo.click("I already have the other members' keys")
         cleo.type("Key name", "cleo")
         cleo.type("Passphrase", "a long secret")
         cleo.click("Create a key")
@@ -140,7 +140,7 @@ class Start(lab.Test):
         steps = cleo.browser.page().url
         lab.wait_for(lambda: "One step is left" in cleo.browser.open(steps).text, "the last step")
         cleo.type("Passphrase", "a long secret")
-        cleo.click("Host the page")
+        cleo.click("Use this machine")
         cleo.sees("Welcome to ourclub")
         self.ann.sees("cleo Joined")
         cleo.leave()
@@ -181,8 +181,8 @@ class Start(lab.Test):
         ann.click("End the founding")
         ann.sees("The founding of ourclub is ending")
         ben.sees("Waiting for your vote")
-        ann.click("Pages", selector="#sections a")
-        ann.sees("Your pages", "Being founded")
+        ann.click("Clubs", selector="#sections a")
+        ann.sees("Your clubs", "Being founded")
         self.check(ann, "pages")
 
 

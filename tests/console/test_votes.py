@@ -51,7 +51,7 @@ class Voting(lab.Test):
                 self.assertIn(sentence, printed)
             self.assertNotIn("\\195", printed)
         self.look_at("votes")
-        ann.click("Records", near="wiki.ourclub")
+        ann.click("Details", near="wiki.ourclub")
         ann.sees("CNAME www.ourclub.")
 
     def test_an_album_plays_before_the_vote(self):
@@ -97,7 +97,7 @@ class Voting(lab.Test):
         done = ["made wiki.ourclub point to www.ourclub", "added the album “Live in the Garage”", "published a site at www.ourclub",
                 "made nas.ourclub point to 2001:db8::10 as well", "added the text “Rehearsal is on Thursdays” to notes.ourclub",
                 "made mail.ourclub receive mail at nas.ourclub (priority 10)", "made films.ourclub lead to a service on"]
-        ann.sees(*done, "ourclub was founded with 3 participants")
+        ann.sees(*done, "ourclub was founded with 3 members")
         printed = self.printed("page", "history", "ourclub")
         for sentence in done:
             self.assertIn(sentence, printed)

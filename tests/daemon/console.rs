@@ -346,7 +346,7 @@ fn large_pages_are_shown_at_once() {
     for (place, has) in [
         ("page?id=names", "n000000"),
         ("page?id=names&find=n01999", "n019999"),
-        ("page?id=people", "participants"),
+        ("page?id=people", "members"),
         ("", "Home"),
         ("pages", "people"),
     ] {

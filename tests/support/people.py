@@ -6,7 +6,7 @@
     class Story(lab.Test):
         def test_a_vote(self):
             ben = Person(lab.Home("ben"), width=390)
-            ben.click("Pages")                          # a link, button or fold, by its text or aria-label
+            ben.click("Clubs")                          # a link, button or fold, by its text or aria-label
             ben.type("Name", "www")                     # a field, by its label
             ben.choose("Type", "A")
             ben.click("Approve", near="wiki.ourclub")   # the button that is closest to this text

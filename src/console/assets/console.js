@@ -293,6 +293,10 @@ const djdns = (() => {
       return tell('This page has just changed. Check it, then press the button again.');
     }
     if (button?.hasAttribute('data-copy')) return copy(button);
+    if (button?.hasAttribute('data-dismiss-outcome')) {
+      outcome.replaceChildren();
+      return main.focus({ preventScroll: true });
+    }
     const link = event.target.closest('a[href]');
     const isPlain = !(event.defaultPrevented || event.button || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey);
     if (!(link instanceof HTMLAnchorElement) || !isPlain || link.target || link.hasAttribute('download') || !isView(link.href)) return;

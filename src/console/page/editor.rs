@@ -50,8 +50,8 @@ pub(super) fn add_view(console: &Console<'_>, page: &OpenPage, query: &Fields) -
         None => "Add a name".to_owned(),
     };
     let lead = match page.seats.is_empty() {
-        true => "You cannot vote on this page. Its participants decide on your request.",
-        false => "The name works as soon as enough participants agree. Your own vote counts.",
+        true => "You have no vote here. The members decide on your request.",
+        false => "The name works as soon as enough members agree. Your own vote counts.",
     };
     let form = console.form("add");
     let address = |kind: Kind| {
@@ -151,7 +151,7 @@ fn kind_fields(page: &OpenPage, form: &Form, kind: Kind, values: &[(&str, String
         @match kind {
             Kind::Address => (input("address", "IP address", "", "Such as 192.168.1.20 or 2001:db8::20.")),
             Kind::Alias => (input("target", "Points to", "", &host)),
-            Kind::Service => (input("port", "Port", "", "If the app is at localhost:8096, its port is 8096. Only the participants' machines can open the app.")),
+            Kind::Service => (input("port", "Port", "", "If the app is at localhost:8096, its port is 8096. Only the members' machines can open the app.")),
             Kind::Text => (input("text", "Text", "", "Anyone who can look up the name can read the text.")),
             Kind::Mail => {
                 (input("target", "Mail server", "", &host))
@@ -195,7 +195,7 @@ fn options(form: &Form, kind: Kind, ttl: Option<u32>) -> Markup {
         details .fold open[errors.iter().any(Option::is_some) || !form.value("reason", "").is_empty()] {
             summary { "More options" }
             div .stack {
-                (form.input(Input::new("reason", "Reason").hint("The participants see it when they vote.")))
+                (form.input(Input::new("reason", "Reason").hint("The members see it when they vote.")))
                 @if kind != Kind::Service {
                     (ui::field("Cache time (TTL)", select, "Devices may use the old value this long after a change.", errors[0].unwrap_or_default()))
                 }
@@ -243,7 +243,7 @@ pub(super) fn name_view(
             @let form = console.form(&format!("{} {old}", set.rtype));
             @let is_editable = can_edit && !set.rtype.is_private();
             form .card .editor method="post" action="do" data-still {
-                header { h2 { (description.label) } span .dim .small { (set.rtype) " record" } }
+                header { h2 { (description.label) } @if !set.rtype.is_private() { span .dim .small { (set.rtype) " record" } } }
                 (hidden("owner", &word)) (hidden("exists", "on")) (hidden("kind", kind.word()))
                 (hidden("old-type", &set.rtype.to_string())) (hidden("old", &old))
                 @if is_editable {
@@ -285,7 +285,7 @@ fn removal(console: &Console<'_>, page: &OpenPage, owner: &str, title: &str) -> 
     html! {
         form .card .editor method="post" action="do" {
             header { h2 { "Remove the name" } }
-            p { (plain(title)) " stops working when enough participants agree. The removal can be undone in the page's history." }
+            p { (plain(title)) " stops working when enough members agree. The removal can be undone under “History”." }
             (hidden("owner", owner)) (hidden("exists", "on")) (page.form_fields(&form))
             div .buttons { button .danger name="act" value="remove-name" { (icon(Icon::Trash)) (page.verb()) " the removal" } }
             (command(&[&page.verb().to_lowercase(), page.title(), "delete", owner]))

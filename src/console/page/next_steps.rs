@@ -20,15 +20,15 @@ pub fn missing(page: &PageReport, console: &Console<'_>, seats: &[OwnKey]) -> Ma
     html! {
         @if !summary.linked && console.keys.is_some() {
             form .card method="post" action="do" {
-                p { "This page's names do not resolve on this machine yet, because no trusted page links to it." }
+                p { "These names work on this machine once you trust this " (pages::noun(summary)) "." }
                 (hidden("page", &summary.page_id)) (hidden("name", &summary.name))
                 (pages::replace_box(&summary.name))
-                button name="act" value="trust" { "Trust the page" }
+                button name="act" value="trust" { "Trust the " (pages::noun(summary)) }
                 (command(&["page", "join", name, &short(&summary.page_id)]))
             }
         }
         @if console.joins.iter().any(|join| join.page == summary.page_id) {
-            (ui::notice(Tone::Dim, "You asked to join this page", html! {
+            (ui::notice(Tone::Dim, "You asked to join this club", html! {
                 p { a href=(link("joining", &[("id", &summary.page_id)])) { "Show the steps" } }
             }))
         } @else {
@@ -49,10 +49,10 @@ pub fn host_form(page: &PageReport, seats: &[OwnKey]) -> Markup {
         @if !unnamed.is_empty() && !summary.demonstration {
             form .card method="post" action="do" {
                 p {
-                    "No machine hosts this page for you yet. Changes become final once enough participants' machines sign them."
+                    "You have no machine in this club yet. Changes become final once enough members' machines sign them."
                 }
                 (hidden("page", &summary.page_id)) (signature(&unnamed))
-                button name="act" value="host" { "Host the page" }
+                button name="act" value="host" { "Use this machine" }
                 (command(&["host", name]))
             }
         }
@@ -65,7 +65,7 @@ fn join_form(console: &Console<'_>, page: &PageSummary) -> Markup {
     let form = console.form("join");
     html! {
         details .fold open[form.is_refused()] {
-            summary { "You are not a participant. Ask to join" }
+            summary { "You are not a member. Ask to join" }
             form .card .start-form method="post" action="do" {
                 (form.marker()) (hidden("line", &line))
                 (founding::own_name_field(&form, "name", keys))

@@ -25,7 +25,7 @@ pub(super) fn section(
     let facts = html! {
         dl .facts {
             dt { "Founded" } dd { (time(report.created, console.now)) }
-            dt { "Last sealed" }
+            dt { "Last made final" }
             dd {
                 (time(report.sealed, console.now))
                 @if !signers.is_empty() { " by " (plain(&console.people.names(signers))) }
@@ -34,11 +34,11 @@ pub(super) fn section(
             dt { "On this machine" }
             dd { @if report.summary.linked { "Trusted: its names work here" } @else { "Not trusted: its names do not work here" } }
         }
-        (ui::fold("The page's id", ui::copy_box("the page's id", page.id())))
+        (ui::fold("Details", html! { p { "The id of this " (page.noun()) ":" } (ui::copy_box("the id", page.id())) }))
         (command(&["page", "show", page.title()]))
     };
     html! {
-        (ui::card("About this page", html! {}, facts))
+        (ui::card(&format!("About this {}", page.noun()), html! {}, facts))
         @if !page.seats.is_empty() && !report.summary.demonstration { (leave(console, page)) }
         @if console.keys.is_some() { (forget(console, page)) }
     }
@@ -48,11 +48,11 @@ fn leave(console: &Console<'_>, page: &OpenPage) -> Markup {
     let form = console.form("leave");
     let body = html! {
         @if page.report.summary.participants == 1 {
-            p { "You are the only participant, so you cannot leave. Invite another person first, or remove the page from this machine." }
+            p { "You are the only member, so you cannot leave. Invite another person first, or remove the club from this machine." }
         } @else {
-            p { "You give up your vote, and the names keep working for you. Leaving is a proposal, and takes effect when enough participants agree." }
+            p { "You give up your vote, and the names keep working for you. Leaving is a proposal, and takes effect when enough members agree." }
             details .fold open[form.is_refused()] {
-                summary { "Leave the page…" }
+                summary { "Leave the club…" }
                 form .stack method="post" action="do" {
                     p { "To come back, you have to be admitted again." }
                     (form.input(Input::new("reason", "Reason (optional)")))
@@ -74,16 +74,16 @@ fn forget(console: &Console<'_>, page: &OpenPage) -> Markup {
     let only_copy = form.error("force");
     let body = html! {
         p {
-            "This deletes this machine's copy of the page. Other machines keep their copies. "
-            @if is_trusted { "The page's names stop working here." }
+            "This deletes this machine's copy of the " (page.noun()) ". Other machines keep their copies. "
+            @if is_trusted { "Its names stop working here." }
             @else if summary.linked { "A page that you trust links to it, so it is fetched again when you use one of its names." }
         }
         details .fold open[form.is_refused()] {
-            summary { (verb) " the page…" }
+            summary { (verb) " the " (page.noun()) "…" }
             form .stack method="post" action="do" {
                 @if !page.seats.is_empty() && summary.participants > 1 && !summary.demonstration {
-                    (ui::notice(Tone::Notice, "You are still a participant", html! {
-                        p { "Leave first. Otherwise your vote stays missing, and the other participants may be unable to make changes final." }
+                    (ui::notice(Tone::Notice, "You are still a member", html! {
+                        p { "Leave first. Otherwise your vote stays missing, and the other members may be unable to make changes final." }
                     }))
                 }
                 @if let Some(error) = only_copy {

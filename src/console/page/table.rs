@@ -71,7 +71,7 @@ pub(super) fn section(
                             @for owner in new {
                                 tr .proposed {
                                     th scope="row" { (name_cell(page, owner)) }
-                                    td { (badge(Tone::Notice, "Proposed, waits for votes")) }
+                                    td { (badge(Tone::Dim, "Proposed, waits for votes")) }
                                     td .actions { a .button .quiet .small href=(proposals) { "See the votes" } }
                                 }
                             }
@@ -172,7 +172,7 @@ fn table_row(
                     div .record { span .kind { (icon(Icon::Music)) "Music" } " " span { "Songs without an album" } }
                 }
                 @if unlisted > 0 { div .dim .small { "and " (number(unlisted)) " more" } }
-                @if is_proposed { (badge(Tone::Notice, "Change proposed")) " " }
+                @if is_proposed { (badge(Tone::Dim, "Change proposed")) " " }
                 @if row.soft { (badge(Tone::Dim, "In use, not final yet")) }
             }
             td .actions {

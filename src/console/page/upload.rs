@@ -23,7 +23,8 @@ pub(super) fn site_view(console: &Console<'_>, page: &OpenPage, query: &Fields) 
         (ending(page, &form, "publish-site", "Propose the site"))
         (command(&["site", "publish", "FOLDER", &format!("www{}", page.suffix())]))
     };
-    let lead = "The participants can preview the site before they vote. Their machines then keep it online.";
+    let lead =
+        "The members can preview the site before they vote. Their machines then keep it online.";
     view(console, page, ("Add a site", lead), "site", fields)
 }
 
@@ -34,7 +35,7 @@ pub(super) fn music_view(console: &Console<'_>, page: &OpenPage) -> View {
         (ending(page, &form, "add-music", "Propose the music"))
         (command(&["track", "add", "FOLDER", "--page", page.title()]))
     };
-    let lead = "The participants can listen before they vote. Add only music that you may share.";
+    let lead = "The members can listen before they vote. Add only music that you may share.";
     view(console, page, ("Add music", lead), "music", fields)
 }
 
@@ -49,8 +50,8 @@ fn view(
         (page.subheading(title, lead))
         @if console.keys.is_none() { (editor::cannot_sign(console)) }
         @else if page.seats.is_empty() {
-            (ui::empty(Icon::People, "Only participants can add sites and music", "", html! {
-                a .button href=(page.link("")) { "Back to the page" }
+            (ui::empty(Icon::People, "Only members can add sites and music", "", html! {
+                a .button href=(page.link("")) { "Back to the names" }
             }))
         } @else {
             noscript {
@@ -84,7 +85,7 @@ fn drop_area(form: &Form, title: &str, hint: &str) -> Markup {
 /// The reason, the signature, the progress and the buttons.
 fn ending(page: &OpenPage, form: &Form, act: &str, button: &str) -> Markup {
     html! {
-        (form.input(Input::new("reason", "Reason (optional)").hint("The participants see it when they vote.")))
+        (form.input(Input::new("reason", "Reason (optional)").hint("The members see it when they vote.")))
         (page.form_fields(form))
         div .upload-progress hidden { (ui::progress("Progress", 0, 1)) p .dim .small {} }
         div .buttons {

@@ -125,7 +125,7 @@ impl Cards<'_, '_> {
         html! {
             @if !operation.warning.is_empty() { (advice(Tone::Notice, people, &warning)) }
             @for rival in &operation.excludes {
-                (notice(Tone::Notice, "", html! { p {
+                (notice(Tone::Dim, "", html! { p {
                     (voice.text(&words!["This conflicts with ", Word::Possessive(rival.author.clone()), " "]))
                     a href={ "#p" (short(&rival.id)) } {
                         "proposal "
@@ -149,7 +149,10 @@ impl Cards<'_, '_> {
                 }
                 Some(Outvoted) => { p .dim .small { "Another change of the same name takes precedence. To apply this change as well, propose it again." } }
                 Some(Withdrawn) => { p .dim .small { "The author withdrew this. An approval opens it again." } }
-                Some(Waiting | Faulty) => { (notice(Tone::Notice, "", html! { p { (sentence(&people.named(&operation.reason))) } })) }
+                Some(Waiting | Faulty) => {
+                    @let title = if state == Some(Waiting) { "This waits for another change" } else { "This change is not possible" };
+                    (notice(Tone::Dim, title, fold("Details", html! { p { (sentence(&people.named(&operation.reason))) } })))
+                }
                 _ => {}
             }
         }
@@ -171,8 +174,10 @@ impl Cards<'_, '_> {
 
 fn records_title(item: Item<'_>) -> &'static str {
     match item {
-        Item::Batch(batch) if batch.first.len() < batch.operations => "First records",
-        _ => "Records",
+        Item::Batch(batch) if batch.first.len() < batch.operations => {
+            "Details of the first changes"
+        }
+        _ => "Details",
     }
 }
 

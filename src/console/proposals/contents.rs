@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use super::Voice;
 use crate::{
-    api::change::{FileChanges, SiteChange},
+    api::change::{FileChanges, SiteChange, Tense},
     console::{
         markup::{Tone, plain, sentence},
         ui::{Icon, fold, icon, notice},
@@ -16,10 +16,16 @@ use crate::{
     },
 };
 
+/// What a warning about a proposal asks for.
+const CHECK: &str = "Check this before you vote";
+
 /// The parts that the sentence summarizes, and the notes. Every view of a sentence must show them.
 pub fn details(voice: Voice<'_>, review: &Review) -> Markup {
     let parts = review.description.parts(review.tense);
     let notes = || review.description.notes.iter();
+    // Once a proposal has ended, its warnings ask for nothing.
+    let (tone, title) =
+        if review.tense == Tense::Wants { (Tone::Notice, CHECK) } else { (Tone::Dim, "") };
     html! {
         @if !parts.is_empty() { ul .parts { @for part in &parts { li { (voice.text(part)) } } } }
         @if notes().any(|note| !note.is_warning) {
@@ -28,7 +34,7 @@ pub fn details(voice: Voice<'_>, review: &Review) -> Markup {
             }
         }
         @for note in notes().filter(|note| note.is_warning) {
-            (notice(Tone::Notice, "", html! { p { (voice.text(&note.text)) } }))
+            (notice(tone, title, html! { p { (voice.text(&note.text)) } }))
         }
     }
 }
@@ -52,7 +58,7 @@ pub fn sites(review: &Review) -> Markup {
                     }
                 }
                 @for changes in sites {
-                    @if let Some(warning) = diff::file_warning(changes) { (notice(Tone::Notice, "", html! { p { (sentence(&warning)) } })) }
+                    @if let Some(warning) = diff::file_warning(changes) { (notice(Tone::Notice, CHECK, html! { p { (sentence(&warning)) } })) }
                     @if let Some(totals) = diff::file_totals(changes) { p .dim .small { "Files: " (totals) } }
                 }
                 @if !files.is_empty() { (fold("Changed files", lines_list(&files))) }

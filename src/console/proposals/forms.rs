@@ -63,7 +63,7 @@ pub fn vote(console: &Console<'_>, place: Place<'_>, id: &str, own: &[(String, C
     let reason = field(
         "Reason",
         reason,
-        "The other participants can read it.",
+        "The other members can read it.",
         form.error("reason").unwrap_or_default(),
     );
     let fields = html! {

@@ -47,7 +47,7 @@ fn name(voice: Voice<'_>, key: &str) -> Markup {
 fn people(voice: Voice<'_>, group: &Group) -> Markup {
     html! {
         @for (n, voter) in group.named.iter().enumerate() { @if n > 0 { ", " } (person(voice, voter)) }
-        @if group.named.is_empty() { (count(group.more, "participant")) }
+        @if group.named.is_empty() { (count(group.more, "member")) }
         @else if group.more > 0 { " and " (number(group.more)) " more" }
     }
 }

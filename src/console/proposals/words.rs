@@ -73,9 +73,12 @@ impl<'v> Voice<'v> {
 /// A fact as a notice. Its remedy needs a terminal, so it is folded away.
 pub fn advice(tone: Tone, people: &People, advice: &Advice) -> Markup {
     let (fact, remedy) = (&people.named(&advice.fact), &people.named(&advice.remedy));
+    let steps = html! {
+        @for line in remedy.lines() { p { (sentence(&full_sentence(line.trim_start().trim_start_matches("- ")))) } }
+    };
     let body = html! {
         p { (sentence(&full_sentence(fact))) }
-        @if !remedy.is_empty() { (fold("What helps", html! { p { (sentence(&full_sentence(remedy))) } })) }
+        @if !remedy.is_empty() { (fold(if tone == Tone::Dim { "Details" } else { "What to do" }, steps)) }
     };
     notice(tone, "", body)
 }

@@ -70,7 +70,7 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
                 let peer = client.connect(&to).at("to")?;
                 let state =
                     if peer.was_connected { "was already connected" } else { "is connected" };
-                Ok(format!("The machine {} {state}.", peer.key.stub()))
+                Ok(format!("The machine {state}."))
             })
         }
         _ => Ok(None),

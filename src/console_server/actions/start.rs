@@ -61,7 +61,10 @@ fn parse_fields(form: &mut Submission<'_>) -> Parsed {
             action(move |client, form| {
                 let update = client
                     .host(&page, &HostOptions { key: form.key(), ..HostOptions::default() })?;
-                Ok(format!("This machine now hosts {} for you.", update.page.to_host()))
+                Ok(format!(
+                    "This machine now helps to make the changes of {} final.",
+                    update.page.to_host()
+                ))
             })
         }
         "found" => {
@@ -154,8 +157,8 @@ fn create(client: &mut Client, name: Name, participants: &[(String, u32)]) -> Re
     let created = client.create_page(&new)?;
     let result = format!(
         "You founded {} with {}.\n{}",
-        created.page.name,
-        counted(created.page.participants, "participant"),
+        created.page.name.to_host(),
+        counted(created.page.participants, "member"),
         created.survival.sentence()
     );
     Ok((created.page.id, result))
@@ -167,7 +170,7 @@ fn trusted(page: &TrustedPage) -> String {
         result += &format!("\nPage {} replaces page {}.", short_id(page.page), short_id(replaced));
     }
     if !page.is_here() {
-        result += "\nThe page has not arrived yet. djdns continues to look for it.";
+        result += "\nThey have not arrived yet. djdns continues to look for them.";
     }
     result
 }
@@ -241,7 +244,7 @@ fn found(form: &mut Submission<'_>) -> Parsed {
                 Err(ClientError::NameInUse { .. }) => {
                     return Err(Refusal::at(
                         "name",
-                        "this machine already uses a page of this name. Choose another name",
+                        "this machine already has a club of this name. Choose another name",
                     ));
                 }
                 founded => founded?,
@@ -331,7 +334,7 @@ fn cancel_join(client: &mut Client, page: Id) -> Result<String, Refusal> {
     client.forget_reminders(page);
     Ok(match joins::untrust_if_missing(client, page)? {
         true => "You cancelled the request.",
-        false => "You dismissed the request.\nThis machine still uses the page's names. You can end that in the page's settings.",
+        false => "You dismissed the request.\nThis machine still uses the club's names. You can end that in the club's settings.",
     }
     .to_owned())
 }
@@ -347,6 +350,6 @@ pub fn next_step(page: &Name, founding: FoundingState) -> String {
             "The founding of {page} is ending. \
              All votes become equal once every friend has finished joining and a friend has approved this."
         ),
-        FoundingState::Ended => "A new participant needs 70 % of the votes.".to_owned(),
+        FoundingState::Ended => "A new member needs 70 % of the votes.".to_owned(),
     }
 }

@@ -48,7 +48,7 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
                 tidy_notes(form, &folder);
                 let Some(batch) = added.map_err(|error| about_folder(error, &folder))? else {
                     return Ok(
-                        "All of this music is in the page already, or is proposed.".to_owned()
+                        "All of this music is in the club already, or is proposed.".to_owned()
                     );
                 };
                 let mut result = match batch.vote_on[..] {

@@ -77,7 +77,7 @@ fn take_up(client: &mut Client, page: &str, id: &str, form: &mut Submission<'_>)
         let proposal = client.propose_petition(page, id, options)?;
         return Ok(outcome::proposed(client, page, proposal.id));
     };
-    let person = applicant.key.to_string();
+    let (person, name) = (applicant.key.to_string(), applicant.name.clone());
     form.command = CommandLine::default();
     form.reason_option = "";
     form.command.arguments(&["admit", &abbreviated(page), &person]);
@@ -85,5 +85,5 @@ fn take_up(client: &mut Client, page: &str, id: &str, form: &mut Submission<'_>)
     let admitted = client.admit(page, &[applicant], &options)?;
     let verb =
         if admitted.founding == FoundingState::Ended { "voted to admit" } else { "admitted" };
-    Ok(format!("You {verb} {person}.\n{}", next_step(&admitted.page, admitted.founding)))
+    Ok(format!("You {verb} {name}.\n{}", next_step(&admitted.page, admitted.founding)))
 }

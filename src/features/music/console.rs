@@ -35,7 +35,7 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
     let main = html! {
         @if albums.is_empty() {
             (page_header("Music", html! {}, html! {}))
-            (empty(Icon::Music, "No music yet", "Albums that you and your friends add to a page appear here.", add))
+            (empty(Icon::Music, "No music yet", "Albums that you and your friends add to a club appear here.", add))
         } @else {
             (page_header("Music", html! { (counted(albums.len(), "album")) ", " (counted(songs, "song")) }, add))
             @if !chosen.is_empty() { (notice(Tone::Dim, "That album is no longer listed", html! {})) }

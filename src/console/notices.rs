@@ -1,0 +1,142 @@
+//! Notices that the user can dismiss, and the notices about this machine's problems.
+//!
+//! A notice is known by its subject: a text that changes when the notice has something new to say, and that has no times.
+
+use maud::{Markup, html};
+
+use super::{
+    Console,
+    markup::Tone,
+    proposals::{advice, hidden},
+    ui::{Icon, icon},
+};
+use crate::{
+    api::problem::{Problem, ProblemKind, Remedy, Severity},
+    id::Id,
+    text::quorum::Advice,
+};
+
+fn id_of(subject: &str) -> Id {
+    Id::hash(&[subject.as_bytes()])
+}
+
+impl Console<'_> {
+    /// A notice or a card with a button that dismisses it. Empty once the user has dismissed this subject.
+    ///
+    /// The button has its own form, so the result must not be put inside a form.
+    pub(crate) fn dismissible(&self, subject: &str, notice: Markup) -> Markup {
+        if self.keys.is_none() || notice.0.is_empty() {
+            return notice;
+        }
+        let id = id_of(subject);
+        html! {
+            @if !self.dismissed.contains(&id) {
+                div .dismissible {
+                    (notice)
+                    form .dismiss method="post" action="do" {
+                        (hidden("notice", &id.to_string()))
+                        button .quiet .small .icon-only name="act" value="dismiss" aria-label="Dismiss this notice" title="Dismiss" {
+                            (icon(Icon::Cross))
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Whether the user has dismissed the notice about a problem.
+pub fn is_dismissed(console: &Console<'_>, problem: &Problem) -> bool {
+    console.dismissed.contains(&id_of(&subject(&problem.kind)))
+}
+
+/// The notice about a problem. An error cannot be dismissed.
+pub fn of_problem(console: &Console<'_>, problem: &Problem) -> Markup {
+    let notice = advice(tone(problem), console.people, &Advice::of_lines(&problem.to_string()));
+    if problem.severity == Severity::Error || is_dismissed(console, problem) {
+        notice
+    } else {
+        console.dismissible(&subject(&problem.kind), notice)
+    }
+}
+
+/// A problem is a warning only if it asks the user to do something.
+pub fn tone(problem: &Problem) -> Tone {
+    use ProblemKind::*;
+    let asks = match &problem.remedy {
+        Some(Remedy::ShowPeers | Remedy::ShowAttestations { .. }) => false,
+        Some(_) => true,
+        None => matches!(
+            problem.kind,
+            PageAlmostTooLarge { .. }
+                | SealAfterClock { .. }
+                | ClockDiffers { .. }
+                | SiteInvalid { .. }
+                | UpstreamLoop { .. }
+        ),
+    };
+    match problem.severity {
+        Severity::Error => Tone::Bad,
+        Severity::Warning if asks => Tone::Notice,
+        _ => Tone::Dim,
+    }
+}
+
+/// The data of a problem, without the values that change while the problem stays the same.
+fn subject(kind: &ProblemKind) -> String {
+    use ProblemKind::*;
+    match kind {
+        ParticipantsAway { page, away, is_stuck } => {
+            let keys: Vec<String> = away.iter().map(|(key, _)| key.to_string()).collect();
+            format!("away {page} {keys:?} {is_stuck}")
+        }
+        PageStale { page, .. } | LightCopyStale { page, .. } => format!("stale {page}"),
+        PageNotInSync { page, .. } => format!("not in sync {page}"),
+        PageAlmostTooLarge { page, .. } => format!("large {page}"),
+        SealPending { page, .. } => format!("not final {page}"),
+        SealAfterClock { page, sealed, .. } => format!("after the clock {page} {sealed}"),
+        SealFarAhead { page, .. } => format!("far ahead {page}"),
+        // The jump in days, because it is measured again for each report.
+        ClockUnconfirmed { jump, .. } => format!("clock jump {}", jump.as_secs() / 86_400),
+        ClockDiffers { is_behind, .. } => format!("clock differs {is_behind}"),
+        AddressLost { name, address, .. } => format!("address lost {name} {address}"),
+        SiteIncomplete { site, .. } => format!("incomplete {site}"),
+        QueryUnanswered { outage } | UpstreamDown { outage, .. } | RuleDown { outage, .. } => {
+            format!("outage {:?} {}", outage.upstreams, outage.since)
+        }
+        LogLinesDropped { .. } => "log lines dropped".to_owned(),
+        other => format!("{other:?}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::{key::SecretKey, page::name::Name};
+
+    fn club() -> Name {
+        Name::parse("club").unwrap()
+    }
+
+    #[test]
+    fn time_alone_brings_no_notice_back() {
+        let away = |seed: u8, seconds: u64| {
+            let key = SecretKey::from_seed(&[seed; 32]).public();
+            let away = vec![(key, Duration::from_secs(seconds))];
+            subject(&ProblemKind::ParticipantsAway { page: club(), away, is_stuck: false })
+        };
+        assert_eq!(away(1, 100), away(1, 900_000));
+        assert_ne!(away(1, 100), away(2, 100));
+    }
+
+    #[test]
+    fn only_a_problem_that_asks_is_a_warning() {
+        let silent = Problem::new(ProblemKind::ServiceNotListening { service: club(), port: 80 });
+        assert_eq!(tone(&silent.with(Remedy::Unshare { service: club() })), Tone::Notice);
+        let alone = Problem::new(ProblemKind::LightCopyWithoutPeer { page: club() });
+        assert_eq!(tone(&alone.with(Remedy::ShowPeers)), Tone::Dim);
+        assert_eq!(tone(&Problem::new(ProblemKind::DiskFull)), Tone::Bad);
+    }
+}
