@@ -71,7 +71,10 @@ pub enum Content {
     /// The size of an ended batch that is too large to read.
     Counted(usize),
     /// A request to join, with the thresholds after the admission. `None` if the author takes part already.
-    Join(Option<Thresholds>),
+    /// `taken_name` is the requested name, if a member has it too.
+    Join { thresholds: Option<Thresholds>, taken_name: Option<String> },
+    /// A request to take the place of a lost key.
+    Rejoin { lost: RawKey },
     /// A ballot. `target` is the proposal of a ballot with only one vote, and `choice` is `None` if the votes differ.
     Ballot { votes: usize, choice: Option<Choice>, target: Option<Box<Change>>, reason: String },
     /// A presence, and the author's previous presence.

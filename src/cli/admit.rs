@@ -11,10 +11,12 @@ use super::{
 };
 use crate::{
     client::{
-        AdmitOptions, Applicant, ClientError, FoundingState, Result, key_prefix, text::short,
+        AdmitOptions, Applicant, ClientError, FoundingState, PublicKey, Result, key_prefix,
+        text::short,
     },
     control::{request::PageSelector, shell_word::typed_page},
     plural::counted,
+    text::change::second_member,
 };
 
 /// Confirm people who requested to join a page.
@@ -35,7 +37,7 @@ pub struct Admit {
     /// The people to admit: their names, or the first letters of their keys
     #[arg(value_name = "NAME")]
     names: Vec<String>,
-    /// Admit everyone who requested to join
+    /// Admit everyone who requested to join. This replaces no lost key
     #[arg(long, conflicts_with = "names")]
     all: bool,
     /// End the founding with the friends who are admitted so far
@@ -59,6 +61,9 @@ struct Person {
     name: String,
     key: String,
     operation: Option<String>,
+    /// The lost key whose place the person asks to take.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    replaces: Option<String>,
 }
 
 impl Admit {
@@ -72,6 +77,26 @@ impl Admit {
             && terminal::is_interactive();
         let mut chosen =
             if self.all { applicants.clone() } else { select(&applicants, &self.names)? };
+        for applicant in chosen.clone() {
+            let Some(warning) = warning(&applicant) else { continue };
+            let is_wanted = match applicant.lost_key() {
+                Some(_) if self.all => {
+                    context.note(format!(
+                        "--all leaves out the request of {} to replace a lost key",
+                        describe(&applicant)
+                    ));
+                    false
+                }
+                Some(_) if !context.json && terminal::is_interactive() => {
+                    confirm(context, &applicant)?
+                }
+                _ => {
+                    context.warn(warning);
+                    true
+                }
+            };
+            chosen.retain(|other| is_wanted || *other != applicant);
+        }
         for applicant in applicants.iter().filter(|_| asks) {
             if confirm(context, applicant)? {
                 chosen.push(applicant.clone());
@@ -102,9 +127,16 @@ impl Admit {
             ));
         }
         if !asks {
-            let lines = applicants
-                .iter()
-                .map(|applicant| format!("{} requested to join\n", describe(applicant)));
+            let lines = applicants.iter().map(|applicant| {
+                let aim =
+                    if applicant.lost_key().is_some() { "replace a lost key" } else { "join" };
+                let warning = warning(applicant).map(|warning| format!("  {warning}\n"));
+                format!(
+                    "{} requested to {aim}\n{}",
+                    describe(applicant),
+                    warning.unwrap_or_default()
+                )
+            });
             output::print(&lines.collect::<String>())?;
             context.note(format!(
                 "to admit them: `djdns admit {page} NAME…` or `djdns admit {page} --all`"
@@ -119,7 +151,31 @@ impl Admit {
 /// # Errors
 /// If the reply cannot be read.
 pub fn confirm(context: &mut Context, applicant: &Applicant) -> Result<bool> {
-    context.confirm(&format!("Admit {}?", describe(applicant)))
+    let warning =
+        warning(applicant).map(|warning| format!("warning: {warning}\n")).unwrap_or_default();
+    let question = match applicant.lost_key() {
+        Some(lost) => format!("Replace the key of {}?", member(applicant, lost)),
+        None => format!("Admit {}?", describe(applicant)),
+    };
+    context.confirm(&(warning + &question))
+}
+
+/// The member whose key an applicant asks to replace.
+fn member(applicant: &Applicant, lost: PublicKey) -> String {
+    if applicant.name.is_empty() { lost.stub() } else { clean(&applicant.name) }
+}
+
+/// What a voter has to know about an applicant who has the name of a member.
+fn warning(applicant: &Applicant) -> Option<String> {
+    let Some(lost) = applicant.lost_key() else {
+        return applicant.has_taken_name.then(|| second_member(&clean(&applicant.name)));
+    };
+    Some(format!(
+        "The sender takes over the vote of {}, and anyone can send this request. \
+         Check in person or by phone that the new key begins with {}",
+        member(applicant, lost),
+        applicant.key.stub()
+    ))
 }
 
 /// Admits people, and prints what happens next.
@@ -146,12 +202,19 @@ pub fn admit(
             clean(&applicant.name)
         };
         output::print(&match admitted.founding {
+            _ if applicant.lost_key().is_some() => {
+                format!(
+                    "you approved a new key for {who} in proposal {}\n",
+                    short(&proposal.to_string())
+                )
+            }
             FoundingState::Ended => {
                 format!("you approved {who} in proposal {}\n", short(&proposal.to_string()))
             }
             _ => format!("{who} is admitted\n"),
         })?;
     }
+    let subject = if chosen.iter().all(|one| one.lost_key().is_some()) { "key" } else { "member" };
     context.note(match admitted.founding {
         FoundingState::Open { places } => {
             format!(
@@ -166,7 +229,7 @@ pub fn admit(
  This machine makes that change final, so it has to be online afterwards"
         ),
         FoundingState::Ended => format!(
-            "a new member needs 70 % of the votes. The other members vote in `djdns inbox`\n\
+            "a new {subject} needs 70 % of the votes. The other members vote in `djdns inbox`\n\
              `djdns proposals {name}` shows the votes"
         ),
     });
@@ -190,7 +253,8 @@ fn print_json(
 }
 
 fn person(applicant: &Applicant, operation: Option<String>) -> Person {
-    Person { name: applicant.name.clone(), key: applicant.key.to_string(), operation }
+    let replaces = applicant.lost_key().map(|lost| lost.to_string());
+    Person { name: applicant.name.clone(), key: applicant.key.to_string(), operation, replaces }
 }
 
 fn describe(applicant: &Applicant) -> String {

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use super::{
     Console, OwnKey, founding,
-    markup::{Tone, badge, bare, command, counted, link, plain},
+    markup::{Tone, badge, bare, command, counted, link, plain, short},
     proposals::{hidden, signature},
     ui::{self, Icon},
 };
@@ -12,10 +12,12 @@ use crate::{
     api::calls,
     control::{
         admissions,
-        report::{PageSummary, PetitionReport, SENT},
+        report::{PageSummary, Participant, PetitionReport, SENT},
         request::Failure,
     },
+    governance::petition::is_namesake,
     key::PublicKey,
+    text::change::second_member,
 };
 
 /// The most requests that are shown (choice: a few screens; anyone who has the invitation can send a request).
@@ -71,7 +73,7 @@ pub fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup, Fai
                     @if founder.is_some() { (person(key, "", badge(Tone::Dim, "Admitted"))) }
                     @else { (person(key, "Needs 70 % of the votes", html! { a href=(link("page", &[("id", id)])) { "Show the votes" } })) }
                 }
-                @for one in asking.iter().take(REQUESTS_SHOWN) { (asks(one, &deciders)) }
+                @for one in asking.iter().take(REQUESTS_SHOWN) { (asks(one, &deciders, roster)) }
             }
         }
         @if asking.len() > REQUESTS_SHOWN { p .dim { "And " (counted(asking.len() - REQUESTS_SHOWN, "more request")) "." } }
@@ -93,8 +95,20 @@ pub fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup, Fai
 }
 
 /// A request with its buttons. The name is the person's own choice, so the beginning of the key is always shown.
-fn asks(request: &PetitionReport, deciders: &[OwnKey]) -> Markup {
+fn asks(request: &PetitionReport, deciders: &[OwnKey], roster: &[Participant]) -> Markup {
     let name = request.joins_as.as_deref().unwrap_or_default();
+    if request.replaces_key() {
+        // Its card has the warning that a voter must read.
+        let card = html! { a .button .secondary .small href={ "inbox#p" (short(&request.id)) } { "Show the request" } };
+        return ui::row(
+            ui::avatar(name),
+            html! { (plain(name)) " asks to replace a lost key" },
+            html! {},
+            card,
+        );
+    }
+    let is_taken =
+        roster.iter().filter_map(|seat| seat.name.as_deref()).any(|own| is_namesake(own, name));
     let who = html! { span .visually-hidden { " " (plain(name)) } };
     html! {
         li .row id={ "request-" (request.id) } {
@@ -102,6 +116,7 @@ fn asks(request: &PetitionReport, deciders: &[OwnKey]) -> Markup {
             div .row-text {
                 div .row-title { (plain(name)) " asks to join" }
                 div .row-details { "Key begins with " (founding::code(&request.author)) }
+                @if is_taken { (ui::notice(Tone::Notice, "", html! { p { (plain(&second_member(name))) } })) }
             }
             @if !deciders.is_empty() {
                 form .row-end .decide-request method="post" action="do" {

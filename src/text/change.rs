@@ -8,6 +8,8 @@ mod roster;
 pub mod summary;
 pub mod undo;
 
+pub use roster::second_member;
+
 use super::{
     bare,
     sentence::{Clause, Description, Text, Word, count, number, words},
@@ -27,7 +29,10 @@ pub fn describe(change: &Change) -> Description {
     let mut description = match &change.content {
         Content::Operations(operations) => of_operations(change, operations),
         Content::Counted(operations) => Description::of(make_changes(*operations)),
-        Content::Join(thresholds) => roster::of_join(change, thresholds.as_ref()),
+        Content::Join { thresholds, taken_name } => {
+            roster::of_join(change, thresholds.as_ref(), taken_name.as_deref())
+        }
+        Content::Rejoin { lost } => roster::of_rejoin(change, *lost),
         Content::Ballot { votes, choice, target, reason } => {
             of_ballot(*votes, *choice, target.as_deref(), reason)
         }

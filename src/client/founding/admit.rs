@@ -2,8 +2,12 @@
 
 use crate::{
     client::{
-        Client, ClientError, Petition, PetitionState, ProposalState, ProposeOptions, Result,
-        keys::{people::People, ring::Keyring},
+        Client, ClientError, Petition, PetitionState, Proposal, ProposalState, ProposeOptions,
+        Result,
+        keys::{
+            people::People,
+            ring::{Keyring, StoredKey},
+        },
         participant, report_fields as field, signing,
     },
     control::{
@@ -14,6 +18,7 @@ use crate::{
     governance::{
         ballot::Choice,
         operation::{Change, Power, RosterChange, SetRoster},
+        petition::is_namesake,
         statement::Statement,
     },
     id::Id,
@@ -31,6 +36,16 @@ pub struct Applicant {
     /// The person's key.
     pub key: PublicKey,
     request: JoinStep,
+    lost_key: Option<PublicKey>,
+    /// Whether the person asks to become a new member under the name of a member.
+    pub(crate) has_taken_name: bool,
+}
+
+impl Applicant {
+    /// The member whose vote the person asks to take over, after losing the key. Anyone can ask for that, so check in person.
+    pub fn lost_key(&self) -> Option<PublicKey> {
+        self.lost_key
+    }
 }
 
 /// How far a request to join has come.
@@ -95,7 +110,13 @@ impl Client {
         // Only a petition, which the applicant has signed, gives a name to a key.
         for petition in petitions {
             let key = petition.author;
-            let is_done = roster.iter().any(|seat| seat.key == key.to_string())
+            let mut lost_key = None;
+            if petition.report.replaces_key() {
+                lost_key = self.signed_petition(&petition.id.to_string())?.1.lost_key();
+            }
+            let is_member = |key: PublicKey| roster.iter().any(|seat| seat.key == key.to_string());
+            let is_done = is_member(key)
+                || lost_key.is_some_and(|lost| !is_member(lost))
                 || applicants.iter().any(|other| other.key == key);
             let request =
                 match (additions.iter().find(|addition| addition.key == key.raw()), petition.state)
@@ -112,15 +133,42 @@ impl Client {
                     (Some(open), _) => JoinStep::Operation(open.operation),
                     (None, PetitionState::Waiting) => JoinStep::Petition(petition.id),
                     (None, _) if has_failed(&petition) => JoinStep::Petition(petition.id),
+                    (None, _) if lost_key.is_some() => {
+                        match self.unapproved(page, &petition, &own)? {
+                            Some(operation) => JoinStep::Operation(operation),
+                            None => continue,
+                        }
+                    }
                     (None, _) => continue,
                 };
-            applicants.push(Applicant {
-                name: petition.joins_as.unwrap_or_default(),
-                key,
-                request,
-            });
+            let name = petition.joins_as.unwrap_or_default();
+            let mut names = roster.iter().filter_map(|seat| seat.name.as_deref());
+            let has_taken_name = lost_key.is_none() && names.any(|own| is_namesake(own, &name));
+            applicants.push(Applicant { name, key, request, lost_key, has_taken_name });
         }
         Ok(applicants)
+    }
+
+    /// The open proposal that has taken up a petition, unless all of the user's keys have approved it.
+    fn unapproved(
+        &mut self,
+        page: &str,
+        petition: &Petition,
+        own: &[StoredKey],
+    ) -> Result<Option<Id>> {
+        let Some(id) =
+            petition.proposal.filter(|_| petition.proposal_state == Some(ProposalState::Open))
+        else {
+            return Ok(None);
+        };
+        let report = signing::named(self, page, &id.to_string())?.operations.pop();
+        let votes = Proposal::of(report.ok_or(ClientError::UnexpectedResponse)?)?.votes;
+        let has_approved = |key: &StoredKey| {
+            votes
+                .iter()
+                .any(|vote| vote.voter == key.file.public() && vote.choice == Choice::Approve)
+        };
+        Ok((!own.iter().all(has_approved)).then_some(id))
     }
 
     /// How far the founding of a page has come.
@@ -155,7 +203,7 @@ impl Client {
             &typed_page(&report.summary.name),
             before,
             is_founder,
-            applicants.len(),
+            applicants.iter().filter(|applicant| applicant.lost_key.is_none()).count(),
             options.done,
         )
         .map_err(ClientError::refused)?;
@@ -184,7 +232,9 @@ impl Client {
                     operation
                 }
             });
-            self.remember_name(applicant, &report);
+            if applicant.lost_key.is_none() {
+                self.remember_name(applicant, &report);
+            }
         }
         let founding = match self.founding_state(id)? {
             FoundingState::Open { places } if places == 0 || options.done => {

@@ -10,7 +10,7 @@ use crate::{
         states::{OperationState, PetitionState},
     },
     governance::{
-        operation::{NewParticipant, RosterChange},
+        operation::{NewParticipant, Replacement, RosterChange},
         petition::{Petition, edit::Edit},
     },
 };
@@ -59,6 +59,11 @@ pub fn propose(client: &mut Client, proposer: Proposer, prefix: &str) -> Result<
     let asking = petition.asking();
     if let Some(joining) = petition.joining() {
         client.check_may_admit(&proposer.page, &proposer.key.public())?;
+        if let Some(lost) = petition.lost_key() {
+            let keys =
+                Replacement { old: lost.raw(), new: asking.author, acceptance: joining.acceptance };
+            return proposer.change_roster(client, &RosterChange::Replace(keys));
+        }
         let new = NewParticipant { key: asking.author, power: 1, acceptance: joining.acceptance };
         // The operation has only a key. The other participants read the name with this vote.
         let said = |reason: String| match reason.is_empty() && !joining.name.is_empty() {

@@ -98,7 +98,7 @@ pub fn decide(console: &Console<'_>, place: Place<'_>, petition: &PetitionReport
                     div { (field("Reason", reason, "Needed to refuse. The sender of the request can read it.", error)) }
                 }
                 div .buttons {
-                    button name="act" value="take-up" { (icon(Icon::Check)) @if petition.joins_as.is_some() { "Admit" } @else { "Propose it" } }
+                    button name="act" value="take-up" { (icon(Icon::Check)) @if petition.replaces_key() { "Replace the key" } @else if petition.joins_as.is_some() { "Admit" } @else { "Propose it" } }
                     button .secondary name="act" value="refuse" { (icon(Icon::Cross)) "Refuse" }
                 }
             }

@@ -378,10 +378,13 @@ fn report_with_edit(
     // Another participant may have proposed it, also on another node.
     let proposed = inbox::proposed(page, petition);
     let operation = proposed.or(status.operation);
-    let joining = petition.joining();
-    let (change, diff, words) = match &joining {
-        Some(joining) if joining.name.is_empty() => ("join".to_owned(), Vec::new(), ""),
-        Some(joining) => (format!("join as {}", joining.name), Vec::new(), ""),
+    let joins_as = inbox::applicant_name(page, petition);
+    let (change, diff, words) = match &joins_as {
+        Some(_) if petition.lost_key().is_some() => {
+            ("replace a lost key".to_owned(), Vec::new(), "")
+        }
+        Some(name) if name.is_empty() => ("join".to_owned(), Vec::new(), ""),
+        Some(name) => (format!("join as {name}"), Vec::new(), ""),
         None => {
             let diff = petition_changes::diff(page, petition, edit, operation);
             (summary::entry(&diff.entry), strings(full(&diff)), Edit::read(asking).0)
@@ -396,7 +399,7 @@ fn report_with_edit(
         change,
         diff,
         words: words.to_owned(),
-        joins_as: joining.map(|joining| joining.name),
+        joins_as,
         created: asking.created,
         received: status.received,
         state: match proposed.is_some() || inbox::has_joined(page, petition) {

@@ -371,10 +371,13 @@ impl<'a> Reviewer<'a> {
         };
         let change = |content| self.change(*id, petition.author(), Tense::Wants, content);
         if petition.joining().is_some() {
-            return Ok(Some(change(Content::Join(roster::with_newcomer(
-                self,
-                &petition.author(),
-            )))));
+            return Ok(Some(change(match petition.lost_key() {
+                Some(lost) => Content::Rejoin { lost: lost.raw() },
+                None => Content::Join {
+                    thresholds: roster::with_newcomer(self, &petition.author()),
+                    taken_name: inbox::taken_name(page, &petition),
+                },
+            })));
         }
         let ratified = page.ratified(&petition.asking().owner).0;
         let entry = petition_changes::shown_change(page, &petition, edit.as_ref(), ratified);

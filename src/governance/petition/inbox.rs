@@ -11,10 +11,7 @@ use super::{Petition, PetitionRefusal, Refusal};
 pub use crate::forwarding::quota::Source;
 use crate::{
     forwarding::quota::{OverQuota, Shares, Tally},
-    governance::{
-        operation::{Change, RosterChange},
-        statement::Statement,
-    },
+    governance::{operation::Change, statement::Statement},
     id::Id,
     limits::*,
     page::{
@@ -170,9 +167,7 @@ impl Inbox {
         let change = operation.as_operation().map(|operation| &operation.change);
         let is_asked = match (row.petition.joining(), change) {
             (None, Some(Change::SetEntry(set))) => set.owner == asking.owner && set.sets == sets,
-            (Some(_), Some(Change::SetRoster(set))) => {
-                matches!(&set.change, RosterChange::Add(new) if new.key == asking.author)
-            }
+            (Some(_), Some(Change::SetRoster(set))) => row.petition.is_granted_by(&set.change),
             _ => false,
         };
         if !is_asked {

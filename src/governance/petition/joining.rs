@@ -8,7 +8,7 @@ use crate::{
         operation::{self, NewParticipant, RosterChange},
         presence::is_name,
     },
-    key::{RawKey, Signature},
+    key::{PublicKey, RawKey, Signature},
     page::name::Owner,
 };
 
@@ -16,8 +16,49 @@ use crate::{
 /// as a wish to delete a name that does not exist, with the code among its words.
 const JOINING_OWNER: &[u8] = b"\x05_join";
 
+/// The owner of a request to take the place of a lost key. Version 0.3 does not take it for a request to join, and so
+/// does not offer to admit the same person twice.
+const REJOINING_OWNER: &[u8] = b"\x07_rejoin";
+
 fn joining_owner() -> Owner {
     Owner::from_wire(JOINING_OWNER).expect("it is one label")
+}
+
+pub(crate) fn rejoining_owner() -> Owner {
+    Owner::from_wire(REJOINING_OWNER).expect("it is one label")
+}
+
+/// Whether people would take two names for the name of one person.
+pub(crate) fn is_namesake(one: &str, other: &str) -> bool {
+    one.to_lowercase() == other.to_lowercase()
+}
+
+impl Petition {
+    /// The key whose place the author asks to take, if this is a [request to join](Petition::joining).
+    pub(crate) fn lost_key(&self) -> Option<PublicKey> {
+        let asking = self.asking();
+        let (key, _) =
+            asking.words.split_once(' ').filter(|_| asking.owner == rejoining_owner())?;
+        PublicKey::parse(key).ok()
+    }
+
+    /// Whether the petition has the form of a request to join. Unlike [`Petition::joining`], this checks no signature.
+    pub(crate) fn has_joining_form(&self) -> bool {
+        let asking = self.asking();
+        asking.sets.is_empty() && (asking.owner == joining_owner() || self.lost_key().is_some())
+    }
+
+    /// Whether a change of the roster does what this request to join asks for, with any power.
+    pub(crate) fn is_granted_by(&self, change: &RosterChange) -> bool {
+        let author = self.asking().author;
+        match (change, self.lost_key()) {
+            (RosterChange::Add(new), None) => new.key == author,
+            (RosterChange::Replace(keys), Some(lost)) => {
+                keys.new == author && keys.old == lost.raw()
+            }
+            _ => false,
+        }
+    }
 }
 
 /// A request to take part in a page, which a petition carries.
@@ -37,12 +78,25 @@ impl Joining {
         Asking { author, owner, sets: Vec::new(), created, words: words.trim_end().to_owned() }
     }
 
+    /// As [`Joining::asking`], for an author who asks to take the place of a lost key.
+    pub(crate) fn asking_to_replace(
+        &self,
+        lost: &PublicKey,
+        author: RawKey,
+        created: u64,
+    ) -> Asking {
+        let asking = self.asking(author, created);
+        Asking { owner: rejoining_owner(), words: format!("{lost} {}", asking.words), ..asking }
+    }
+
     /// The request in a petition, if that is one and its agreement is valid.
     pub(super) fn read(petition: &Petition) -> Option<Joining> {
-        let Asking { owner, sets, words, author, .. } = petition.asking();
+        let Asking { words, author, .. } = petition.asking();
+        let words =
+            if petition.lost_key().is_some() { words.split_once(' ')?.1 } else { words.as_str() };
         let (code, name) = words.split_once(' ').unwrap_or((words, ""));
-        let is_one = sets.is_empty() && *owner == joining_owner();
-        let acceptance = operation::read_acceptance(code).filter(|_| is_one)?;
+        let acceptance =
+            operation::read_acceptance(code).filter(|_| petition.has_joining_form())?;
         let change = RosterChange::Add(NewParticipant { key: *author, power: 1, acceptance });
         change.check_acceptance(&petition.page()).ok()?;
         let name = if is_name(name) { name.to_owned() } else { String::new() };
@@ -62,6 +116,35 @@ mod tests {
         let mut asking = joining.asking(key.public().raw(), 1000);
         edit(&mut asking);
         Petition::sign(&page, &asking, &key).unwrap()
+    }
+
+    /// G13 accepts: a request to take the place of a lost key.
+    /// G13 refuses: to grant it by an addition, or by replacing another key.
+    #[test]
+    fn only_the_lost_key_is_replaced() {
+        let [lost, other] = [1, 2].map(|seed| SecretKey::from_seed(&[seed; 32]).public());
+        let plain = petition(Id::ZERO, |_| {});
+        let (joining, new) = (plain.joining().unwrap(), plain.asking().author);
+        let rejoin =
+            petition(Id::ZERO, |asking| *asking = joining.asking_to_replace(&lost, new, 1000));
+        assert_eq!((rejoin.joining(), rejoin.lost_key()), (Some(joining.clone()), Some(lost)));
+        let acceptance = joining.acceptance;
+        let replace = |old: PublicKey| {
+            RosterChange::Replace(operation::Replacement { old: old.raw(), new, acceptance })
+        };
+        let changes = [
+            replace(lost),
+            replace(other),
+            RosterChange::Add(NewParticipant { key: new, power: 1, acceptance }),
+        ];
+        assert_eq!(
+            changes.each_ref().map(|change| rejoin.is_granted_by(change)),
+            [true, false, false]
+        );
+        assert_eq!(
+            changes.each_ref().map(|change| plain.is_granted_by(change)),
+            [false, false, true]
+        );
     }
 
     /// G13 accepts: a request to take part, with or without a name.

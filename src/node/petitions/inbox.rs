@@ -15,6 +15,7 @@ use crate::{
         petition::{
             Petition, Refusal,
             inbox::{Fate, Inbox, InboxRefusal, Row, Source},
+            is_namesake,
         },
         statement::Statement,
     },
@@ -184,10 +185,24 @@ pub(crate) fn with_prefix(node: &Node, page: &Id, prefix: &str) -> Result<Vec<Ro
 }
 
 /// Petitions to a page in the order of their arrival: those that wait, or `all`.
+///
+/// A waiting request to join is left out once its author has sent a newer request to join.
 pub(crate) fn rows(node: &Node, page: &Id, all: bool, now: u64) -> Result<Vec<Row>, Failure> {
     with_inbox(node, page, |inbox| {
-        let rows = inbox.rows().into_iter();
-        Ok(rows.filter(|row| all || row.fate(now) == Fate::Waiting).cloned().collect())
+        let (rows, mut newest) = (inbox.rows(), BTreeMap::new());
+        for row in rows.iter().filter(|row| row.petition.has_joining_form()) {
+            let asking = row.petition.asking();
+            let created = newest.entry(asking.author).or_insert(asking.created);
+            *created = asking.created.max(*created);
+        }
+        let is_outdated = |petition: &Petition| {
+            let asking = petition.asking();
+            petition.has_joining_form() && newest.get(&asking.author) != Some(&asking.created)
+        };
+        let is_listed = |row: &&Row| {
+            if row.fate(now) == Fate::Waiting { !is_outdated(&row.petition) } else { all }
+        };
+        Ok(rows.into_iter().filter(is_listed).cloned().collect())
     })
 }
 
@@ -210,17 +225,37 @@ pub(crate) fn is_answered(node: &Node, page: &Governance, row: &Row) -> bool {
             && !asking.sets.is_empty()
             && (present == asking.sets || requested::result(node, page, row) == Some(present))
     };
-    has_joined(page, petition) || is_granted() || proposed(page, petition).is_some()
+    let is_obsolete =
+        petition.lost_key().is_some_and(|lost| page.page().roster().power(&lost).is_none());
+    has_joined(page, petition) || is_obsolete || is_granted() || proposed(page, petition).is_some()
 }
 
-/// The open operation that grants a request to join: it adds the author with power 1. Any node may have proposed it.
+/// The name in a request to join. A request to replace a member's key has that member's name, whatever its author wrote.
+pub(crate) fn applicant_name(page: &Governance, petition: &Petition) -> Option<String> {
+    let chosen = petition.joining()?.name;
+    let Some(lost) = petition.lost_key().filter(|lost| page.page().roster().power(lost).is_some())
+    else {
+        return Some(chosen);
+    };
+    let presence = page.presence(&lost).and_then(Statement::as_presence);
+    Some(presence.and_then(|presence| presence.name()).unwrap_or_default().to_owned())
+}
+
+/// The name in a request to become a new member, if a member has that name already.
+pub(crate) fn taken_name(page: &Governance, petition: &Petition) -> Option<String> {
+    let name = petition.joining().filter(|_| petition.lost_key().is_none())?.name;
+    let others = page.presences().filter(|presence| presence.author() != petition.author());
+    let mut names = others.filter_map(|presence| presence.as_presence()?.name());
+    names.any(|own| is_namesake(own, &name)).then_some(name)
+}
+
+/// The open operation that grants a request to join: it adds the author with power 1, or replaces the lost key. Any node may have proposed it.
 pub(crate) fn proposed(page: &Governance, petition: &Petition) -> Option<Id> {
     petition.joining()?;
-    let author = petition.author().raw();
     let adds = |proposal: &&Proposal| match &proposal.operation().change {
-        Change::SetRoster(SetRoster { change: RosterChange::Add(new), .. }) => {
-            new.key == author
-                && new.power == 1
+        Change::SetRoster(SetRoster { change, .. }) => {
+            petition.is_granted_by(change)
+                && !matches!(change, RosterChange::Add(new) if new.power != 1)
                 && page.has_founders_approval(proposal)
                 && !matches!(page.state(proposal), State::Outvoted(_))
         }

@@ -86,7 +86,11 @@ pub(super) fn describe(change: &Change, effect: &RosterEffect) -> Description {
 }
 
 /// A request to join. `thresholds` is `None` if its author takes part already.
-pub(super) fn of_join(change: &Change, thresholds: Option<&Thresholds>) -> Description {
+pub(super) fn of_join(
+    change: &Change,
+    thresholds: Option<&Thresholds>,
+    taken_name: Option<&str>,
+) -> Description {
     let page = name(&change.page.name, &Owner::apex());
     let mut description = Description::of(Clause::act("join", page.into()));
     if let Some(thresholds) = thresholds {
@@ -94,8 +98,35 @@ pub(super) fn of_join(change: &Change, thresholds: Option<&Thresholds>) -> Descr
             "Anyone can send a request under any name. This person's key begins with {}",
             key_stub(change.author)
         ));
+        if let Some(name) = taken_name {
+            description.warn(second_member(name));
+        }
         note_thresholds(thresholds, &mut description);
     }
+    description
+}
+
+/// The warning about a request to join under the name of a member.
+pub fn second_member(name: &str) -> String {
+    format!(
+        "The club already has a member called {name}. Admit only another person. \
+         A member who has lost a key should join again, and answer yes to “Is this you?”."
+    )
+}
+
+/// A request to take the place of a lost key.
+pub(super) fn of_rejoin(change: &Change, lost: RawKey) -> Description {
+    let (whose, page) = (Word::Possessive(key_text(lost)), name(&change.page.name, &Owner::apex()));
+    let mut description =
+        Description::of(Clause::act("replace", words![whose.clone(), " lost key in ", page]));
+    description.warn(words![
+        "The sender takes over ",
+        whose,
+        format!(
+            " vote, and anyone can send this request. Check in person or by phone that the new key begins with {}",
+            key_stub(change.author)
+        )
+    ]);
     description
 }
 
