@@ -22,6 +22,7 @@ mod anchor;
 pub(crate) mod args;
 mod attestations;
 mod audit;
+mod autostart;
 mod backup;
 mod beacon;
 mod beginning;
@@ -66,6 +67,7 @@ mod terminal;
 mod undo;
 mod uninstall;
 mod vote;
+mod watch;
 mod welcome;
 mod wrap;
 mod zone;
@@ -146,6 +148,7 @@ commands! {
         Delegate(presence::Delegate),
         Audit(audit::Audit),
         Inbox(inbox::Inbox),
+        Watch(watch::Watch),
         Request(request::Request),
         Requests(requests::Requests),
         Name(name::NameCommand),
@@ -154,6 +157,7 @@ commands! {
         Beacon(beacon::Beacon),
         Config(config::Config),
         Clock(clock::Clock),
+        Autostart(autostart::Autostart),
         Backup(backup::Backup),
         Restore(restore::Restore),
         Repair(repair::Repair),

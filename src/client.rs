@@ -78,6 +78,7 @@ mod lookup;
 mod maintenance;
 mod monitoring;
 mod names;
+pub(crate) mod notices;
 mod options;
 pub(crate) mod pages;
 pub(crate) mod parse;

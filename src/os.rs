@@ -13,6 +13,7 @@ pub(crate) mod clock;
 pub(crate) mod confinement;
 pub(crate) mod control_socket;
 pub(crate) mod descriptors;
+pub(crate) mod desktop;
 pub(crate) mod file_names;
 pub(crate) mod file_system;
 pub(crate) mod interfaces;

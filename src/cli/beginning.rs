@@ -1,6 +1,6 @@
 //! The questions that `djdns found` and `djdns join` ask a new user.
 
-use std::env;
+use std::{env, path::PathBuf};
 
 use clap::Args;
 
@@ -10,7 +10,7 @@ use crate::client::{ClientError, Result, keys::ring::Keyring, presence::person_n
 /// The options that `found` and `join` share.
 #[derive(Args)]
 pub struct Beginning {
-    /// If no daemon runs, start it now and at each login, without asking
+    /// If no daemon runs, start it and its notices now and at each login, without asking
     #[arg(long)]
     start_daemon: bool,
     /// Wait for the other people, even without a terminal
@@ -27,35 +27,59 @@ impl Beginning {
         !self.no_wait && !context.json && terminal::is_interactive()
     }
 
-    /// Offers to start the daemon if none runs. Returns whether a daemon runs afterwards.
+    /// Offers to start the daemon and its notices. Returns whether a daemon runs afterwards.
     ///
     /// # Errors
     /// If the daemon does not start.
     pub fn offer_daemon(&self, context: &mut Context) -> Result<bool> {
-        if context.daemon_runs()? {
+        let has_daemon = context.daemon_runs()?;
+        let question = if !has_daemon {
+            "djdns runs in the background, and shows a notice when a vote waits.\n\
+             The djdns daemon is not running. Start it now and at each login? [Y/n]"
+        } else if context.watches_at_login() || !terminal::is_interactive() {
             return Ok(true);
-        }
-        let question = "The djdns daemon is not running. Start it now and at each login? [Y/n]";
+        } else if context.uses_system_service()? {
+            "`djdns watch` shows a notice when a vote waits. Start it now and at each login? [Y/n]"
+        } else {
+            context.hint("to get a notice when a vote waits, run `djdns autostart`");
+            return Ok(true);
+        };
         let is_wanted = self.start_daemon
             || (terminal::is_interactive() && is_yes(terminal::prompt(question)?));
         if !is_wanted {
-            return Ok(false);
+            return Ok(has_daemon);
         }
-        let program = env::current_exe().map_err(|error| {
-            ClientError::refused(format!("cannot find the djdns program: {error}"))
-        })?;
-        let started = context.start_daemon(&program)?;
-        context.note(match started.disable_command {
-            Some(command) => {
-                format!("the daemon runs, and starts at each login. To undo this: `{command}`")
-            }
-            None => format!(
-                "the daemon runs, and starts at each desktop login. To undo this, delete {}",
-                started.file.display()
-            ),
-        });
+        if !has_daemon {
+            context.start_daemon(&program()?)?;
+        }
+        // The club works without notices.
+        if let Err(error) = start_at_login(context) {
+            context.warn(error);
+        }
         Ok(true)
     }
+}
+
+/// Starts the daemon and its notices, now and at each login.
+///
+/// # Errors
+/// If one of them cannot be set up.
+pub fn start_at_login(context: &mut Context) -> Result<()> {
+    context.start_at_login(&program()?)?;
+    context.note(
+        "djdns runs, starts at each login, and shows a notice when something waits for you\n\
+         To undo this: `djdns autostart --off`",
+    );
+    Ok(())
+}
+
+/// The path of this program.
+///
+/// # Errors
+/// If the system does not tell it.
+pub fn program() -> Result<PathBuf> {
+    env::current_exe()
+        .map_err(|error| ClientError::refused(format!("cannot find the djdns program: {error}")))
 }
 
 /// An empty reply means yes. The end of the input does not.

@@ -17,6 +17,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
         "Pages and people",
         &[
             "undo",
+            "watch",
             "page",
             "name",
             "key",
@@ -35,7 +36,18 @@ const GROUPS: [(&str, &[&str]); 8] = [
     ("Peers", &["peers", "connect", "beacon"]),
     (
         "This machine",
-        &["config", "backup", "restore", "repair", "logs", "stats", "cache", "clock", "uninstall"],
+        &[
+            "autostart",
+            "config",
+            "backup",
+            "restore",
+            "repair",
+            "logs",
+            "stats",
+            "cache",
+            "clock",
+            "uninstall",
+        ],
     ),
     ("Tools", &["completions", "man", "simulate"]),
 ];

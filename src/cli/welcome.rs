@@ -5,10 +5,14 @@ use crate::{
     client::{Result, keys::ring::Keyring, pages::lookup, participant},
     control::shell_word::typed_page,
     plural::counted,
+    text::news::Notice,
 };
 
 /// A command, and what it is for.
 type Step = (String, String);
+
+/// The most waiting things that are listed (choice: a few lines).
+const WAITING_MAX: usize = 5;
 
 /// Prints the next steps to standard error.
 pub fn print(context: &mut Context) {
@@ -87,5 +91,20 @@ fn of_member(context: &mut Context) -> Result<Option<(String, Vec<Step>)>> {
         step("djdns status", "see your pages and who is online"),
         step("djdns open", "use djdns in a browser"),
     ]);
-    Ok(Some((format!("Your pages: {}. Next:", own.join(", ")), steps)))
+    if context.daemon_runs()? && !context.watches_at_login() {
+        steps.push(step("djdns autostart", "get a notice when something waits"));
+    }
+    let state = format!("Your clubs: {}.\n{}Next:", own.join(", "), waiting(context));
+    Ok(Some((state, steps)))
+}
+
+/// The lines that say what waits for the user. None from a daemon that is too old to tell.
+fn waiting(context: &mut Context) -> String {
+    let Some((notices, more)) = context.waiting_notices(WAITING_MAX) else { return String::new() };
+    if notices.is_empty() {
+        return "Nothing waits for you. ".to_owned();
+    }
+    let mut lines: Vec<String> = notices.iter().map(Notice::line).collect();
+    lines.extend((more > 0).then(|| format!("and {more} more")));
+    format!("\n  {}\n\n", lines.join("\n  "))
 }

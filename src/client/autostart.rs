@@ -5,9 +5,10 @@ use std::{
     time::Duration,
 };
 
-use super::{Client, ClientError, Result};
+use super::{Client, ClientError, Result, session::service_dir};
 use crate::{
     features::system::client::service,
+    node,
     os::autostart::{self, Program},
     system,
 };
@@ -59,6 +60,40 @@ impl Client {
             "it did not respond. {} starts it again at the next login",
             started.file.display()
         )))
+    }
+
+    /// Starts the daemon and `djdns watch`, now and at each login. A daemon of the system needs no entry, and a program that
+    /// runs already is not started twice.
+    pub(crate) fn start_at_login(&mut self, program: &Path) -> Result<()> {
+        let failed = |error: std::io::Error| {
+            ClientError::refused(format!("cannot set up the start at login\nCause: {error}"))
+        };
+        let has_own_daemon = !self.uses_system_service()?;
+        if has_own_daemon && !self.daemon_runs()? {
+            self.start_daemon(program)?;
+        } else if has_own_daemon {
+            let command = self.login_command(program, "serve", true)?;
+            autostart::enable(Program::Daemon, &command, false).map_err(failed)?;
+        }
+        // A client finds the service on Linux only if no directory is named.
+        let has_dir = !node::is_new(&self.data_dir()?);
+        let mut command = self.login_command(program, "watch", has_dir)?;
+        command.extend(["--login".to_owned(), self.login_argument(Program::Watcher)?]);
+        autostart::enable(Program::Watcher, &command, true).map(drop).map_err(failed)
+    }
+
+    /// Whether this client's daemon is a service of the system.
+    pub(crate) fn uses_system_service(&mut self) -> Result<bool> {
+        let dir = self.data_dir()?;
+        Ok(service_dir() == Some(dir.as_path())
+            || service::check_not_served(&dir).is_err()
+            || self.daemon_runs()? && node::is_new(&dir))
+    }
+
+    /// Whether `djdns watch` starts at login.
+    pub(crate) fn watches_at_login(&self) -> bool {
+        let argument = self.login_argument(Program::Watcher);
+        argument.is_ok_and(|keys| !autostart::entries(Program::Watcher, &keys).is_empty())
     }
 
     /// The files that start this client's daemon and `djdns watch` at login. On Windows, values in the registry.

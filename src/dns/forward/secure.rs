@@ -38,6 +38,7 @@ mod tls;
 mod undated;
 
 pub use tls::Roots;
+pub(crate) use tls::{Dates, Meeting};
 
 /// Why there is no answer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -95,7 +96,7 @@ struct Channel {
 /// How to connect to an upstream.
 struct Connector {
     upstream: Upstream,
-    meeting: tls::Meeting,
+    meeting: Meeting,
     ambient: Ambient,
 }
 
@@ -111,11 +112,11 @@ impl Line {
             Transport::Https { host, .. } => (host, &[HTTP2, b"http/1.1"]),
         };
         let channel = |dates| {
-            let meeting = tls::Meeting::new(name, protocols, roots, dates);
+            let meeting = Meeting::new(name, protocols, roots, dates);
             let connector = Connector { upstream: upstream.clone(), meeting, ambient };
             Channel { connector: Arc::new(connector), living: Mutex::default() }
         };
-        let (checked, undated) = (channel(tls::Dates::Checked), channel(tls::Dates::Ignored));
+        let (checked, undated) = (channel(Dates::Checked), channel(Dates::Ignored));
         Some(Line { checked, undated, roots: roots.clone() })
     }
 

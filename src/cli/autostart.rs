@@ -1,0 +1,64 @@
+//! `djdns autostart`: sets up or removes the start at login.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use serde::Serialize;
+
+use super::{beginning, context::Context, output, watch::Targets};
+use crate::client::{Result, notices::settings::NoticeSettings};
+
+/// Start djdns and its notices, now and at each login.
+///
+/// `djdns found` and `djdns join` offer the same. Run this command if you said no there, after a restore, or to get
+/// notices on your phone. The options are remembered. To remove an option, give it the value `off`.
+#[derive(Args)]
+#[command(
+    after_help = "EXAMPLE\n  djdns autostart\n  djdns autostart --url https://ntfy.sh/ann-k3v9q2x7m4\n  djdns autostart --url off"
+)]
+pub struct Autostart {
+    #[command(flatten)]
+    targets: Targets,
+    /// No longer start djdns and its notices at login
+    #[arg(long, conflicts_with_all = ["url", "command", "club"])]
+    off: bool,
+}
+
+/// The JSON output.
+#[derive(Serialize)]
+struct Report {
+    /// The files that start djdns at login.
+    entries: Vec<PathBuf>,
+    #[serde(flatten)]
+    settings: NoticeSettings,
+}
+
+impl Autostart {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let settings = self.targets.applied_to(context.notice_settings());
+        if !self.off {
+            context.save_notice_settings(&settings)?;
+            beginning::start_at_login(context)?;
+            if let Some(url) = &settings.url {
+                context.note(format!("notices also go to {url}"));
+            }
+            if let Some(command) = &settings.command {
+                context.note(format!("each notice also runs `{command}`"));
+            }
+            if let Some(club) = &settings.club {
+                context.note(format!("the notices are for all members of {club}"));
+            }
+        } else if context.remove_login_entries()?.is_empty() {
+            context.note("djdns was not set up to start at login");
+        } else {
+            context.note(
+                "djdns no longer starts at login, and its notices have ended\n\
+                 To stop a daemon that still runs: `djdns serve --stop`",
+            );
+        }
+        if context.json {
+            return output::print_json(&Report { entries: context.login_entries()?, settings });
+        }
+        Ok(())
+    }
+}

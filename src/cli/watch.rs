@@ -1,0 +1,101 @@
+//! `djdns watch`: sends notices about the user's clubs.
+
+use std::{env, path::PathBuf};
+
+use clap::Args;
+
+use super::{context::Context, output};
+use crate::{
+    client::{
+        Client, ClientError, Result,
+        notices::{channel::Channel, settings::NoticeSettings, watcher::Watcher},
+    },
+    os::autostart,
+    text::news::Notice,
+};
+
+/// Get a notice when something waits for you.
+///
+/// You get a notice on the desktop when a vote waits, when a person asks to join, when your proposal is decided or about
+/// to expire, and when your machine is needed to make a change final. Each notice is sent once, and many notices at once
+/// become one summary. Without a key, the notices are for all members of the clubs on this machine.
+///
+/// This command runs until you press Ctrl-C. `djdns autostart` runs it in the background, now and at each login.
+#[derive(Args)]
+#[command(
+    after_help = "EXAMPLE\n  djdns watch\n  djdns watch --url https://ntfy.sh/ourclub-k3v9q2x7m4"
+)]
+pub struct Watch {
+    #[command(flatten)]
+    targets: Targets,
+    /// Show no notices on the desktop
+    #[arg(long)]
+    no_desktop: bool,
+    /// Send the notices that are new now, and exit
+    #[arg(long)]
+    once: bool,
+    /// Run as the watcher of `djdns autostart`, for the keys in this directory
+    #[arg(long, value_name = "DIR", hide = true)]
+    login: Option<PathBuf>,
+    /// Continue without a terminal
+    #[arg(long, hide = true, requires = "login")]
+    background: bool,
+}
+
+/// The options that `watch` and `autostart` share.
+#[derive(Args)]
+pub struct Targets {
+    /// Also post each notice to this ntfy topic, for the ntfy app on a phone. Anyone who knows the address can read it
+    #[arg(long, value_name = "URL")]
+    url: Option<String>,
+    /// Also run this program for each notice. It gets the variables DJDNS_TITLE, DJDNS_TEXT, DJDNS_KIND, DJDNS_CLUB and DJDNS_ID
+    #[arg(long, value_name = "PROGRAM")]
+    command: Option<String>,
+    /// Send the notices for all members of this club, in place of your own notices
+    #[arg(long, value_name = "CLUB")]
+    club: Option<String>,
+}
+
+impl Targets {
+    /// The settings with these options applied. The value `off` removes a setting.
+    pub fn applied_to(self, settings: NoticeSettings) -> NoticeSettings {
+        let apply = |new: Option<String>, old| new.or(old).filter(|value| value != "off");
+        NoticeSettings {
+            url: apply(self.url, settings.url),
+            command: apply(self.command, settings.command),
+            club: apply(self.club, settings.club),
+        }
+    }
+}
+
+impl Watch {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        if self.background {
+            let mut command = vec![super::beginning::program()?.to_string_lossy().into_owned()];
+            command.extend(env::args().skip(1).filter(|word| word != "--background"));
+            return autostart::start_detached(&command).map_err(ClientError::refused);
+        }
+        if let Some(keys) = self.login {
+            let ui = super::terminal::Terminal::new(context.quiet);
+            let mut client = Client::new(context.options().clone().key_dir(keys)).with_ui(ui);
+            let Some(mut watcher) = Watcher::at_login(&mut client)? else { return Ok(()) };
+            return watcher.run(&mut |_| Ok(()));
+        }
+        let is_json = context.json;
+        let mut show = |notice: &Notice| {
+            if is_json {
+                output::print_json(notice)
+            } else {
+                output::print(&(notice.line() + "\n"))
+            }
+        };
+        let mut channels = vec![Channel::Output];
+        channels.extend((!self.no_desktop).then_some(Channel::Desktop));
+        let settings = self.targets.applied_to(NoticeSettings::default());
+        if self.once {
+            return Watcher::new(context, settings, channels)?.run_once(&mut show);
+        }
+        context.note("waiting for news of your clubs. Press Ctrl-C to stop");
+        Watcher::new(context, settings, channels)?.run(&mut show)
+    }
+}

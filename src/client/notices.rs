@@ -1,0 +1,63 @@
+//! Notices about the user's clubs: reads the news, and sends each item once through each channel.
+
+pub(crate) mod channel;
+mod pace;
+mod post;
+mod sent;
+pub(crate) mod settings;
+pub(crate) mod watcher;
+
+use super::{Client, Result, keys::ring::Keyring, signing::Acquaintances};
+use crate::{
+    api::{
+        calls,
+        news::{ClubNews, NewsItem},
+    },
+    key::PublicKey,
+    text::{news::Notice, sentence::Reader},
+};
+
+impl Client {
+    /// The first `count` things that wait for the user, and the number of further things. `None` from an older daemon.
+    pub(crate) fn waiting_notices(&mut self, count: usize) -> Option<(Vec<Notice>, usize)> {
+        let keys = self.own_keys().ok()?;
+        let clubs = self.call_optional(calls::news(keys.clone()))?;
+        let mut waiting: Vec<_> =
+            items(&clubs).filter(|(_, item)| item.kind.is_waiting()).collect();
+        let more = waiting.len().saturating_sub(count);
+        waiting.truncate(count);
+        Some((self.describe_news(&waiting, &keys).ok()?, more))
+    }
+
+    /// The user's public keys. Fails if the user has keys, and none can be read.
+    fn own_keys(&self) -> Result<Vec<PublicKey>> {
+        let (keys, mut errors) = Keyring::open(self)?.all()?;
+        match errors.pop() {
+            Some(error) if keys.is_empty() => Err(error),
+            _ => Ok(keys.iter().map(|key| key.file.public()).collect()),
+        }
+    }
+
+    /// One notice for each item. The proposals of `keys` are the reader's own.
+    fn describe_news(
+        &mut self,
+        items: &[(&ClubNews, &NewsItem)],
+        keys: &[PublicKey],
+    ) -> Result<Vec<Notice>> {
+        let (people, mut notices) = (Acquaintances::of(self), Vec::new());
+        for (club, item) in items {
+            let call = calls::reviews(&club.page_id.to_string(), vec![item.id], Vec::new());
+            let review = self.call(call)?.pop();
+            let author = review.as_ref().map(|review| review.author.as_str());
+            let own = author.filter(|author| keys.iter().any(|key| key.to_string() == *author));
+            let reader = Reader { name: &|key| people.short(key), own };
+            notices.push(Notice::of(club, item, review.as_ref(), reader));
+        }
+        Ok(notices)
+    }
+}
+
+/// Each item with its club.
+fn items(clubs: &[ClubNews]) -> impl Iterator<Item = (&ClubNews, &NewsItem)> {
+    clubs.iter().flat_map(|club| club.items.iter().map(move |item| (club, item)))
+}

@@ -1,0 +1,104 @@
+//! The ways in which a notice reaches a person.
+
+use std::{
+    io,
+    process::{Command, Stdio},
+    time::Duration,
+};
+
+use http::Uri;
+
+use super::post;
+use crate::{
+    client::{ClientError, Result},
+    os::{desktop, platform::Platform, process},
+    system,
+    text::news::Notice,
+};
+
+/// The time after which a program is ended, and the pause between two checks of it (choice).
+const PROGRAM_TIMEOUT: Duration = Duration::from_secs(20);
+const PROGRAM_POLL: Duration = Duration::from_millis(20);
+
+/// Shows a notice to the user who started the watcher.
+pub(crate) type Show<'a> = &'a mut dyn FnMut(&Notice) -> Result<()>;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Channel {
+    /// The caller's [`Show`].
+    Output,
+    Desktop,
+    Url(Uri),
+    Command(String),
+}
+
+impl Channel {
+    /// The channel in a sentence. It leaves out the topic of an address, which is a secret.
+    pub(super) fn name(&self) -> &str {
+        match self {
+            Channel::Output => "the terminal",
+            Channel::Desktop => "the desktop",
+            Channel::Url(url) => url.host().unwrap_or_default(),
+            Channel::Command(_) => "the command",
+        }
+    }
+
+    /// A text that differs between any two channels.
+    pub(super) fn identity(&self) -> String {
+        match self {
+            Channel::Output => "output".to_owned(),
+            Channel::Desktop => "desktop".to_owned(),
+            Channel::Url(url) => format!("url {url}"),
+            Channel::Command(line) => format!("command {line}"),
+        }
+    }
+
+    pub(super) fn send(&self, notice: &Notice, show: Show<'_>) -> Result<()> {
+        let sent = match self {
+            Channel::Output => return show(notice),
+            Channel::Desktop => show_on_desktop(notice).map_err(anyhow::Error::from),
+            Channel::Url(url) => post::post(url, notice),
+            Channel::Command(line) => {
+                run(&mut with_notice(line, notice)).map_err(anyhow::Error::from)
+            }
+        };
+        sent.map_err(|error| {
+            ClientError::refused(format!("cannot send a notice to {}\nCause: {error}", self.name()))
+        })
+    }
+}
+
+fn show_on_desktop(notice: &Notice) -> io::Result<()> {
+    for mut command in desktop::notice_commands(Platform::CURRENT, &notice.title(), &notice.text) {
+        match run(command.stderr(Stdio::null())) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            result => return result,
+        }
+    }
+    Err(io::Error::other("no program for desktop notices, such as notify-send, is installed"))
+}
+
+/// The user's command. It gets the notice in variables, so that no shell reads the text as a command.
+fn with_notice(line: &str, notice: &Notice) -> Command {
+    let mut command = process::from_command_line(line);
+    command.env("DJDNS_TITLE", notice.title()).env("DJDNS_TEXT", &notice.text);
+    command.env("DJDNS_KIND", notice.kind);
+    command.env("DJDNS_CLUB", notice.club.as_deref().unwrap_or_default());
+    command.env("DJDNS_ID", notice.id.as_deref().unwrap_or_default());
+    command
+}
+
+fn run(command: &mut Command) -> io::Result<()> {
+    let mut child = command.stdin(Stdio::null()).stdout(Stdio::null()).spawn()?;
+    let program = command.get_program().to_string_lossy();
+    for _ in 0..PROGRAM_TIMEOUT.as_millis() / PROGRAM_POLL.as_millis() {
+        match child.try_wait()? {
+            Some(status) if status.success() => return Ok(()),
+            Some(status) => return Err(io::Error::other(format!("{program} ended with {status}"))),
+            None => system::pause(PROGRAM_POLL),
+        }
+    }
+    child.kill()?;
+    child.wait()?;
+    Err(io::Error::other(format!("{program} did not end within {} s", PROGRAM_TIMEOUT.as_secs())))
+}

@@ -1,0 +1,119 @@
+//! Remembers which news one channel has sent.
+//!
+//! The file is a cache with one hash on each line, oldest first. Without it, the things that still wait are sent once more.
+
+use std::{
+    collections::HashSet,
+    fs,
+    io::{self, Read},
+    path::{Path, PathBuf},
+};
+
+use super::{items, settings::replace_file};
+use crate::{
+    api::news::{ClubNews, NewsItem},
+    id::Id,
+    store::lock::{Lock, LockError},
+};
+
+/// The most entries that are kept beside the entries of the current news (choice: years of a busy club).
+const PAST_MAX: usize = 4096;
+/// The most bytes that are read: room for the largest news that a daemon sends.
+const FILE_BYTES_MAX: u64 = 8 << 20;
+
+pub(super) struct Sent {
+    file: PathBuf,
+    order: Vec<Id>,
+    entries: HashSet<Id>,
+    is_changed: bool,
+    /// Keeps a second process from sending through the same channel.
+    _lock: Lock,
+}
+
+fn entry(item: &NewsItem) -> Id {
+    Id::hash(&[item.id.as_bytes(), item.kind.topic().as_bytes()])
+}
+
+impl Sent {
+    /// Locks and reads a file. Damaged lines are skipped.
+    pub fn open(file: &Path) -> Result<Sent, LockError> {
+        let lock = Lock::take(&file.with_extension("lock"), "djdns watch")?;
+        let mut bytes = Vec::new();
+        if let Ok(opened) = fs::File::open(file) {
+            let _ = opened.take(FILE_BYTES_MAX).read_to_end(&mut bytes);
+        }
+        let text = String::from_utf8_lossy(&bytes);
+        let order: Vec<Id> = text.lines().filter_map(Id::from_hex).collect();
+        let entries = order.iter().copied().collect();
+        Ok(Sent { file: file.to_owned(), order, entries, is_changed: false, _lock: lock })
+    }
+
+    /// The items that were not sent yet. Decisions from before a club was first seen count as sent.
+    pub fn unsent<'n>(&mut self, clubs: &'n [ClubNews]) -> Vec<(&'n ClubNews, &'n NewsItem)> {
+        for club in clubs {
+            if self.insert(club.page_id) {
+                for item in club.items.iter().filter(|item| !item.kind.is_waiting()) {
+                    self.add(item);
+                }
+            }
+        }
+        items(clubs).filter(|(_, item)| !self.entries.contains(&entry(item))).collect()
+    }
+
+    pub fn add(&mut self, item: &NewsItem) {
+        self.insert(entry(item));
+    }
+
+    fn insert(&mut self, entry: Id) -> bool {
+        let is_new = self.entries.insert(entry);
+        self.order.extend(is_new.then_some(entry));
+        self.is_changed |= is_new;
+        is_new
+    }
+
+    /// Writes the file if it has changed. Forgets the oldest entries that the current news does not need.
+    pub fn save(&mut self, clubs: &[ClubNews]) -> io::Result<()> {
+        if !std::mem::take(&mut self.is_changed) {
+            return Ok(());
+        }
+        let current = items(clubs).map(|(_, item)| entry(item));
+        let current: HashSet<Id> = current.chain(clubs.iter().map(|club| club.page_id)).collect();
+        let (current, mut kept): (Vec<Id>, Vec<Id>) =
+            self.order.iter().copied().partition(|entry| current.contains(entry));
+        kept.drain(..kept.len().saturating_sub(PAST_MAX));
+        kept.extend(current);
+        self.entries = kept.iter().copied().collect();
+        self.order = kept;
+        let lines: Vec<String> = self.order.iter().map(Id::to_string).collect();
+        replace_file(&self.file, &(lines.join("\n") + "\n"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{api::news::NewsKind, page::name::Name};
+
+    fn votes(numbers: std::ops::Range<usize>) -> [ClubNews; 1] {
+        let item =
+            |n: usize| NewsItem { id: Id::hash(&[n.to_string().as_bytes()]), kind: NewsKind::Vote };
+        let page = Name::parse("club").unwrap();
+        [ClubNews { page, page_id: Id::ZERO, items: numbers.map(item).collect() }]
+    }
+
+    #[test]
+    fn only_the_oldest_past_news_is_forgotten() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("sent");
+        let mut sent = Sent::open(&file).unwrap();
+        assert!(Sent::open(&file).is_err());
+        let all = votes(0..PAST_MAX + 3);
+        for (_, item) in sent.unsent(&all) {
+            sent.add(item);
+        }
+        sent.save(&votes(0..1)).unwrap();
+        assert_eq!(fs::read_to_string(&file).unwrap().lines().count(), PAST_MAX + 2);
+        let forgotten: Vec<Id> = sent.unsent(&all).iter().map(|(_, item)| item.id).collect();
+        assert_eq!(forgotten, [all[0].items[1].id, all[0].items[2].id]);
+    }
+}

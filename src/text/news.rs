@@ -1,0 +1,156 @@
+//! Turns the news of a club into notices.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+use super::{
+    review::Review,
+    sentence::{Reader, Text, Word, count, words},
+};
+use crate::{
+    api::news::{ClubNews, NewsItem, NewsKind, OwnMachine, Verdict},
+    control::shell_word::typed_page,
+    plural::agree,
+};
+
+/// The most characters of a proposal's description (choice: desktops show a few lines, and ntfy takes 4,096 bytes).
+const DESCRIPTION_CHARS_MAX: usize = 300;
+
+/// A message for a desktop, a phone or a program. Its text is one line without control characters.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Notice {
+    /// A [`NewsKind::topic`], `summary` or `test`.
+    pub kind: &'static str,
+    /// `None` if the notice is about several clubs, or about none.
+    pub club: Option<String>,
+    /// The proposal or request.
+    pub id: Option<String>,
+    pub text: String,
+}
+
+impl Notice {
+    /// The notice about one item. The reader's `own` key is the author of `review` if that is one of the user's keys.
+    pub fn of(
+        club: &ClubNews,
+        item: &NewsItem,
+        review: Option<&Review>,
+        reader: Reader<'_>,
+    ) -> Notice {
+        let is_machine = matches!(item.kind, NewsKind::MachineNeeded { .. });
+        Notice {
+            kind: item.kind.topic(),
+            club: Some(club.page.to_host()),
+            id: (!is_machine).then(|| item.id.to_string()),
+            text: sentences(club, &item.kind, review, reader).line(reader),
+        }
+    }
+
+    /// One notice in place of many.
+    pub fn summary(items: &[(&ClubNews, &NewsItem)]) -> Notice {
+        let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+        for (_, item) in items {
+            *counts.entry(item.kind.topic()).or_default() += 1;
+        }
+        let phrases = [
+            ("vote", "proposal", "waits for a vote", "wait for a vote"),
+            ("join", "request", "to join waits", "to join wait"),
+            ("request", "request", "for a name waits", "for names wait"),
+            ("expiring", "proposal", "is about to expire", "are about to expire"),
+            ("accepted", "proposal", "was accepted", "were accepted"),
+            ("failed", "proposal", "was not accepted", "were not accepted"),
+            ("machine", "club", "needs a machine", "need a machine"),
+        ];
+        let sentences = phrases.into_iter().filter_map(|(topic, noun, singular, plural)| {
+            let number = *counts.get(topic)?;
+            Some(format!("{} {}. ", count(number, noun), agree(number, singular, plural)))
+        });
+        let first = items.first().map(|(club, _)| *club);
+        let only =
+            first.filter(|first| items.iter().all(|(club, _)| club.page_id == first.page_id));
+        let text = sentences.collect::<String>() + "See more with `djdns open`.";
+        Notice { kind: "summary", club: only.map(|club| club.page.to_host()), id: None, text }
+    }
+
+    /// The notice that shows whether an address works.
+    pub fn test() -> Notice {
+        let text = "Notices from djdns will arrive here.".to_owned();
+        Notice { kind: "test", club: None, id: None, text }
+    }
+
+    /// The text after the club's name.
+    pub fn line(&self) -> String {
+        self.club
+            .as_ref()
+            .map_or_else(|| self.text.clone(), |club| format!("{club}: {}", self.text))
+    }
+
+    pub fn title(&self) -> String {
+        self.club.as_ref().map_or_else(|| "djdns".to_owned(), |club| format!("djdns: {club}"))
+    }
+}
+
+fn sentences(
+    club: &ClubNews,
+    kind: &NewsKind,
+    review: Option<&Review>,
+    reader: Reader<'_>,
+) -> Text {
+    let cut = |text: Text| {
+        let line = text.line(reader);
+        match line.char_indices().nth(DESCRIPTION_CHARS_MAX) {
+            Some((end, _)) => format!("{}…", &line[..end]),
+            None => line,
+        }
+    };
+    let with_wish = |fact: &str| match review {
+        Some(review) => words![fact, ": ", cut(review.sentence(reader)), "."],
+        None => words![fact, "."],
+    };
+    let proposal = match review {
+        Some(review) => {
+            let aim = cut(review.description.aim());
+            words![Word::Possessive(review.author.clone()), " proposal ", aim]
+        }
+        None => "A proposal".into(),
+    };
+    match kind {
+        NewsKind::Vote => with_wish("A vote waits"),
+        NewsKind::Request => with_wish("A request waits"),
+        NewsKind::Join { name } if name.is_empty() => "A person asks to join.".into(),
+        NewsKind::Join { name } => words![Word::Quoted(name.clone()), " asks to join."],
+        NewsKind::Expiring => words![proposal, " is about to expire. It still needs votes."],
+        NewsKind::Decided { result, is_partial } => {
+            let part = if *is_partial { " in part" } else { "" };
+            let (verb, reason) = match result {
+                Verdict::Accepted => (" was accepted", "."),
+                Verdict::Rejected => (" was rejected", "."),
+                Verdict::Replaced => (" was dropped", ". A conflicting proposal was accepted."),
+                Verdict::Expired => (" expired", ". It did not get enough votes in time."),
+                Verdict::Dropped => (" was dropped", ". It no longer fits the club as it is now."),
+            };
+            words![proposal, verb, part, reason]
+        }
+        NewsKind::MachineNeeded { own, offline } => {
+            let owners = offline.iter().map(|key| Text::from(Word::Person(key.to_string())));
+            let other = if offline.is_empty() {
+                Text::from("another member's machine")
+            } else {
+                words!["the machine of ", Text::list(owners, 0, "or")]
+            };
+            let needed = "Your machine is needed to make a change final. ";
+            match own {
+                None => words!["A change waits to become final. Switch on ", other, "."],
+                Some(OwnMachine::This) => {
+                    words![needed, "Leave it on until ", other, " is on too."]
+                }
+                Some(OwnMachine::Offline) => {
+                    words![needed, "Switch on the machine that does this for you."]
+                }
+                Some(OwnMachine::Unnamed) => {
+                    words![needed, format!("Run `djdns host {}`.", typed_page(&club.page))]
+                }
+            }
+        }
+    }
+}

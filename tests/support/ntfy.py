@@ -1,0 +1,69 @@
+"""The ntfy server, which passes notices on to phones. Running this file installs it in target/, from conda-forge.
+
+Debian 12 has no package of it. Without micromamba, the conda client py-rattler from PyPI installs it.
+"""
+
+import json
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+
+from nodes import wait_for
+
+VERSION = "2.21.0"
+FOLDER = pathlib.Path(__file__).resolve().parents[2] / f"target/ntfy-{VERSION}"
+PROGRAM = FOLDER / "bin/ntfy"
+RATTLER = """
+import asyncio, sys, rattler
+
+async def install(package, folder):
+    records = await rattler.solve(["conda-forge"], [package], virtual_packages=rattler.VirtualPackage.detect())
+    await rattler.install(records, folder, show_progress=False)
+
+asyncio.run(install(*sys.argv[1:]))
+"""
+
+
+class Server:
+    """ntfy on a public machine of lab.py, with http and https. `certificate` is the file for SSL_CERT_FILE."""
+
+    def __init__(self, home):
+        assert PROGRAM.exists(), f"ntfy is not installed. Run: python3 {__file__}"
+        self.home, self.certificate = home, home.folder / "ntfy.pem"
+        self.http, self.https = f"http://{home.ipv4}", f"https://{home.ipv4}"
+        home.execute("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "900",
+                     "-subj", "/CN=ntfy", "-addext", f"subjectAltName=IP:{home.ipv4}", "-addext", "basicConstraints=critical,CA:false",
+                     "-keyout", "ntfy.key", "-out", self.certificate)
+        self.start()
+
+    def start(self):
+        self.process = self.home.spawn(PROGRAM, "serve", "--listen-https", ":443", "--key-file", "ntfy.key", "--cert-file", self.certificate,
+                                       "--cache-file", "ntfy.db", "--visitor-request-limit-burst", "100000",
+                                       stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        wait_for(lambda: self.home.curl(f"{self.http}/v1/health").status == 200, "ntfy")
+
+    def stop(self):
+        self.process.terminate()
+        self.process.wait()
+
+    def messages(self, topic):
+        """The title and the text of each message, as a phone gets them."""
+        lines = self.home.curl(f"{self.http}/{topic}/json?poll=1").text.splitlines()
+        return [(message.get("title"), message["message"]) for message in map(json.loads, lines)]
+
+
+def install():
+    package = f"ntfy=={VERSION}"
+    if shutil.which("micromamba"):
+        subprocess.run(["micromamba", "create", "-q", "-y", "-p", FOLDER, "-c", "conda-forge", package], check=True)
+        return
+    with tempfile.TemporaryDirectory() as venv:
+        subprocess.run([sys.executable, "-m", "venv", venv], check=True)
+        subprocess.run([f"{venv}/bin/pip", "install", "-q", "py-rattler==0.28.0"], check=True)
+        subprocess.run([f"{venv}/bin/python", "-c", RATTLER, package, FOLDER], check=True)
+
+
+if __name__ == "__main__" and not PROGRAM.exists():
+    install()
