@@ -4,6 +4,7 @@
 
 pub mod calls;
 pub mod change;
+pub mod machines;
 pub mod news;
 pub mod problem;
 pub mod quorum;

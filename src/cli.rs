@@ -40,6 +40,7 @@ pub(crate) mod input;
 mod join;
 mod key;
 mod logs;
+mod machines;
 mod mcp;
 mod name;
 mod open;
@@ -143,6 +144,7 @@ commands! {
         Proposals(proposals::Proposals),
         Vote(vote::Vote),
         Undo(undo::Undo),
+        Machines(machines::Machines),
         Host(presence::Host),
         Unhost(presence::Unhost),
         Delegate(presence::Delegate),
@@ -231,8 +233,18 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
                 | Command::Status(_)
                 | Command::Serve(_)
         );
+    let merges = !is_sudo
+        && !matches!(
+            cli.command,
+            Command::Feature(features::Command::Confine(_) | features::Command::Pipe(_))
+                | Command::Mcp(_)
+                | Command::Serve(_)
+        );
     if let Err(error) = cli.command.run(&mut context) {
         return output::report(&error);
+    }
+    if merges {
+        machines::merge(&mut context);
     }
     if reminds {
         remind_to_host(&mut context);

@@ -75,6 +75,7 @@ pub(crate) mod json;
 pub(crate) mod key_prefix;
 pub(crate) mod keys;
 mod lookup;
+mod machines;
 mod maintenance;
 mod monitoring;
 mod names;
@@ -167,10 +168,14 @@ pub use keys::{
     replacement::{KeyProposal, ReplacedKey},
 };
 pub use lookup::{AnswerRecord, AnswerStatus, Explanation, ProvenPage, Resolution, ResponseCode};
+pub use machines::{AddMachineOptions, RemoveMachineOptions};
 pub use monitoring::{Log, LogLevel, LogLine, Stats};
 pub use names::{Claim, ClaimOptions, ClaimedName, Release, ReleaseOptions};
 pub use peers::{Connected, Peer, Peers};
 pub use status::Status;
+
+#[doc(inline)]
+pub use crate::api::machines::{MemberMachine, MemberMachines, RemovedMachine};
 
 #[doc(inline)]
 pub use crate::api::problem::{

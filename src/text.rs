@@ -2,6 +2,7 @@
 
 pub mod change;
 pub mod news;
+pub mod machines;
 pub mod people;
 pub mod problem;
 pub mod quorum;

@@ -21,6 +21,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
             "page",
             "name",
             "key",
+            "machines",
             "host",
             "unhost",
             "delegate",

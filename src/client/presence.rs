@@ -1,10 +1,13 @@
 //! A participant's sealing node and lent votes (G6).
 
+mod merge;
+
 use std::collections::BTreeMap;
 
 use super::{
     Client, ClientError, KeyRef, Result, dht_entry,
     keys::ring::Keyring,
+    machines::{list_this_machine, own_node, unlist_machine},
     participant,
     signing::{self, Acquaintances},
 };
@@ -18,6 +21,7 @@ use crate::{
         shell_word::typed,
     },
     governance::{
+        machines::{Lane, MachineList},
         presence::{Presence, is_name},
         speakers::OLD_NODE_LOST,
         statement::{Body, Statement},
@@ -77,6 +81,8 @@ pub struct PresenceUpdate {
 impl Client {
     /// Chooses the node that seals a page for a participant. Notes say what else is needed before changes become final.
     ///
+    /// This machine becomes or stays one of the participant's machines, also if another node seals.
+    ///
     /// # Errors
     /// [`ClientError::NotParticipant`], or if the previous node may already have voted on the next seal.
     pub fn host(&mut self, page: &str, options: &HostOptions) -> Result<PresenceUpdate> {
@@ -102,11 +108,17 @@ impl Client {
         let requested_name =
             if name.is_none() { self.requested_name(page, &key.public())? } else { None };
         let updated = update_node(self, page, key, &mut |draft, presence| {
-            let node = named.map(|node| node.raw()).or(draft.node).ok_or_else(|| {
-                ClientError::refused(
-                    "this node has no usable key, so it cannot seal. See `djdns status`",
-                )
-            })?;
+            let node = named.map_or_else(|| own_node(draft), |node| Ok(node.raw()))?;
+            let lost = draft
+                .unsealed_node
+                .or(draft.sealed_node)
+                .filter(|old| options.old_node_lost && *old != node);
+            if let Some(lost) = &lost {
+                unlist_machine(presence, lost);
+            }
+            if lost != draft.node {
+                list_this_machine(draft, presence);
+            }
             match name.as_deref() {
                 Some(name) => presence.set_name(Some(name)),
                 None if presence.has_chosen_name() => {}
@@ -157,11 +169,10 @@ impl Client {
             if let (Some(_), Some(now)) = (draft.sealed_node, draft.unsealed_node) {
                 return Err(ClientError::refused(voted_already(draft, &now)));
             }
-            presence.node.clear();
-            let name = presence.has_chosen_name().then(|| presence.name().unwrap_or_default());
-            let name = name.map(str::to_owned);
-            presence.beacons.clear();
-            presence.set_name(name.as_deref());
+            presence.beacons.retain(|entry| entry != OLD_NODE_LOST);
+            if let Some(node) = presence.node.pop().filter(|node| draft.node == Some(*node)) {
+                unlist_machine(presence, &node);
+            }
             Ok(())
         })
     }
@@ -236,7 +247,7 @@ fn key_name(ring: &Keyring, participant: &RawKey) -> Option<String> {
 }
 
 /// Puts a node into a presence, so that no two nodes vote for the participant on one seal (S2).
-fn name_node(
+pub(super) fn name_node(
     draft: &Draft,
     presence: &mut Presence,
     node: RawKey,
@@ -406,7 +417,7 @@ fn check_ahead(until: u64, seal_time: u64, now: u64) -> Result<(), String> {
 ///
 /// Delegates who left the page are dropped, since a new presence must not lend to them (G6). A page
 /// recovers by naming new nodes (S2), so this must not fail.
-fn update_node(
+pub(super) fn update_node(
     client: &mut Client,
     page: &str,
     key: &SecretKey,
@@ -447,11 +458,17 @@ fn update(
     let mut made = None;
     signing::submit_made(client, &mut |client| {
         let draft = signing::draft(client, page, &key.public(), Vec::new(), 0)?;
-        let (statement, presence) = sign(&draft, key, change)?;
+        let newest = draft.presence.clone().unwrap_or(Presence::new(key.public().raw(), 0));
+        let merged = client.merged_presence(&draft, &newest)?;
+        let (statement, presence) = sign(&draft, merged, key, change)?;
         made = Some((draft, statement.id(), presence));
         Ok(vec![statement])
     })?;
     let (draft, id, presence) = made.ok_or(ClientError::UnexpectedResponse)?;
+    // Demonstration keys have no key directory.
+    if !signing::is_demonstration(&key.public()) {
+        client.remember_presence(&draft, &presence);
+    }
     let admit = |key: &RawKey| PublicKey::admit(*key).ok();
     Ok(PresenceUpdate {
         page: draft.name,
@@ -471,15 +488,32 @@ fn text(key: &RawKey) -> String {
     PublicKey::admit(*key).map(|key| key.to_string()).unwrap_or_default()
 }
 
+/// Signs the successor of a presence.
 fn sign(
     draft: &Draft,
+    mut before: Presence,
     key: &SecretKey,
     change: &mut dyn FnMut(&Draft, &mut Presence) -> Result<()>,
 ) -> Result<(Statement, Presence)> {
-    let own = key.public().raw();
-    let present = draft.presence.clone().unwrap_or(Presence::new(own, 0));
-    let mut presence = Presence { sequence: draft.presence_sequence, ..present };
+    let list = MachineList::of(&before);
+    let seals_here = draft.node.is_some_and(|own| before.node == [own] && !list.is_removed(&own));
+    list.write(&mut before);
+    if seals_here {
+        list_this_machine(draft, &mut before);
+    }
+    // The replacement is sealed. If the entry stayed, this node would vote beside a node that another machine names (S2).
+    if draft.unsealed_node.is_none() && before.node.first() == draft.sealed_node.as_ref() {
+        before.beacons.retain(|entry| entry != OLD_NODE_LOST);
+    }
+    let in_lane = |presence: &Presence, least: u64| {
+        draft.node.map_or(least, |own| Lane::of(&draft.page, presence, &own).sequence(least))
+    };
+    let mut presence =
+        Presence { sequence: in_lane(&before, draft.presence_sequence), ..before.clone() };
     change(draft, &mut presence)?;
+    // A machine that has just listed itself has another lane.
+    presence.sequence = in_lane(&presence, presence.sequence);
+    presence.stamp_changes(&before);
     presence.check().map_err(ClientError::invalid)?;
     let statement = Statement::sign(&draft.page, Body::Presence(presence.clone()), key);
     Ok((statement.map_err(ClientError::refused)?, presence))

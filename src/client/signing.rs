@@ -20,6 +20,7 @@ use crate::{
     demo,
     governance::{
         ballot::{Ballot, Batch, Choice},
+        machines::{Lane, SEQUENCE_STEP},
         operation::{Change, Operation},
         statement::{Body, Statement},
     },
@@ -480,10 +481,17 @@ pub(crate) fn ballots(
 ) -> Result<Vec<Statement>> {
     targets.sort_unstable();
     targets.dedup();
+    // Each machine of a key has its own sequences, so two machines never sign the same sequence (G11).
+    let (first, step) = match (&draft.presence, &draft.node) {
+        (Some(presence), Some(node)) => {
+            (Lane::of(&draft.page, presence, node).sequence(draft.sequence), SEQUENCE_STEP)
+        }
+        _ => (draft.sequence, 1),
+    };
     let ballot = |(n, targets): (usize, &[Id])| {
         let ballot = Ballot {
             voter: key.public().raw(),
-            sequence: draft.sequence + n as u64,
+            sequence: first.saturating_add(n as u64 * step),
             rows: targets.iter().map(|target| (*target, choice)).collect(),
             reason: reason.to_owned(),
         };

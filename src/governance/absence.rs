@@ -19,6 +19,11 @@ impl Governance {
         governance.ends = ends.filter(|(until, _)| *until > now).collect();
         governance.lending = governance.count_lending();
         governance.seating = Seating::of(governance.seat_nodes());
+        for presence in governance.sealed_presences.values().filter_map(Statement::as_presence) {
+            governance
+                .seating
+                .set_further_machines(presence.participant, presence.further_machines());
+        }
         governance
     }
 
@@ -149,6 +154,9 @@ impl Governance {
         let Some(power) = self.page.roster().power(author).map(u64::from) else { return };
         self.seating.leave(before, power);
         self.seating.take(self.nodes_of(author), power);
+        let newest = self.presence(author).and_then(Statement::as_presence);
+        let machines = newest.map(Presence::further_machines).unwrap_or_default();
+        self.seating.set_further_machines(author.raw(), machines);
     }
 
     /// Drops the planned end of a presence that is being replaced: it closes no window (S6).

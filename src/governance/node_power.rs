@@ -3,9 +3,9 @@
 //! Adds up the seats of a page by the nodes that they name, and keeps the sums up to date with
 //! every presence.
 
-use imbl::{OrdMap, ordmap::DiffItem};
+use imbl::{OrdMap, OrdSet, ordmap::DiffItem};
 
-use crate::key::PublicKey;
+use crate::key::{PublicKey, RawKey};
 
 /// The nodes that may sign for a seat: one, or the one in its sealed presence and the one in a
 /// newer.
@@ -25,6 +25,10 @@ pub struct Seating {
     /// second.
     benches: OrdMap<Speakers, Bench>,
     power: u64,
+    /// The machines that each participant lists besides its sealing node (G6). They sign nothing.
+    further: OrdMap<RawKey, Vec<RawKey>>,
+    /// The same as pairs of machine and participant.
+    by_machine: OrdSet<(RawKey, RawKey)>,
 }
 
 impl Seating {
@@ -43,6 +47,28 @@ impl Seating {
     /// Whether any seat names this node.
     pub fn names(&self, node: &PublicKey) -> bool {
         self.of_node(node).next().is_some()
+    }
+
+    /// Whether a seat names this node, or a participant lists it as a further machine.
+    pub(crate) fn includes(&self, node: &PublicKey) -> bool {
+        let first = self.by_machine.range((node.raw(), RawKey([0; 32]))..).next();
+        first.is_some_and(|(machine, _)| *machine == node.raw()) || self.names(node)
+    }
+
+    /// The further machines of all participants, sorted. A machine comes once for each participant that lists it.
+    pub(crate) fn further_machines(&self) -> impl Iterator<Item = RawKey> {
+        self.by_machine.iter().map(|(machine, _)| *machine)
+    }
+
+    /// Replaces the further machines of a participant.
+    pub(super) fn set_further_machines(&mut self, participant: RawKey, machines: Vec<RawKey>) {
+        for machine in self.further.remove(&participant).unwrap_or_default() {
+            self.by_machine.remove(&(machine, participant));
+        }
+        if !machines.is_empty() {
+            self.by_machine.extend(machines.iter().map(|machine| (*machine, participant)));
+            self.further.insert(participant, machines);
+        }
     }
 
     /// The seats that this node may sign for, together with the other node that may.

@@ -193,10 +193,10 @@ impl Governance {
             || is_older && self.past.is_used(*base, *author, kind, slot)
     }
 
-    /// Free slots of `author` for operations and for batches under this base, at most so many of
-    /// each, from a place on that the node chooses. So an author who works on two unconnected nodes
-    /// seldom fills one slot twice, of which only one would stay (G11). A demonstration is on one
-    /// node only.
+    /// Free slots of `author` for operations and for batches under this base, at most so many of each.
+    ///
+    /// Each machine of the author starts at its own lane, so machines that are apart do not fill one slot twice (P5). A
+    /// machine that is not listed starts at a hash of its key. A demonstration is on one node only.
     pub fn free_slots_at(
         &self,
         node: &PublicKey,
@@ -209,8 +209,16 @@ impl Governance {
             true => 0,
             false => hash.as_bytes().first_chunk().map_or(0, |bytes| u32::from_be_bytes(*bytes)),
         };
-        let from = |kind, count| self.free_from(author, kind, base, chance).take(count).collect();
-        [from(Kind::Operation, operations), from(Kind::Batch, batches)]
+        let presence = self.presence(author).and_then(Statement::as_presence);
+        let list =
+            presence.filter(|_| !self.page.is_demonstration()).map(machines::MachineList::of);
+        let lane = list.and_then(|list| Some(list.get(&node.raw())?.lane));
+        let from = |kind, slots, count| {
+            let first = lane.map_or(chance, |lane| lane.first_slot(slots));
+            self.free_from(author, kind, base, first).take(count).collect()
+        };
+        let slots = self.page.parameters().open_operations_max;
+        [from(Kind::Operation, slots, operations), from(Kind::Batch, BATCH_SLOTS, batches)]
     }
 
     /// The free slots of this kind, counted round from a place on.

@@ -97,7 +97,7 @@ impl Shared {
         }
     }
 
-    /// Own nodes are the nodes that host a page which this node trusts or hosts. Any client can make a node fetch other pages.
+    /// Own nodes are the machines of the participants of a page which this node trusts or hosts. Any client can make a node fetch other pages.
     fn refresh_own_nodes(&self) {
         let mut pages = self.node.pages();
         let trusted: BTreeSet<Id> = self.node.anchors().into_values().collect();
@@ -107,7 +107,7 @@ impl Shared {
         });
         // A node without peers keeps this for minutes, which must not keep a removed page in memory.
         let seatings: Vec<_> = pages.iter().map(|page| page.seating().clone()).collect();
-        let is_own = move |key: &PublicKey| seatings.iter().any(|seating| seating.names(key));
+        let is_own = move |key: &PublicKey| seatings.iter().any(|seating| seating.includes(key));
         self.network().inspect(|network| network.set_own_nodes(Arc::new(is_own)));
     }
 

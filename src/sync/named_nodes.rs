@@ -44,7 +44,7 @@ struct PageNodes {
 
 impl PageNodes {
     fn names(&self, key: &PublicKey) -> bool {
-        self.seating.names(key) || self.keys.contains(key)
+        self.seating.includes(key) || self.keys.contains(key)
     }
 }
 

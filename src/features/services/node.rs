@@ -70,9 +70,9 @@ impl Table {
     }
 }
 
-/// Whether a participant names this node. The keys of a demonstration are public, and prove nothing.
+/// Whether this node is a participant's sealing node or further machine. The keys of a demonstration are public, and prove nothing.
 fn names(page: &Governance, node: &PublicKey) -> bool {
-    !page.page().is_demonstration() && page.is_named(node)
+    !page.page().is_demonstration() && page.seating().includes(node)
 }
 
 impl SharedServices {

@@ -4,12 +4,20 @@ use std::{cmp::Reverse, collections::BTreeMap};
 
 use crate::{governance::Governance, key::PublicKey, node::Node};
 
-/// Hosts of a page, those with the most power first.
+/// The further machines that count as hosts (choice: far more than a club has. Checking a key takes time).
+const FURTHER_HOSTS_MAX: usize = 64;
+
+/// Hosts of a page, those with the most power first. The further machines of participants come last.
 pub fn hosts(page: &Governance) -> Vec<PublicKey> {
     let mut power: BTreeMap<PublicKey, u64> = BTreeMap::new();
     for (participant, node) in page.hosted() {
         let of_seat = page.page().roster().power(&participant).unwrap_or_default();
         *power.entry(node).or_default() += u64::from(of_seat);
+    }
+    for machine in page.seating().further_machines().take(FURTHER_HOSTS_MAX) {
+        if let Ok(machine) = PublicKey::admit(machine) {
+            power.entry(machine).or_default();
+        }
     }
     let mut hosts: Vec<(PublicKey, u64)> = power.into_iter().collect();
     hosts.sort_by_key(|(host, power)| (Reverse(*power), *host));

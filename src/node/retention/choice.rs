@@ -53,7 +53,7 @@ impl Node {
         }
     }
 
-    /// Whether this node hosts a page: a seat names the node, and the user chose the page.
+    /// Whether this node hosts a page: a participant names or lists the node, and the user chose the page.
     pub(crate) fn is_hosted(&self, page: &Governance) -> bool {
         self.is_hosted_in(&self.state(), page)
     }
@@ -61,7 +61,7 @@ impl Node {
     /// [`Node::is_hosted`] while the node is locked.
     pub(super) fn is_hosted_in(&self, state: &State, page: &Governance) -> bool {
         let id = page.page().id();
-        page.is_named(&self.key())
+        page.seating().includes(&self.key())
             && match self.page_choice_in(state, &id) {
                 Choice::User => true,
                 // One participant can propose a link to any page.

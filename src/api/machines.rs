@@ -1,0 +1,86 @@
+//! A member's machines in one club, as plain data.
+
+use crate::{
+    control::request::Draft,
+    governance::machines::{Machine, MachineList},
+    id::Id,
+    key::PublicKey,
+    page::name::Name,
+};
+
+/// The name of a machine that was chosen for sealing before machines had names.
+pub(crate) const FIRST_MACHINE: &str = "first";
+/// The name of a sealing machine that was chosen by its key, and that may belong to another person.
+const SEALING_MACHINE: &str = "always-on";
+
+/// The machines of one member in one club.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct MemberMachines {
+    /// The club's name.
+    pub page: Name,
+    /// The club's page id.
+    pub page_id: Id,
+    /// The member.
+    pub member: PublicKey,
+    /// The machines, oldest first.
+    pub machines: Vec<MemberMachine>,
+}
+
+/// A machine that opens a club's services for a member.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct MemberMachine {
+    /// Its name, which all members can see.
+    pub name: String,
+    /// Its node key.
+    pub node: PublicKey,
+    /// Whether it is this machine.
+    pub is_this: bool,
+    /// Whether the member chose it for sealing.
+    pub seals: bool,
+    /// When it was added, in seconds since 1970 (UTC). `None`: it was only chosen for sealing.
+    pub added: Option<u64>,
+}
+
+impl MemberMachines {
+    /// The machines in a member's draft.
+    pub(crate) fn of(draft: &Draft, member: PublicKey) -> MemberMachines {
+        let mut machines = Vec::new();
+        if let Some(presence) = &draft.presence {
+            let list = MachineList::of(presence);
+            let listed = list
+                .machines
+                .iter()
+                .map(|Machine { node, name, added, .. }| (node, name.as_str(), Some(added / 1000)));
+            let name = if presence.has_stamps() { SEALING_MACHINE } else { FIRST_MACHINE };
+            let unlisted = presence.node.iter().filter(|node| list.get(node).is_none());
+            let all = listed.chain(unlisted.map(|node| (node, name, None)));
+            machines.extend(all.filter_map(|(node, name, added)| {
+                Some(MemberMachine {
+                    name: name.to_owned(),
+                    node: PublicKey::admit(*node).ok()?,
+                    is_this: draft.node == Some(*node),
+                    seals: presence.node.contains(node),
+                    added,
+                })
+            }));
+        }
+        MemberMachines { page: draft.name.clone(), page_id: draft.page, member, machines }
+    }
+
+    /// This machine, if it is one of them.
+    pub fn this_machine(&self) -> Option<&MemberMachine> {
+        self.machines.iter().find(|machine| machine.is_this)
+    }
+}
+
+/// A machine that a member has removed from a club.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct RemovedMachine {
+    /// The machine as it was.
+    pub machine: MemberMachine,
+    /// The member's remaining machines.
+    pub remaining: MemberMachines,
+}

@@ -1,0 +1,236 @@
+//! `djdns machines`: lists, adds and removes a member's machines.
+
+use clap::{Args, Subcommand};
+use serde::Serialize;
+
+use super::{
+    args::{self, Author},
+    context::Context,
+    output,
+};
+use crate::{
+    client::{
+        AddMachineOptions, ClientError, MemberMachine, MemberMachines, RemoveMachineOptions, Result,
+    },
+    control::{plain_text::clean, shell_word::typed_page},
+    governance::machines::is_same_name,
+    system,
+    text::machines as text,
+};
+
+/// List, add and remove your machines.
+///
+/// Each of your machines votes and opens the club's services. One machine makes changes final for you, and `djdns host`
+/// chooses it. To set up another machine, run `djdns join` there with your recovery code.
+#[derive(Args)]
+#[command(
+    after_help = "EXAMPLE\n  djdns machines\n  djdns machines add --name kitchen\n  djdns machines remove mac --lost"
+)]
+pub struct Machines {
+    #[command(subcommand)]
+    action: Option<Action>,
+    /// Only this club: its name, or the first digits of its id [default: all your clubs]
+    #[arg(value_name = "CLUB", value_parser = args::page)]
+    club: Option<String>,
+    #[command(flatten)]
+    author: Author,
+}
+
+#[derive(Subcommand)]
+enum Action {
+    /// Add this machine, or rename it.
+    ///
+    /// Your key has to be on this machine. No vote is needed.
+    #[command(after_help = "EXAMPLE\n  djdns machines add --name kitchen")]
+    Add {
+        /// Only this club [default: all your clubs]
+        #[arg(value_name = "CLUB", value_parser = args::page)]
+        club: Option<String>,
+        /// The machine's name, which is public [default: its previous name, or mac, linux-pc or windows-pc]
+        #[arg(long, value_name = "NAME")]
+        name: Option<String>,
+    },
+    /// Remove a machine, so that it no longer opens the club's services.
+    ///
+    /// This does not revoke your key. If the machine is lost or stolen, replace the key too.
+    #[command(after_help = "EXAMPLE\n  djdns machines remove mac --lost")]
+    Remove {
+        /// The machine, as `djdns machines` lists it
+        #[arg(value_name = "NAME")]
+        name: String,
+        /// Only this club [default: all your clubs]
+        #[arg(value_name = "CLUB", value_parser = args::page)]
+        club: Option<String>,
+        /// The machine is lost or stolen. If it makes changes final for you, this machine takes over immediately
+        #[arg(long)]
+        lost: bool,
+    },
+}
+
+/// The JSON output of all three commands is a list of these.
+#[derive(Serialize)]
+struct ClubJson<'a> {
+    page: String,
+    page_id: String,
+    participant: String,
+    machines: Vec<MachineJson<'a>>,
+}
+
+#[derive(Serialize)]
+struct MachineJson<'a> {
+    name: &'a str,
+    node: String,
+    this_machine: bool,
+    seals: bool,
+    added: Option<u64>,
+}
+
+impl Machines {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let club = match &self.action {
+            Some(Action::Add { club, .. } | Action::Remove { club, .. }) => club.clone(),
+            None => None,
+        };
+        let (club, key) = (club.or(self.club), self.author.key);
+        // The other actions merge when they sign.
+        if self.action.is_none()
+            && let Err(error) = context.merge_machines(true)
+        {
+            context.warn(format!("the settings of your machines are not merged yet\n{error}"));
+        }
+        let lists = context.machines(club.as_deref(), key.as_deref())?;
+        if lists.is_empty() && (club.is_some() || self.action.is_some()) {
+            let club = club.as_deref().unwrap_or("any club");
+            return Err(ClientError::not_found(format!(
+                "no key on this machine is a member of {club}\nIf you are a member on another machine, run `djdns join` with your recovery code"
+            )));
+        }
+        let lists = match self.action {
+            None if context.json => lists,
+            None => return output::print(&listing(&lists, context.details, system::now())),
+            Some(Action::Add { name, .. }) => add(context, &lists, name.as_deref())?,
+            Some(Action::Remove { name, lost, .. }) => remove(context, &lists, &name, lost)?,
+        };
+        if context.json {
+            output::print_json(&lists.iter().map(ClubJson::of).collect::<Vec<_>>())?;
+        }
+        Ok(())
+    }
+}
+
+impl<'a> ClubJson<'a> {
+    fn of(list: &'a MemberMachines) -> ClubJson<'a> {
+        let machine = |machine: &'a MemberMachine| MachineJson {
+            name: &machine.name,
+            node: machine.node.to_string(),
+            this_machine: machine.is_this,
+            seals: machine.seals,
+            added: machine.added,
+        };
+        ClubJson {
+            page: list.page.to_string(),
+            page_id: list.page_id.to_string(),
+            participant: list.member.to_string(),
+            machines: list.machines.iter().map(machine).collect(),
+        }
+    }
+}
+
+fn listing(lists: &[MemberMachines], details: bool, now: u64) -> String {
+    let mut lines = Vec::new();
+    for list in lists {
+        let club = typed_page(&list.page);
+        let has_several_keys =
+            lists.iter().filter(|other| other.page_id == list.page_id).count() > 1;
+        let member = if details || has_several_keys {
+            format!(", as {}", list.member)
+        } else {
+            String::new()
+        };
+        lines.push(format!("your machines in {club}{member}:"));
+        let label = |machine: &MemberMachine| {
+            format!("{}{}", machine.name, if machine.is_this { " (this machine)" } else { "" })
+        };
+        let width =
+            list.machines.iter().map(|machine| label(machine).chars().count()).max().unwrap_or(0);
+        for machine in &list.machines {
+            lines.push(format!("  {:width$}  {}", label(machine), text::about(machine, now)));
+            lines.extend(details.then(|| format!("    {}", machine.node)));
+        }
+        if list.this_machine().is_none() {
+            lines.push(format!("this machine is not listed. To open the club's services here, run `djdns machines add {club}`"));
+        }
+    }
+    if lists.is_empty() {
+        lines.push("no key on this machine is a member of any club".to_owned());
+    }
+    lines.join("\n") + "\n"
+}
+
+fn add(
+    context: &mut Context,
+    lists: &[MemberMachines],
+    name: Option<&str>,
+) -> Result<Vec<MemberMachines>> {
+    let mut changed = Vec::new();
+    for list in lists {
+        let options =
+            AddMachineOptions { key: Some(list.member.to_string()), name: name.map(str::to_owned) };
+        let list = context.add_this_machine(&list.page_id.to_string(), &options)?;
+        say(context, &text::added(&list))?;
+        changed.push(list);
+    }
+    Ok(changed)
+}
+
+fn remove(
+    context: &mut Context,
+    lists: &[MemberMachines],
+    name: &str,
+    is_lost: bool,
+) -> Result<Vec<MemberMachines>> {
+    let all = || lists.iter().flat_map(|list| &list.machines);
+    let mut named = all().filter(|machine| is_same_name(&machine.name, name.trim()));
+    let Some(node) = named.next().map(|machine| machine.node) else {
+        return Err(ClientError::not_found(format!(
+            "you have no machine called `{}`\n`djdns machines` lists your machines",
+            clean(name)
+        )));
+    };
+    if named.any(|machine| machine.node != node) {
+        return Err(ClientError::invalid(format!(
+            "several of your machines are called {name}\nAdd the name of the club to the command"
+        )));
+    }
+    let mut changed = Vec::new();
+    for list in lists.iter().filter(|list| list.machines.iter().any(|machine| machine.node == node))
+    {
+        let options = RemoveMachineOptions { key: Some(list.member.to_string()), is_lost };
+        let removal = context.remove_machine(&list.page_id.to_string(), node, &options)?;
+        say(context, &text::removed(&removal, is_lost))?;
+        changed.push(removal.remaining);
+    }
+    say(context, text::KEY_STAYS)?;
+    let advice = if is_lost {
+        "To prevent that, replace your key"
+    } else {
+        "If it is lost or stolen, replace your key"
+    };
+    say(context, &format!("{advice}: `djdns key replace`"))?;
+    Ok(changed)
+}
+
+/// Prints a result, unless the output is JSON.
+fn say(context: &Context, sentence: &str) -> Result<()> {
+    if context.json { Ok(()) } else { output::print(&format!("{sentence}\n")) }
+}
+
+/// Merges the settings of the user's machines after a command, or says that this needs the passphrase.
+pub(super) fn merge(context: &mut Context) {
+    for page in context.merge_machines_silently() {
+        context.hint(format!(
+            "{}\nRun `djdns machines` to keep the changes of both",
+            text::unmerged(&page)
+        ));
+    }
+}

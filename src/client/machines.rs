@@ -1,0 +1,250 @@
+//! A member's machines: lists, adds and removes them (G6).
+
+use super::{
+    Client, ClientError, MemberMachines, RemovedMachine, Result, dht_entry, participant,
+    presence::{name_node, update_node},
+    signing,
+};
+use crate::{
+    api::machines::FIRST_MACHINE,
+    control::{plain_text::clean, request::Draft, shell_word::typed_page},
+    governance::{
+        machines::{Lane, MACHINES_MAX, Machine, MachineList, is_same_name},
+        presence::{Presence, is_name},
+    },
+    key::{PublicKey, RawKey},
+    limits::PERSON_NAME_CHARS_MAX,
+    os::platform::Platform,
+    text::shortened,
+};
+
+/// Options of [`Client::add_this_machine`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct AddMachineOptions {
+    /// The signing key. Default: the user's only key that is a member.
+    pub key: Option<String>,
+    /// The machine's name, which all members can see. Default: its previous name, or the kind of its operating system.
+    pub name: Option<String>,
+}
+
+/// Options of [`Client::remove_machine`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct RemoveMachineOptions {
+    /// The signing key. Default: the user's only key that is a member.
+    pub key: Option<String>,
+    /// The machine is gone for good. If it seals, this machine takes over immediately, and not after the next seal.
+    pub is_lost: bool,
+}
+
+impl Client {
+    /// The user's machines in one club, or in all clubs of the user. There is one list for each key that is a member.
+    ///
+    /// # Errors
+    /// If the page is not here, or the keys cannot be read.
+    pub fn machines(
+        &mut self,
+        page: Option<&str>,
+        key: Option<&str>,
+    ) -> Result<Vec<MemberMachines>> {
+        let members = match key {
+            Some(_) => vec![signing::identity(self, key)?],
+            None => self.keys()?.into_iter().map(|identity| identity.key).collect(),
+        };
+        let mut lists = Vec::new();
+        for member in members {
+            let pages = match page {
+                Some(page) => vec![page.to_owned()],
+                None => self.clubs_of(&member)?.iter().map(ToString::to_string).collect(),
+            };
+            for page in pages {
+                let draft = signing::drafted(self, &page, &member, Vec::new(), 0)?;
+                lists.extend(draft.takes_part.then(|| MemberMachines::of(&draft, member)));
+            }
+        }
+        Ok(lists)
+    }
+
+    /// Lists this machine as one of the member's machines, or renames it. It then opens the club's services and gets requests
+    /// to join. The sealing stays where it is, and no vote is needed.
+    ///
+    /// A new machine that replaces a machine which is gone for good calls [`Client::remove_machine`] with `is_lost` for the old
+    /// machine next; [`Client::machines`] lists the candidates. If the old machine is the sealing machine, [`Client::host`] with
+    /// `old_node_lost` does all of that in one step: it lists this machine, takes over the sealing, and removes the old machine.
+    ///
+    /// # Errors
+    /// [`ClientError::NotParticipant`], if the name is invalid or taken, or if the member has five machines.
+    pub fn add_this_machine(
+        &mut self,
+        page: &str,
+        options: &AddMachineOptions,
+    ) -> Result<MemberMachines> {
+        let name = options.name.as_deref().map(machine_name).transpose()?;
+        let key = participant::signer(self, page, options.key.as_deref())?;
+        update_node(self, page, &key, &mut |draft, presence| {
+            let node = own_node(draft)?;
+            // Version 0.3 lists no machine. Its sealing machine must stay the member's when the sealing moves.
+            if let Some(old) = draft.presence.as_ref().filter(|old| !old.has_stamps())
+                && let Some(first) = old.node.first()
+            {
+                list_machine(draft, presence, first, FIRST_MACHINE, old.sequence);
+            }
+            let stamp = presence.sequence;
+            if !list_machine(draft, presence, &node, default_name(), stamp) {
+                return Err(ClientError::refused(format!(
+                    "you have {MACHINES_MAX} machines in {}, which is the limit\nRemove a machine that you no longer use",
+                    typed_page(&draft.name)
+                )));
+            }
+            name.map_or(Ok(()), |name| rename(presence, &node, name))
+        })?;
+        let list = self.machines_of(page, key.public())?;
+        dht_entry::permit(self, Some(list.page_id), false);
+        Ok(list)
+    }
+
+    /// Removes one of the member's machines. If that machine seals, this machine takes over.
+    ///
+    /// This revokes no key: the identity key on the removed machine still votes, and can add the machine again.
+    ///
+    /// # Errors
+    /// [`ClientError::NotParticipant`], if the member has no such machine, or if it is this machine and it seals.
+    pub fn remove_machine(
+        &mut self,
+        page: &str,
+        node: PublicKey,
+        options: &RemoveMachineOptions,
+    ) -> Result<RemovedMachine> {
+        let key = participant::signer(self, page, options.key.as_deref())?;
+        let mut removed = None;
+        update_node(self, page, &key, &mut |draft, presence| {
+            let club = typed_page(&draft.name);
+            let merged = Draft { presence: Some(presence.clone()), ..draft.clone() };
+            let machines =
+                [draft, &merged].map(|draft| MemberMachines::of(draft, key.public()).machines);
+            let machine = machines.into_iter().flatten().find(|machine| machine.node == node);
+            let mut machine = machine.ok_or_else(|| {
+                ClientError::not_found(format!("that is not one of your machines in {club}"))
+            })?;
+            machine.seals = presence.node.contains(&node.raw());
+            if machine.is_this && options.is_lost {
+                return Err(ClientError::refused(format!(
+                    "{} is this machine, so it is not lost",
+                    machine.name
+                )));
+            }
+            if machine.is_this && machine.seals {
+                return Err(ClientError::refused(format!(
+                    "this machine makes changes of {club} final for you, so it cannot remove itself\n\
+                     Remove it on another of your machines, which then takes over"
+                )));
+            }
+            if machine.seals {
+                list_this_machine(draft, presence);
+                let own = own_node(draft)?;
+                let has_signed =
+                    [draft.sealed_node, draft.unsealed_node].contains(&Some(node.raw()));
+                name_node(draft, presence, own, options.is_lost && has_signed)
+                    .map_err(ClientError::refused)?;
+            }
+            unlist_machine(presence, &node.raw());
+            removed = Some(machine);
+            Ok(())
+        })?;
+        let machine = removed.ok_or(ClientError::UnexpectedResponse)?;
+        Ok(RemovedMachine { machine, remaining: self.machines_of(page, key.public())? })
+    }
+
+    fn machines_of(&mut self, page: &str, member: PublicKey) -> Result<MemberMachines> {
+        Ok(MemberMachines::of(&signing::drafted(self, page, &member, Vec::new(), 0)?, member))
+    }
+}
+
+/// The key of this node.
+pub(super) fn own_node(draft: &Draft) -> Result<RawKey> {
+    draft.node.ok_or_else(|| {
+        ClientError::refused("this node has no usable key, so it cannot seal. See `djdns status`")
+    })
+}
+
+/// Lists this machine, if the list has room. A demonstration key is public, and has no machines of its own.
+pub(super) fn list_this_machine(draft: &Draft, presence: &mut Presence) {
+    let is_demonstration =
+        PublicKey::admit(presence.participant).is_ok_and(|key| signing::is_demonstration(&key));
+    if let Some(node) = draft.node.as_ref().filter(|_| !is_demonstration) {
+        let stamp = presence.sequence;
+        list_machine(draft, presence, node, default_name(), stamp);
+    }
+}
+
+/// Lists a machine that is not listed yet. Returns `false` if the list is full.
+fn list_machine(
+    draft: &Draft,
+    presence: &mut Presence,
+    node: &RawKey,
+    name: &str,
+    stamp: u64,
+) -> bool {
+    let mut list = MachineList::of(presence);
+    if list.get(node).is_some() {
+        return true;
+    }
+    let mut lane = Lane::derived(&draft.page, &presence.participant, node);
+    // The sealing machine has been using its derived lane.
+    if !presence.node.contains(node) {
+        let others = list.machines.iter().map(|machine| &machine.node).chain(&presence.node);
+        let taken: Vec<Lane> = others.map(|other| Lane::of(&draft.page, presence, other)).collect();
+        lane = lane.between(&taken);
+    }
+    let has_room = list.insert(Machine {
+        node: *node,
+        lane,
+        added: stamp,
+        named: stamp,
+        name: name.to_owned(),
+    });
+    list.write(presence);
+    has_room
+}
+
+/// Removes a machine for good.
+pub(super) fn unlist_machine(presence: &mut Presence, node: &RawKey) {
+    let mut list = MachineList::of(presence);
+    list.remove(node, presence.sequence);
+    list.write(presence);
+}
+
+fn rename(presence: &mut Presence, node: &RawKey, name: &str) -> Result<()> {
+    let mut list = MachineList::of(presence);
+    for machine in &mut list.machines {
+        if machine.node == *node {
+            (machine.name, machine.named) = (name.to_owned(), presence.sequence);
+        } else if is_same_name(&machine.name, name) {
+            return Err(ClientError::refused(format!(
+                "another of your machines is called {}\nChoose another name",
+                machine.name
+            )));
+        }
+    }
+    list.write(presence);
+    Ok(())
+}
+
+/// The host name is not used, because anyone who has the page can read the names of machines.
+fn default_name() -> &'static str {
+    match Platform::CURRENT {
+        Platform::Linux => "linux-pc",
+        Platform::MacOs => "mac",
+        Platform::Windows => "windows-pc",
+    }
+}
+
+fn machine_name(text: &str) -> Result<&str> {
+    Some(text.trim()).filter(|name| is_name(name)).ok_or_else(|| {
+        ClientError::invalid(format!(
+            "`{}` cannot be a machine's name\nUse up to {PERSON_NAME_CHARS_MAX} letters, digits, spaces and . _ - '",
+            shortened(clean(text), PERSON_NAME_CHARS_MAX)
+        ))
+    })
+}

@@ -1,0 +1,181 @@
+//! Restores the changes of a presence that another machine of the same key has replaced without knowing them (G6).
+//!
+//! Only the newest presence counts, and only the user's key can sign a merged presence. So the file `presences` in the key
+//! directory has the settings that this machine knows, for each page and key. It is a cache of signed statements: without the
+//! file, the newest presence stays as it is.
+
+use std::{fs, io::Read, path::PathBuf, process, sync::Mutex};
+
+use serde::{Deserialize, Serialize};
+
+use super::{drop_gone, name_node, update_node};
+use crate::{
+    client::{Client, Result, keys::ring::Keyring, signing},
+    control::request::Draft,
+    governance::{machines::MachineList, presence::Presence},
+    id::Id,
+    key::{PublicKey, RawKey},
+    mutex::lock,
+    os::file_system,
+    page::name::Name,
+};
+
+/// The most presences that are remembered (choice: people are in a few clubs).
+const ROWS_MAX: usize = 32;
+/// More than the longest presence with its page and node.
+const ROW_BYTES_MAX: u64 = 8192;
+
+/// Held while the file is changed. The console uses it from several threads.
+static FILE: Mutex<()> = Mutex::new(());
+
+/// The settings of a participant, as one node knows them.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+struct Row {
+    page: Id,
+    node: Option<RawKey>,
+    presence: Presence,
+}
+
+impl Row {
+    fn is_about(&self, draft: &Draft, presence: &Presence) -> bool {
+        (self.page, self.node, self.presence.participant)
+            == (draft.page, draft.node, presence.participant)
+    }
+}
+
+impl Client {
+    /// Signs the user's settings again where another machine of the user has replaced them without knowing them: the list of
+    /// machines, the sealing node, the name and the lent vote.
+    ///
+    /// Without `may_ask`, no passphrase is requested. Returns the pages that are left for that reason.
+    ///
+    /// # Errors
+    /// If a key cannot be read, or the node refuses the merged settings.
+    pub fn merge_machines(&mut self, may_ask: bool) -> Result<Vec<Name>> {
+        let mut locked = Vec::new();
+        for row in self.known_presences() {
+            let Ok(member) = PublicKey::admit(row.presence.participant) else { continue };
+            let page = row.page.to_string();
+            // The page may have been forgotten, or belong to another data directory.
+            let Ok(draft) = signing::drafted(self, &page, &member, Vec::new(), 0) else { continue };
+            let Some(newest) = &draft.presence else { continue };
+            if !draft.takes_part || !row.is_about(&draft, newest) {
+                continue;
+            }
+            if self.merged_presence(&draft, newest)?.has_same_settings(newest) {
+                self.remember_presence(&draft, newest);
+                continue;
+            }
+            let Some(stored) = Keyring::open(self)?.of(&member)? else { continue };
+            if stored.file.secret().is_none() && !may_ask {
+                locked.push(draft.name);
+                continue;
+            }
+            let key = signing::signer(self, Some(&stored.name))?;
+            update_node(self, &page, &key, &mut |_, _| Ok(()))?;
+        }
+        Ok(locked)
+    }
+
+    /// [`Client::merge_machines`] beside another action: only with a running daemon, without a question, and without an error.
+    pub(crate) fn merge_machines_silently(&mut self) -> Vec<Name> {
+        if self.known_presences().is_empty() || !self.daemon_runs().unwrap_or(false) {
+            return Vec::new();
+        }
+        self.merge_machines(false).unwrap_or_else(|error| {
+            tracing::debug!(%error, "the settings of the user's machines cannot be merged yet");
+            Vec::new()
+        })
+    }
+
+    /// The newest presence with all changes of this machine that can be signed now.
+    pub(super) fn merged_presence(&mut self, draft: &Draft, newest: &Presence) -> Result<Presence> {
+        let rows = self.known_presences();
+        let known = rows.iter().find(|row| row.is_about(draft, newest));
+        let mut merged = merge(known.map(|row| &row.presence), newest);
+        keep_one_voter(draft, newest, &mut merged);
+        if merged.away != newest.away {
+            let mut gone = Vec::new();
+            for (delegate, _) in &merged.away {
+                let Ok(key) = PublicKey::admit(*delegate) else { continue };
+                if !signing::drafted(self, &draft.page.to_string(), &key, Vec::new(), 0)?.takes_part
+                {
+                    gone.push(*delegate);
+                }
+            }
+            drop_gone(&mut merged, &gone);
+        }
+        Ok(merged)
+    }
+
+    /// Adds the newest presence to what this machine knows.
+    pub(super) fn remember_presence(&self, draft: &Draft, newest: &Presence) {
+        let _file = lock(&FILE);
+        let mut rows = self.known_presences();
+        let at = rows.iter().position(|row| row.is_about(draft, newest));
+        let known = at.map(|at| rows.remove(at).presence);
+        // A node that is behind gets the known presence from its peers.
+        if known.as_ref().is_some_and(|known| known.sequence > newest.sequence) {
+            return;
+        }
+        let presence = merge(known.as_ref(), newest);
+        if known.as_ref() == Some(&presence) {
+            return;
+        }
+        rows.insert(0, Row { page: draft.page, node: draft.node, presence });
+        rows.truncate(ROWS_MAX);
+        let (Some(path), Ok(bytes)) = (self.presences_path(), rmp_serde::to_vec(&rows)) else {
+            return;
+        };
+        let new = path.with_extension(format!("{}.new", process::id()));
+        if let Err(error) = fs::write(&new, bytes).and_then(|()| file_system::rename(&new, &path)) {
+            tracing::debug!(%error, "{} cannot be written", path.display());
+            let _ = fs::remove_file(new);
+        }
+    }
+
+    fn presences_path(&self) -> Option<PathBuf> {
+        Some(self.key_dir().ok()?.join("presences"))
+    }
+
+    /// The rows of the file, newest first. A damaged file has none.
+    fn known_presences(&self) -> Vec<Row> {
+        let mut bytes = Vec::new();
+        if let Some(Ok(file)) = self.presences_path().map(fs::File::open) {
+            let _ = file.take(ROWS_MAX as u64 * ROW_BYTES_MAX).read_to_end(&mut bytes);
+        }
+        let mut rows: Vec<Row> = rmp_serde::from_slice(&bytes).unwrap_or_default();
+        rows.retain(|row| row.presence.check().is_ok());
+        rows
+    }
+}
+
+/// Merges the known presence into the newest. A participant that has joined again starts afresh.
+fn merge(known: Option<&Presence>, newest: &Presence) -> Presence {
+    let known = known
+        .filter(|known| known.sequence <= newest.sequence && known.joined_by == newest.joined_by);
+    known.map_or_else(|| newest.clone(), |known| newest.merged_with(known))
+}
+
+/// Postpones a merged change of the sealing node while two nodes might vote for the participant (S2).
+fn keep_one_voter(draft: &Draft, newest: &Presence, merged: &mut Presence) {
+    if merged.node == newest.node {
+        return;
+    }
+    let voters = [draft.sealed_node, draft.unsealed_node];
+    let is_safe = match merged.node.first().copied() {
+        None => voters.contains(&None),
+        Some(node) => {
+            let list = MachineList::of(merged);
+            let mut replaced = voters.into_iter().flatten().filter(|old| *old != node).peekable();
+            // The user has called only the removed machines lost.
+            let is_lost = merged.replaces_lost_node()
+                && replaced.peek().is_some()
+                && replaced.all(|old| list.is_removed(&old));
+            name_node(draft, merged, node, is_lost).is_ok()
+        }
+    };
+    if !is_safe {
+        merged.take_sealing(newest);
+    }
+}

@@ -1,0 +1,344 @@
+//! A participant's machines, as text entries of its presence, and the merge of two presences (G6).
+//!
+//! Nodes treat these entries like any other text, so they change neither which presence is valid nor which presence counts.
+//! A *stamp* is the sequence of the presence that made a change.
+
+use std::collections::BTreeMap;
+
+use super::{presence::Presence, speakers::OLD_NODE_LOST};
+use crate::{id::Id, key::RawKey, limits::PRESENCE_BEACONS_MAX};
+
+/// The machines of one participant: a presence also needs entries for the name, the stamps and `old-node-lost`.
+pub(crate) const MACHINES_MAX: usize = PRESENCE_BEACONS_MAX - 3;
+/// The removals that a presence lists: as many as fit into one entry.
+const REMOVALS_MAX: usize = 8;
+/// The distance between two sequences of one machine (choice: sequences are milliseconds, and a vote takes about as long).
+pub(crate) const SEQUENCE_STEP: u64 = 64;
+
+const MACHINE_ENTRY: &str = "machine:";
+const STAMPS_ENTRY: &str = "changed:";
+
+/// A machine's position on a circle of 65536 points. It selects the machine's slots (P5) and sequences (G11).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Lane(u16);
+
+impl Lane {
+    /// The lane of a machine that is not listed. Of 256 slots, it starts at the same slot as version 0.3.
+    pub fn derived(page: &Id, participant: &RawKey, node: &RawKey) -> Lane {
+        let hash = Id::hash(&[&node.0, &participant.0, page.as_bytes()]);
+        Lane(u16::from_le_bytes([hash.as_bytes()[2], hash.as_bytes()[3]]))
+    }
+
+    /// The lane of a machine that signs on top of this presence.
+    pub fn of(page: &Id, presence: &Presence, node: &RawKey) -> Lane {
+        let listed = MachineList::of(presence).get(node).map(|machine| machine.lane);
+        listed.unwrap_or_else(|| Lane::derived(page, &presence.participant, node))
+    }
+
+    /// The first of `count` slots that the machine tries.
+    pub fn first_slot(self, count: u32) -> u32 {
+        ((u64::from(self.0) * u64::from(count)) >> u16::BITS) as u32
+    }
+
+    /// The machine's smallest sequence that is at least `least`.
+    pub fn sequence(self, least: u64) -> u64 {
+        let ahead = (self.residue() + SEQUENCE_STEP - least % SEQUENCE_STEP) % SEQUENCE_STEP;
+        least.saturating_add(ahead)
+    }
+
+    fn residue(self) -> u64 {
+        (u64::from(self.0) * SEQUENCE_STEP) >> u16::BITS
+    }
+
+    /// A lane in the middle quarter of the widest gap between the taken lanes. This lane selects the point there, so that
+    /// machines which are added without knowing each other get different lanes.
+    pub fn between(self, taken: &[Lane]) -> Lane {
+        let gap_after = |lane: &Lane| {
+            let distances = taken.iter().map(|next| next.0.wrapping_sub(lane.0));
+            (distances.filter(|distance| *distance > 0).min().unwrap_or(u16::MAX), lane.0)
+        };
+        let Some((gap, start)) = taken.iter().map(gap_after).max() else { return self };
+        Lane(start.wrapping_add(gap / 8 * 3 + self.0 % (gap / 4 + 1)))
+    }
+}
+
+/// A machine that a presence lists.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Machine {
+    pub node: RawKey,
+    pub lane: Lane,
+    /// The stamps of its addition and of its name.
+    pub added: u64,
+    pub named: u64,
+    pub name: String,
+}
+
+impl Machine {
+    fn parse(entry: &str) -> Option<Machine> {
+        let mut words = entry.strip_prefix(MACHINE_ENTRY)?.splitn(5, ' ');
+        Some(Machine {
+            node: RawKey(*Id::from_hex(words.next()?)?.as_bytes()),
+            lane: Lane(words.next()?.parse().ok()?),
+            added: words.next()?.parse().ok()?,
+            named: words.next()?.parse().ok()?,
+            name: words.next().filter(|name| super::presence::is_name(name))?.to_owned(),
+        })
+    }
+
+    fn entry(&self) -> String {
+        let Machine { node, lane, added, named, name } = self;
+        format!("{MACHINE_ENTRY}{} {} {added} {named} {name}", Id::from_bytes(node.0), lane.0)
+    }
+}
+
+/// When the parts of a presence were last changed.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct Stamps {
+    sealing: u64,
+    name: u64,
+    lending: u64,
+    /// The newest removal that is no longer listed.
+    forgotten: u64,
+    /// By the first 8 octets of the removed node's key.
+    removals: BTreeMap<u64, u64>,
+}
+
+impl Stamps {
+    fn parse(entry: &str) -> Option<Stamps> {
+        let mut words = entry.strip_prefix(STAMPS_ENTRY)?.split(' ');
+        let mut stamp = || words.next()?.parse::<u64>().ok();
+        let (sealing, name, lending, forgotten) = (stamp()?, stamp()?, stamp()?, stamp()?);
+        let removal = |word: &str| {
+            let (node, stamp) = word.split_once('=')?;
+            Some((u64::from_str_radix(node, 16).ok()?, stamp.parse().ok()?))
+        };
+        Some(Stamps {
+            sealing,
+            name,
+            lending,
+            forgotten,
+            removals: words.filter_map(removal).collect(),
+        })
+    }
+
+    fn entry(&self) -> String {
+        let Stamps { sealing, name, lending, forgotten, removals } = self;
+        let mut words = vec![format!("{STAMPS_ENTRY}{sealing} {name} {lending} {forgotten}")];
+        words.extend(removals.iter().map(|(node, stamp)| format!("{node:016x}={stamp}")));
+        words.join(" ")
+    }
+
+    fn removal(&self, node: &RawKey) -> Option<u64> {
+        self.removals.get(&key_prefix(node)).copied()
+    }
+
+    fn add_removal(&mut self, prefix: u64, stamp: u64) {
+        let newest = self.removals.entry(prefix).or_default();
+        *newest = stamp.max(*newest);
+    }
+}
+
+fn key_prefix(node: &RawKey) -> u64 {
+    node.0.first_chunk().map_or(0, |octets| u64::from_be_bytes(*octets))
+}
+
+/// The machines and stamps of a presence.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct MachineList {
+    /// Oldest first.
+    pub machines: Vec<Machine>,
+    stamps: Stamps,
+}
+
+impl MachineList {
+    /// Reads the entries of a presence. Without stamps, the presence itself has changed every part.
+    pub fn of(presence: &Presence) -> MachineList {
+        let entries = || presence.beacons.iter().map(String::as_str);
+        let all = presence.sequence;
+        let unstamped = Stamps { sealing: all, name: all, lending: all, ..Stamps::default() };
+        MachineList {
+            machines: entries().filter_map(Machine::parse).take(MACHINES_MAX).collect(),
+            stamps: entries().find_map(Stamps::parse).unwrap_or(unstamped),
+        }
+    }
+
+    /// Replaces the entries of a presence with this list.
+    pub fn write(mut self, presence: &mut Presence) {
+        let Stamps { removals, forgotten, .. } = &mut self.stamps;
+        while removals.len() > REMOVALS_MAX
+            && let Some((stamp, prefix)) = removals.iter().map(|(node, at)| (*at, *node)).min()
+        {
+            removals.remove(&prefix);
+            *forgotten = stamp.max(*forgotten);
+        }
+        self.machines.sort_by_key(|machine| (machine.added, machine.node));
+        let entries = &mut presence.beacons;
+        entries
+            .retain(|entry| !entry.starts_with(MACHINE_ENTRY) && !entry.starts_with(STAMPS_ENTRY));
+        entries.push(self.stamps.entry());
+        entries.extend(self.machines.iter().map(Machine::entry));
+        // Other software may have filled the presence. Naming a sealing node must not fail for that.
+        entries.truncate(PRESENCE_BEACONS_MAX);
+    }
+
+    pub fn get(&self, node: &RawKey) -> Option<&Machine> {
+        self.machines.iter().find(|machine| machine.node == *node)
+    }
+
+    /// Whether a node was removed, and not added again.
+    pub fn is_removed(&self, node: &RawKey) -> bool {
+        self.stamps.removal(node).is_some() && self.get(node).is_none()
+    }
+
+    /// Adds a machine, with another lane or a numbered name if a listed machine has the same. Returns `false` if the list is full.
+    pub fn insert(&mut self, mut machine: Machine) -> bool {
+        if self.machines.len() >= MACHINES_MAX {
+            return false;
+        }
+        let lanes: Vec<Lane> = self.machines.iter().map(|other| other.lane).collect();
+        if lanes.iter().any(|lane| lane.residue() == machine.lane.residue()) {
+            machine.lane = machine.lane.between(&lanes);
+        }
+        // The number has to fit into the longest name.
+        let stem: String =
+            machine.name.chars().take(crate::limits::PERSON_NAME_CHARS_MAX - 2).collect();
+        let mut number = 1;
+        while self.machines.iter().any(|other| is_same_name(&other.name, &machine.name)) {
+            number += 1;
+            machine.name = format!("{stem}-{number}");
+        }
+        self.machines.push(machine);
+        true
+    }
+
+    /// Removes a node, which need not be listed. No merge brings it back, unless it is added after `stamp`.
+    pub fn remove(&mut self, node: &RawKey, stamp: u64) {
+        self.machines.retain(|machine| machine.node != *node);
+        self.stamps.add_removal(key_prefix(node), stamp);
+    }
+
+    /// The machines of both lists that neither has removed, and the newer stamps.
+    fn union(&self, newer: &MachineList) -> MachineList {
+        let (one, other) = (&self.stamps, &newer.stamps);
+        let mut stamps = Stamps {
+            sealing: one.sealing.max(other.sealing),
+            name: one.name.max(other.name),
+            lending: one.lending.max(other.lending),
+            forgotten: one.forgotten.max(other.forgotten),
+            removals: one.removals.clone(),
+        };
+        other.removals.iter().for_each(|(prefix, stamp)| stamps.add_removal(*prefix, *stamp));
+        let mut machines: BTreeMap<RawKey, Machine> = BTreeMap::new();
+        for (list, opposite) in [(self, newer), (newer, self)] {
+            for machine in &list.machines {
+                let is_removed =
+                    stamps.removal(&machine.node).is_some_and(|at| at >= machine.added);
+                let may_be_forgotten = machine.added < opposite.stamps.forgotten
+                    && opposite.get(&machine.node).is_none();
+                let is_renamed =
+                    machines.get(&machine.node).is_some_and(|other| other.named > machine.named);
+                if !is_removed && !may_be_forgotten && !is_renamed {
+                    machines.insert(machine.node, machine.clone());
+                }
+            }
+        }
+        let mut machines: Vec<Machine> = machines.into_values().collect();
+        machines.sort_by_key(|machine| machine.added);
+        let mut union = MachineList { machines: Vec::new(), stamps };
+        for machine in machines {
+            union.insert(machine);
+        }
+        union
+    }
+}
+
+/// Whether two names of machines differ at most in case.
+pub(crate) fn is_same_name(one: &str, other: &str) -> bool {
+    one.to_lowercase() == other.to_lowercase()
+}
+
+impl Presence {
+    /// The listed machines other than the sealing node.
+    pub(crate) fn further_machines(&self) -> Vec<RawKey> {
+        let listed = self.beacons.iter().filter_map(|entry| Machine::parse(entry));
+        let nodes = listed.take(MACHINES_MAX).map(|machine| machine.node);
+        nodes.filter(|node| !self.node.contains(node)).collect()
+    }
+
+    /// Whether the presence was signed by a version that lists machines.
+    pub(crate) fn has_stamps(&self) -> bool {
+        self.beacons.iter().any(|entry| entry.starts_with(STAMPS_ENTRY))
+    }
+
+    /// Stamps the parts in which this presence differs from the presence that it was made from.
+    pub(crate) fn stamp_changes(&mut self, before: &Presence) {
+        let mut list = MachineList::of(self);
+        let Stamps { sealing, name, lending, .. } = &mut list.stamps;
+        for (stamp, is_same) in [sealing, name, lending].into_iter().zip(self.same_parts(before)) {
+            if !is_same {
+                *stamp = self.sequence;
+            }
+        }
+        list.write(self);
+    }
+
+    /// Whether two presences differ at most in their sequences and stamps.
+    pub(crate) fn has_same_settings(&self, other: &Presence) -> bool {
+        self.same_parts(other) == [true; 3]
+            && MachineList::of(self).machines == MachineList::of(other).machines
+    }
+
+    /// Whether the sealing node, the name and the lending are the same.
+    fn same_parts(&self, other: &Presence) -> [bool; 3] {
+        [
+            self.node == other.node,
+            self.chosen_name() == other.chosen_name(),
+            (&self.away, self.until) == (&other.away, other.until),
+        ]
+    }
+
+    /// The name as [`Presence::set_name`] takes it.
+    fn chosen_name(&self) -> Option<&str> {
+        self.has_chosen_name().then(|| self.name().unwrap_or_default())
+    }
+
+    /// Takes the sealing node of another presence, with its stamp.
+    pub(crate) fn take_sealing(&mut self, from: &Presence) {
+        self.node.clone_from(&from.node);
+        self.beacons.retain(|entry| entry != OLD_NODE_LOST);
+        self.beacons.extend(from.replaces_lost_node().then(|| OLD_NODE_LOST.to_owned()));
+        let mut list = MachineList::of(self);
+        list.stamps.sealing = MachineList::of(from).stamps.sealing;
+        list.write(self);
+    }
+
+    /// This presence with the changes of an older presence that its signer did not know.
+    ///
+    /// In each part the later change wins, but a removal wins over everything that the removed machine did meanwhile.
+    pub(crate) fn merged_with(&self, older: &Presence) -> Presence {
+        let (old, new) = (MachineList::of(older), MachineList::of(self));
+        let mut union = old.union(&new);
+        let names_removed = |presence: &Presence, list: &MachineList| {
+            presence.node.iter().any(|node| {
+                union.is_removed(node) && union.stamps.removal(node) > list.stamps.removal(node)
+            })
+        };
+        let (is_old_removed, is_new_removed) =
+            (names_removed(older, &old), names_removed(self, &new));
+        let mut merged = self.clone();
+        if is_new_removed && !is_old_removed {
+            merged.take_sealing(older);
+            union.stamps.sealing = union.stamps.sealing.saturating_add(1);
+        } else if is_old_removed == is_new_removed && old.stamps.sealing > new.stamps.sealing {
+            merged.take_sealing(older);
+        }
+        if old.stamps.name > new.stamps.name {
+            merged.set_name(older.chosen_name());
+        }
+        if old.stamps.lending > new.stamps.lending {
+            (merged.away, merged.until) = (older.away.clone(), older.until);
+        }
+        union.write(&mut merged);
+        merged
+    }
+}

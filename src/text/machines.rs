@@ -1,0 +1,57 @@
+//! Sentences about a member's machines.
+
+use crate::{
+    api::machines::{MemberMachine, MemberMachines, RemovedMachine},
+    control::shell_word::typed_page,
+    page::name::Name,
+    time,
+};
+
+/// What a removal does not do.
+pub const KEY_STAYS: &str =
+    "Your key is not revoked: anyone who has that machine can still vote as you";
+
+/// The role and the age of a machine, as in "makes changes final for you, added 3 days ago".
+pub fn about(machine: &MemberMachine, now: u64) -> String {
+    let role =
+        if machine.seals { "makes changes final for you" } else { "votes and opens services" };
+    match machine.added {
+        Some(added) => format!("{role}, added {} ago", time::lasted(now.saturating_sub(added))),
+        None => role.to_owned(),
+    }
+}
+
+/// The result of adding this machine.
+pub fn added(list: &MemberMachines) -> String {
+    let name = list.this_machine().map_or("", |machine| &machine.name);
+    let role = match list.machines.iter().find(|machine| machine.seals) {
+        Some(sealing) if sealing.is_this => ", and makes changes final for you".to_owned(),
+        Some(sealing) => format!(". Your machine {} makes changes final for you", sealing.name),
+        None => ". None of your machines makes changes final yet".to_owned(),
+    };
+    format!(
+        "this is your machine {name} in {}\nIt votes and opens the club's services{role}",
+        typed_page(&list.page)
+    )
+}
+
+/// The result of removing a machine from one club.
+pub fn removed(removal: &RemovedMachine, is_lost: bool) -> String {
+    let name = &removal.machine.name;
+    let headline =
+        format!("you removed {name} from your machines in {}", typed_page(&removal.remaining.page));
+    if !removal.machine.seals {
+        headline
+    } else if is_lost {
+        format!("{headline}\nThis machine now makes changes final for you")
+    } else {
+        format!(
+            "{headline}\nThis machine takes over making changes final. Keep {name} on until the club has confirmed that"
+        )
+    }
+}
+
+/// Settings that wait for the passphrase of a key.
+pub fn unmerged(page: &Name) -> String {
+    format!("your machines changed your settings in {} while they were apart", typed_page(page))
+}
