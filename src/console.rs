@@ -30,6 +30,8 @@ pub(crate) mod records;
 pub(crate) mod response;
 mod this_machine;
 pub(crate) mod ui;
+mod undo;
+pub(crate) mod uninstall;
 mod welcome;
 mod why;
 
@@ -166,6 +168,8 @@ pub(crate) enum Route {
     Charts,
     Music,
     Inbox,
+    Undo,
+    Site,
 }
 
 impl Route {
@@ -183,6 +187,8 @@ impl Route {
             "charts" => Route::Charts,
             "music" => Route::Music,
             "inbox" => Route::Inbox,
+            "undo" => Route::Undo,
+            "site" => Route::Site,
             _ => return None,
         })
     }
@@ -217,7 +223,14 @@ impl Console<'_> {
             Route::Charts => Ok(charts::view(self)),
             Route::Music => features::console::music(self, query),
             Route::Inbox => inbox::view(self, query),
+            Route::Undo => undo::view(self, query),
+            Route::Site => features::console::site_view(self, query),
         };
+        Some(self.framed(route, view))
+    }
+
+    /// The page with a view, in the section of a route.
+    fn framed(&mut self, route: Route, view: Result<View, Failure>) -> Page {
         let (status, view) = match view {
             Ok(view) => (200, view),
             Err(failure) => (status(failure.kind), failed(&failure)),
@@ -241,7 +254,7 @@ impl Console<'_> {
             media: media.as_deref(),
         };
         let html = frame.around(&view).into_string();
-        Some(Page { status, html, media })
+        Page { status, html, media }
     }
 
     /// The page after an action that failed. The browser still has the form on the page before.

@@ -32,8 +32,10 @@ use anyhow::Context as _;
 
 // The functions that only one feature has for the core.
 pub(crate) use {
-    gateway::host::introduction_url, music::handlers::track_count,
-    services::handlers::restore_steps, sites::store::published_files as saved_files,
+    gateway::{handlers::web_of, host::introduction_url},
+    music::handlers::track_count,
+    services::handlers::restore_steps,
+    sites::store::published_files as saved_files,
     updates::daemon::start as start_updates,
 };
 
@@ -99,6 +101,11 @@ pub(crate) mod console {
         console::{gateway_port, open_link, web_row},
     };
     pub(crate) use super::music::console::{player::bar as player, proposed_album, view as music};
+    pub(crate) use super::sites::{
+        calls::versions as site_versions,
+        console::{DOWNLOAD as SITE_DOWNLOAD, versions_link, view as site_view},
+        console_server::download as download_site,
+    };
     pub(crate) use super::system::console_server::machine;
 }
 

@@ -1,13 +1,16 @@
 //! Turns the data of [`crate::api`] into sentences, for the command line, the console and MCP alike.
 
 pub mod change;
-pub mod news;
 pub mod machines;
+pub mod news;
 pub mod people;
 pub mod problem;
 pub mod quorum;
 pub mod review;
 pub mod sentence;
+pub mod trace;
+pub mod undo;
+pub mod uninstall;
 
 /// A text with its first letter in upper case.
 pub(crate) fn capitalized(text: &str) -> String {

@@ -90,7 +90,7 @@ fn whole(text: &str) -> Option<u64> {
 
 /// Year, month and day of a number of days since 1970 (Howard Hinnant, "chrono-compatible low-level
 /// date algorithms", civil_from_days).
-fn civil(days: i64) -> (i64, i64, i64) {
+pub(crate) fn civil(days: i64) -> (i64, i64, i64) {
     let days = days + 719_468;
     let (era, day) = (days.div_euclid(146_097), days.rem_euclid(146_097));
     let year = (day - day / 1460 + day / 36_524 - day / 146_096) / 365;

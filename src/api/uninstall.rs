@@ -1,1 +1,90 @@
 //! What removing djdns from this machine would do, as plain data.
+
+use std::path::PathBuf;
+
+use serde::Serialize;
+
+/// What the user has asked to delete, besides the program and its set-up.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Deleting {
+    /// The data directory and the settings.
+    pub data: bool,
+    pub keys: bool,
+}
+
+/// Everything of djdns on this machine, in the order of its removal.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct Installation {
+    pub items: Vec<Item>,
+    /// The clubs in which the user is a member, with their ids.
+    pub clubs: Vec<(String, String)>,
+    /// The path of the running program.
+    pub program: PathBuf,
+}
+
+/// A part of an [`Installation`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Item {
+    pub kind: ItemKind,
+    pub path: Option<PathBuf>,
+    /// Why djdns cannot remove it.
+    pub obstacle: Option<ItemObstacle>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ItemKind {
+    /// The changes of `system enable`.
+    Nameserver,
+    HttpsRoot,
+    /// The entry that starts the daemon or `djdns watch`.
+    AtLogin,
+    RunningDaemon,
+    Data,
+    Settings,
+    Keys,
+    Program,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ItemObstacle {
+    NeedsRoot,
+    /// The Debian package has installed the program.
+    Packaged,
+    /// A service of the system runs the program.
+    SystemService,
+    /// Windows deletes no running program.
+    Running,
+}
+
+/// The result of removing an [`Installation`].
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct Uninstalled {
+    pub removed: Vec<Item>,
+    /// The items that the user keeps, or has to remove.
+    pub kept: Vec<Item>,
+    /// Files in the directories of djdns that are not its files. They stay.
+    pub foreign: Vec<PathBuf>,
+}
+
+impl Item {
+    /// Whether an uninstall removes it.
+    pub fn is_removed(&self, deleting: Deleting) -> bool {
+        let is_wanted = match self.kind {
+            ItemKind::Data | ItemKind::Settings => deleting.data,
+            ItemKind::Keys => deleting.keys,
+            _ => true,
+        };
+        is_wanted && self.obstacle.is_none()
+    }
+}
+
+impl Installation {
+    /// Whether root has to undo the set-up of the system first. Without its daemon, the machine would resolve no names.
+    pub fn needs_root_first(&self) -> bool {
+        let is_set_up =
+            |item: &&Item| matches!(item.kind, ItemKind::Nameserver | ItemKind::HttpsRoot);
+        self.items.iter().filter(is_set_up).any(|item| item.obstacle.is_some())
+    }
+}

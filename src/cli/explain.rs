@@ -34,6 +34,11 @@ impl Explain {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let explained = context.explain(&self.name)?;
         let explanation = &explained.report;
+        if !context.json
+            && let Some(web) = context.web_of(&self.name)
+        {
+            output::print(&clean(&format!("{}\n", web.lines(&self.name.to_host()))))?;
+        }
         match context.json {
             true => output::print_json(explanation)?,
             false => Explain::show(context, explained.status, explanation)?,

@@ -39,6 +39,9 @@ impl Open {
     pub fn run(self, context: &mut Context) -> Result<()> {
         if let Some(name) = &self.name {
             let url = context.web_url(name)?;
+            if let Some(web) = context.web_of(name).filter(|web| web.trouble().is_some()) {
+                context.warn(web.lines(&name.to_host()));
+            }
             context.disconnect();
             if context.json {
                 return output::print_json(

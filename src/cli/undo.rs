@@ -1,19 +1,83 @@
-//! `djdns undo`.
+//! `djdns undo`: takes back the user's latest proposal, or proposes to revert it.
 
 use clap::Args;
+use serde_json::json;
 
+use super::{
+    args::{self, Author},
+    context::Context,
+    output,
+};
 use crate::{
-    cli::context::Context,
-    client::{ClientError, Result},
+    client::{ClientError, Id, Result, signing::Acquaintances},
+    control::request::PageSelector,
+    text::sentence::Reader,
 };
 
 /// Take back your latest proposal, or propose to revert it.
+///
+/// It first says what it will do, and asks. An open proposal is taken back. If other members have already voted yes, your
+/// vote becomes no. If the proposal has passed, the opposite is proposed, which needs votes like any change. A site or a batch
+/// of names is undone as a whole.
+///
+/// Proposals that you have taken back are skipped, so the next `djdns undo` is about the proposal before.
 #[derive(Args)]
-#[command(after_help = "EXAMPLE\n  djdns undo")]
-pub struct Undo {}
+#[command(after_help = "EXAMPLE\n  djdns undo --dry-run")]
+pub struct Undo {
+    /// The club [default: the club of your latest proposal]
+    #[arg(value_name = "CLUB", value_parser = args::page)]
+    page: Option<PageSelector>,
+    /// Only say what would be done
+    #[arg(long)]
+    dry_run: bool,
+    /// Do not ask
+    #[arg(long, conflicts_with = "dry_run")]
+    yes: bool,
+    #[command(flatten)]
+    author: Author,
+}
 
 impl Undo {
-    pub fn run(self, _context: &mut Context) -> Result<()> {
-        Err(ClientError::refused("this command is not available yet"))
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let key = self.author.key.as_deref();
+        let undo = context.plan_undo(self.page.as_deref(), key)?;
+        let people = Acquaintances::of(context);
+        let reader = Reader { name: &|key| people.short(key), own: None };
+        let (subject, plan) = (undo.subject().line(reader), undo.plan().line(reader));
+        let Some(action) = undo.step.action() else {
+            let lines = ["nothing was undone".to_owned(), subject, plan];
+            let lines: Vec<String> = lines.into_iter().chain(undo.remedy()).collect();
+            return Err(ClientError::refused(lines.join("\n")));
+        };
+        if !self.yes && !self.dry_run {
+            // A question needs its subject, also with --quiet.
+            output::note(&format!("{subject}\n{plan}"));
+            if !context.ui().can_confirm() {
+                return Err(ClientError::refused("nothing was undone\nTo do it, add --yes"));
+            }
+            if !context.confirm(&format!("{action}?"))? {
+                return Err(ClientError::refused("nothing was undone"));
+            }
+        } else {
+            context.note(format!("{subject}\n{plan}"));
+        }
+        let (page, id, step) = (undo.page.to_string(), undo.proposal.id, undo.step.word());
+        let mut proposals = Vec::new();
+        if !self.dry_run {
+            let undone = context.undo((id, step), &page, key)?;
+            context.note(undone.message);
+            proposals = undone.proposals.iter().map(Id::to_string).collect();
+        }
+        if context.json {
+            return output::print_json(&json!({
+                "page_id": page,
+                "proposal": id.to_string(),
+                "step": step,
+                "done": !self.dry_run,
+                "proposed": proposals,
+            }));
+        }
+        // As `djdns propose` prints them.
+        proposals.iter().try_for_each(|id| output::print(&format!("{id}\n")))
     }
 }

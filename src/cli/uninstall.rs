@@ -1,19 +1,95 @@
-//! `djdns uninstall`.
+//! `djdns uninstall`: removes djdns from this machine.
+
+use std::path::PathBuf;
 
 use clap::Args;
 
+use super::{context::Context, output};
 use crate::{
-    cli::context::Context,
-    client::{ClientError, Result},
+    api::uninstall::{Deleting, Installation, Item, ItemKind},
+    client::{ClientError, Result, SystemOptions},
+    control::shell_word::typed,
+    text::uninstall::{DATA_WARNING, KEYS_WARNING, LEAVE_FIRST, ROOT_FIRST},
 };
 
 /// Remove djdns from this machine.
+///
+/// It lists what it would remove, and asks: the changes of `djdns system`, the start at login, the running daemon and the
+/// program. Your keys, data and settings stay unless you ask to delete them. Files that djdns did not write always stay.
+///
+/// Leave each club first, with `djdns people leave`.
 #[derive(Args)]
-#[command(after_help = "EXAMPLE\n  djdns uninstall")]
-pub struct Uninstall {}
+#[command(after_help = "EXAMPLE\n  djdns uninstall --dry-run")]
+pub struct Uninstall {
+    /// Also delete the settings and the data: this machine's copies of clubs, sites and music
+    #[arg(long)]
+    delete_data: bool,
+    /// Also delete your keys
+    #[arg(long)]
+    delete_keys: bool,
+    /// Only list what would be removed
+    #[arg(long)]
+    dry_run: bool,
+    /// Do not ask
+    #[arg(long, conflicts_with = "dry_run")]
+    yes: bool,
+    /// Work on a directory that looks like a machine, and run no commands
+    #[arg(long, value_name = "DIR", env = "DJDNS_SYSTEM_ROOT", hide = true)]
+    root: Option<PathBuf>,
+}
 
 impl Uninstall {
-    pub fn run(self, _context: &mut Context) -> Result<()> {
-        Err(ClientError::refused("this command is not available yet"))
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let deleting = Deleting { data: self.delete_data, keys: self.delete_keys };
+        let system = SystemOptions { root: self.root, ..SystemOptions::default() };
+        let installation = context.installation(&system)?;
+        if !context.json {
+            output::print(&plan(&installation, deleting))?;
+        } else if !self.yes {
+            output::print_json(&installation)?;
+        }
+        if self.dry_run {
+            return Ok(());
+        }
+        if !self.yes && !installation.needs_root_first() {
+            if context.json || !context.ui().can_confirm() {
+                return Err(ClientError::refused(
+                    "nothing was removed\nTo remove djdns, add --yes",
+                ));
+            }
+            if !context.confirm("Remove djdns now?")? {
+                return Err(ClientError::refused("nothing was removed"));
+            }
+        }
+        let uninstalled = context.uninstall(deleting, &system)?;
+        if context.json {
+            return output::print_json(&uninstalled);
+        }
+        output::print(&format!("\n{}\n", uninstalled.lines().join("\n")))
     }
+}
+
+fn plan(installation: &Installation, deleting: Deleting) -> String {
+    let is_set_up = |item: &Item| matches!(item.kind, ItemKind::Nameserver | ItemKind::HttpsRoot);
+    let (removed, kept): (Vec<&Item>, Vec<&Item>) =
+        installation.items.iter().partition(|item| item.is_removed(deleting) || is_set_up(item));
+    let mut lines = Vec::new();
+    lines.extend((!removed.is_empty()).then(|| "This removes:".to_owned()));
+    lines.extend(removed.iter().map(|item| format!("  {}", item.line())));
+    lines.extend((!kept.is_empty()).then(|| "This keeps:".to_owned()));
+    for item in kept {
+        let option = if item.kind == ItemKind::Keys { "--delete-keys" } else { "--delete-data" };
+        let remedy = item.remedy().unwrap_or_else(|| format!("To delete this too, add {option}"));
+        lines.push(format!("  {}\n    {remedy}", item.line()));
+    }
+    for (kind, warning) in [(ItemKind::Data, DATA_WARNING), (ItemKind::Keys, KEYS_WARNING)] {
+        lines.extend(removed.iter().find(|item| item.kind == kind).map(|_| warning.to_owned()));
+    }
+    lines.extend((!installation.clubs.is_empty()).then(|| LEAVE_FIRST.to_owned()));
+    let leave = |(club, _): &(String, String)| format!("  djdns people leave {}", typed(club));
+    lines.extend(installation.clubs.iter().map(leave));
+    if installation.needs_root_first() {
+        lines.push(format!("{ROOT_FIRST}\n  {}", installation.root_command()));
+    }
+    output::clean(&lines.into_iter().map(|line| line + "\n").collect::<String>())
 }

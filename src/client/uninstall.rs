@@ -1,1 +1,153 @@
 //! Removes djdns from this machine.
+
+mod files;
+
+use std::{
+    env, fs,
+    path::{self, Path, PathBuf},
+};
+
+use super::{
+    Client, ClientError, Result, SystemOptions, SystemState, participant,
+    session::{daemon_status, environment},
+};
+use crate::{
+    api::{
+        calls,
+        uninstall::{Deleting, Installation, Item, ItemKind, ItemObstacle, Uninstalled},
+    },
+    config,
+    control::machines::MachinesOf,
+    node,
+    os::{file_system, permissions, platform::Platform, privileges},
+    text::{bare, uninstall::ROOT_FIRST},
+};
+
+/// The list of the files of the Debian package, and the unit of a service that was installed by hand.
+const PACKAGE_LIST: &str = "var/lib/dpkg/info/djdns.list";
+const SYSTEM_UNIT: &str = "etc/systemd/system/djdns.service";
+
+impl Client {
+    /// Finds everything of djdns on this machine. Changes nothing.
+    pub(crate) fn installation(&mut self, system: &SystemOptions) -> Result<Installation> {
+        let program = env::current_exe().map_err(ClientError::refused)?;
+        let data_dir = path::absolute(self.data_dir()?).map_err(ClientError::refused)?;
+        let item = |kind, path: Option<&Path>| Item {
+            kind,
+            path: path.map(Path::to_owned),
+            obstacle: None,
+        };
+        let mut items = Vec::new();
+
+        let status = self.system_status(system)?;
+        let needs_root = system.root.is_none() && !privileges::is_root();
+        let obstacle = needs_root.then_some(ItemObstacle::NeedsRoot);
+        if status.state != SystemState::Off || status.service.is_some() {
+            items.push(Item { obstacle, ..item(ItemKind::Nameserver, None) });
+        }
+        if status.https.is_some() {
+            items.push(Item { obstacle, ..item(ItemKind::HttpsRoot, None) });
+        }
+        items
+            .extend(self.login_entries()?.iter().map(|entry| item(ItemKind::AtLogin, Some(entry))));
+        items.extend(daemon_status(&data_dir).map(|_| item(ItemKind::RunningDaemon, None)));
+        items.extend((!node::is_new(&data_dir)).then(|| item(ItemKind::Data, Some(&data_dir))));
+        let settings = config::own_file(&environment).ok().filter(|file| file.is_file());
+        items.extend(settings.map(|file| item(ItemKind::Settings, Some(&file))));
+        let key_dir = self.key_dir()?;
+        if !self.key_files().is_empty() || files::has_files_beside_keys(&key_dir) {
+            items.push(item(ItemKind::Keys, Some(&key_dir)));
+        }
+        if program.is_file() {
+            let obstacle =
+                program_obstacle(&program, system.root.as_deref().unwrap_or(Path::new("/")));
+            items.push(Item { obstacle, ..item(ItemKind::Program, Some(&program)) });
+        }
+        let clubs = self.own_clubs().unwrap_or_default();
+        self.disconnect();
+        Ok(Installation { items, clubs, program })
+    }
+
+    /// Removes the [`Client::installation`]. Keys and data stay unless `deleting` names them.
+    pub(crate) fn uninstall(
+        &mut self,
+        deleting: Deleting,
+        system: &SystemOptions,
+    ) -> Result<Uninstalled> {
+        let installation = self.installation(system)?;
+        if installation.needs_root_first() {
+            return Err(ClientError::refused(format!(
+                "nothing was removed\n{ROOT_FIRST}\nRun `{}`, then uninstall again",
+                installation.root_command()
+            )));
+        }
+        let (removed, kept): (Vec<Item>, Vec<Item>) =
+            installation.items.into_iter().partition(|item| item.is_removed(deleting));
+        let mut foreign = Vec::new();
+        for item in &removed {
+            foreign.extend(self.remove_item(item, system)?);
+        }
+        if deleting.data || deleting.keys {
+            // The folder of the settings and the keys. This fails if it has other files.
+            let _ = config::own_file(&environment).map(|file| file.parent().map(fs::remove_dir));
+        }
+        Ok(Uninstalled { removed, kept, foreign })
+    }
+
+    /// Returns the files of other programs that remain in the item's directory.
+    fn remove_item(&mut self, item: &Item, system: &SystemOptions) -> Result<Vec<PathBuf>> {
+        let path = item.path.clone().unwrap_or_default();
+        let failed = |error| ClientError::file("removed", &path, &error);
+        let data_dir = path::absolute(self.data_dir()?).map_err(ClientError::refused)?;
+        match item.kind {
+            ItemKind::Nameserver | ItemKind::HttpsRoot => drop(self.system_disable(system)?),
+            ItemKind::AtLogin => drop(self.remove_login_entries()?),
+            // On Windows and macOS the daemon may have been the service, which has ended.
+            ItemKind::RunningDaemon if daemon_status(&data_dir).is_none() => {}
+            ItemKind::RunningDaemon => self.stop_daemon()?,
+            ItemKind::Data => return files::delete_data(&path),
+            ItemKind::Keys => return files::delete_keys(&path, &self.key_files()),
+            ItemKind::Settings | ItemKind::Program => {
+                file_system::remove_file(&path).map_err(failed)?
+            }
+        }
+        Ok(Vec::new())
+    }
+
+    /// The user's key files. Other programs name their files `*.key` too, so only readable keys count.
+    fn key_files(&self) -> Vec<PathBuf> {
+        self.sharing_link().keys().unwrap_or_default().into_iter().map(|key| key.file).collect()
+    }
+
+    /// The names and ids of the clubs in which the user is a member.
+    fn own_clubs(&mut self) -> Result<Vec<(String, String)>> {
+        let keys = self.keys()?.iter().map(|identity| identity.key.raw()).collect();
+        let mut clubs = Vec::new();
+        for page in self.call(calls::machines(MachinesOf::Own(keys)))?.pages {
+            // The only member of a club cannot leave it.
+            if page.participants > 1 && !participant::members(self, &page.page_id)?.is_empty() {
+                clubs.push((bare(&page.page), page.page_id));
+            }
+        }
+        Ok(clubs)
+    }
+}
+
+fn program_obstacle(program: &Path, root: &Path) -> Option<ItemObstacle> {
+    let names_it = |file: &str| {
+        let text = fs::read_to_string(root.join(file)).unwrap_or_default();
+        text.split(['\n', ' ', '=', '"']).any(|word| Path::new(word) == program)
+    };
+    if Platform::CURRENT == Platform::Windows {
+        Some(ItemObstacle::Running)
+    } else if names_it(PACKAGE_LIST) {
+        Some(ItemObstacle::Packaged)
+    } else if names_it(SYSTEM_UNIT) {
+        Some(ItemObstacle::SystemService)
+    } else {
+        program
+            .parent()
+            .is_some_and(permissions::is_write_denied)
+            .then_some(ItemObstacle::NeedsRoot)
+    }
+}

@@ -25,7 +25,8 @@ const COUNT_MAX: usize = 99;
 /// The entry of the navigation that a route belongs to.
 fn section(route: Route) -> Route {
     match route {
-        Route::Page => Route::Pages,
+        Route::Page | Route::Site => Route::Pages,
+        Route::Undo => Route::Inbox,
         Route::Found | Route::Join | Route::Joining | Route::Demonstration => Route::Home,
         Route::Charts => Route::Peers,
         other => other,

@@ -118,7 +118,9 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
         pages.iter().flat_map(|page| &page.items).map(|item| item.id()).collect();
     let lead = html! { @if count > 0 { (counted(count, "vote")) @if count == 1 { " waits" } @else { " wait" } " for you." } };
     let main = html! {
-        (page_header("Votes", lead, html! {}))
+        (page_header("Votes", lead, html! {
+            @if !own_keys(console).is_empty() { a .button .secondary href="undo" { (icon(Icon::Undo)) "Undo my latest proposal" } }
+        }))
         @for inbox in &inboxes { (notices(console, inbox)) }
         @if own_keys(console).is_empty() {
             (empty(Icon::Vote, "Nothing to vote on yet", "You vote on the changes of a club that you belong to.", html! {

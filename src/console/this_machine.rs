@@ -89,6 +89,7 @@ pub fn card(console: &Console<'_>, report: &StatusWithProblems, example: Option<
         }
         (list(&rest, "notice"))
         (list(&dismissed, "dismissed notice"))
+        @if console.keys.is_some() { p .small { a href=(super::uninstall::PATH) { "Remove djdns" } } }
         (command(&["status"]))
     };
     html! { div #machine { (ui::card("This machine", state, body)) } }

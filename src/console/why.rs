@@ -9,12 +9,16 @@ use super::{
     ui::{Icon, card, empty, field, fold, notice, page_header, row, tile},
 };
 use crate::{
-    api::calls,
+    api::{
+        calls,
+        trace::{Trace, Web, WebKind},
+    },
     control::{
         report::{Explanation, ForwardedStep, PageStep, Resolution},
         request::Failure,
         states::NameStatus,
     },
+    features,
     page::{name::Name, record::RecordType},
     time::lasted,
 };
@@ -78,17 +82,49 @@ fn explained(console: &mut Console<'_>, name: Name, rtype: RecordType) -> Result
     // Other resolvers are not asked on behalf of a page that only shows: its visitors may be others.
     let offline = console.keys.is_none();
     let resolved = console.call(calls::resolve(name.clone(), rtype, offline))?;
-    let explanation = console.call(calls::explain(name))?;
+    let explanation = console.call(calls::explain(name.clone()))?;
+    // An older daemon does not know these calls.
+    let trace = console.call(calls::trace(name.clone())).unwrap_or_default();
+    let had_site = trace.web.is_none()
+        && console
+            .call(features::console::site_versions(name.clone()))
+            .is_ok_and(|all| !all.is_empty());
+    // A site or a service opens without an address.
+    let is_answered = trace.web.is_some() && rtype == RecordType::A && resolved.answers.is_empty();
     let seats =
         explanation.page.as_ref().map_or_else(Vec::new, |page| console.seats(&page.page_id));
     Ok(html! {
         // Each update would query the upstream resolvers again.
         @if resolved.forwarded.is_some() { span hidden data-still {} }
-        (answers(&resolved, &explanation))
+        @if let Some(web) = &trace.web { (web_card(console, &name, web)) }
+        @if !is_answered { (answers(&resolved, &explanation)) }
+        @if had_site {
+            (notice(Tone::Dim, "This name has no site now, but versions of a site are kept", features::console::versions_link(&name.to_host())))
+        }
         @if explanation.rcode == "NXDOMAIN" { (request_form(console, &explanation, &seats)) }
-        (path(console, &resolved, &explanation))
+        (path(console, &resolved, &explanation, &trace))
         (proposals(console, &explanation, &seats))
     })
+}
+
+/// Whether the site or the service of a name opens.
+fn web_card(console: &mut Console<'_>, name: &Name, web: &Web) -> Markup {
+    let (host, is_site) = (name.to_host(), matches!(web.kind, WebKind::Site { .. }));
+    let state = match web.trouble() {
+        Some(_) => badge(Tone::Notice, "does not open"),
+        None => badge(Tone::Good, if is_site { "site" } else { "service" }),
+    };
+    let port = features::console::gateway_port(console);
+    let body = html! {
+        p { (plain(&web.summary(&host))) ". " (web.state()) }
+        @if web.url.is_none() { p .dim { "It cannot be opened here, because this machine's daemon or its port for sites is off." } }
+        div .buttons {
+            (features::console::open_link(name, port))
+            @if is_site { (features::console::versions_link(&host)) }
+        }
+        (command(&["explain", &host]))
+    };
+    card(&host, state, body)
 }
 
 fn answers(resolved: &Resolution, explanation: &Explanation) -> Markup {
@@ -145,11 +181,14 @@ fn answers(resolved: &Resolution, explanation: &Explanation) -> Markup {
 }
 
 /// The pages and resolvers that the answer came through, and the daemon's explanation.
-fn path(console: &mut Console<'_>, resolved: &Resolution, explanation: &Explanation) -> Markup {
+fn path(
+    console: &mut Console<'_>,
+    resolved: &Resolution,
+    explanation: &Explanation,
+    trace: &Trace,
+) -> Markup {
     let is_final = NameStatus::parse(&explanation.status) == Some(NameStatus::Sealed);
-    let name = Name::parse(&explanation.name).ok();
-    let set_by = name.and_then(|name| console.call(calls::trace(name)).ok()?.set_by);
-    let origin = match explanation.page.as_ref().filter(|_| is_final).zip(set_by) {
+    let origin = match explanation.page.as_ref().filter(|_| is_final).zip(trace.set_by) {
         Some((page, operation)) => history::cited(console, &page.page_id, operation),
         None => html! {},
     };
@@ -173,7 +212,7 @@ fn path(console: &mut Console<'_>, resolved: &Resolution, explanation: &Explanat
         @if !resolved.pages.is_empty() || resolved.forwarded.is_some() {
             ul .rows {
                 @for (n, step) in resolved.pages.iter().enumerate() {
-                    (page_row(step, n.checked_sub(1).map(|above| &resolved.pages[above])))
+                    (page_row(step, n.checked_sub(1).map(|above| &resolved.pages[above]), trace))
                 }
                 (origin)
                 @if let Some(step) = &resolved.forwarded { (upstream_row(step)) }
@@ -197,8 +236,8 @@ fn page_name(step: &PageStep) -> &str {
     if step.name == "." { "The root page" } else { bare(&step.name) }
 }
 
-fn page_row(step: &PageStep, above: Option<&PageStep>) -> Markup {
-    let is_proved = !step.proof.starts_with("NOT PROVED");
+fn page_row(step: &PageStep, above: Option<&PageStep>, trace: &Trace) -> Markup {
+    let is_proved = trace.unproved.iter().all(|page| page.to_string() != step.page_id);
     let (tone, state) = match (is_proved, step.forked, &step.stale) {
         (false, ..) => (Tone::Bad, "not verified"),
         (_, Some(_), _) => (Tone::Bad, "contradicts itself"),

@@ -22,9 +22,12 @@ use super::{
     uploads::Uploads,
 };
 use crate::{
-    client::{Client, Options, signing::Acquaintances},
-    console::{ActionReport, Console, Fields, OwnKey, Page, People, RefusedForm, response},
+    client::{Client, Options, SystemOptions, signing::Acquaintances},
+    console::{
+        ActionReport, Console, Fields, OwnKey, Page, People, RefusedForm, response, uninstall,
+    },
     console_server::limits::UPLOAD_REQUEST_BYTES_MAX,
+    control::request::Failure,
     features,
     http::{Site, host_of, plain, refusal},
     limits::HTTP_BODY_BYTES_MAX,
@@ -86,6 +89,8 @@ impl ConsoleSite {
         let people = People::new(Acquaintances::of(&mut client).rows()).shortened();
         let machine = if path.is_empty() { features::console::machine(&mut client) } else { None };
         let joins = self.joins.pending(&mut client);
+        let installation = (path == uninstall::PATH)
+            .then(|| client.installation(&SystemOptions::default()).map_err(Failure::refused));
         // A live update must not take the outcome that the next view is about to show.
         let is_update = request.headers().get("x-djdns").is_some_and(|kind| kind == "update");
         let report = if is_update { None } else { lock(&self.report).take() };
@@ -104,11 +109,24 @@ impl ConsoleSite {
             host: host_of(request).unwrap_or_default(),
             now: system::now(),
         };
-        let page = console.show(path, &query);
+        let page = match installation {
+            Some(found) => Some(uninstall::page(&mut console, found)),
+            None => console.show(path, &query),
+        };
         *lock(&self.dht_entered_at) = console.dht_entered_at.or(dht_entered_at);
         // Without a daemon this client locks the data directory, which actions and commands need.
         client.disconnect();
         page.map(response::of_page)
+    }
+
+    /// The archive of a site, or a page with the reason why there is none.
+    fn download_site(&self, request: &HttpRequest<Bytes>) -> Response<Full<Bytes>> {
+        let query = Fields::read(request.uri().query().unwrap_or_default().as_bytes());
+        let mut client = Client::new(self.options.clone());
+        features::console::download_site(&mut client, &query).unwrap_or_else(|error| {
+            let report = ActionReport { result: error.to_string(), ..ActionReport::default() };
+            response::of_page(Console::refused(&report))
+        })
     }
 
     /// Performs the action of a form, and redirects to a page.
@@ -219,6 +237,9 @@ impl Site for ConsoleSite {
             }
             Passage::Inside(path) => match *request.method() {
                 Method::POST if path == "do" => self.act(request),
+                Method::GET if path == features::console::SITE_DOWNLOAD => {
+                    self.download_site(request)
+                }
                 Method::GET | Method::HEAD => response::of_asset(&path)
                     .or_else(|| self.show(&path, request))
                     .unwrap_or_else(|| {

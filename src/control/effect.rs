@@ -2,13 +2,20 @@
 //!
 //! Plain data as in [`report`](super::report).
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::report::Rival;
 use crate::{
     governance::operation::Change,
     id::Id,
-    page::{codec, entry::RecordSet, name::Owner},
+    page::{
+        codec,
+        entry::{Rdata, RecordSet},
+        name::Owner,
+        record::RecordType,
+    },
 };
 
 /// The changes that an operation or a batch has made to a page.
@@ -34,6 +41,75 @@ pub struct ChangedEntry {
     pub after: Vec<RecordSet>,
     /// The newest changes of the entry since, newest first.
     pub later: Vec<Rival>,
+}
+
+/// An entry without a change.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Undone {
+    pub sets: Vec<RecordSet>,
+    /// Types whose records were changed again since. They stay.
+    pub kept: Vec<RecordType>,
+}
+
+/// Takes a change out of the present records of an entry. Later changes stay.
+pub(crate) fn undo(changed: &ChangedEntry, now: &[RecordSet]) -> Undone {
+    let mut undone = Undone { sets: now.to_vec(), kept: Vec::new() };
+    for rtype in types(changed) {
+        let of = |sets: &[RecordSet]| sets.iter().find(|set| set.rtype == rtype).cloned();
+        let (before, after, now) = (of(&changed.before), of(&changed.after), of(now));
+        if now == before {
+            continue;
+        }
+        let Some(set) = undo_set(before, after, now) else {
+            undone.kept.push(rtype);
+            continue;
+        };
+        undone.sets.retain(|set| set.rtype != rtype);
+        undone.sets.extend(set);
+    }
+    undone.sets.sort_unstable_by_key(|set| set.rtype);
+    undone
+}
+
+/// The types that a change touched.
+pub(crate) fn types(changed: &ChangedEntry) -> Vec<RecordType> {
+    let ChangedEntry { before, after, .. } = changed;
+    let gone = before.iter().filter(|set| !after.contains(set));
+    let new = after.iter().filter(|set| !before.contains(set));
+    let types: BTreeSet<RecordType> = gone.chain(new).map(|set| set.rtype).collect();
+    types.into_iter().collect()
+}
+
+/// The records of one type without a change; `None` if a later change touched the same ones.
+fn undo_set(
+    before: Option<RecordSet>,
+    after: Option<RecordSet>,
+    now: Option<RecordSet>,
+) -> Option<Option<RecordSet>> {
+    if now == after {
+        return Some(before);
+    }
+    let (after, mut now) = (after?, now?);
+    let ttl = before.as_ref().map_or(after.ttl, |before| before.ttl);
+    if ttl != after.ttl {
+        (now.ttl == after.ttl).then_some(())?;
+        now.ttl = ttl;
+    }
+    let before: Vec<Rdata> = before.map_or_else(Vec::new, |before| before.rdata);
+    let added = |rdata: &&Rdata| !before.contains(rdata);
+    let removed = |rdata: &&Rdata| !after.rdata.contains(rdata);
+    let is_there = |rdata: &Rdata| now.rdata.contains(rdata);
+    if !after.rdata.iter().filter(added).all(is_there)
+        || before.iter().filter(removed).any(is_there)
+    {
+        return None;
+    }
+    let stays = |rdata: &&Rdata| before.contains(rdata) || !after.rdata.contains(rdata);
+    let mut rdata: BTreeSet<Rdata> = now.rdata.iter().filter(stays).cloned().collect();
+    rdata.extend(before.iter().filter(removed).cloned());
+    now.rdata = rdata.into_iter().collect();
+    // The change left other records of this type, which were removed later.
+    (!now.rdata.is_empty()).then_some(Some(now))
 }
 
 /// Open operations that propose the same changes as new ones would.

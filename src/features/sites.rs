@@ -13,7 +13,10 @@ pub(crate) mod changes;
 pub(crate) mod cli;
 #[warn(missing_docs)]
 pub(crate) mod client;
+pub(crate) mod console;
+pub(crate) mod console_server;
 pub(crate) mod daemon;
+mod file_names;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzz;
 pub(crate) mod handlers;
@@ -25,6 +28,8 @@ pub(crate) mod retention;
 pub(crate) mod store;
 #[cfg(test)]
 pub(crate) mod tests;
+mod text;
+mod zip;
 
 use std::ops::Range;
 

@@ -76,6 +76,11 @@ impl Peers {
         met
     }
 
+    /// When the last connection with a node ended, in seconds since 1970, if that was since the start.
+    pub(crate) fn parted_at(&self, node: &PublicKey) -> Option<u64> {
+        lock(&self.shared.partings).all().find(|(key, _)| key == node).map(|(_, ended)| ended)
+    }
+
     /// The report of `djdns peers`.
     ///
     /// # Errors

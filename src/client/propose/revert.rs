@@ -16,15 +16,14 @@ use crate::{
         text::short,
     },
     control::{
-        effect::{ChangedEntry, Effect},
+        effect::{ChangedEntry, Effect, Undone, types, undo},
         plain_text::clean,
         report::Rival,
         shell_word::typed,
     },
     page::{
-        entry::{Rdata, RecordSet, RecordSets},
+        entry::{RecordSet, RecordSets},
         name::{Name, Owner},
-        record::RecordType,
     },
 };
 
@@ -46,17 +45,29 @@ impl Client {
     /// # Errors
     /// If nothing can be undone, or the change was not a change of names. Otherwise as [`Client::propose`].
     pub fn revert(&mut self, page: &str, id: &str, options: &ProposeOptions) -> Result<Reverted> {
-        revert(self, page, &parse::prefix(id).map_err(ClientError::invalid)?, options)
+        let prefix = parse::prefix(id).map_err(ClientError::invalid)?;
+        let proposer = Proposer::open(self, page, options)?;
+        revert(self, proposer, &prefix, options)
     }
+}
+
+/// [`Client::revert`] for a caller that describes the result itself. `id` is a whole id.
+pub(crate) fn without_notes(
+    client: &mut Client,
+    page: &str,
+    id: &str,
+    options: &ProposeOptions,
+) -> Result<Reverted> {
+    let proposer = Proposer::open(client, page, options)?;
+    revert(&mut client.sharing_link(), proposer, id, options)
 }
 
 fn revert(
     client: &mut Client,
-    page: &str,
+    proposer: Proposer,
     prefix: &str,
     options: &ProposeOptions,
 ) -> Result<Reverted> {
-    let proposer = Proposer::open(client, page, options)?;
     let effect = effect(client, &proposer.page, prefix)?;
     let known = Acquaintances::of(client);
     if let ([only], []) = (&effect.others[..], &effect.entries[..]) {
@@ -210,79 +221,13 @@ impl Kept {
     }
 }
 
-/// An entry without a change.
-#[derive(Debug, PartialEq, Eq)]
-struct Undone {
-    sets: Sets,
-    /// Types whose records were changed again since. They stay.
-    kept: Vec<RecordType>,
-}
-
-/// Takes a change out of the present records of an entry. Later changes stay.
-fn undo(changed: &ChangedEntry, now: &[RecordSet]) -> Undone {
-    let mut undone = Undone { sets: now.to_vec(), kept: Vec::new() };
-    for rtype in types(changed) {
-        let of = |sets: &[RecordSet]| sets.iter().find(|set| set.rtype == rtype).cloned();
-        let (before, after, now) = (of(&changed.before), of(&changed.after), of(now));
-        if now == before {
-            continue;
-        }
-        let Some(set) = undo_set(before, after, now) else {
-            undone.kept.push(rtype);
-            continue;
-        };
-        undone.sets.retain(|set| set.rtype != rtype);
-        undone.sets.extend(set);
-    }
-    undone.sets.sort_unstable_by_key(|set| set.rtype);
-    undone
-}
-
-/// The types that a change touched.
-fn types(changed: &ChangedEntry) -> Vec<RecordType> {
-    let ChangedEntry { before, after, .. } = changed;
-    let gone = before.iter().filter(|set| !after.contains(set));
-    let new = after.iter().filter(|set| !before.contains(set));
-    let types: BTreeSet<RecordType> = gone.chain(new).map(|set| set.rtype).collect();
-    types.into_iter().collect()
-}
-
-/// The records of one type without a change; `None` if a later change touched the same ones.
-fn undo_set(
-    before: Option<RecordSet>,
-    after: Option<RecordSet>,
-    now: Option<RecordSet>,
-) -> Option<Option<RecordSet>> {
-    if now == after {
-        return Some(before);
-    }
-    let (after, mut now) = (after?, now?);
-    let ttl = before.as_ref().map_or(after.ttl, |before| before.ttl);
-    if ttl != after.ttl {
-        (now.ttl == after.ttl).then_some(())?;
-        now.ttl = ttl;
-    }
-    let before: Vec<Rdata> = before.map_or_else(Vec::new, |before| before.rdata);
-    let added = |rdata: &&Rdata| !before.contains(rdata);
-    let removed = |rdata: &&Rdata| !after.rdata.contains(rdata);
-    let is_there = |rdata: &Rdata| now.rdata.contains(rdata);
-    if !after.rdata.iter().filter(added).all(is_there)
-        || before.iter().filter(removed).any(is_there)
-    {
-        return None;
-    }
-    let stays = |rdata: &&Rdata| before.contains(rdata) || !after.rdata.contains(rdata);
-    let mut rdata: BTreeSet<Rdata> = now.rdata.iter().filter(stays).cloned().collect();
-    rdata.extend(before.iter().filter(removed).cloned());
-    now.rdata = rdata.into_iter().collect();
-    // The change left other records of this type, which were removed later.
-    (!now.rdata.is_empty()).then_some(Some(now))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{id::Id, page::zonefile};
+    use crate::{
+        id::Id,
+        page::{record::RecordType, zonefile},
+    };
 
     fn ct() -> Name {
         Name::parse("ct").unwrap()

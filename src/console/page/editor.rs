@@ -15,7 +15,7 @@ use crate::{
     },
     control::request::Failure,
     demo,
-    features::console::{gateway_port, open_link},
+    features::console::{gateway_port, open_link, versions_link},
     page::{entry::RecordSet, name::Owner, record::RecordType, zonefile::TTL_DEFAULT},
     text::change::diff::data_text,
     time::lasted,
@@ -230,6 +230,7 @@ pub(super) fn name_view(
         @if let Some(name) = owner.at(&page.name).ok().filter(|_| has(RecordType::SITE) || has(RecordType::SERVICE)) {
             (open_link(&name, port))
         }
+        @if has(RecordType::SITE) { (versions_link(&title)) }
         a .button .quiet .small href=(link("why", &[("name", &title)])) { (icon(Icon::Search)) "Look it up" }
         @if can_edit && !has(RecordType::CNAME) { a .button .secondary href=(add) { (icon(Icon::Plus)) "Add a record" } }
     };

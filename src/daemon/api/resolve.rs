@@ -178,6 +178,7 @@ pub fn steps(api: Api<'_>, view: &View, name: &Name) -> Vec<PageStep> {
     let step = |(n, shown): (usize, &&PageView)| {
         let meta = shown.meta();
         let proof = proof(api, meta, n.checked_sub(1).map(|n| walked[n].meta()));
+        let proof = proof.unwrap_or_else(|why| format!("NOT PROVED: {why}"));
         let next = walked.get(n + 1).map_or(name, |below| &below.meta().name);
         match node.page(&meta.id) {
             Some(page) => Some(page_step(api, view, &page, proof, next)),
@@ -217,33 +218,43 @@ fn page_step(
     }
 }
 
-/// Verifies the link to this page again, and describes the proof (T2, P9).
-fn proof(api: Api<'_>, page: &PageMeta, above: Option<&PageMeta>) -> String {
+/// The pages on the way to a name whose links cannot be verified.
+pub(super) fn unproved(api: Api<'_>, view: &View, name: &Name) -> Vec<crate::id::Id> {
+    let walked = view.walk(name);
+    let links = walked.windows(2).map(|pair| (pair[0].meta(), pair[1].meta()));
+    links
+        .filter(|(above, page)| proof(api, page, Some(above)).is_err())
+        .map(|(_, page)| page.id)
+        .collect()
+}
+
+/// Verifies the link to this page again, and describes the proof or the fault (T2, P9).
+fn proof(api: Api<'_>, page: &PageMeta, above: Option<&PageMeta>) -> Result<String, String> {
     let Some(above) = above else {
-        return "anchor: trusted on this machine".to_owned();
+        return Ok("anchor: trusted on this machine".to_owned());
     };
     // The view has only buckets that were verified on arrival.
     let Some(above) = api.node.page(&above.id) else {
-        return format!("linked by {}, in a verified bucket of its light copy", above.name);
+        return Ok(format!("linked by {}, in a verified bucket of its light copy", above.name));
     };
     let Ok(owner) = page.name.relative_to(above.page().name()) else {
-        return format!("NOT PROVED: {} is not a parent of this page", above.page().name());
+        return Err(format!("{} is not a parent of this page", above.page().name()));
     };
     let (sets, is_soft) = above.ratified(&owner);
     if sets.page_link().map(|link| link.page) != Some(page.id) {
-        return format!("NOT PROVED: {} links to another page", above.page().name());
+        return Err(format!("{} links to another page", above.page().name()));
     }
     if is_soft {
-        return format!("linked by {}, ratified, not sealed yet", above.page().name());
+        return Ok(format!("linked by {}, ratified, not sealed yet", above.page().name()));
     }
     let state = above.page().state();
     let key = entry_key(&owner);
     match state.prove(&key).check(&above.page().state_root(), &key, state.get(&key)) {
-        Ok(()) => format!(
+        Ok(()) => Ok(format!(
             "linked by {}, proved against its state root {}",
             above.page().name(),
             above.page().state_root().short()
-        ),
-        Err(refusal) => format!("NOT PROVED: {refusal}"),
+        )),
+        Err(refusal) => Err(refusal.to_string()),
     }
 }

@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 
 use super::{api::https::HttpsReport, host};
 use crate::{
+    api::{calls, trace::Web},
     client::{
         error::{ClientError, Result},
         session::Client,
@@ -37,6 +38,11 @@ impl Client {
                 "a browser cannot open {name}\nA host has only letters, digits, `-` and `_`, and is not below `djdns`"
             ))
         })
+    }
+
+    /// The site or the service that a name leads to. `None` also if the daemon is too old to tell.
+    pub(crate) fn web_of(&mut self, name: &Name) -> Option<Web> {
+        self.call_optional(calls::trace(name.clone()))?.web
     }
 
     /// The daemon's report on https, if it has one.

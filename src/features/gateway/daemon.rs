@@ -17,7 +17,7 @@ use super::{
     http::{Backend, Body, Gateway, Owners, SiteFailure, SiteFiles, Stream, Visitor, error_page},
 };
 use crate::{
-    daemon::{handle::DaemonHandle, http},
+    daemon::{api::Api, handle::DaemonHandle, http},
     dns::{Access, Fetch, Lacking},
     features::{
         services::{self, Caller, Target},
@@ -34,6 +34,7 @@ use crate::{
         name::Name,
         rdata::{ServiceRecord, SiteRecord},
     },
+    runtime::spawn_blocking,
     store::files,
 };
 
@@ -153,12 +154,15 @@ impl Backend for NodeBackend {
             services::daemon::caller(&self.node, visitor.peer, visitor.local)
         };
         let target = Target { node: record.node, page: name.page, name: name.name.clone() };
-        match services::daemon::open(&self.node, &self.daemon, target, caller).await {
+        let (node, daemon, shared) = (self.node.clone(), self.daemon.clone(), target.clone());
+        let find = move || services::handlers::machine::of(Api::new(&node, &daemon), &shared);
+        let machine = async { spawn_blocking(find).await.ok().flatten() };
+        match services::daemon::open(&self.node, &self.daemon, target, caller, machine).await {
             Ok(stream) => Ok(Box::new(stream)),
-            Err(error) => {
-                let status = StatusCode::from_u16(error.http_status());
-                let text =
-                    format!("{}\n{}", super::http::sentence(&error.to_string()), error.advice());
+            Err(failure) => {
+                let status = StatusCode::from_u16(failure.error.http_status());
+                let (fact, cause) = failure.lines();
+                let text = format!("{}\n{cause}", super::http::sentence(&fact));
                 let title = format!("{} cannot be opened", name.name.to_host());
                 Err(Box::new(error_page(status.unwrap_or(StatusCode::BAD_GATEWAY), &title, &text)))
             }

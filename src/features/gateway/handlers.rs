@@ -5,7 +5,16 @@ use super::{
     api::{GatewayReport, WebLink},
     host,
 };
-use crate::{control::request::Failure, daemon::api::Api, page::name::Name};
+use crate::{
+    api::trace::{Web, WebKind},
+    control::request::Failure,
+    daemon::api::Api,
+    features::{
+        services::{self, Target},
+        sites::{self, Part},
+    },
+    page::name::Name,
+};
 
 /// Fails if the gateway has nothing to show for `name`. A missing page is fetched when the browser asks.
 pub(crate) fn report(api: Api<'_>, name: Option<&Name>) -> Result<GatewayReport, Failure> {
@@ -42,4 +51,27 @@ pub(crate) fn links(api: Api<'_>) -> Vec<WebLink> {
         Some(WebLink { host: found.name.to_host(), page: found.page.to_string(), is_service, url })
     };
     super::dns::list(&api.node.view().load_full()).into_iter().filter_map(link).collect()
+}
+
+/// The site or the service that a name leads to.
+pub(crate) fn web_of(api: Api<'_>, name: &Name) -> Option<Web> {
+    let Lookup::Found(found) = super::dns::look_up(&api.node.view().load(), name) else {
+        return None;
+    };
+    let kind = match found.destination {
+        Destination::Site(record) => WebKind::Site {
+            files: record.files,
+            bytes: record.bytes,
+            is_complete: sites::handlers::versions::is_complete(api.node, &record),
+            is_invalid: Part::manifest(&record).is_err()
+                || api.daemon.and_then(|daemon| daemon.sites()?.refusal(&record)).is_some(),
+        },
+        Destination::Service(record) => {
+            let target = Target { node: record.node, page: found.page, name: found.name };
+            WebKind::Service(services::handlers::machine::of(api, &target)?)
+        }
+        Destination::Origin(_) => return None,
+    };
+    let url = api.daemon.and_then(|daemon| host::name_url(name, daemon.web()?.port()));
+    Some(Web { url, kind })
 }

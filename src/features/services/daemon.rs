@@ -10,20 +10,23 @@ use tokio::{
     io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf},
     runtime::Handle,
     sync::{Notify, Semaphore, mpsc},
+    time::timeout,
 };
 
 use super::{
     Caller, ServiceError, StreamRequest, Target,
     api::{PipeEnd, PipeMessage},
-    limits::{SERVICE_BUFFER_BYTES, SERVICE_PIPES_MAX},
+    limits::{SERVICE_AWAY_PATIENCE, SERVICE_BUFFER_BYTES, SERVICE_PIPES_MAX},
     network::ServiceStream,
     peers::LocalPorts,
 };
 use crate::{
+    api::trace::{MachineState, ServiceMachine},
     control::{request::Failure, server::Takeover, socket_path},
-    daemon::handle::DaemonHandle,
+    daemon::{api::Api, handle::DaemonHandle},
     node::Node,
     os::{control_socket, tcp_owner},
+    text::capitalized,
 };
 
 /// The limits on the streams that a daemon opens for its own machine.
@@ -48,8 +51,52 @@ pub(crate) fn caller(node: &Node, peer: SocketAddr, local: SocketAddr) -> Caller
     }
 }
 
-/// Opens a stream to a service, on this machine or another.
+/// Why a service was not opened, and the machine that is the cause.
+pub(crate) struct OpenError {
+    pub error: ServiceError,
+    machine: Option<ServiceMachine>,
+}
+
+impl OpenError {
+    /// What happened, and the cause with its remedy.
+    pub(crate) fn lines(&self) -> (String, String) {
+        let (error, advice) = (self.error, self.error.advice());
+        let Some(machine) = &self.machine else { return (error.to_string(), advice.to_owned()) };
+        let place = format!("the service is on {}", machine.title());
+        if error == ServiceError::Unreachable {
+            let cause = machine.trouble().unwrap_or_else(|| advice.to_owned());
+            return (format!("{place}, which cannot be reached"), cause);
+        }
+        (error.to_string(), format!("{}. {advice}", capitalized(&place)))
+    }
+}
+
+/// Opens a stream to a service, on this machine or another. `machine` is awaited only if that takes long or fails.
 pub(crate) async fn open(
+    node: &Node,
+    daemon: &DaemonHandle,
+    target: Target,
+    caller: Caller,
+    machine: impl Future<Output = Option<ServiceMachine>>,
+) -> Result<ServiceStream, OpenError> {
+    use ServiceError::{NotListening, NotShared, OldNode, Unreachable};
+    let mut opening = Box::pin(connect(node, daemon, target, caller));
+    let (opened, machine) = match timeout(SERVICE_AWAY_PATIENCE, &mut opening).await {
+        Ok(Err(error @ (NotListening | NotShared | OldNode | Unreachable))) => {
+            (Err(error), machine.await)
+        }
+        Ok(opened) => (opened, None),
+        Err(_) => match machine.await {
+            away @ Some(ServiceMachine { state: MachineState::Away { .. }, .. }) => {
+                (Err(Unreachable), away)
+            }
+            machine => (opening.await, machine),
+        },
+    };
+    opened.map_err(|error| OpenError { error, machine })
+}
+
+async fn connect(
     node: &Node,
     daemon: &DaemonHandle,
     target: Target,
@@ -67,16 +114,18 @@ pub(crate) async fn open(
 pub(crate) fn open_pipe(
     node: &Node,
     daemon: &DaemonHandle,
-    target: Target,
+    target: &Target,
 ) -> Result<Takeover, Failure> {
     let permit = daemon.features.streams.pipes.clone().try_acquire_owned().map_err(|_| {
         Failure::refused(format!("{SERVICE_PIPES_MAX} pipes are open, which is the limit"))
     })?;
     let runtime = daemon.runtime().clone();
-    let stream = runtime.block_on(open(node, daemon, target, Caller::Participant));
-    let stream = stream.map_err(|error| {
-        let message = format!("{error}\n{}", error.advice());
-        match error.http_status() {
+    let machine = async { super::handlers::machine::of(Api::new(node, daemon), target) };
+    let stream = runtime.block_on(open(node, daemon, target.clone(), Caller::Participant, machine));
+    let stream = stream.map_err(|failure| {
+        let (fact, cause) = failure.lines();
+        let message = format!("{fact}\n{cause}");
+        match failure.error.http_status() {
             403 => Failure::refused(message),
             _ => Failure::unreachable(message),
         }

@@ -1,5 +1,7 @@
 //! Handles requests about shared services (W4).
 
+pub(crate) mod machine;
+
 use super::{
     Target,
     api::{ServiceRequest, Share, ShareReport, refuse_own_port},
@@ -46,7 +48,7 @@ pub(crate) fn handle(
         ServiceRequest::List => node.features.services.list(),
         ServiceRequest::Pipe { name } => {
             let daemon = api.daemon.ok_or_else(|| Failure::unreachable("no daemon runs"))?;
-            *takeover = Some(super::daemon::open_pipe(node, daemon, target(api, &name)?)?);
+            *takeover = Some(super::daemon::open_pipe(node, daemon, &target(api, &name)?)?);
             Vec::new()
         }
     };

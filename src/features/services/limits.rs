@@ -53,3 +53,9 @@ pub(crate) const SERVICE_UNUSED: Duration = Duration::from_secs(60);
 pub(crate) const SERVICE_LINGER: Duration = Duration::from_secs(60);
 /// Time, besides three round trips, for the last data of a service to arrive before its reset does (choice).
 pub(crate) const SERVICE_RESET_DELAY: Duration = Duration::from_millis(100);
+/// How long a visitor waits for a machine that is known to be away (choice: a machine that is back responds in this time).
+pub(crate) const SERVICE_AWAY_PATIENCE: Duration = Duration::from_secs(2);
+/// Time after the end of a connection in which a machine counts as away, despite its recent signatures (choice).
+pub(crate) const SERVICE_JUST_PARTED: Duration = Duration::from_secs(60);
+/// Time without news of a machine after which a node that does not host the page takes it for away (choice).
+pub(crate) const SERVICE_AWAY_AFTER: Duration = Duration::from_secs(3600);

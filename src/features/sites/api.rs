@@ -7,6 +7,7 @@ use crate::{
     page::{
         entry::{Rdata, RecordSet},
         name::{Name, Owner},
+        rdata::SiteRecord,
     },
 };
 
@@ -23,6 +24,10 @@ pub enum SiteRequest {
     Set { name: Name, record: Option<Rdata> },
     /// The served and the proposed sites.
     List,
+    /// The kept versions of a name's site.
+    Versions(Name),
+    /// A part of the version `site`. With `fetch`, a missing part is requested from peers.
+    Read { site: Id, root: Id, size: u32, fetch: bool },
 }
 
 /// The response to a request about sites.
@@ -33,6 +38,32 @@ pub enum SiteAnswer {
     Missing(Vec<Id>),
     Stored,
     List(SitesReport),
+    Versions(Vec<SiteVersion>),
+    /// `None` if the part is missing.
+    Read(Option<Rdata>),
+}
+
+/// A version of a site that can be copied.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SiteVersion {
+    pub(crate) record: SiteRecord,
+    pub state: VersionState,
+    /// When this node stopped serving it, in seconds since 1970.
+    pub replaced: Option<u64>,
+    /// The key of the member who published it.
+    pub author: Option<String>,
+    /// Whether this machine has all its files.
+    pub is_complete: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum VersionState {
+    Served,
+    Previous,
+    Proposed,
+    /// It was published on this machine, and its proposal did not pass.
+    NeverServed,
 }
 
 /// Where a name is.

@@ -1,6 +1,6 @@
 //! The calls about sites.
 
-use super::api::{SiteAnswer, SitePlace, SiteRequest, SitesReport};
+use super::api::{SiteAnswer, SitePlace, SiteRequest, SiteVersion, SitesReport};
 use crate::{
     api::calls::declare_calls,
     control::request::{Answer, Request},
@@ -14,6 +14,9 @@ use crate::{
 declare_calls! {
     within Request::Site, Answer::Site;
     list() -> SitesReport = SiteRequest::List, SiteAnswer::List(sites) => sites;
+    versions(name: Name) -> Vec<SiteVersion> = SiteRequest::Versions(name), SiteAnswer::Versions(versions) => versions;
+    read_part(site: Id, root: Id, size: u32, fetch: bool) -> Option<Rdata>
+        = SiteRequest::Read { site, root, size, fetch }, SiteAnswer::Read(bytes) => bytes;
     locate(name: Name) -> SitePlace = SiteRequest::Locate(name), SiteAnswer::Located(place) => place;
     /// Replies with the roots of the parts that the node needs.
     begin_version(page: Id, owner: Owner, record: Rdata, manifest: Rdata) -> Vec<Id>

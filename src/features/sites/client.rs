@@ -1,6 +1,7 @@
 //! Publishes folders as sites, lists sites, and removes them (W1).
 
 mod folder;
+mod get;
 
 use std::{collections::HashSet, path::Path};
 

@@ -142,6 +142,11 @@ impl Sites {
         Ok(manifest.await.map_err(|_| SiteError::stopping())??)
     }
 
+    /// A part of the version whose manifest has the root `site`. Fetches it if it is missing.
+    pub(crate) async fn part(&self, site: Id, part: Part) -> Result<Bytes, SiteError> {
+        self.parts.clone().get(site, part).await
+    }
+
     /// Why a version is invalid, if it was opened recently and is.
     pub(crate) fn refusal(&self, record: &SiteRecord) -> Option<SiteRefusal> {
         lock(&self.open).get(record)?.err()

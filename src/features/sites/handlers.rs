@@ -1,5 +1,7 @@
 //! Responds to requests about sites, and adds the changed files to reports of proposals (W1).
 
+pub(crate) mod versions;
+
 use std::{
     sync::{Arc, mpsc},
     time::Duration,
@@ -14,8 +16,8 @@ use super::{
     changes,
     daemon::{OpenSite, SiteError, Sites},
     limits::{
-        SITE_CHANGES_LISTED, SITE_REVIEW_PATIENCE, SITE_REVIEW_REPEAT_PATIENCE, SITE_REVIEWS_MAX,
-        SITE_VERSIONS_MAX,
+        SITE_CHANGES_LISTED, SITE_MANIFEST_BYTES_MAX, SITE_REVIEW_PATIENCE,
+        SITE_REVIEW_REPEAT_PATIENCE, SITE_REVIEWS_MAX, SITE_VERSIONS_MAX,
     },
     retention::{self, Listed},
 };
@@ -69,6 +71,11 @@ pub(crate) fn handle(api: Api<'_>, request: SiteRequest) -> Result<SiteAnswer, F
             SiteAnswer::Stored
         }
         SiteRequest::List => SiteAnswer::List(report(api)),
+        SiteRequest::Versions(name) => SiteAnswer::Versions(versions::list(api.node, &name)?),
+        SiteRequest::Read { site, root, size, fetch } => {
+            let is_valid = (1..=SITE_MANIFEST_BYTES_MAX).contains(&(size as usize));
+            SiteAnswer::Read(versions::read(api, site, Part { root, size }, fetch && is_valid))
+        }
     })
 }
 

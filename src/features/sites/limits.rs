@@ -28,6 +28,10 @@ pub(crate) const SITE_PREVIOUS_KEPT: usize = 2;
 pub(crate) const SITE_UNUSED_KEPT: Duration = Duration::from_secs(30 * 86_400);
 /// How long a version that was published here and is not proposed is never removed for space (choice: time to store it).
 pub(crate) const SITE_DRAFT_NEEDED: Duration = Duration::from_secs(3600);
+/// Changes of a name that are searched for earlier versions of its site (choice: a lookup each).
+pub(crate) const SITE_HISTORY_STEPS_MAX: usize = 32;
+/// Missing parts after which a copy of a site takes only stored parts (choice: each takes [`SITE_SOURCE_PATIENCE`]).
+pub(crate) const SITE_COPY_FAILURES_MAX: usize = 3;
 /// Versions of sites that a node keeps track of (choice: a list of less than a megabyte).
 pub(crate) const SITE_VERSIONS_MAX: usize = 4096;
 /// Parts of one site that are fetched at a time (choice: fills 100 Mbit/s at a round trip of 80 ms).

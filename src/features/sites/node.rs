@@ -148,6 +148,16 @@ impl Node {
         kept
     }
 
+    /// The versions of a name that this node keeps, newest first.
+    pub(crate) fn kept_site_versions(&self, page: Id, owner: &Owner) -> Vec<Version> {
+        let kept = self.kept_sites();
+        let versions = kept.iter().flat_map(|kept| &kept.versions);
+        versions
+            .filter(|version| version.page == page && version.owner == *owner)
+            .cloned()
+            .collect()
+    }
+
     fn save_site_versions(&self, versions: &[Version]) -> Result<(), Failure> {
         self.store.save(files::SITE_VERSIONS, &codec::encode(&versions)).map_err(sentence)
     }

@@ -1,0 +1,143 @@
+//! Deletes the files of djdns in a directory, and no other files.
+
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+use crate::{
+    client::{ClientError, Result},
+    os::file_system,
+    store::{
+        atomic_file::NEW_SUFFIX,
+        files::{self, Declared},
+        lock::{Lock, LockError},
+    },
+};
+
+/// Hexadecimal digits in a row that make a name an id (choice: the shortest id in a file's name).
+const ID_DIGITS_MIN: usize = 16;
+
+/// The lists that djdns keeps beside the keys.
+const BESIDE_KEYS: [&str; 5] = ["people", "joining", "recovery", "presences", "dismissed"];
+/// The folder of `djdns watch` in the key directory.
+const NOTICES: &str = "notices";
+
+fn has_id(text: &str) -> bool {
+    text.split(|letter: char| !letter.is_ascii_hexdigit()).any(|run| run.len() >= ID_DIGITS_MIN)
+}
+
+/// Whether djdns has written the file at this path of the key directory, beside the keys.
+fn is_beside_keys(dir: &Path, path: &str) -> bool {
+    if let Some((NOTICES, name)) = path.split_once('/') {
+        return name.starts_with("login.") || name.starts_with("sent-");
+    }
+    let is_row = |line: &str| line.contains("z6Mk") || has_id(line);
+    // A list is an array of MessagePack, or text with a key or an id on each line.
+    let is_list = |bytes: Vec<u8>| {
+        matches!(bytes.first(), Some(0x90..=0x9f | 0xdc))
+            || String::from_utf8_lossy(&bytes).lines().all(is_row)
+    };
+    BESIDE_KEYS.contains(&path.strip_suffix(NEW_SUFFIX).unwrap_or(path))
+        && fs::read(dir.join(path)).is_ok_and(is_list)
+}
+
+pub(super) fn has_files_beside_keys(dir: &Path) -> bool {
+    dir.join(NOTICES).is_dir() || BESIDE_KEYS.iter().any(|name| is_beside_keys(dir, name))
+}
+
+/// Deletes these key files, and the other files of djdns beside them. Returns what remains.
+pub(super) fn delete_keys(dir: &Path, keys: &[PathBuf]) -> Result<Vec<PathBuf>> {
+    let is_own = |path: &str| keys.contains(&dir.join(path)) || is_beside_keys(dir, path);
+    delete(dir, "", &|folder| folder == NOTICES, &is_own)
+}
+
+/// Deletes the files of djdns in a data directory that no process uses. Returns what remains.
+pub(super) fn delete_data(dir: &Path) -> Result<Vec<PathBuf>> {
+    let lock_file = dir.join("lock");
+    let lock = Lock::take(&lock_file, "djdns uninstall").map_err(|error| match error {
+        LockError::Held(holder) => ClientError::refused(format!(
+            "the data was not deleted, because it is in use\nEnd {holder}, and uninstall again"
+        )),
+        LockError::Io(error) => ClientError::file("locked", &lock_file, &error),
+    })?;
+    let is_declared = |folder: &str| {
+        let mut tops = files::ALL.iter().filter_map(|file| file.name.split_once('/'));
+        folder.starts_with("restore.") || tops.any(|(top, _)| top == folder)
+    };
+    delete(dir, "", &is_declared, &|path| path != "lock" && is_data_file(path))?;
+    drop(lock);
+    delete(dir, "", &is_declared, &is_data_file)
+}
+
+/// Whether djdns has written the file at this path of a data directory.
+///
+/// The data directory may be a folder that has other things too, so a declared pattern alone is not enough.
+fn is_data_file(path: &str) -> bool {
+    let path = path.strip_suffix(NEW_SUFFIX).unwrap_or(path);
+    let Some(declared) = Declared::of(path) else { return path == "mail.damaged" };
+    let original =
+        || path.split_once(".damaged-").map(|(name, _)| name).or(path.strip_suffix(".repaired"));
+    match path.split_once('/') {
+        _ if declared.name == path => true,
+        Some(("index", name)) => {
+            ["conf", "db"].contains(&name)
+                || name.starts_with("snap.")
+                || name.starts_with("blobs/")
+        }
+        Some(("restore.part" | "restore.whole" | "restore.old", rest)) => is_data_file(rest),
+        Some(("content" | "light" | "pages" | "sites" | "tasks" | "votes", rest))
+            if has_id(rest) =>
+        {
+            true
+        }
+        _ => original().is_some_and(is_data_file),
+    }
+}
+
+/// Deletes the files below `dir` whose paths pass `is_own`, and the folders that they leave empty. Returns what remains.
+///
+/// It follows no link, and enters only the top folders that pass `enters`. `prefix` is the path of `dir` below the top.
+fn delete(
+    dir: &Path,
+    prefix: &str,
+    enters: &dyn Fn(&str) -> bool,
+    is_own: &dyn Fn(&str) -> bool,
+) -> Result<Vec<PathBuf>> {
+    let mut foreign = Vec::new();
+    let entries = fs::read_dir(dir).and_then(Iterator::collect::<io::Result<Vec<_>>>);
+    for entry in entries.map_err(|error| ClientError::file("read", dir, &error))? {
+        let (path, name) = (entry.path(), format!("{prefix}{}", entry.file_name().display()));
+        let is_folder = entry.file_type().is_ok_and(|kind| kind.is_dir());
+        if is_folder && (!prefix.is_empty() || enters(&name)) {
+            foreign.extend(delete(&path, &format!("{name}/"), enters, is_own)?);
+        } else if !is_folder && is_own(&name) {
+            file_system::remove_file(&path)
+                .map_err(|error| ClientError::file("deleted", &path, &error))?;
+        } else {
+            foreign.push(path);
+        }
+    }
+    // This fails if other files remain.
+    let _ = fs::remove_dir(dir);
+    foreign.sort();
+    Ok(foreign)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_files_of_djdns_count_as_data() {
+        let own = "node.key peers.new index/db pages/ID/log sites/ab/ID sites/versions content/ab/ID.tree \
+                   votes/ID-ID anchors.damaged-1 sites/versions.damaged-2 restore.old/pages/ID/log tasks/ID/out/a";
+        let foreign = "notes.txt notes.new sites/blog/index.html content/film.mp4 index/a.html tasks/todo \
+                       a.damaged-1 car.repaired restore.sh/a pages/ID/notes.txt pages/cv/log votes/2024.csv";
+        for (paths, expected) in [(own, true), (foreign, false)] {
+            for path in paths.split(' ') {
+                assert_eq!(is_data_file(&path.replace("ID", &"ab".repeat(32))), expected, "{path}");
+            }
+        }
+    }
+}

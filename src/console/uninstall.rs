@@ -1,0 +1,96 @@
+//! The view that removes djdns from this machine.
+
+use maud::{Markup, html};
+
+use super::{
+    Console, Page, Route, View,
+    markup::{Tone, command, link, plain, sentence},
+    ui::{self, Icon, icon},
+};
+use crate::{
+    api::uninstall::{Installation, Item, ItemKind},
+    control::request::Failure,
+    text::{
+        capitalized,
+        uninstall::{DATA_WARNING, KEYS_WARNING, LEAVE_FIRST, ROOT_FIRST},
+    },
+};
+
+/// The address of the view. Only `djdns open` has it, because only the user's own process finds the user's files.
+pub(crate) const PATH: &str = "uninstall";
+const TITLE: &str = "Remove djdns";
+
+/// The page for what the client has found.
+pub(crate) fn page(console: &mut Console<'_>, found: Result<Installation, Failure>) -> Page {
+    let is_done = console.report.as_ref().is_some_and(|report| report.succeeded);
+    let view = found.map(|installation| {
+        let header = ui::page_header(TITLE, html! {}, html! {});
+        let content = if is_done {
+            html! { p { "You can close this tab, and the window in which " code { "djdns open" } " runs." } }
+        } else {
+            content(console, &installation)
+        };
+        View::new(TITLE, html! { (header) div .stack data-still { (content) } })
+    });
+    console.framed(Route::Home, view)
+}
+
+fn content(console: &Console<'_>, installation: &Installation) -> Markup {
+    let is_optional =
+        |item: &&Item| matches!(item.kind, ItemKind::Data | ItemKind::Settings | ItemKind::Keys);
+    let (optional, always): (Vec<&Item>, Vec<&Item>) =
+        installation.items.iter().partition(is_optional);
+    let has = |kinds: &[ItemKind]| optional.iter().any(|item| kinds.contains(&item.kind));
+    let form = console.form("uninstall");
+    let check = |name: &str, text: &str, warning: &str| {
+        html! {
+            label .check {
+                input type="checkbox" name=(name) checked[form.value(name, "") == "on"];
+                span { (text) " " span .dim { (warning) } }
+            }
+        }
+    };
+    html! {
+        @if !installation.clubs.is_empty() {
+            (ui::notice(Tone::Notice, "You are still a member", html! {
+                p { (LEAVE_FIRST) }
+                div .buttons {
+                    @for (club, id) in &installation.clubs {
+                        a .button .secondary href=(link("page", &[("id", id), ("show", "people")])) { (icon(Icon::Leave)) "Leave " (plain(club)) }
+                    }
+                }
+            }))
+        }
+        (ui::card("This removes", html! {}, rows(&always)))
+        @if !optional.is_empty() { (ui::card("This stays, unless you delete it below", html! {}, rows(&optional))) }
+        @if installation.needs_root_first() {
+            (ui::notice(Tone::Notice, "An administrator has to begin", html! {
+                p { (ROOT_FIRST) " Paste this line into a terminal, and then reload this page." }
+                (ui::copy_box("the line for the terminal", &installation.root_command()))
+            }))
+        } @else {
+            form .card .stack method="post" action="do" {
+                (form.marker())
+                @if has(&[ItemKind::Data, ItemKind::Settings]) { (check("data", "Also delete my data and settings.", DATA_WARNING)) }
+                @if has(&[ItemKind::Keys]) { (check("keys", "Also delete my keys.", KEYS_WARNING)) }
+                (check("sure", "Yes, remove djdns from this machine.", ""))
+                div .buttons { button .danger name="act" value="uninstall" { (icon(Icon::Trash)) "Remove djdns now" } }
+            }
+        }
+        (command(&["uninstall"]))
+    }
+}
+
+fn rows(items: &[&Item]) -> Markup {
+    html! {
+        ul .rows {
+            @for item in items {
+                @let title = if item.kind == ItemKind::Nameserver { item.title().to_owned() } else { capitalized(item.title()) };
+                (ui::row(html! {}, html! { (title) }, html! {
+                    @if let Some(path) = &item.path { code { (plain(&path.to_string_lossy())) } }
+                    @if let Some(remedy) = item.remedy() { p { "You have to do this yourself. " (sentence(&remedy)) } }
+                }, html! {}))
+            }
+        }
+    }
+}

@@ -1,0 +1,111 @@
+//! `djdns site get` and `djdns site versions`: give the files of a site back.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use serde_json::json;
+
+use crate::{
+    cli::{
+        args,
+        context::Context,
+        output::{self, clean},
+    },
+    client::{Result, signing::Acquaintances},
+    control::request::Failure,
+    features::sites::{api::SiteVersion, limits::SITE_CHANGES_LISTED},
+    page::name::Name,
+    plural::{agree, counted},
+    system,
+};
+
+/// Copy the files of a site into a new folder.
+///
+/// This works on every machine that follows the club, also if the site's author is gone. Files that this machine lacks are
+/// fetched from other machines. If no machine that is on has a file, the other files are copied, the missing file is named,
+/// and the exit code is 4. Nothing is overwritten.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns site get www.ourclub our-site")]
+pub struct Get {
+    /// The site's full name, such as www.ourclub
+    #[arg(value_name = "NAME", value_parser = args::name)]
+    name: Name,
+    /// A folder that is new or empty
+    #[arg(value_name = "FOLDER")]
+    folder: PathBuf,
+    /// A version from `djdns site versions` [default: the current version, or the last version of a removed site]
+    #[arg(long, value_name = "ID")]
+    version: Option<String>,
+}
+
+/// List the versions of a site that `djdns site get` can copy.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns site versions www.ourclub")]
+pub struct Versions {
+    /// The site's full name, such as www.ourclub
+    #[arg(value_name = "NAME", value_parser = args::name)]
+    name: Name,
+}
+
+impl Get {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let version = context.site_version(&self.name, self.version.as_deref())?;
+        let copy = context.copy_site(version.record, &self.folder)?;
+        if context.json {
+            output::print_json(
+                &json!({ "version": version.record.root.to_string(), "copy": copy }),
+            )?;
+        }
+        context.note(format!(
+            "copied {} of {} to {} ({})",
+            counted(copy.files, "file"),
+            self.name.to_host(),
+            self.folder.display(),
+            version.title().to_lowercase()
+        ));
+        copy.remarks().take(SITE_CHANGES_LISTED).for_each(|line| context.note(line));
+        if copy.missing.len() + copy.renamed.len() > SITE_CHANGES_LISTED {
+            context.note("and more; --json lists all");
+        }
+        if copy.missing.is_empty() {
+            return Ok(());
+        }
+        let remedy = if context.daemon_runs()? {
+            "When more members' machines are on, run the command again with a new folder"
+        } else {
+            "To fetch from other machines, start the daemon with `djdns serve`. Then use a new folder"
+        };
+        let (count, are) = (copy.missing.len(), agree(copy.missing.len(), "file is", "files are"));
+        Err(Failure::unreachable(format!("{count} {are} missing\n{remedy}")).into())
+    }
+}
+
+impl Versions {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let versions = context.site_versions(&self.name)?;
+        if context.json {
+            return output::print_json(&versions.iter().map(to_json).collect::<Vec<_>>());
+        }
+        let people = Acquaintances::of(context);
+        for version in &versions {
+            let facts = version.facts(&|key| people.short(key), system::now());
+            let id = version.record.root.short();
+            output::print(&clean(&format!("{id}  {}: {facts}\n", version.title())))?;
+        }
+        let name = self.name.to_host();
+        context.note(format!("to copy a version: `djdns site get {name} FOLDER --version ID`"));
+        Ok(())
+    }
+}
+
+fn to_json(version: &SiteVersion) -> serde_json::Value {
+    json!({
+        "version": version.record.root.to_string(),
+        "state": version.state,
+        "author": version.author,
+        "files": version.record.files,
+        "bytes": version.record.bytes,
+        "replaced": version.replaced,
+        "complete": version.is_complete,
+    })
+}

@@ -1,0 +1,261 @@
+//! Copies a version of a site into a folder or a ZIP archive (W1).
+
+use std::{
+    fs,
+    io::{self, Write},
+    path::{Path, PathBuf},
+};
+
+use super::UNSUPPORTED;
+use crate::{
+    client::{Client, ClientError, Result, parse},
+    control::{plain_text::clean, request::Failure},
+    features::sites::{
+        File, Index, Manifest, Part, SiteRefusal,
+        api::{SiteVersion, VersionState},
+        calls,
+        file_names::FileNames,
+        limits::SITE_COPY_FAILURES_MAX,
+        zip::Zip,
+    },
+    id::Id,
+    os::{file_names, file_system, platform::Platform},
+    page::{name::Name, rdata::SiteRecord},
+    system,
+};
+
+/// The file beside the site's folder in an archive, which names missing and renamed files.
+const NOTE_FILE: &str = "READ ME FIRST.txt";
+
+/// The files that a copy of a site has, and lacks.
+#[derive(Debug, Default, serde::Serialize)]
+pub(crate) struct SiteCopy {
+    /// The number of copied files.
+    pub files: usize,
+    /// The files that no reachable machine has.
+    pub missing: Vec<String>,
+    /// The files whose names the system does not allow, each with its new path.
+    pub renamed: Vec<(String, String)>,
+}
+
+impl SiteCopy {
+    fn count(&mut self, path: &str, local: &str, is_whole: bool) {
+        if !is_whole {
+            return self.missing.push(path.to_owned());
+        }
+        self.files += 1;
+        self.renamed.extend((path != local).then(|| (path.to_owned(), local.to_owned())));
+    }
+
+    /// A line for each missing or renamed file.
+    pub(crate) fn remarks(&self) -> impl Iterator<Item = String> {
+        let missing = self.missing.iter().map(|path| format!("missing: {path}"));
+        let renamed = self.renamed.iter().map(|(old, new)| format!("renamed: {old} is now {new}"));
+        missing.chain(renamed).map(|line| clean(&line))
+    }
+}
+
+impl Client {
+    /// The versions of a site that this machine or other machines keep. The served version comes first.
+    pub(crate) fn site_versions(&mut self, name: &Name) -> Result<Vec<SiteVersion>> {
+        let versions = self.call_or_explain(calls::versions(name.clone()), UNSUPPORTED)?;
+        if versions.is_empty() {
+            return Err(ClientError::not_found(format!(
+                "{} has no site, and no earlier version is kept\n`djdns site list` shows all sites",
+                name.to_host()
+            )));
+        }
+        Ok(versions)
+    }
+
+    /// The version whose id begins with these digits. By default the served version, or else the newest previous version.
+    pub(crate) fn site_version(&mut self, name: &Name, id: Option<&str>) -> Result<SiteVersion> {
+        let prefix = id.map(parse::prefix).transpose().map_err(ClientError::invalid)?;
+        let is_meant = |version: &SiteVersion| match &prefix {
+            Some(prefix) => version.record.root.has_hex_prefix(prefix),
+            None => matches!(version.state, VersionState::Served | VersionState::Previous),
+        };
+        self.site_versions(name)?.into_iter().find(is_meant).ok_or_else(|| {
+            let (name, which) = (name.to_host(), if id.is_some() { "such" } else { "accepted" });
+            ClientError::not_found(format!(
+                "{name} has no {which} version\n`djdns site versions {name}` lists the kept versions"
+            ))
+        })
+    }
+
+    /// Writes the files of a version into a folder that is new or empty.
+    pub(crate) fn copy_site(&mut self, record: SiteRecord, folder: &Path) -> Result<SiteCopy> {
+        check_empty(folder)?;
+        let (mut parts, index) = Parts::open(self, record)?;
+        let allowed = |name: &str| allowed_name(Platform::CURRENT, name);
+        let mut names = FileNames::new(&allowed, Platform::CURRENT != Platform::Linux);
+        let (mut copy, mut progress, mut done) = (SiteCopy::default(), parts.client.progress(), 0);
+        for (path, file) in index.files() {
+            let local = names.of(path);
+            let target: PathBuf =
+                folder.iter().chain(local.split('/').map(AsRef::as_ref)).collect();
+            let failed = |error: io::Error| ClientError::file("written", &target, &error);
+            fs::create_dir_all(target.parent().unwrap_or(folder)).map_err(failed)?;
+            let mut out = fs::File::create_new(&target).map_err(failed)?;
+            let copied =
+                parts.copy(&index, file, &mut |bytes| out.write_all(bytes).map_err(failed));
+            drop(out);
+            if !matches!(copied, Ok(true)) {
+                file_system::remove_file(&target).map_err(failed)?;
+            }
+            copy.count(path, &local, copied?);
+            done += file.size;
+            progress.update("copying", done, record.bytes);
+        }
+        Ok(copy)
+    }
+
+    /// A ZIP archive with the files of a version in the folder `top`. Every system allows its names.
+    pub(crate) fn zip_site(
+        &mut self,
+        record: SiteRecord,
+        top: &str,
+    ) -> Result<(Vec<u8>, SiteCopy)> {
+        let (mut parts, index) = Parts::open(self, record)?;
+        let allowed = |name: &str| allowed_name(Platform::Windows, name);
+        let (top, mut names) = (allowed(top), FileNames::new(&allowed, true));
+        let sizes =
+            index.files().map(|(path, file)| (top.len() + 1 + names.of(path).len(), file.size));
+        let mut zip = Zip::new(sizes, system::now()).map_err(|_| {
+            ClientError::refused(
+                "this machine has too little memory for the archive\n`djdns site get` copies the files into a folder",
+            )
+        })?;
+        let mut copy = SiteCopy::default();
+        for (path, file) in index.files() {
+            let local = names.of(path);
+            let is_whole = zip.add(&format!("{top}/{local}"), |out| {
+                parts.copy(&index, file, &mut |bytes| {
+                    out.extend_from_slice(bytes);
+                    Ok(())
+                })
+            })?;
+            copy.count(path, &local, is_whole);
+        }
+        let remarks: String = copy.remarks().map(|line| line + "\r\n").collect();
+        if !remarks.is_empty() {
+            let legend = "A file is missing if no machine that is on has it.\r\n\
+                          A file is renamed if Windows or macOS does not allow its name.\r\n\r\n";
+            zip.add(NOTE_FILE, |out| {
+                out.extend(legend.bytes().chain(remarks.bytes()));
+                Ok::<_, ClientError>(true)
+            })?;
+        }
+        Ok((zip.finish(), copy))
+    }
+}
+
+fn check_empty(folder: &Path) -> Result<()> {
+    let entries = match fs::read_dir(folder) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        entries => entries.map_err(|error| ClientError::file("used", folder, &error))?,
+    };
+    let mut names = entries.flatten().map(|entry| entry.file_name());
+    if names.all(|name| file_system::is_file_manager_file(&name.to_string_lossy())) {
+        return Ok(());
+    }
+    Err(ClientError::refused(format!(
+        "the folder {} is not empty, so nothing was copied\nName a new folder",
+        folder.display()
+    )))
+}
+
+/// A name that this system takes for a file in the current folder: not for a drive, a stream or a device.
+fn allowed_name(platform: Platform, name: &str) -> String {
+    if file_names::refusal(platform, name).is_none() {
+        return name.to_owned();
+    }
+    let name = name.replace(file_names::RESERVED, "_");
+    let start = if file_names::device(&name).is_some() { "_" } else { "" };
+    let end = if name.ends_with(['.', ' ']) { "_" } else { "" };
+    format!("{start}{name}{end}")
+}
+
+fn invalid(refusal: SiteRefusal) -> ClientError {
+    ClientError::refused(clean(&format!("this version of the site is invalid\nCause: {refusal}")))
+}
+
+/// Reads the parts of one version from the node.
+struct Parts<'c> {
+    client: &'c mut Client,
+    site: Id,
+    /// The last part, which often has the next file too. Its bytes are `None` if it is missing.
+    last: Option<(Part, Option<Vec<u8>>)>,
+    /// The number of missing parts. Each makes the daemon wait for peers.
+    failures: usize,
+}
+
+impl<'c> Parts<'c> {
+    fn open(client: &'c mut Client, record: SiteRecord) -> Result<(Parts<'c>, Index)> {
+        let mut parts = Parts { client, site: record.root, last: None, failures: 0 };
+        let manifest = parts.require(Part::manifest(&record).map_err(invalid)?)?;
+        let manifest = Manifest::admit(&record, &manifest).map_err(invalid)?;
+        let listed = manifest.index.iter().map(|part| parts.require(*part));
+        let listed: Vec<Vec<u8>> = listed.collect::<Result<_>>()?;
+        let listed: Vec<&[u8]> = listed.iter().map(Vec::as_slice).collect();
+        Ok((parts, Index::admit(&record, &manifest, &listed).map_err(invalid)?))
+    }
+
+    fn get(&mut self, part: Part) -> Result<Option<&[u8]>> {
+        if self.last.as_ref().is_none_or(|(last, _)| *last != part) {
+            let fetch = self.failures < SITE_COPY_FAILURES_MAX;
+            let bytes =
+                self.client.call(calls::read_part(self.site, part.root, part.size, fetch))?;
+            let bytes = bytes.map(|bytes| bytes.0.to_vec()).filter(|bytes| part.proves(bytes));
+            self.failures += usize::from(bytes.is_none());
+            self.last = Some((part, bytes));
+        }
+        Ok(self.last.as_ref().and_then(|(_, bytes)| bytes.as_deref()))
+    }
+
+    /// A part without which no file can be found.
+    fn require(&mut self, part: Part) -> Result<Vec<u8>> {
+        if let Some(bytes) = self.get(part)? {
+            return Ok(bytes.to_vec());
+        }
+        let remedy = if self.client.daemon_runs()? {
+            "No machine that is on has it. Try again when more members' machines are on"
+        } else {
+            "To fetch it from other machines, start the daemon with `djdns serve`, and try again"
+        };
+        Err(Failure::unreachable(format!("this version is not on this machine\n{remedy}")).into())
+    }
+
+    /// Passes the bytes of a file to `write`. Returns false if a part is missing.
+    fn copy(
+        &mut self,
+        index: &Index,
+        file: &File,
+        write: &mut dyn FnMut(&[u8]) -> Result<()>,
+    ) -> Result<bool> {
+        let mut offset = 0;
+        while let Some((part, range)) = index.locate(file, offset) {
+            let Some(bytes) = self.get(part)?.map(|bytes| &bytes[range]) else { return Ok(false) };
+            if !file.is_large() && Id::hash(&[bytes]) != file.hash {
+                return Err(invalid(SiteRefusal::File));
+            }
+            write(bytes)?;
+            offset += bytes.len() as u64;
+        }
+        Ok(true)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn windows_gets_no_drive_stream_or_device() {
+        let names = ["C:", "a:b.txt", "nul", "CON.html", "con .", "a. ", "ok.txt"];
+        let allowed = names.map(|name| allowed_name(Platform::Windows, name));
+        assert_eq!(allowed, ["C_", "a_b.txt", "_nul", "_CON.html", "_con ._", "a. _", "ok.txt"]);
+        assert!(allowed.iter().all(|name| file_names::refusal(Platform::Windows, name).is_none()));
+        assert_eq!(names.map(|name| allowed_name(Platform::Linux, name)), names);
+    }
+}

@@ -1,0 +1,98 @@
+//! Lists the versions of a site that can be copied, and reads their parts (W1).
+
+use super::place;
+use crate::{
+    control::request::Failure,
+    daemon::{api::Api, handle::DaemonHandle},
+    features::sites::{
+        Part,
+        api::{SiteVersion, VersionState},
+        limits::{SITE_HISTORY_STEPS_MAX, SITE_PREVIOUS_KEPT},
+    },
+    governance::{
+        Governance,
+        operation::{Change, Register},
+    },
+    id::Id,
+    key::PublicKey,
+    node::Node,
+    page::{
+        entry::Rdata,
+        name::{Name, Owner},
+        rdata::SiteRecord,
+        record::RecordType,
+    },
+};
+
+/// The served version of a name, the previous versions from the newest on, and the versions that were never served.
+pub(super) fn list(node: &Node, name: &Name) -> Result<Vec<SiteVersion>, Failure> {
+    let place = place(node, name)?;
+    let page = node.select(&place.page.to_string())?;
+    let published = published(node, &page, &place.owner);
+    let mut found: Vec<(SiteRecord, VersionState, Option<u64>)> = Vec::new();
+    found.extend(page.ratified(&place.owner).0.site().map(|it| (it, VersionState::Served, None)));
+    let kept = node.kept_site_versions(place.page, &place.owner);
+    let since = |record: SiteRecord| {
+        let version = kept.iter().find(|version| version.record == record)?;
+        Some(version.unused_since).filter(|since| *since > 0)
+    };
+    // Other machines keep these versions, even if this machine never had them.
+    let recent = published.iter().map(|(record, _)| *record).take(1 + SITE_PREVIOUS_KEPT);
+    let served = kept.iter().filter(|version| version.was_served).map(|version| version.record);
+    found.extend(recent.chain(served).map(|it| (it, VersionState::Previous, since(it))));
+    let listed = node.listed_sites();
+    let open = listed.iter().filter(|it| it.page == place.page && it.owner == place.owner);
+    found.extend(open.clone().map(|it| (it.record, VersionState::Proposed, None)));
+    found.extend(kept.iter().map(|it| (it.record, VersionState::NeverServed, None)));
+
+    let author = |record: SiteRecord| {
+        let proposal = open.clone().find(|it| it.record == record).and_then(|it| it.proposal);
+        let proposer = proposal.and_then(|id| Some(page.proposal(&id)?.statement().author()));
+        published.iter().find(|(it, _)| *it == record).map(|(_, key)| *key).or(proposer)
+    };
+    let mut versions: Vec<SiteVersion> = Vec::new();
+    for (record, state, replaced) in found {
+        if versions.iter().all(|version| version.record != record) {
+            let author = author(record).map(|key| key.to_string());
+            let is_complete = is_complete(node, &record);
+            versions.push(SiteVersion { record, state, replaced, author, is_complete });
+        }
+    }
+    Ok(versions)
+}
+
+/// Whether this machine has all parts of a version.
+pub(crate) fn is_complete(node: &Node, record: &SiteRecord) -> bool {
+    let store = node.site_store();
+    store.manifest(record).is_some_and(|manifest| manifest.parts().all(|part| store.has(part)))
+}
+
+/// The versions in the history of a name, newest first, each with the member who published it first.
+fn published(node: &Node, page: &Governance, owner: &Owner) -> Vec<(SiteRecord, PublicKey)> {
+    let mut versions: Vec<(SiteRecord, PublicKey)> = Vec::new();
+    let mut id = page.version(&Register::Entry(owner.clone()));
+    for _ in 0..SITE_HISTORY_STEPS_MAX {
+        let Some(statement) = node.stored_statement(&page.page().id(), &id) else { break };
+        let Some(Change::SetEntry(set)) = statement.as_operation().map(|it| &it.change) else {
+            break;
+        };
+        let site = set.sets.iter().find(|set| set.rtype == RecordType::SITE);
+        if let Some(record) = site.and_then(|set| SiteRecord::read(&set.rdata.first()?.0)) {
+            match versions.iter_mut().find(|(known, _)| *known == record) {
+                Some((_, author)) => *author = statement.author(),
+                None => versions.push((record, statement.author())),
+            }
+        }
+        id = set.parent;
+    }
+    versions
+}
+
+/// The verified bytes of a part of the version `site`. With `fetch`, a running daemon requests a missing part from peers.
+pub(super) fn read(api: Api<'_>, site: Id, part: Part, fetch: bool) -> Option<Rdata> {
+    let bytes = match api.daemon.zip(api.daemon.and_then(DaemonHandle::sites)).filter(|_| fetch) {
+        Some((daemon, sites)) => daemon.runtime().block_on(sites.part(site, part)).ok()?.to_vec(),
+        None => api.node.read_site_part(&part)?,
+    };
+    Some(Rdata(bytes.into()))
+}

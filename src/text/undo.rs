@@ -1,0 +1,101 @@
+//! Says what undoing a proposal does, or why that is impossible.
+
+use super::{
+    review::Review,
+    sentence::{Text, Word, count, words},
+};
+use crate::{
+    api::undo::{Hindrance, Undo, UndoStep},
+    control::shell_word::typed_page,
+    key::{PublicKey, RawKey},
+    plural::agree,
+};
+
+/// The message for a user without a proposal.
+pub const NO_PROPOSAL: &str = "You have no proposal to undo";
+
+fn person(key: RawKey) -> Word {
+    Word::Person(PublicKey::admit(key).map(|key| key.to_string()).unwrap_or_default())
+}
+
+impl Undo {
+    /// "Your latest proposal in ourclub is to …".
+    pub fn subject(&self) -> Text {
+        let is_open = matches!(self.step, UndoStep::Withdraw | UndoStep::VoteAgainst);
+        let (club, verb) = (self.proposal.page.name.to_host(), if is_open { "is" } else { "was" });
+        let place =
+            if club.is_empty() { Text::default() } else { words![" in ", Word::Name(club)] };
+        let aim = Review::of(self.proposal.clone()).description.aim();
+        words!["Your latest proposal", place, " ", verb, " ", aim, "."]
+    }
+
+    /// What undoing it does, or why that is impossible.
+    pub fn plan(&self) -> Text {
+        match &self.step {
+            UndoStep::Withdraw => "It is still open. Undoing takes it back, and no one is asked to vote on it.".into(),
+            UndoStep::VoteAgainst => "It is still open, and other members have voted yes, so it cannot be withdrawn. \
+                                      Undoing changes your vote to no, and tells them that you take it back."
+                .into(),
+            UndoStep::Revert { kept } => {
+                let plan = "It has passed. Undoing proposes to restore what was there before, which needs votes like any change.";
+                let stays = agree(*kept, "was changed again since, and keeps", "were changed again since, and keep");
+                let kept = (*kept > 0).then(|| format!(" {} {stays} the later change.", count(*kept, "name")));
+                words![plan, kept.unwrap_or_default()]
+            }
+            UndoStep::Impossible(hindrance) => match hindrance {
+                Hindrance::NeverPassed => "It did not pass, so there is nothing to undo.".into(),
+                Hindrance::AlreadyUndone => "It has already been undone.".into(),
+                Hindrance::ChangedSince => "It cannot be undone, because a later proposal has changed the same names.".into(),
+                Hindrance::HistoryMissing => "It cannot be undone here, because this machine lacks the club's earlier history.".into(),
+                Hindrance::Admitted(key) => {
+                    words!["It has passed. An admission is not undone: propose to remove ", person(*key), " instead."]
+                }
+                Hindrance::Removed(key) => {
+                    words!["It has passed. To come back, ", person(*key), " has to join again with an invitation."]
+                }
+                Hindrance::NotNames => "It has passed. Only changes of names, sites and music are undone: propose the opposite change instead.".into(),
+            },
+        }
+    }
+
+    /// The command that helps if undoing is impossible, in a sentence.
+    pub fn remedy(&self) -> Option<String> {
+        let UndoStep::Impossible(hindrance) = &self.step else { return None };
+        let (club, id) = (typed_page(&self.proposal.page.name), self.proposal.id.short());
+        Some(match hindrance {
+            Hindrance::NeverPassed | Hindrance::AlreadyUndone => return None,
+            Hindrance::ChangedSince | Hindrance::HistoryMissing => {
+                format!(
+                    "`djdns page history {club}` shows the changes, and `djdns propose {club} set` makes a new change"
+                )
+            }
+            Hindrance::Admitted(_) => "`djdns people remove NAME` proposes that".to_owned(),
+            Hindrance::Removed(_) => "`djdns invite` prints an invitation".to_owned(),
+            Hindrance::NotNames => {
+                format!("`djdns propose {club} revert {id}` shows the command for that")
+            }
+        })
+    }
+}
+
+impl UndoStep {
+    /// The step as an order, for a button or a question. `None` if there is no step.
+    pub fn action(&self) -> Option<&'static str> {
+        match self {
+            UndoStep::Withdraw => Some("Take it back"),
+            UndoStep::VoteAgainst => Some("Vote no"),
+            UndoStep::Revert { .. } => Some("Propose to undo it"),
+            UndoStep::Impossible(_) => None,
+        }
+    }
+
+    /// The step as a word, for JSON and forms.
+    pub fn word(&self) -> &'static str {
+        match self {
+            UndoStep::Withdraw => "withdraw",
+            UndoStep::VoteAgainst => "reject",
+            UndoStep::Revert { .. } => "revert",
+            UndoStep::Impossible(_) => "impossible",
+        }
+    }
+}

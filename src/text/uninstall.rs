@@ -1,0 +1,99 @@
+//! Describes what removing djdns from this machine does.
+
+use std::path::Path;
+
+use crate::{
+    api::uninstall::{Installation, Item, ItemKind, ItemObstacle, Uninstalled},
+    control::{plain_text::clean, shell_word::typed},
+    os::platform::Platform,
+    plural::counted,
+};
+
+/// Files of other programs that are named (choice: a few lines).
+const FOREIGN_NAMED: usize = 5;
+
+/// The advice for a user who is still a member.
+pub const LEAVE_FIRST: &str = "Leave each club first, and keep djdns running until that is final. \
+                               Otherwise the other members miss your vote and your machine.";
+pub const KEYS_WARNING: &str =
+    "Without your keys or their recovery code, you can never vote as this member again.";
+pub const DATA_WARNING: &str = "Sites and music that no other machine has are lost with the data.";
+pub const ROOT_FIRST: &str =
+    "This machine uses djdns for its names, and only an administrator can undo that.";
+
+impl Item {
+    /// The item as a noun.
+    pub fn title(&self) -> &'static str {
+        match self.kind {
+            ItemKind::Nameserver => "djdns as this machine's nameserver",
+            ItemKind::HttpsRoot => "the root certificates for https",
+            ItemKind::AtLogin => "the start at login",
+            ItemKind::RunningDaemon => "the running daemon",
+            ItemKind::Data => "your data: clubs, sites and music",
+            ItemKind::Settings => "your settings",
+            ItemKind::Keys => "your keys",
+            ItemKind::Program => "the program",
+        }
+    }
+
+    /// The title and the path.
+    pub fn line(&self) -> String {
+        let path = self.path.as_ref().map(|path| format!(" ({})", path.display()));
+        clean(&format!("{}{}", self.title(), path.unwrap_or_default()))
+    }
+
+    /// How the user removes a program that djdns cannot remove.
+    pub fn remedy(&self) -> Option<String> {
+        let path = typed(self.path.as_deref()?.display());
+        Some(match self.obstacle? {
+            ItemObstacle::NeedsRoot => format!("To delete the program, run `sudo rm {path}`"),
+            ItemObstacle::Packaged => {
+                "To remove its package, run `sudo apt remove djdns`".to_owned()
+            }
+            ItemObstacle::SystemService => format!(
+                "A system service uses the program. Run `sudo systemctl disable --now djdns.service djdns.socket`, then `sudo rm {path}`"
+            ),
+            ItemObstacle::Running => {
+                "Windows deletes no running program. Delete that file when djdns has ended"
+                    .to_owned()
+            }
+        })
+    }
+}
+
+impl Installation {
+    /// The command by which an administrator undoes the set-up of the system.
+    pub fn root_command(&self) -> String {
+        let program = typed(self.program.display());
+        if Platform::CURRENT == Platform::Windows {
+            return format!("& {program} system disable");
+        }
+        format!("sudo {program} system disable")
+    }
+}
+
+impl Uninstalled {
+    /// The result, one sentence on each line.
+    pub fn lines(&self) -> Vec<String> {
+        let has_program = self.kept.iter().any(|item| item.kind == ItemKind::Program);
+        let first = if has_program {
+            "djdns is removed, except for the program."
+        } else {
+            "djdns is removed."
+        };
+        let mut lines = vec![first.to_owned()];
+        for item in &self.kept {
+            lines.push(format!("Kept: {}", item.line()));
+            lines.extend(item.remedy());
+        }
+        let foreign = |path: &Path| {
+            clean(&format!("Kept, because djdns did not write it: {}", path.display()))
+        };
+        lines.extend(self.foreign.iter().take(FOREIGN_NAMED).map(|path| foreign(path)));
+        let more = self.foreign.len().saturating_sub(FOREIGN_NAMED);
+        lines.extend(
+            (more > 0).then(|| format!("Kept for the same reason: {}", counted(more, "more file"))),
+        );
+        lines
+    }
+}
