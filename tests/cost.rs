@@ -250,7 +250,7 @@ fn the_command_prints_a_long_history_in_order() {
     let command = |arguments: &[&str]| {
         let mut command = home.program(Path::new(env!("CARGO_BIN_EXE_djdns")));
         command
-            .args(["page", "history", "bench", "--data-dir"])
+            .args(["page", "history", "bench", "--details", "--data-dir"])
             .arg(home.data_dir())
             .args(arguments);
         command

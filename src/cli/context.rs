@@ -9,6 +9,7 @@ use super::{
 };
 use crate::{
     client::{Client, Options, Result, signing::Acquaintances},
+    control::report::OperationReport,
     daemon::log_buffer::LogBuffer,
 };
 
@@ -41,6 +42,15 @@ impl Context {
     /// The names of people. With `--details`, a name that a person has chosen comes with the key.
     pub fn people(&mut self) -> Acquaintances {
         if self.details { Acquaintances::with_keys(self) } else { Acquaintances::of(self) }
+    }
+
+    /// [`Context::people`] for these operations of a page, at a cost that other pages do not raise.
+    pub fn people_of(&mut self, page: &str, operations: &[OperationReport]) -> Acquaintances {
+        if self.details {
+            self.people()
+        } else {
+            Acquaintances::for_operations(self, page, operations)
+        }
     }
 
     /// Shows text, through a pager if it is long. Disconnects first, because reading takes time.

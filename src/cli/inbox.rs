@@ -8,11 +8,16 @@ use super::{
     args::Author,
     context::Context,
     output::{self, Paint, Style},
-    proposals, requests, terminal,
+    proposals::{
+        self,
+        cards::{self, Cards},
+    },
+    requests, terminal,
 };
 use crate::{
+    api::calls,
     client::{
-        ClientError, Result, inbox::is_empty_here, inbox::unhosted, review::Reviews,
+        self, ClientError, Result, inbox::is_empty_here, inbox::unhosted, review::Reviews,
         signing::Acquaintances, text::short,
     },
     control::plain_text::list_item,
@@ -21,6 +26,7 @@ use crate::{
         report::{InboxPage, InboxReport, Removed, Superseded},
         shell_word::typed,
     },
+    text::{bare, review::standing},
     time::date,
 };
 
@@ -71,7 +77,7 @@ impl Inbox {
                 }
             };
         }
-        let known = Acquaintances::of(context);
+        let known = context.people();
         let mut reviews = Reviews::default();
         for page in inboxes.iter().flat_map(|inbox| &inbox.report.pages) {
             let batches = page.batches.iter().map(|batch| &batch.id);
@@ -89,7 +95,8 @@ impl Inbox {
             if inboxes.len() > 1 {
                 text += &format!("for {name}:\n");
             }
-            text += &render(context, &inbox.report, &known, &reviews);
+            let unsealed = unsealed(context, inbox, &known);
+            text += &render(context, &inbox.report, &unsealed, &known, &reviews);
         }
         if text.is_empty() {
             return Ok(());
@@ -102,17 +109,28 @@ impl Inbox {
     }
 }
 
+/// Why changes do not become final on the pages that wait for this key's `djdns host`.
+fn unsealed(context: &mut Context, inbox: &client::Inbox, known: &Acquaintances) -> Vec<String> {
+    let sentences = &inbox.report.unsealed;
+    if !context.details
+        && !sentences.is_empty()
+        && let Some(obstacles) = context.call_optional(calls::obstacles(inbox.key.raw()))
+    {
+        let advice = |one| cards::with_reader(known, |reader| standing::obstacle(one, reader));
+        return obstacles.iter().map(|one| advice(one).to_string()).collect();
+    }
+    sentences.iter().map(|sentence| known.named(sentence)).collect()
+}
+
 fn render(
     context: &Context,
     inbox: &InboxReport,
+    unsealed: &[String],
     known: &Acquaintances,
     reviews: &Reviews,
 ) -> String {
     let pages = inbox.pages.iter().map(|page| of_page(context, page, known, reviews));
-    let unsealed = inbox.unsealed.iter().map(|sentence| {
-        let line = list_item(&known.named(sentence));
-        context.style.paint(Paint::Notice, &line)
-    });
+    let unsealed = unsealed.iter().map(|why| context.style.paint(Paint::Notice, &list_item(why)));
     let removed = inbox
         .removed
         .iter()
@@ -141,20 +159,24 @@ fn of_page(
 ) -> String {
     let style = context.style;
     let called = page.selector.as_ref().unwrap_or(&page.page);
-    let title = match *called == page.page {
-        true => page.page.clone(),
-        false => format!("{} ({called})", page.page),
-    };
+    let name = if context.details { page.page.clone() } else { bare(&page.page) };
+    let title = if *called == page.page { name } else { format!("{name} ({called})") };
     let mut out = style.paint(Paint::Bold, &output::clean(&title)) + "\n";
-    out += &proposals::render_batches(called, &page.batches, known, style, reviews);
-    if !page.operations.is_empty() {
-        out += &proposals::render(&page.operations, known, style, reviews);
+    let InboxPage { batches, operations, petitions, .. } = page;
+    match (Cards { known, reviews, style }).all(called, batches, operations, petitions) {
+        Some(cards) if !context.details => out += &cards,
+        _ => {
+            out += &proposals::render_batches(called, batches, known, style, reviews);
+            if !operations.is_empty() {
+                out += &proposals::render(operations, known, style, reviews);
+            }
+            if !petitions.is_empty() {
+                out += &requests::render_reviewed(petitions, known, style, true, reviews);
+            }
+        }
     }
     if page.more_operations > 0 {
-        out += &format!("and {} more operations\n", page.more_operations);
-    }
-    if !page.petitions.is_empty() {
-        out += &requests::render_reviewed(&page.petitions, known, style, true, reviews);
+        out += &format!("and {} more proposals\n", page.more_operations);
     }
     out += &next_steps(page, called, style);
     out.extend(page.superseded.iter().map(|one| superseded(one, known) + "\n"));

@@ -57,7 +57,6 @@ impl Style {
     }
 
     /// No colour at all.
-    #[cfg(test)]
     pub fn plain() -> Style {
         Style { colour: false, width: None }
     }

@@ -22,15 +22,22 @@ use crate::{
     page::change::ChangeKind,
     plural::{counted, whole_or_padded_percent},
     system,
-    text::{change::diff::Line, review::Review},
+    text::{bare, change::diff::Line, review::Review},
     time::{date, left as time_left},
 };
 
+pub mod cards;
+
+use cards::Cards;
+
 /// Show the proposed changes of a page, and their votes.
 ///
-/// A sentence below each row says what the change does. Vote with the id in the first column. The operations of a batch are one item: its id votes on all of
-/// them. YES and NO count power, the weight of each participant's vote. Operations expire after 30
-/// days. This time does not pass while the page's changes cannot become final.
+/// Each proposal is a sentence with its votes. Its last line begins with the id to vote with. A batch of changes is
+/// one item: its id votes on all of them. Proposals expire after 30 days. This time does not pass while the page's
+/// changes cannot become final.
+///
+/// --details prints a table with the changed records, and with the tracks and states below. Its YES and NO count
+/// power, the weight of each participant's vote.
 #[derive(Args)]
 #[command(after_help = STATES)]
 pub struct Proposals {
@@ -101,23 +108,39 @@ impl Proposals {
         }
         context.note_founding(&self.page);
         if listing.operations.is_empty() && listing.batches.is_empty() {
-            context.note(format!("{} has no proposals", listing.page));
+            context.note(format!("{} has no proposals", bare(&listing.page)));
             return Ok(());
         }
-        let known = Acquaintances::of(context);
-        let batches = listing.batches.iter().map(|batch| &batch.id);
-        let reviews = context
-            .reviews(&self.page, batches.chain(listing.operations.iter().map(|one| &one.id)));
-        let mut text =
-            render_batches(&listing.page, &listing.batches, &known, context.style, &reviews);
-        if !listing.operations.is_empty() {
-            text += &render(&listing.operations, &known, context.style, &reviews);
-        }
+        let known = context.people();
+        let mut text = list(context, &self.page, &listing.batches, &listing.operations, &known);
         if listing.more > 0 {
             text += &format!("and {} more: --json lists all\n", listing.more);
         }
         context.print_paged(&text)
     }
+}
+
+/// Cards, and what keeps the accepted changes from becoming final. With `--details`, tables.
+pub fn list(
+    context: &mut Context,
+    page: &str,
+    batches: &[BatchReport],
+    operations: &[OperationReport],
+    known: &Acquaintances,
+) -> String {
+    let ids = batches.iter().map(|batch| &batch.id).chain(operations.iter().map(|one| &one.id));
+    let (reviews, style) = (&context.reviews(page, ids), context.style);
+    if !context.details
+        && let Some(cards) = (Cards { known, reviews, style }).all(page, batches, operations, &[])
+    {
+        let delay = cards::delay(context, page, batches, operations, known);
+        return cards + &delay.map_or(String::new(), |why| style.paint(Paint::Notice, &why) + "\n");
+    }
+    let mut text = render_batches(page, batches, known, style, reviews);
+    if !operations.is_empty() {
+        text += &render(operations, known, style, reviews);
+    }
+    text
 }
 
 /// A table of batches, each with its first changes and the command to vote on it.

@@ -1,22 +1,26 @@
 //! `djdns propose`: signs operations, with the proposer's own approval.
 
-use std::path::{Path, PathBuf};
+use std::{
+    io::{self, IsTerminal},
+    path::{Path, PathBuf},
+};
 
 use clap::{Args, Subcommand};
 
 use super::{
     args::{self, Author},
     context::Context,
-    output,
+    output::{self, Style},
     page::accept,
-    proposals, zone,
+    proposals::{
+        self,
+        cards::{self, Cards},
+    },
+    zone,
 };
 use crate::{
     api::change::SiteChange,
-    client::{
-        ApplyOptions, Change, ClientError, NewRecord, ProposeOptions, Result, Reverted,
-        signing::Acquaintances,
-    },
+    client::{ApplyOptions, Change, ClientError, NewRecord, ProposeOptions, Result, Reverted},
     control::{report::OperationReport, request::PageSelector, states::state_text},
     governance::operation::write_acceptance,
     key::Signature,
@@ -28,7 +32,7 @@ pub mod batch;
 
 /// Propose a change of a page.
 ///
-/// A proposed change is called an operation. Prints the id of the new operation. Your own vote for it is cast at
+/// Prints the proposal with its id. Scripts get only the whole id on standard output. Your own vote for it is cast at
 /// the same time, unless you give --no-vote. The other participants find it with `djdns inbox`.
 ///
 /// A change of names (set, add, delete, link, apply, revert) needs a little over 30 % of the votes. A change of
@@ -371,16 +375,34 @@ pub fn apply(
     batch::show(context, &proposed, options.dry_run)
 }
 
-/// Prints only the id to standard output, for scripts, and the state to standard error.
+/// Prints only the id to standard output, for scripts, and the proposal to standard error.
 pub fn show(context: &mut Context, page: &str, operation: &OperationReport) -> Result<()> {
     if context.json {
         return output::print_json(operation);
     }
-    output::print(&format!("{}\n", operation.id))?;
+    // A person at a terminal finds the short id in the card.
+    if context.details || context.quiet || !io::stdout().is_terminal() {
+        output::print(&format!("{}\n", operation.id))?;
+    }
+    if context.quiet {
+        return Ok(());
+    }
+    let operations = std::slice::from_ref(operation);
+    let known = context.people_of(page, operations);
+    if !context.details {
+        let reviews = &context.reviews(page, [&operation.id]);
+        let cards = Cards { known: &known, reviews, style: Style::plain() };
+        if let Some(card) = cards.operation(operation) {
+            context.note(card.trim_end());
+            if let Some(why) = cards::delay(context, page, &[], operations, &known) {
+                context.note(why);
+            }
+            return Ok(());
+        }
+    }
     for line in site_lines(context, page, operation) {
         context.note(output::clean(&line.to_string()));
     }
-    let known = Acquaintances::for_operations(context, page, std::slice::from_ref(operation));
     context.note(known.named(&tally(operation)));
     // If too few nodes can sign, the operation's reason already says what is missing.
     let progress = operation.unsealed.as_ref().filter(|_| operation.seal_due.is_none());

@@ -22,24 +22,28 @@ pub fn lines(review: &Review, tense: Tense, known: &Acquaintances) -> Vec<String
     review.lines(Reader { name: &|key| known.short(key), own: None })
 }
 
-/// The sentence with its parts, notes and songs, indented below a row of a table. Empty without a review.
+/// [`paragraph`], indented below a row of a table. Empty without a review.
 pub fn block(review: Option<&Review>, known: &Acquaintances, style: Style) -> String {
-    let Some(review) = review else { return String::new() };
+    let paragraph = review.map(|review| paragraph(review, known, style)).unwrap_or_default();
+    paragraph.lines().map(|line| format!("    {line}\n")).collect()
+}
+
+/// The sentence, and below it its parts, notes and songs.
+pub fn paragraph(review: &Review, known: &Acquaintances, style: Style) -> String {
     let reader = Reader { name: &|key| known.short(key), own: None };
-    let mut out =
-        format!("    {}\n", style.paint(Paint::Bold, &review.sentence(reader).line(reader)));
+    let mut out = style.paint(Paint::Bold, &review.sentence(reader).line(reader)) + "\n";
     for part in review.description.parts(review.tense) {
-        out += &format!("      {}\n", words!["* ", part].line(reader));
+        out += &format!("  {}\n", words!["* ", part].line(reader));
     }
     for note in &review.description.notes {
         let paint = if note.is_warning { Paint::Notice } else { Paint::Plain };
-        out += &format!("      {}\n", style.paint(paint, &note.line(reader)));
+        out += &format!("  {}\n", style.paint(paint, &note.line(reader)));
     }
     for album in &review.albums {
         let songs = album.songs.iter().map(|song| Word::Quoted(song.title.clone()).into());
         let songs = Text::list(songs, album.more, "and");
         let songs = words!["Songs of ", Word::Quoted(album.title.clone()), ": ", songs];
-        out += &format!("      {}\n", line(&songs, known));
+        out += &format!("  {}\n", line(&songs, known));
     }
     out
 }

@@ -9,36 +9,44 @@ use super::{
     context::Context,
     inbox,
     output::{self, Paint, Style},
-    proposals,
+    proposals::{self, cards},
+    sentences,
     table::{Cell, Table, label, text},
 };
 use crate::{
-    api::problem::Problem,
-    client::{self, Attendance, NodeContact, Result, signing::Acquaintances},
+    api::problem::{Problem, ProblemArea, ProblemKind},
+    client::{self, Attendance, NodeContact, Result, signing::Acquaintances, text::short},
     control::{
         connections::{Connections, WithConnections},
         light::LightReport,
+        machines::PageMachines,
         plain_text::list_item,
         report,
+        review::Votes,
         running::{EncryptedDoors, Forwarding, Mirror},
-        shell_word::typed,
+        shell_word::typed_page,
     },
     features::{client::HttpsReport, introduction_url},
     page::outside_use::OutsideUse,
     plural::{agree, counted},
     system,
-    text::problem::{details, summary},
+    text::{
+        bare,
+        problem::{details, summary},
+        review::standing,
+    },
     time::{date, lasted},
 };
 
 /// Show your pages, who is online, and what needs attention.
 ///
-/// Each page is listed with its participants, and whether their nodes are online. Then come the peers (other
-/// nodes), and this machine with its addresses and upstream resolvers. A summary line follows. Lines that begin
+/// Each page is listed with its members, and whether their machines are online. Then come the peers (other
+/// machines), and this machine with its addresses and upstream resolvers. A summary line follows. Lines that begin
 /// with `-` need attention.
 ///
 /// `root` is the page from which all names of pages are found. `trusted` lists other pages that you trust
-/// by their id, with `djdns page join`, and marks the pages that replace public or special names.
+/// by their id, with `djdns page join`, and marks the pages that replace public or special names. --details adds
+/// their ids.
 ///
 /// The exit code is 0 also if no daemon runs: then the data directory itself is read. It is 3 if there
 /// is no data directory.
@@ -65,19 +73,25 @@ impl Status {
                 replaced_names,
             });
         }
-        let known = Acquaintances::of(context);
-        let text = pages(&context.attendance()?, !light.is_empty(), system::now(), context.style)
+        let (known, mut attendance) = (context.people(), context.attendance()?);
+        for one in attendance.pages.iter_mut().flat_map(|page| &mut page.participants) {
+            one.name = known.short(&one.key.to_string());
+        }
+        let connections = status.connections.unwrap_or_default();
+        let connections = connections.named(|key| known.name(key).map(str::to_owned));
+        let text = pages(&attendance, !light.is_empty(), system::now(), context.style)
             + "\n"
             + &machine(
                 context.style,
+                context.details,
                 &status.report,
-                &status.connections.unwrap_or_default(),
+                &connections,
                 status.web,
                 status.https,
                 &light,
             )
             + "\n"
-            + &attention(context.style, &status.report, &status.problems, &known);
+            + &attention(context, &attendance, &status.report, &status.problems, &known);
         context.print_paged(&text)
     }
 }
@@ -110,22 +124,24 @@ const PARTICIPANTS_SHOWN: usize = 12;
 fn pages(attendance: &Attendance, has_light_copies: bool, now: u64, style: Style) -> String {
     let mut out = String::new();
     for page in &attendance.pages {
-        let mut facts = vec![
-            counted(page.participants.len(), "participant"),
-            format!("{} {}", page.entries, agree(page.entries, "entry", "entries")),
-        ];
+        let mut facts = vec![counted(page.participants.len(), "member")];
+        facts.extend(match (page.entries, page.not_final) {
+            (0, 0) => Some("no names yet".to_owned()),
+            (0, _) => None,
+            (names, _) => Some(counted(names, "name")),
+        });
         facts.extend(
-            (page.open_proposals > 0).then(|| counted(page.open_proposals, "open proposal")),
+            (page.not_final > 0)
+                .then(|| format!("{} not final yet", counted(page.not_final, "change"))),
         );
+        // A change that is not final yet still counts as a proposal.
+        let open = page.open_proposals.saturating_sub(page.not_final);
+        facts.extend((open > 0).then(|| counted(open, "open proposal")));
         facts.extend(
             (!page.is_linked)
                 .then(|| format!("its name does not resolve to this page ({})", page.id.short())),
         );
-        out += &format!(
-            "{}  {}\n",
-            style.paint(Paint::Bold, &page.name.to_string()),
-            facts.join(", ")
-        );
+        out += &format!("{}  {}\n", style.paint(Paint::Bold, &bare(&page.name)), facts.join(", "));
         let mut table = Table::new(["", "", ""]);
         for one in page.participants.iter().take(PARTICIPANTS_SHOWN) {
             let you = if one.is_own { " (you)" } else { "" };
@@ -138,7 +154,7 @@ fn pages(attendance: &Attendance, has_light_copies: bool, now: u64, style: Style
         if let more @ 1.. = page.participants.len().saturating_sub(PARTICIPANTS_SHOWN) {
             out += &format!(
                 "  and {more} more: see `djdns page participants {}`\n",
-                typed(&page.name)
+                typed_page(&page.name)
             );
         }
     }
@@ -161,13 +177,14 @@ fn contact(contact: NodeContact, now: u64) -> Cell {
         }
         NodeContact::NotHeard => text("not seen yet"),
         NodeContact::Unknown => text("unknown whether online").painted(Paint::Dim),
-        NodeContact::NoNode => text("has not chosen a machine for sealing").painted(Paint::Dim),
+        NodeContact::NoNode => text("has not chosen a machine").painted(Paint::Dim),
     }
 }
 
 /// Peers and this machine.
 fn machine(
     style: Style,
+    details: bool,
     status: &report::Status,
     connections: &Connections,
     web: Option<SocketAddr>,
@@ -244,7 +261,7 @@ fn machine(
     for LightReport { summary, light, .. } in light.iter().take(LIGHT_COPIES_SHOWN) {
         row(
             "light copy",
-            format!("{} {}", summary.name, super::page::light::stored(summary, light)),
+            format!("{} {}", bare(&summary.name), super::page::light::stored(summary, light)),
         );
     }
     if let more @ 1.. = light.len().saturating_sub(LIGHT_COPIES_SHOWN) {
@@ -252,32 +269,45 @@ fn machine(
     }
     row("proposals", status.open_operations.to_string());
     let root = status.root.as_deref().unwrap_or("none");
-    let public = if status.demonstration { " (the public demonstration)" } else { "" };
-    row("root", format!("{root}{public}"));
+    row(
+        "root",
+        match (status.demonstration, details) {
+            (true, true) => format!("{root} (the public demonstration)"),
+            (true, false) => "the public demonstration".to_owned(),
+            (false, _) => root.to_owned(),
+        },
+    );
     for anchor in status.anchors.iter().filter(|anchor| anchor.name != ".") {
         let usage = OutsideUse::of_text(&anchor.name);
         let mark = usage.map_or_else(String::new, |usage| format!(" (replaces {})", usage.names()));
-        row("trusted", format!("{} {}{mark}", anchor.name, anchor.page_id));
+        let page = if details {
+            format!("{} {}", anchor.name, anchor.page_id)
+        } else {
+            bare(&anchor.name)
+        };
+        row("trusted", page + &mark);
     }
     table.render(style)
 }
 
 /// The summary line, the news for participants, and the other problems.
 fn attention(
-    style: Style,
+    context: &mut Context,
+    attendance: &Attendance,
     status: &report::Status,
     problems: &[Problem],
     known: &Acquaintances,
 ) -> String {
+    let style = context.style;
     let mut out = style.paint(Paint::Bold, &output::clean(&summary(problems))) + "\n";
     for (n, waiting) in status.waiting.iter().enumerate() {
-        out += &waiting_for(waiting, known);
+        out += &waiting_for(context, waiting, known);
         let is_last = status.waiting.get(n + 1).is_none_or(|next| next.page != waiting.page);
         let more = status.waiting_more.iter().find(|more| is_last && more.page == waiting.page);
         if let Some(report::Counted { page, count }) = more {
             let wait = agree(*count, "waits", "wait");
-            let see = format!("see `djdns proposals {}`", typed(page));
-            out += &format!("- {page}: {count} more {wait} for votes: {see}\n");
+            let see = format!("see `djdns proposals {}`", typed_page(page));
+            out += &format!("- {}: {count} more {wait} for votes: {see}\n", bare(page));
         }
     }
     for one in &status.superseded {
@@ -287,14 +317,41 @@ fn attention(
         out += &style.paint(Paint::Notice, &list_item(&inbox::removed(one, known)));
     }
     for report::Counted { page, count } in &status.petitions {
-        let petitions = agree(*count, "petition waits", "petitions wait");
-        let see = format!("see `djdns requests {}`", typed(page));
-        out += &format!("- {page}: {count} {petitions}: {see}\n");
+        let requests = agree(*count, "request waits", "requests wait");
+        let see = if context.details {
+            format!("djdns requests {}", typed_page(page))
+        } else {
+            "djdns inbox".to_owned()
+        };
+        out += &format!("- {}: {count} {requests}: see `{see}`\n", bare(page));
+    }
+    let mut pages = Vec::new();
+    if !context.details && problems.iter().any(|problem| problem.area() == ProblemArea::Sealing) {
+        pages.extend(
+            attendance.pages.iter().filter_map(|page| context.machines_of(&page.id.to_string())),
+        );
     }
     for problem in details(problems) {
-        out += &style.paint(Paint::Notice, &list_item(&known.named(&problem.to_string())));
+        let sentence = unsealed(problem, &pages, known);
+        let sentence = sentence.unwrap_or_else(|| known.named(&problem.to_string()));
+        out += &style.paint(Paint::Notice, &list_item(&sentence));
     }
     out
+}
+
+/// A problem with the next seal of one of these pages, in everyday words.
+fn unsealed(problem: &Problem, pages: &[PageMachines], known: &Acquaintances) -> Option<String> {
+    cards::with_reader(known, |reader| {
+        pages.iter().find_map(|PageMachines { page: name, seal, .. }| match &problem.kind {
+            ProblemKind::SealPending { page, .. } if page.to_string() == *name => {
+                standing::signatures(name, seal, system::now().max(seal.due), reader)
+            }
+            ProblemKind::Other { message, .. } if seal.obstacle.as_ref() == Some(message) => {
+                Some(standing::obstacle(seal.obstacle_data.as_ref()?, reader).to_string())
+            }
+            _ => None,
+        })
+    })
 }
 
 /// The secondaries that are notified of changes.
@@ -337,7 +394,16 @@ fn listed(upstreams: &[String]) -> String {
 }
 
 /// The line about an operation that waits for votes.
-fn waiting_for(waiting: &report::Waiting, known: &Acquaintances) -> String {
+fn waiting_for(context: &mut Context, waiting: &report::Waiting, known: &Acquaintances) -> String {
+    if !context.details
+        && let Some(review) = context.reviews(&waiting.page, [&waiting.id]).get(&waiting.id)
+    {
+        let sentence = cards::with_reader(known, |reader| review.sentence(reader).line(reader));
+        let outlook = review.votes.iter().flat_map(Votes::outlook);
+        let outlook: String =
+            outlook.map(|text| format!(" {}", sentences::line(&text, known))).collect();
+        return list_item(&format!("{sentence}\n{} waits for votes.{outlook}", short(&waiting.id)));
+    }
     let line = format!(
         "- {} waits for votes on {} ({}): {}. Not voted yet: {}",
         waiting.page,
@@ -371,6 +437,7 @@ mod tests {
             id: Id::hash(&[b"page"]),
             is_linked: true,
             entries: 1,
+            not_final: 1,
             open_proposals: 2,
             participants: contacts.iter().map(attendee).collect(),
         };
@@ -383,11 +450,11 @@ mod tests {
         let club =
             club(&[("ann", ThisNode), ("ben", Online), ("cleo", LastHeard(0)), ("dan", NoNode)]);
         let expect = "\
-ourclub.  4 participants, 1 entry, 2 open proposals
+ourclub  4 members, 1 name, 1 change not final yet, 1 open proposal
   ann (you)  on this machine
   ben        online
   cleo       last seen 3 days ago
-  dan        has not chosen a machine for sealing
+  dan        has not chosen a machine
 ";
         assert_eq!(pages(&club, false, 3 * 86_400, Style::plain()), expect);
     }
@@ -411,7 +478,7 @@ ourclub.  4 participants, 1 entry, 2 open proposals
         let shown = |dns: &str| {
             let status =
                 report::Status { daemon: Some(7), dns: vec![dns.to_owned()], ..Default::default() };
-            machine(Style::plain(), &status, &Connections::default(), None, None, &[])
+            machine(Style::plain(), false, &status, &Connections::default(), None, None, &[])
         };
         let trying = shown("127.0.0.1:5300");
         assert_eq!(trying.lines().filter(|line| line.contains("port 53")).count(), 1, "{trying}");

@@ -44,6 +44,15 @@ impl Table {
         self.rows.push(cells.into());
     }
 
+    /// Removes the column with this head.
+    pub fn remove(&mut self, head: &str) {
+        let Some(at) = self.heads.iter().position(|other| *other == head) else { return };
+        self.heads.remove(at);
+        for row in &mut self.rows {
+            row.remove(at);
+        }
+    }
+
     /// The line of heads, if there is one, and the rows. A row has several lines on a narrow terminal.
     pub fn lines(&self, style: Style) -> (Option<String>, Vec<String>) {
         let columns = self.columns(style.width);

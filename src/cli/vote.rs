@@ -10,10 +10,7 @@ use super::{
     proposals::{self, Proposals},
 };
 use crate::{
-    client::{
-        ClientError, Result, SignOptions, Tally, input::Limit, review::Reviews,
-        signing::Acquaintances,
-    },
+    client::{ClientError, Result, SignOptions, Tally, input::Limit},
     control::{
         report::{BatchReport, OperationReport},
         request::PageSelector,
@@ -30,8 +27,8 @@ use crate::{
 /// `djdns proposals PAGE` shows the ids of open operations, which are proposed changes. The id of a batch
 /// votes on all operations in it.
 ///
-/// Prints the new vote count. YES and NO count power, the weight of each participant's vote. For a batch they
-/// are the range over its operations.
+/// Prints the proposal with its votes. With --details, YES and NO count power, the weight of each participant's
+/// vote. For a batch they are the range over its operations.
 #[derive(Args)]
 #[command(
     group = ArgGroup::new("choice").multiple(false),
@@ -71,9 +68,7 @@ impl Vote {
         };
         if self.operations.is_empty() {
             Proposals::open(self.page).run(context)?;
-            return Err(ClientError::invalid(
-                "name the proposal to vote on, by its id in the first column",
-            ));
+            return Err(ClientError::invalid("name the proposal to vote on, by its id"));
         }
         let prefixes = prefixes(self.operations)?;
         let options = SignOptions { key: self.author.key, reason: Some(self.reason) };
@@ -100,13 +95,11 @@ fn show(context: &mut Context, page: &str, tally: Tally) -> Result<()> {
             _ => output::print_json(&Several { operations, batches }),
         };
     }
-    let known = Acquaintances::for_operations(context, page, &operations);
-    operations.iter().for_each(|operation| proposals::warn(context, operation, &known));
-    let mut text =
-        proposals::render_batches(page, &batches, &known, context.style, &Reviews::default());
-    if !operations.is_empty() {
-        text += &proposals::render(&operations, &known, context.style, &Reviews::default());
+    let known = context.people_of(page, &operations);
+    if context.details {
+        operations.iter().for_each(|operation| proposals::warn(context, operation, &known));
     }
+    let text = proposals::list(context, page, &batches, &operations, &known);
     context.print_paged(&text)
 }
 

@@ -42,6 +42,8 @@ pub struct PageAttendance {
     pub is_linked: bool,
     /// The number of final entries.
     pub entries: usize,
+    /// The number of names with a change that is not final yet.
+    pub(crate) not_final: usize,
     /// The number of open proposals.
     pub open_proposals: usize,
     /// The participants: first the user, then by name.
@@ -156,6 +158,7 @@ impl Observer {
             id: field::id(&page.page_id)?,
             is_linked: page.linked,
             entries: page.entries,
+            not_final: page.soft_entries,
             open_proposals: page.open_operations,
             participants,
         })

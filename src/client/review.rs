@@ -4,7 +4,11 @@ use std::collections::HashMap;
 
 use super::Client;
 use crate::{
-    api::calls, control::machines::MachinesOf, id::Id, limits::REVIEWS_MAX, text::review::Review,
+    api::calls,
+    control::machines::{MachinesOf, PageMachines},
+    id::Id,
+    limits::REVIEWS_MAX,
+    text::review::Review,
 };
 
 /// Reviews by the id of their proposal, batch or petition.
@@ -25,8 +29,12 @@ impl Reviews {
 impl Client {
     /// Whether enough nodes of a page can sign, now or when they are next online.
     pub(crate) fn can_be_sealed(&mut self, page: &str) -> bool {
-        let machines = self.call_optional(calls::machines(MachinesOf::Page(page.to_owned())));
-        machines.is_some_and(|all| all.pages.iter().any(|page| page.seal.obstacle.is_none()))
+        self.machines_of(page).is_some_and(|page| page.seal.obstacle.is_none())
+    }
+
+    /// How far the next seal of a page is. `None` if the daemon is too old for that.
+    pub(crate) fn machines_of(&mut self, page: &str) -> Option<PageMachines> {
+        self.call_optional(calls::machines(MachinesOf::Page(page.to_owned())))?.pages.pop()
     }
 
     /// Describes proposals, batches and petitions of a page, by their ids as reports have them.

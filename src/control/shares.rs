@@ -30,6 +30,17 @@ impl Shares {
         }
     }
 
+    /// [`Shares::reaching`] in everyday words, with a percentage in place of unequal power.
+    pub(crate) fn members(&self, power: u64) -> String {
+        match self.equal {
+            Some(one) => format!("{} of {} members", power.div_ceil(one), self.total / one),
+            None => {
+                let percent = (100.0 * power as f64 / self.total as f64).round();
+                format!("members with {percent} % of the votes")
+            }
+        }
+    }
+
     /// The number that compares with that of [`Shares::reaching`].
     pub fn number(&self, power: u64) -> u64 {
         power / self.equal.unwrap_or(1)

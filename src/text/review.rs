@@ -1,5 +1,7 @@
 //! Presents a proposal to voters: a sentence, what to look at, and the votes as people.
 
+pub mod standing;
+
 use serde::{Deserialize, Serialize};
 
 use super::{

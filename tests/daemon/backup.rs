@@ -96,7 +96,7 @@ fn a_killed_restore_runs_again() {
     killed.wait().expect("it has ended");
     assert_eq!(restore(&new, &bytes), (Some(0), String::new()));
     assert!(!new.data_dir().join("restore.part").exists());
-    assert!(text(&run(&new, &["page", "list"]).stdout).contains("ff.ct."));
+    assert!(text(&run(&new, &["page", "list"]).stdout).contains("ff.ct "));
 }
 
 #[test]
@@ -107,10 +107,10 @@ fn a_restore_replaces_only_an_unused_demonstration() {
     let (bytes, new) = (backup(&old), with_data());
     let cut = restore(&new, &bytes[..bytes.len() / 2]);
     assert!(cut.1.contains("is damaged or not complete"), "{cut:?}");
-    assert!(text(&run(&new, &["page", "list"]).stdout).contains("ff.ct."), "it is still there");
+    assert!(text(&run(&new, &["page", "list"]).stdout).contains("ff.ct "), "it is still there");
     assert_eq!(restore(&new, &bytes), (Some(0), String::new()));
     let proposals = text(&run(&new, &["proposals", "ff.ct"]).stdout);
-    assert!(proposals.contains("set kept A"), "{proposals}");
+    assert!(proposals.contains("wants kept.ff.ct"), "{proposals}");
     let (code, said) = restore(&new, &bytes);
     assert_eq!(code, Some(1), "a key has signed something in this one");
     assert!(said.contains("is not empty"), "{said}");

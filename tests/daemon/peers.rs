@@ -209,13 +209,13 @@ fn a_missing_linked_page_is_fetched_and_answered() {
         one.types(&["vote", page, &said[..8], "--approve", "--as", "demo:bob"]);
         two.answers(name, "192.0.2.81");
     }
-    let pages = two.types(&["page", "list"]);
+    let pages = two.types(&["page", "list", "--details"]);
     assert!(pages.contains("deep.sub.above") && !pages.contains(&other[..8]), "{pages}");
     for n in 0..1000 {
         let resolver = two.daemon.as_ref().expect("it runs").resolver();
         assert!(resolver.addresses(&format!("www.none{n}.above.")).is_empty());
     }
-    assert_eq!(two.types(&["page", "list"]), pages, "nothing came of it");
+    assert_eq!(two.types(&["page", "list", "--details"]), pages, "nothing came of it");
     // After a restart the reason for keeping each page is known: a key of this machine takes part in one, and
     // the page above is kept for that one.
     let shows = |two: &Node, name: &str, expect: &str| {
@@ -385,12 +385,12 @@ fn a_forgotten_page_that_is_trusted_comes_back() {
     let page = one.founds("club", ZONE);
     let two = Node::start(&[&one.reached_at]);
     two.types(&["page", "join", "club", &page]);
-    two.says(&["page", "list"], "club.");
+    two.says(&["page", "list"], "club ");
     two.types(&["page", "forget", "club", "--yes"]);
-    two.says(&["page", "list"], "club.");
+    two.says(&["page", "list"], "club ");
     two.types(&["page", "forget", "club", "--yes", "--untrust"]);
     two.says(&["status"], "connected to 1 peer");
-    assert!(!two.types(&["page", "list"]).contains("club."));
+    assert!(!two.types(&["page", "list"]).contains("club "));
 }
 
 /// `djdns connect` finds a node by a name whose address is in a page here, and in no other DNS.

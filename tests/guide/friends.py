@@ -250,7 +250,7 @@ class Friends:
     @event(f"({PERSON})'s computer is off")
     def switch_off(self, name):
         def has_all_files():
-            copies = re.findall(r"(?m)^www\.ourclub\. .* (\S+)$", self.homes["ben"].run("site", "list"))
+            copies = re.findall(r"(?m)^www\.ourclub .* (\S+)$", self.homes["ben"].run("site", "list"))
             return all(copy == "complete" for copy in copies)
 
         # As the guide advises, one friend has a copy of the site first.

@@ -131,6 +131,7 @@ class Reader:
             whole_line = re.compile(pattern(line) + (".*" if "DJDNS:" in line else ""))
             if not (found := next(filter(None, map(whole_line.fullmatch, printed)), None)):
                 missing.append(line)
-            elif re.fullmatch(ID, line):
-                self.ids[line[:8]] = found[0][:8]
+            else:
+                values = zip(re.findall("|".join(VARIABLE), line), found.groups())
+                self.ids.update((value[:8], real[:8]) for value, real in values if re.fullmatch(ID, value))
         return missing

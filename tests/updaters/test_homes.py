@@ -35,8 +35,8 @@ class Story(lab.Test):
         proposal = self.ben.run("name", "claim", "home.ourclub")
         self.assertEqual(self.ben.json("name", "list")[0]["state"], "waiting")
         lab.wait_for(lambda: proposal[:8] in self.ann.run("inbox"), "the proposal in Ann's inbox")
-        self.assert_explains_grant(self.ann.run("inbox"), "home")
-        self.assert_explains_grant(self.ann.run("proposals", "ourclub"), "home")
+        self.assert_explains_grant(self.ann.run("inbox", "--details"), "home")
+        self.assert_explains_grant(self.ann.run("proposals", "ourclub", "--details"), "home")
         console = self.ann.json("status")["http"]
         view = self.ann.curl(f"http://{console}/page?id={self.club.id}").text
         self.assertIn("home.ourclub</bdi> and all names below it, without a vote", view)
@@ -48,7 +48,7 @@ class Story(lab.Test):
         petition = self.cleo.run("name", "claim", "cleo.ourclub")
         self.assertEqual(self.cleo.run("name", "claim", "cleo.ourclub"), petition)
         lab.wait_for(lambda: petition[:8] in self.ann.run("inbox"), "the petition in Ann's inbox")
-        self.assert_explains_grant(self.ann.run("inbox"), "cleo")
+        self.assert_explains_grant(self.ann.run("inbox", "--details"), "cleo")
         self.club.change("--from-request", petition)
         self.cleo.run("name", "follow", "cleo.ourclub", "--lan")
         lab.wait_for(lambda: answer(self.ann, "cleo.ourclub") == [(60, "192.168.1.1")], "Cleo's LAN address")

@@ -126,7 +126,7 @@ class Alone(lab.Test):
             self.assertEqual(response.status, 502, name)
             self.assertIn(words, response.text)
         self.assertEqual(self.get("malformed").status, 404)
-        self.assertRegex(self.eve.run("site", "list"), r"dots\.solo\..*invalid\n.*\.\./index\.html")
+        self.assertRegex(self.eve.run("site", "list"), r"dots\.solo .*invalid\n.*\.\./index\.html")
 
     def test_a_download_ends_with_the_version_that_it_began_with(self):
         # Larger than the buffers of the connection.

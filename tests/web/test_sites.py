@@ -51,7 +51,7 @@ class Story(lab.Test):
         for home in (self.cleo, self.dan):
             self.assertEqual(lab.wait_for(lambda: (got := home.curl(WWW + "film.mp4")).status == 200 and got).body, FILM)
         lab.wait_for(lambda: self.ben.curl(self.preview).status == 404, "the end of the preview")
-        self.assertRegex(self.ben.run("site", "list"), r"www\.ourclub\. +served +\w{8} +5 +1953 KiB +complete\n +" + WWW)
+        self.assertRegex(self.ben.run("site", "list"), r"www\.ourclub +served +5 +1953 KiB +complete\n +" + WWW)
 
     def test_a_site_is_not_music(self):
         music = self.ben.json("track", "list")
@@ -116,7 +116,7 @@ class Story(lab.Test):
     def test_unpublish_keeps_other_records_and_can_be_reverted(self):
         self.club.change("set", "www", "TXT", "hello")
         removal = self.ann.run("site", "unpublish", "www.ourclub", "-q")
-        lab.wait_for(lambda: "all its files are removed" in self.ben.run("inbox"), "the proposal")
+        lab.wait_for(lambda: "all its files are removed" in self.ben.run("inbox", "--details"), "the proposal")
         self.club.approve(removal)
         self.assertEqual(self.ben.curl(WWW).status, 404)
         self.assertIn("hello", self.ben.run("resolve", "www.ourclub", "TXT"))

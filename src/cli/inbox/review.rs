@@ -6,6 +6,7 @@ use crate::{
     cli::{
         context::Context,
         output::{self, clean},
+        proposals::cards,
         propose, sentences, terminal,
     },
     client::{
@@ -66,7 +67,7 @@ pub fn run(
     let items = inboxes
         .iter()
         .filter(can_sign)
-        .flat_map(|inbox| items(inbox, inboxes.len() > 1, known, reviews));
+        .flat_map(|inbox| items(inbox, inboxes.len() > 1, context.details, known, reviews));
     let items: Vec<Item> = items.collect();
     // A key is unlocked at its first decision, and only once.
     let mut unlocked: Option<SecretKey> = None;
@@ -89,28 +90,35 @@ pub fn run(
 }
 
 /// The items of an inbox, in the order of its listing. `names_key`: several inboxes are reviewed.
-fn items(inbox: &Inbox, names_key: bool, known: &Acquaintances, reviews: &Reviews) -> Vec<Item> {
+fn items(
+    inbox: &Inbox,
+    names_key: bool,
+    details: bool,
+    known: &Acquaintances,
+    reviews: &Reviews,
+) -> Vec<Item> {
     let name = |key: &PublicKey| known.short(&key.to_string());
     let line = |text: &str| clean(text).replace('\n', " ");
     let role =
         if names_key { format!(" (you decide as {})", name(&inbox.key)) } else { String::new() };
-    let review_lines = |id: Id| {
-        let lines = reviews.get(&id.to_string()).map(|it| sentences::lines(it, it.tense, known));
-        lines.into_iter().flatten().flat_map(|line| ["\n".to_owned(), line]).collect::<String>()
-    };
+    let review = |id: Id| reviews.get(&id.to_string());
     let mut items = Vec::new();
     for page in &inbox.pages {
-        let item = |noun: &str, id: Id, author: &PublicKey, summary: &str| Item {
-            key: inbox.key,
-            page: page.page.clone(),
-            id,
-            is_petition: false,
-            description: line(&format!(
-                "{} {noun} {} by {}{role}: {summary}",
-                page.page,
-                id.short(),
-                name(author)
-            )) + &review_lines(id),
+        let item = |noun: &str, id: Id, author: &PublicKey, summary: &str| {
+            let mut lines =
+                review(id).map_or_else(Vec::new, |it| sentences::lines(it, it.tense, known));
+            match lines.first_mut() {
+                Some(sentence) if !details => *sentence += &role,
+                _ => {
+                    let (id, author) = (id.short(), name(author));
+                    lines.insert(
+                        0,
+                        line(&format!("{} {noun} {id} by {author}{role}: {summary}", page.page)),
+                    );
+                }
+            }
+            let (page, description) = (page.page.clone(), lines.join("\n"));
+            Item { key: inbox.key, page, id, is_petition: false, description }
         };
         for batch in &page.batches {
             items.push(item(
@@ -123,9 +131,12 @@ fn items(inbox: &Inbox, names_key: bool, known: &Acquaintances, reviews: &Review
         for proposal in &page.proposals {
             let mut item =
                 item("proposal", proposal.id, &proposal.author, &known.named(&proposal.summary));
-            if let Some(warning) = &proposal.warning {
-                item.description += &format!("\nwarning: {}", line(&known.named(warning)));
-            }
+            let warning = match review(proposal.id) {
+                Some(review) => cards::warning(&proposal.report, review, known),
+                None => proposal.warning.as_ref().map(|warning| known.named(warning)),
+            };
+            item.description
+                .extend(warning.map(|warning| format!("\nwarning: {}", clean(&warning))));
             items.push(item);
         }
         for petition in &page.petitions {
@@ -221,6 +232,9 @@ fn submit(
     };
     let tally = context.vote_with(&item.page, &[id], choice, reason, key)?;
     context.note(match tally.proposals.first() {
+        Some(proposal) if !context.details => {
+            format!("you {verb} the proposal. {}", cards::state(&proposal.report))
+        }
         Some(proposal) => format!("you {verb} {}", known.named(&propose::tally(&proposal.report))),
         None => format!("you {verb} the batch {}", item.id.short()),
     });

@@ -18,16 +18,17 @@ use crate::{
     },
     control::{
         history::{Event, SealEvent},
+        plain_text::one_line,
         request::PageSelector,
     },
-    plural::agree,
+    plural::{agree, counted},
     time::date,
 };
 
 /// Show the history of a page, newest first.
 ///
-/// A seal is the signed record that makes changes final; its height is its number. `djdns propose PAGE revert
-/// ID` undoes the operation or batch with this id.
+/// `djdns propose PAGE revert ID` undoes the proposal with this id. --details prints a table with the id of every
+/// event. A seal there is the signed record that makes changes final; its height is its number.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page history ff.ct --diff --limit 20")]
 pub struct History {
@@ -55,11 +56,12 @@ impl History {
         if context.json {
             return output::print_json(&events);
         }
-        let known = Acquaintances::of(context);
-        let mut listing = Listing { known: &known, style: context.style, widest: None };
+        let (known, details) = (context.people(), context.details);
+        let mut listing = Listing { known: &known, style: context.style, details, widest: None };
         let reviews = |context: &mut Context, events: &[Event]| {
-            context
-                .reviews(&self.page, events.iter().flat_map(|event| event.described(APPLIED_SHOWN)))
+            let changes = events.iter().flat_map(|event| event.described(APPLIED_SHOWN));
+            let votes = events.iter().filter(|event| !details && event.kind == "ballot");
+            context.reviews(&self.page, changes.chain(votes.map(|event| &event.id)))
         };
         let first = listing.render(&events, &reviews(context, &events));
         if !parts.has_more() {
@@ -77,16 +79,72 @@ impl History {
     }
 }
 
-/// Renders the parts of a history as one table.
+/// Renders the parts of a history as sentences, or with `--details` as one table.
 struct Listing<'a> {
     known: &'a Acquaintances,
     style: Style,
+    details: bool,
     /// The widest cells of earlier parts, so that no column gets narrower. `None` before the first part.
     widest: Option<[String; 5]>,
 }
 
 impl Listing<'_> {
     fn render(&mut self, events: &[Event], reviews: &Reviews) -> String {
+        if self.details {
+            return self.table(events, reviews);
+        }
+        events.iter().map(|event| self.sentences(event, reviews)).collect()
+    }
+
+    /// The time of an event, and what happened.
+    fn sentences(&self, event: &Event, reviews: &Reviews) -> String {
+        let known = self.known;
+        let change = |id: &str, tense| {
+            let mut lines = sentences::lines(reviews.get(id)?, tense, known);
+            lines[0] += &format!(" (proposal {})", short(id));
+            Some(lines)
+        };
+        let lines = match (&*event.kind, &event.author, &event.seal) {
+            ("operation" | "batch", ..) => change(&event.id, Tense::Wanted),
+            ("ballot", ..) => {
+                reviews.get(&event.id).map(|vote| sentences::lines(vote, Tense::Done, known))
+            }
+            ("presence", Some(key), _) => Some(vec![format!(
+                "{} updated their name, machines or lent vote",
+                known.short(key)
+            )]),
+            ("founded", ..) => Some(vec!["the page was founded".to_owned()]),
+            ("seal", _, Some(seal)) => {
+                let (shown, more) = seal.applied.split_at(seal.applied.len().min(APPLIED_SHOWN));
+                let mut lines = vec![match seal.applied.len() {
+                    0 => "the machines confirmed the page without a change".to_owned(),
+                    changes => format!("{} became final", counted(changes, "change")),
+                }];
+                lines.extend(shown.iter().filter_map(|(id, _)| change(id, Tense::Done)).flatten());
+                lines.extend((!more.is_empty()).then(|| format!("and {} more", more.len())));
+                lines.extend(seal.voted_twice.iter().map(|node| voted_twice(node, known)));
+                Some(lines)
+            }
+            _ => None,
+        };
+        // Forks and snapshots are compared by their ids.
+        let lines = lines.unwrap_or_else(|| {
+            vec![one_line(&clean(&format!(
+                "{} {}: {}",
+                event.kind,
+                short(&event.id),
+                known.named(&event.what)
+            )))]
+        });
+        let when = event
+            .time
+            .map_or(String::new(), |time| self.style.paint(Paint::Dim, &date(time)) + "  ");
+        let mut out = format!("{when}{}\n", lines.join("\n    "));
+        out.extend(event.diff.iter().map(|line| format!("    {}\n", diff_line(line, self.style))));
+        out + &evidence(event, known)
+    }
+
+    fn table(&mut self, events: &[Event], reviews: &Reviews) -> String {
         let (known, style, is_first) = (self.known, self.style, self.widest.is_none());
         let widest = self.widest.get_or_insert_default();
         let mut table = Table::new(["WHEN", "WHAT", "ID", "BY", "CONTENT"]);
@@ -150,10 +208,7 @@ fn sealed(seal: &SealEvent, known: &Acquaintances, reviews: &Reviews) -> String 
     }
     let mut out = format!("    sealed {} for {}\n", date(seal.time), signers.join(", "));
     for node in &seal.voted_twice {
-        let node = known.short(node);
-        out += &format!(
-            "    {node} voted for two seals: the node is dishonest, or two nodes share its key\n"
-        );
+        out += &format!("    {}\n", voted_twice(node, known));
     }
     for (id, what) in seal.applied.iter().take(APPLIED_SHOWN) {
         let description = match reviews.get(id) {
@@ -166,6 +221,11 @@ fn sealed(seal: &SealEvent, known: &Acquaintances, reviews: &Reviews) -> String 
         out += &format!("    and {} more\n", seal.applied.len() - APPLIED_SHOWN);
     }
     out
+}
+
+fn voted_twice(node: &str, known: &Acquaintances) -> String {
+    let node = known.short(node);
+    format!("{node} voted for two seals: the node is dishonest, or two nodes share its key")
 }
 
 /// Both seals of a fork, with their signers and nodes.

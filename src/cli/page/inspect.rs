@@ -1,5 +1,7 @@
 //! `djdns page list`, `show`, `participants`, `verify` and `join`.
 
+use std::collections::HashSet;
+
 use clap::Args;
 
 use super::{
@@ -23,14 +25,15 @@ use crate::{
     page::name::Name,
     plural::{counted, padded_percent, whole_or_padded_percent},
     system,
+    text::bare,
     time::{date, since},
 };
 
 /// List the pages on this machine.
 ///
-/// ENTRIES counts names with final records. NOT FINAL counts names with a change that is served
+/// NAMES counts names with final records. NOT FINAL counts names with a change that is served
 /// already, but can still be replaced. PROPOSALS counts proposed changes that are not decided or not final.
-/// PEOPLE counts participants.
+/// --details adds the id of each page.
 ///
 /// A page marked `not linked` does not resolve: no parent page links to it, and you have not trusted it
 /// with `djdns page join`.
@@ -153,15 +156,18 @@ impl List {
         if pages.is_empty() {
             context.note("no page is on this machine. Create a page with `djdns page create`");
         }
+        let details = context.details;
+        let (names, members) = if details { ("ENTRIES", "PEOPLE") } else { ("NAMES", "MEMBERS") };
         let mut table =
-            Table::new(["NAME", "PAGE", "ENTRIES", "NOT FINAL", "PROPOSALS", "PEOPLE", "REMARKS"]);
+            Table::new(["NAME", "PAGE", names, "NOT FINAL", "PROPOSALS", members, "REMARKS"]);
         for row in &pages {
             let page = &row.page;
             // A light copy knows none of these numbers.
             let is_known = page.damaged.is_none() && row.light.is_none();
             let figure = |n: String| number(if is_known { n } else { String::new() });
             table.row([
-                text(&page.name).painted(Paint::Bold),
+                text(if details { page.name.clone() } else { bare(&page.name) })
+                    .painted(Paint::Bold),
                 text(short(&page.page_id)),
                 figure(page.entries.to_string()),
                 figure(page.soft_entries.to_string()),
@@ -169,6 +175,11 @@ impl List {
                 figure(page.participants.to_string()),
                 text(row.remarks()).painted(Paint::Notice),
             ]);
+        }
+        // Only the id tells two pages of one name apart.
+        let names: HashSet<&String> = pages.iter().map(|row| &row.page.name).collect();
+        if !details && names.len() == pages.len() {
+            table.remove("PAGE");
         }
         let text = table.render(context.style);
         context.print_paged(&text)

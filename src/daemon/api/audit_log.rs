@@ -57,6 +57,8 @@ pub struct Row {
     pub author: Option<PublicKey>,
     /// A summary in one line.
     pub what: String,
+    /// The summary for the history, where `what` has a mistake that the audit's format has to keep.
+    pub corrected: Option<String>,
     /// Set for seals and forks.
     pub seal: Option<Sealed>,
 }
@@ -200,9 +202,20 @@ impl Reader {
         let Ok(genesis) = Genesis::decode(bytes) else { return };
         let raw = genesis.raw();
         let what = format!("height 0: {} with {} participants", raw.name, raw.roster.len());
+        let founders = counted(raw.roster.len(), "participant");
+        let corrected = Some(format!("height 0: {} with {founders}", raw.name));
         let cause = Cause::Founded.into();
         let (id, time) = (genesis.id(), Some(raw.created));
-        self.rows.push(Row { time, cause, kind: "founded", id, author: None, what, seal: None });
+        self.rows.push(Row {
+            time,
+            cause,
+            kind: "founded",
+            id,
+            author: None,
+            what,
+            corrected,
+            seal: None,
+        });
     }
 
     /// Adds a row for a snapshot. The log does not contain the history before it.
@@ -275,7 +288,7 @@ impl Reader {
     ) {
         let time = self.note.as_ref().map(|note| note.time);
         let cause = self.note.as_ref().map_or(String::new(), |note| note.what.clone());
-        self.rows.push(Row { time, cause, kind, id, author, what, seal });
+        self.rows.push(Row { time, cause, kind, id, author, what, corrected: None, seal });
     }
 }
 

@@ -190,7 +190,7 @@ fn event(row: Row, contradicting: &[(PublicKey, u64)]) -> Event {
         kind: row.kind.to_owned(),
         id: row.id.to_string(),
         author: row.author.map(|key| key.to_string()),
-        what: row.what,
+        what: row.corrected.unwrap_or(row.what),
         time: row.time,
         diff: Vec::new(),
         seal: row.seal.map(|seal| SealEvent {

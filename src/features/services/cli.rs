@@ -17,6 +17,7 @@ use crate::{
     },
     client::{ClientError, Name, Result},
     control::{report::OperationReport, shell_word::typed_page},
+    text::bare,
 };
 
 pub(crate) mod pipe;
@@ -122,7 +123,9 @@ impl Share {
         let options = ShareOptions { public, no_propose, propose: self.casting.options() };
         let change = context.share(port, name, &options).inspect_err(|error| {
             if matches!(error, ClientError::NotParticipant { .. } | ClientError::NoKey { .. }) {
-                context.note("note: with --no-propose, a participant can propose the record on another machine");
+                context.note(
+                    "note: with --no-propose, a member can propose the name on another machine",
+                );
             }
         })?;
         show(context, &change)?;
@@ -130,14 +133,14 @@ impl Share {
         let page = page_of(service);
         context.note(match public {
             true => format!("port {port} is shared as {name} with everybody who uses djdns"),
-            false => format!("port {port} is shared as {name} with the participants of {page}"),
+            false => format!("port {port} is shared as {name} with the members of {page}"),
         });
         if service.is_named {
             context.note(format!("Visitors run `djdns open {name}`, or `djdns pipe {name}`"));
         } else if change.proposal.is_some() {
-            context.note("The name leads here once the proposal is ratified");
+            context.note("The name leads here once the proposal has enough votes");
         } else {
-            context.note("The name does not lead here yet. A participant proposes that with:");
+            context.note("The name does not lead here yet. A member proposes that with:");
             context.suggest(&format!("djdns propose {page} set {name} SERVICE {}", service.node));
         }
         if !service.is_listening {
@@ -191,9 +194,9 @@ fn list(context: &mut Context) -> Result<()> {
             _ => "ready",
         };
         rows.row([
-            table::text(&service.name),
+            table::text(bare(&service.name)),
             table::number(service.port),
-            table::text(if service.public { "everybody" } else { "participants" }),
+            table::text(if service.public { "everybody" } else { "members" }),
             table::text(state),
         ]);
     }

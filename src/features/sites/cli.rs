@@ -13,7 +13,7 @@ use crate::{
     cli::{
         args,
         context::Context,
-        output::{self, Style, clean},
+        output::{self, clean},
         propose::{self, Casting},
         table::{Table, number, text},
     },
@@ -21,6 +21,7 @@ use crate::{
     control::{report::OperationReport, shell_word::typed_page},
     page::name::Name,
     plural::{counted, size},
+    text::bare,
 };
 
 /// Publish a folder as a web site, list sites, or remove a site.
@@ -118,7 +119,7 @@ impl SiteCommand {
                     );
                     return Ok(());
                 }
-                context.print_paged(&render(&report, context.style))
+                context.print_paged(&render(&report, context))
             }
             Action::Unpublish { name, casting } => {
                 let Some(proposal) = context.unpublish_site(&name, &casting.options())? else {
@@ -163,26 +164,25 @@ fn show(
         let (files, bytes) = (counted(*files, "file"), size(*bytes));
         return output::print(&format!("version {}: {files}, {bytes}\n", version.short()));
     }
-    context.note(format!(
-        "version {}: stored {} that this machine did not have",
-        version.short(),
-        size(*new_bytes)
-    ));
+    if context.details {
+        let (version, stored) = (version.short(), size(*new_bytes));
+        context.note(format!("version {version}: stored {stored} that this machine did not have"));
+    }
     let Some(proposal) = &published.proposal else { return Ok(()) };
     let page = context.site_place(name)?.selector;
     propose::show(context, &page, &proposal.report)?;
     if proposal.votes_needed.is_some() {
         let (page, id) = (typed_page(&page), proposal.id.short());
-        context.note(format!("other participants approve it with `djdns vote {page} {id}`"));
+        context.note(format!("other members approve it with `djdns vote {page} {id}`"));
     }
     Ok(())
 }
 
-fn render(report: &SitesReport, style: Style) -> String {
+fn render(report: &SitesReport, context: &Context) -> String {
     let mut table = Table::new(["NAME", "STATE", "VERSION", "FILES", "SIZE", "COPY"]);
     for site in &report.sites {
         table.row([
-            text(&site.name),
+            text(if context.details { site.name.clone() } else { bare(&site.name) }),
             text(
                 site.proposal
                     .as_ref()
@@ -194,7 +194,10 @@ fn render(report: &SitesReport, style: Style) -> String {
             text(copy(site)),
         ]);
     }
-    let (head, rows) = table.lines(style);
+    if !context.details {
+        table.remove("VERSION");
+    }
+    let (head, rows) = table.lines(context.style);
     let mut out: String = head.into_iter().map(|head| head + "\n").collect();
     // An address has a line of its own, so that a narrow table does not cut it.
     for (row, site) in rows.into_iter().zip(&report.sites) {

@@ -156,12 +156,17 @@ fn grant_notes(diff: &Diff) -> Option<[Line; 3]> {
 
 /// The size of a proposed site, its changed files and its preview.
 pub fn site(site: &SiteChange) -> Vec<Line> {
-    let SiteChange::Published { files, bytes, changes, preview } = site else {
+    let SiteChange::Published { files, bytes, .. } = site else {
         return vec![Line::remark("the site and all its files are removed")];
     };
-    let mut lines =
-        vec![Line::remark(format!("site: {}, {}", counted(*files, "file"), size(*bytes)))];
-    lines.extend(file_warning(changes).map(Line::remark));
+    let size = Line::remark(format!("site: {}, {}", counted(*files, "file"), size(*bytes)));
+    [size].into_iter().chain(site_files(site)).collect()
+}
+
+/// The changed files of a proposed site, and its preview.
+pub fn site_files(site: &SiteChange) -> Vec<Line> {
+    let SiteChange::Published { changes, preview, .. } = site else { return Vec::new() };
+    let mut lines = Vec::from_iter(file_warning(changes).map(Line::remark));
     lines.extend(file_totals(changes).map(|totals| Line::remark(format!("files: {totals}"))));
     lines.extend(file_lines(changes));
     lines.extend(preview.iter().map(|url| Line::remark(format!("preview: {url}"))));

@@ -83,7 +83,7 @@ fn two_hosts_seal_although_one_clock_leapt() {
     let page = host.types(&create.split(' ').collect::<Vec<_>>());
     for (node, person) in [(&host, "demo:alice"), (&other, "demo:bob")] {
         let _ = node.try_types(&["page", "join", "club", page.trim()]);
-        node.types_until(&["page", "list"], "club.");
+        node.types_until(&["page", "list"], "club ");
         node.types(&["host", "club", "--as", person]);
     }
     host.types_until_without(&["page", "show", "club", "--json"], "\"height\":0");

@@ -345,7 +345,7 @@ pub fn share_page_named(name: &str, nodes: &[Node], people: &[&str]) {
     let page = nodes[0].types(&founded);
     for node in nodes {
         let _ = node.try_types(&["page", "join", name, page.trim()]);
-        node.types_until(&["page", "list"], &format!("{name}."));
+        node.types_until(&["page", "list", "--details"], &format!("{name}."));
     }
 }
 

@@ -229,7 +229,7 @@ fn a_restored_leaf_votes_after_meeting_a_quorum() {
     nodes[1].run(&lan.machines[1]);
     change(&nodes[0], [PEOPLE[0], PEOPLE[2]], "second");
     nodes[1].resolves("second.club", "192.0.2.1");
-    nodes[1].types_until(&["status"], REASON);
+    nodes[1].types_until(&["status", "--details"], REASON);
     // After this time one peer would be enough for a directory that only looks copied.
     system::pause(SEAL_HEARING);
     seal_sentinel_page(&nodes[1..2], "sentinel");
@@ -240,7 +240,7 @@ fn a_restored_leaf_votes_after_meeting_a_quorum() {
     firewall::clear(&lan.machines);
     nodes[1].types(&["connect", &format!("{}:{PORT}", lan.machines[2].address)]);
     is_final(&nodes, "second");
-    nodes[1].types_until_without(&["status"], REASON);
+    nodes[1].types_until_without(&["status", "--details"], REASON);
 }
 
 /// The number of other nodes' votes that a node has stored for the next seal of a page (S9).
@@ -281,7 +281,7 @@ fn a_seal_travels_between_pairs_of_laptops() {
     change(&nodes[0], [PEOPLE[0], PEOPLE[1]], "second");
     let alone =
         "the next seal of club. has not begun: no other machine of the page has been seen yet";
-    for command in [&["status"][..], &["proposals", "club"]] {
+    for command in [&["status", "--details"][..], &["proposals", "club", "--details"]] {
         let said = nodes[0].types(command);
         assert!(said.contains(alone) && !said.contains("final within"), "{said}");
     }
@@ -304,7 +304,7 @@ fn a_seal_travels_between_pairs_of_laptops() {
             line.contains(absent) && (line.contains(share) || meeting == 0 && !line.contains('%'))
         };
         let expect = format!("{share}, waiting for {absent}");
-        let statuses = pair.map(|n| nodes[n].types_until_it(&["status"], &expect, is_over));
+        let statuses = pair.map(|n| nodes[n].types_until_it(&["status", "--details"], &expect, is_over));
         assert!(statuses.iter().all(|said| !said.contains("lost")), "{statuses:?}");
         if seal_line(&statuses[0]).contains(share) {
             wait_for("the stored votes", || {

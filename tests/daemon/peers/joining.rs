@@ -85,7 +85,7 @@ fn a_request_reaches_a_host_that_is_known_later() {
     ann.types(&["page", "create", "ourclub", "--participant", "ann"]);
     fay.types(&["join", &ann.invites("ourclub"), "--name", "fay"]);
     ann.types(&["host", "ourclub"]);
-    ann.says(&["inbox"], "join as fay");
+    ann.says(&["inbox"], "fay wants to join");
 }
 
 /// The author is admitted without an answer in this host's inbox, as when a participant on another node admits her.
@@ -100,7 +100,7 @@ fn a_granted_request_stays_decided_after_a_removal() {
     let line = ann.invites("ourclub");
     ann.types(&["host", "ourclub"]);
     fay.types(&["join", &line, "--name", "fay"]);
-    ann.says(&["inbox"], "join as fay");
+    ann.says(&["inbox"], "fay wants to join");
     let key: serde_json::Value =
         serde_json::from_str(&fay.types(&["key", "show", "fay", "--json"])).expect("JSON");
     let key = key["key"].as_str().expect("a key");
@@ -109,7 +109,7 @@ fn a_granted_request_stays_decided_after_a_removal() {
     ann.says(&["page", "participants", "ourclub"], key);
     ann.types(&["propose", "ourclub", "participant", "remove", key]);
     fay.says(&["inbox"], "you were removed");
-    assert!(!ann.types(&["inbox"]).contains("join as fay"));
+    assert!(!ann.types(&["inbox"]).contains("fay wants to join"));
 }
 
 /// G13 accepts: a request to join that is made before the page arrives, and outlives a restart.
@@ -129,7 +129,7 @@ fn a_request_waits_for_its_page() {
     ann.says(&["admit", "ourclub"], "Fay (z6Mk");
     ann.types(&["admit", "ourclub", "fay", "--done"]);
     fay.says(&["page", "show", "ourclub", "--json"], "[\"min_voters\",2]");
-    fay.says(&["proposals", "ourclub"], "set the power of");
+    fay.says(&["proposals", "ourclub", "--details"], "set the power of");
     assert!(remarks(&fay, &["key", "list"]).contains("Run `djdns host ourclub`"));
     // The same command again completes the join.
     let said = remarks(&fay, &["join", line]);
@@ -139,7 +139,7 @@ fn a_request_waits_for_its_page() {
         "{said}"
     );
     assert_eq!(remarks(&fay, &["key", "list"]), "");
-    ann.says(&["proposals", "ourclub"], "passed");
+    ann.says(&["proposals", "ourclub", "--details"], "passed");
     let said = ann
         .try_types(&["found", "ct", "--friends", "3"])
         .expect_err("the demonstration has the name");
@@ -197,7 +197,7 @@ fn a_friend_cannot_mislead_the_founder() {
     let [key, code] = ["key", "acceptance"].map(|field| accepted[field].as_str().expect("text"));
     let powerful = format!("{key}=9000000");
     ben.types(&["propose", "ourclub", "participant", "add", &powerful, "--acceptance", code]);
-    ann.says(&["proposals", "ourclub"], "with power 9000000");
+    ann.says(&["proposals", "ourclub", "--details"], "with power 9000000");
     ann.says(&["admit", "ourclub"], "ann (z6Mk");
     assert!(
         remarks(&ann, &["admit", "ourclub", "--all"]).contains("the name ann is already in use")

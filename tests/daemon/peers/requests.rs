@@ -53,7 +53,7 @@ fn petitions_for_one_name_add_up() {
     let said =
         one.try_types(&["propose", "ourclub", "--from-request", &alias, "--as", "demo:alice"]);
     assert!(said.expect_err("an alias stands alone").contains("CNAME"));
-    [&one, &two].iter().for_each(|node| node.says(&["status"], "1 petition waits"));
+    [&one, &two].iter().for_each(|node| node.says(&["status"], "1 request waits"));
 }
 
 /// G13 accepts: a petition that states no edit, as those of version 0.3.
@@ -76,7 +76,7 @@ fn history_shows_what_a_petition_without_edit_changes() {
         one.try_types(&["propose", "ourclub", "--from-request", &rival, "--as", "demo:alice"]);
     assert!(said.expect_err("it is refused").contains("may have changed since"));
     assert_eq!(one.shop(), ["192.0.2.7", "\"hello\""]);
-    [&one, &two].iter().for_each(|node| node.says(&["status"], "1 petition waits"));
+    [&one, &two].iter().for_each(|node| node.says(&["status"], "1 request waits"));
     one.approves(&one.requests("delete shop A", &message));
     assert_eq!(one.shop(), ["\"hello\""]);
 }

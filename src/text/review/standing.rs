@@ -1,0 +1,154 @@
+//! Says in everyday words how far a proposal is, and what keeps changes from becoming final.
+//!
+//! Reports carry the same facts in the protocol's terms, from [`crate::text::quorum`] and the daemon. `--details` and JSON show those.
+
+use crate::{
+    api::quorum::{Obstacle, Participants, QuorumWarning},
+    control::{machines::NextSeal, shell_word::typed_page, states::OperationState},
+    plural::agree,
+    text::{
+        bare,
+        change::key_text,
+        quorum::Advice,
+        sentence::{Reader, Text, Word, words},
+    },
+    time::{lasted, left},
+};
+
+/// The state of a proposal, as the words after its id.
+pub fn state(state: OperationState, seconds_left: Option<u64>) -> String {
+    use OperationState::*;
+    let words = match (state, seconds_left) {
+        (Open, Some(seconds)) => return format!("is open for {}", left(seconds)),
+        (Open, None) => "is open",
+        (Withdrawn, _) => "was withdrawn. It reopens as soon as a member approves it",
+        (Ratified, _) => "has taken effect, but is not final yet",
+        (Passed, _) => "has enough votes, and takes effect when it is final",
+        (Outvoted, _) => "has lost against another proposal for the same name",
+        (Defeated, _) => "can no longer get enough votes",
+        (Waiting, _) => "builds on an earlier change that has not arrived here yet",
+        (Displaced, _) => "was replaced by its author",
+        (Faulty, _) => "can never take effect",
+        (Sealed, _) => "is final",
+        (Superseded, _) => "was replaced by another change, which is final",
+        (Expired, _) => "has expired",
+        (Dropped, _) => "was dropped, because the members or the rules have changed",
+    };
+    words.to_owned()
+}
+
+/// Whose machine the accepted changes of a page wait for. `None` before signing begins.
+pub fn signatures(page: &str, seal: &NextSeal, now: u64, reader: Reader<'_>) -> Option<String> {
+    if seal.waiting == 0 || now < seal.due {
+        return None;
+    }
+    let mut text = words![format!(
+        "changes of {} have {} % of the signatures that make them final",
+        bare(page),
+        seal.percent
+    )];
+    if !seal.awaited.is_empty() {
+        let owners = seal.awaited.iter().map(|key| Word::Possessive(key.clone()).into());
+        text = words![text, ". They wait for ", Text::list(owners, 0, "or"), " machine"];
+    }
+    Some(text.line(reader))
+}
+
+pub fn obstacle(obstacle: &Obstacle, reader: Reader<'_>) -> Advice {
+    advice("", obstacle, reader)
+}
+
+pub fn warning(warning: &QuorumWarning, reader: Reader<'_>) -> Advice {
+    match warning {
+        QuorumWarning::Obstacle(obstacle) => advice("after this change, ", obstacle, reader),
+        QuorumWarning::AllNeeded { page, participants } => Advice::of_lines(&format!(
+            "after this change, the machines of all {participants} members are needed to make changes of {} final\n\
+             To depend on only one machine that is always on, each member runs `djdns host {} --node KEY` with its key",
+            bare(page),
+            typed_page(page)
+        )),
+    }
+}
+
+fn advice(when: &str, obstacle: &Obstacle, reader: Reader<'_>) -> Advice {
+    let Obstacle { page, shortfall, moved, lost, unnamed, .. } = obstacle;
+    let (host, names) = (format!("djdns host {}", typed_page(page)), |them| listed(them, reader));
+    let needed = shortfall.shares.members(shortfall.quorum);
+    let mut lines = vec![format!(
+        "{when}changes of {} cannot become final until the machines of {needed} can sign",
+        bare(page)
+    )];
+    if moved.count > 0 {
+        lines.push(format!(
+            "Start the previous machine of {}. If it is lost for good, run `{host} --old-node-lost` here",
+            names(moved)
+        ));
+    }
+    if lost.count > 0 {
+        lines.push(format!(
+            "Start the {} of {}",
+            agree(lost.count, "machine", "machines"),
+            names(lost)
+        ));
+        lines.push(format!("If a machine is lost for good, its member runs `{host} --old-node-lost` on another machine"));
+    }
+    if lost.count > 0 && obstacle.can_remove_lost {
+        lines.push(
+            "Once enough other machines can sign, a member who is gone can also be removed"
+                .to_owned(),
+        );
+    }
+    if unnamed.count > 0 {
+        let after = if obstacle.newcomers > 0 {
+            ". A new member does that after the admission"
+        } else {
+            ""
+        };
+        lines.push(format!(
+            "{} still {} to run `{host}`{after}",
+            names(unnamed),
+            agree(unnamed.count, "has", "have")
+        ));
+    }
+    Advice::of_lines(&lines.join("\n"))
+}
+
+fn listed(Participants { count, first }: &Participants, reader: Reader<'_>) -> String {
+    // A name, and never "you": the verbs are in the third person.
+    let names = first.iter().map(|(key, unseen_for)| {
+        let unseen = unseen_for.map(|seconds| format!(" (not seen for {})", lasted(seconds)));
+        words![(reader.name)(&key_text(*key)), unseen.unwrap_or_default()]
+    });
+    Text::list(names, count.saturating_sub(first.len()), "and").line(reader)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        api::quorum::Shortfall, control::shares::Shares, key::SecretKey, page::name::Name,
+    };
+
+    #[test]
+    fn an_obstacle_has_names_and_no_raw_power() {
+        let mut lost = Participants::default();
+        lost.add(SecretKey::from_seed(&[1; 32]).public().raw(), Some(8 * 86_400));
+        let shares = Shares::of([1_000_000, 1, 1]);
+        let stuck = Obstacle {
+            page: Name::parse("ourclub").unwrap(),
+            is_demonstration: false,
+            shortfall: Shortfall { shares, quorum: 700_002, named: 1_000_002, able: 2 },
+            moved: Participants::default(),
+            lost,
+            unnamed: Participants::default(),
+            newcomers: 0,
+            can_remove_lost: false,
+        };
+        let advice = obstacle(&stuck, Reader { name: &|_| "ann".to_owned(), own: None });
+        assert_eq!(
+            advice.fact,
+            "changes of ourclub cannot become final until the machines of members with 70 % of the votes can sign"
+        );
+        assert!(advice.remedy.starts_with("Start the machine of ann (not seen for 8 days)\n"));
+    }
+}
