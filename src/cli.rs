@@ -240,8 +240,15 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
                 | Command::Mcp(_)
                 | Command::Serve(_)
         );
+    let is_everyday = reminds || matches!(cli.command, Command::Inbox(_) | Command::Status(_));
+    if is_everyday {
+        key::recovery::finish_replacements(&mut context);
+    }
     if let Err(error) = cli.command.run(&mut context) {
         return output::report(&error);
+    }
+    if is_everyday && !context.quiet {
+        key::recovery::remind(&mut context);
     }
     if merges {
         machines::merge(&mut context);

@@ -92,6 +92,7 @@ pub(crate) mod propose;
 mod repair;
 pub(crate) mod report_fields;
 mod restore;
+mod returning;
 pub(crate) mod review;
 pub(crate) mod session;
 mod sign_options;

@@ -27,6 +27,7 @@ mod participants;
 mod peers;
 mod proposals;
 pub(crate) mod records;
+pub(crate) mod recovery;
 pub(crate) mod response;
 mod this_machine;
 pub(crate) mod ui;
@@ -45,7 +46,7 @@ pub use crate::text::people::People;
 use std::sync::Arc;
 
 use maud::{Markup, html};
-use zeroize::Zeroize;
+use zeroize::{Zeroize, Zeroizing};
 
 use self::frame::Frame;
 use crate::{
@@ -80,6 +81,8 @@ pub struct Console<'s> {
     pub joins: &'s [PendingJoin],
     /// The notices that the user has dismissed.
     pub dismissed: &'s [Id],
+    /// A key whose owner is to be reminded of its recovery code.
+    pub key_without_copy: Option<String>,
     /// The outcome of the last action.
     pub report: Option<ActionReport>,
     /// When an invitation view last asked the daemon to enter the DHT. `None` makes the view ask now.
@@ -101,6 +104,8 @@ pub struct ActionReport {
     pub notes: Notes,
     /// The form, if it was refused.
     pub refused: Option<Arc<RefusedForm>>,
+    /// The recovery code, if the action was to show it.
+    pub recovery_code: Option<Zeroizing<String>>,
 }
 
 /// The notes of an action.
@@ -160,6 +165,10 @@ pub(crate) enum Route {
     Found,
     Join,
     Joining,
+    Namesake,
+    Recover,
+    Returning,
+    Key,
     Demonstration,
     Pages,
     Page,
@@ -179,6 +188,10 @@ impl Route {
             "found" => Route::Found,
             "join" => Route::Join,
             "joining" => Route::Joining,
+            "namesake" => Route::Namesake,
+            "recover" => Route::Recover,
+            "returning" => Route::Returning,
+            "key" => Route::Key,
             "demonstration" => Route::Demonstration,
             "pages" => Route::Pages,
             "page" => Route::Page,
@@ -215,6 +228,10 @@ impl Console<'_> {
             Route::Found => Ok(founding::view(self)),
             Route::Join => Ok(joining::form_view(self, query)),
             Route::Joining => joining::steps_view(self, query),
+            Route::Namesake => recovery::namesake_view(self, query.get("id"), query.get("name")),
+            Route::Recover => Ok(recovery::code_view(self, query)),
+            Route::Returning => recovery::machines_view(self, query),
+            Route::Key => Ok(recovery::key_view(self)),
             Route::Demonstration => welcome::demonstration_view(self),
             Route::Pages => pages::view(self, query),
             Route::Page => page::view(self, query),

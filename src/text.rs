@@ -6,6 +6,7 @@ pub mod news;
 pub mod people;
 pub mod problem;
 pub mod quorum;
+pub mod recovery;
 pub mod review;
 pub mod sentence;
 pub mod trace;

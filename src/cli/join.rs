@@ -21,6 +21,8 @@ use crate::{
     text::bare,
 };
 
+mod returning;
+
 /// Join a page with the line that a friend sent you.
 ///
 /// LINE is the invitation from `djdns found` or `djdns page invite`. This machine then trusts that page for its name, fetches
@@ -29,6 +31,10 @@ use crate::{
 /// On a terminal the command waits until the founder admits you, and then lets this machine seal changes for you. If you end
 /// it before that, run `djdns host PAGE` after the admission. `djdns request status` shows the state of your request.
 ///
+/// A member on a new machine adds --recover, and enters the code from `djdns key code`. That needs no vote. The command then
+/// asks whether the old machine is gone for good. Without the code, join under your old name, and answer yes to "Is this you?".
+/// The other members then vote on a new key for you.
+///
 /// If the name already comes from another page, the command first shows which participants of that page have signed anything
 /// on the new page. It replaces the page only after a yes on a terminal, or with --replace.
 ///
@@ -36,7 +42,7 @@ use crate::{
 /// as lan, home.arpa and reverse zones.
 #[derive(Args)]
 #[command(
-    after_help = "EXAMPLE\n  djdns join DJDNS:OURCLUB/AAAA… --name ben\n  djdns join DJDNS:OURCLUB/AAAA… --only-follow"
+    after_help = "EXAMPLE\n  djdns join DJDNS:OURCLUB/AAAA… --name ben\n  djdns join DJDNS:OURCLUB/AAAA… --recover\n  djdns join DJDNS:OURCLUB/AAAA… --only-follow"
 )]
 pub struct Join {
     /// The invitation
@@ -51,6 +57,8 @@ pub struct Join {
     /// Replace the page that the name comes from now, or public names, without asking
     #[arg(long)]
     replace: bool,
+    #[command(flatten)]
+    returning: returning::Returning,
     #[command(flatten)]
     beginning: Beginning,
     #[command(flatten)]
@@ -73,8 +81,11 @@ struct Joined {
 
 impl Join {
     pub fn run(self, context: &mut Context) -> Result<()> {
+        returning::refuse_code_in(&self.line)?;
         join::parse(&self.line)?;
-        let name = if self.only_follow { None } else { beginning::own_name(context, self.name)? };
+        let code = self.returning.recover.then(|| returning::read_code(context)).transpose()?;
+        let needs_name = !self.only_follow && code.is_none();
+        let name = if needs_name { beginning::own_name(context, self.name)? } else { None };
         self.beginning.offer_daemon(context)?;
         let options = JoinOptions {
             name,
@@ -89,20 +100,27 @@ impl Join {
         if !context.json {
             anchor::report(context, &trusted)?;
         }
-        let request = context.request_to_join(&trusted, &options)?;
+        let mut request = self.returning.join(context, &trusted, &options, code.as_ref())?;
         if !context.json {
             explain_missing_page(context, &trusted, is_inviter_reachable);
         }
-        if let Some(request) = &request {
+        if let Some(first) = request {
             let is_founding =
                 |context: &mut Context| context.founding_notice(&page.to_string()).is_some();
             let waits = self.beginning.wait
                 || (self.beginning.waits_for_user(context)
                     && (!trusted.is_here() || is_founding(context)));
             if !context.json {
-                explain_request(context, &trusted, request, waits);
+                explain_request(context, &trusted, &first, waits);
             }
-            if waits {
+            if waits && !trusted.is_here() && context.wait_for_namesake(page)? {
+                let trusted = context.trust_page(name, page, false)?;
+                request = self.returning.join(context, &trusted, &options, None)?;
+                if let Some(request) = request.as_ref().filter(|_| !context.json) {
+                    explain_request(context, &trusted, request, waits);
+                }
+            }
+            if let Some(request) = request.as_ref().filter(|_| waits) {
                 context.wait_for_admission(page, request)?;
                 context.note(format!(
                     "you are admitted\nthis machine now makes changes of {} final for you",

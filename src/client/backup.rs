@@ -20,7 +20,7 @@ use crate::{
     api::calls,
     client::{
         Client, ClientError, Progress, Result,
-        keys::{people::People, ring::Keyring},
+        keys::{copies, people::People, ring::Keyring},
     },
     config::file,
     control::files::{OldMachine, SYSTEM_RECORD},
@@ -325,6 +325,7 @@ impl Saving<'_> {
             for key in keys {
                 let name = format!("{}{}{}", archive::KEYS, key.name, archive::KEY_ENDING);
                 self.text(&name, &key.file.to_text())?;
+                copies::stop_reminding(client, key.file.public());
                 self.contents.keys.push(key.name);
             }
         }

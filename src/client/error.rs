@@ -256,6 +256,7 @@ fn no_key(name: Option<&str>, is_elsewhere: bool) -> String {
     let remedy = match is_elsewhere {
         true => {
             "Import your key from its exported copy: `djdns key import NAME FILE`\n\
+             With a recovery code, run `djdns join INVITATION --recover`\n\
              A key from `djdns key new NAME` cannot vote until the participants add it"
         }
         false => {

@@ -21,6 +21,7 @@ use crate::{
         BackupContents, Client, ClientError, Progress, Result,
         backup::archive::{self, About, Member},
         keys::{
+            copies,
             file::{KeyFile, TEXT_BYTES_MAX},
             people::People,
             ring::{self, Keyring},
@@ -393,7 +394,9 @@ fn add_key(client: &Client, ring: &Keyring, name: &str, key: KeyFile) -> Result<
         let reason = unfit.unwrap_or_else(|| format!("another key is already named `{name}`"));
         client.note(format!("{reason}, so the key from the backup is named `{new}`"));
     }
-    Ok(ring.add(&new, key)?.name)
+    let stored = ring.add(&new, key)?;
+    copies::stop_reminding(client, stored.file.public());
+    Ok(stored.name)
 }
 
 /// Writes the settings, and returns their file. Existing settings are kept.

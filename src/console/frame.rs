@@ -28,6 +28,7 @@ fn section(route: Route) -> Route {
         Route::Page | Route::Site => Route::Pages,
         Route::Undo => Route::Inbox,
         Route::Found | Route::Join | Route::Joining | Route::Demonstration => Route::Home,
+        Route::Namesake | Route::Recover | Route::Returning | Route::Key => Route::Home,
         Route::Charts => Route::Peers,
         other => other,
     }

@@ -6,7 +6,7 @@ use super::{
     Console, OwnKey, View, charts, founding, history, inbox, joining,
     machines::Network,
     markup::{Tone, counted, link, plain},
-    pages, this_machine,
+    pages, recovery, this_machine,
     ui::{self, Icon, icon},
     welcome,
 };
@@ -62,6 +62,7 @@ pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
         @if !shown.is_empty() { (sites(console, &shown, &links)) }
         (votes(console, has_seat))
         (this_machine::warnings(console, &report))
+        (recovery::reminder(console))
         @for (page, seats) in &shown { (club(console, page, seats, shown.len() == 1)) }
         @if own.len() > shown.len() {
             p { a href="pages" { "Show " (counted(own.len() - shown.len(), "more club")) } }
@@ -69,6 +70,7 @@ pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
         div .home-last {
             (this_machine::card(console, &report, example.as_deref()))
             @if !is_new { (charts::summary(console)) }
+            (recovery::card(console))
             @if has_demonstration && !is_new { (console.dismissible("demonstration", welcome::demonstration_card())) }
         }
     };

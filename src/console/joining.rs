@@ -34,6 +34,8 @@ pub struct PendingJoin {
     pub is_automatic: bool,
     /// Why the console has stopped working on the request.
     pub failure: Option<String>,
+    /// The requested name, if the request was not sent because a member has that name.
+    pub taken_name: Option<String>,
 }
 
 /// The form that accepts an invitation.
@@ -57,7 +59,7 @@ pub fn form_view(console: &mut Console<'_>, query: &Fields) -> View {
             @if needs_consent || form.value("replace", "") == "on" { (super::pages::replace_box(&invited)) }
             (form.signature(keys))
             (welcome::daemon_consent(console))
-            div .buttons { button { "Join" } }
+            div .buttons { button { "Join" } a .button .quiet href="recover" { "I have a recovery code" } }
             (command(&["join", "DJDNS:…", "--name", "NAME"]))
         }
     };
@@ -158,7 +160,12 @@ impl Joining {
         };
         let author = PublicKey::parse(&join.key).map_err(Failure::refused)?.raw();
         let draft = console.call(calls::draft(&join.page, author, Vec::new(), 0))?;
-        let progress = if !draft.takes_part {
+        let progress = if let Some(name) = &join.taken_name {
+            Progress::waits(
+                Step::Send,
+                format!("A member is called {name} too. Say whether that is you."),
+            )
+        } else if !draft.takes_part {
             let own = console.call(calls::own_petitions())?;
             let is_meant = |one: &&PetitionReport| {
                 one.page_id == join.page && one.author == join.key && one.joins_as.is_some()
@@ -202,6 +209,7 @@ fn request_for(console: &mut Console<'_>, page: &str) -> Option<PendingJoin> {
         key,
         is_automatic: false,
         failure: None,
+        taken_name: None,
     })
 }
 
@@ -210,6 +218,9 @@ pub fn steps_view(console: &mut Console<'_>, query: &Fields) -> Result<View, Fai
     let Some(join) = request_for(console, query.get("id")) else {
         return Ok(form_view(console, query));
     };
+    if let Some(name) = &join.taken_name {
+        return super::recovery::namesake_view(console, &join.page, name);
+    }
     let Joining { page, progress } = Joining::of(console, &join)?;
     let name = clean(bare(&join.name));
     let is_done = progress.step == Step::Done;

@@ -4,6 +4,7 @@ mod names;
 mod people;
 mod record_fields;
 mod records;
+pub mod recovery;
 mod start;
 mod undo;
 mod uploads;
@@ -22,6 +23,7 @@ const PARTS: &[fn(&mut Submission<'_>) -> Parsed] = &[
     uploads::parse,
     people::parse,
     start::parse,
+    recovery::parse,
     votes::parse,
     undo::parse,
     dismissed::parse,

@@ -74,7 +74,10 @@ pub fn folded(notes: &[(NoteKind, String)]) -> Notes {
 
 /// The notes that the user must not miss, each with its sentence outside the fold.
 const SUMMARIES: [(NoteKind, &str); 2] = [
-    (NoteKind::NewKey, "You now have a key for voting. Keep a copy of its file."),
+    (
+        NoteKind::NewKey,
+        "You now have a key for voting. Save its recovery code, under “Your key” on Home.",
+    ),
     (
         NoteKind::PublicDht,
         "Friends find this machine through a public network, in which strangers can see its address.",

@@ -77,12 +77,14 @@ impl Joins {
         // This removes the completed requests. If it fails, the view reports why.
         let _ = client.pages_to_host();
         let states = lock(&self.states).clone();
+        let rows = client.reminders();
         let pending = |row: Reminder| {
             let state = row.console_petition.and_then(|petition| states.get(&petition));
             Some(PendingJoin {
                 page: row.page.to_string(),
                 name: row.name?.to_string(),
                 key: row.key.to_string(),
+                taken_name: client.unsent_request(row.page).map(|(_, name)| name),
                 is_automatic: matches!(state, Some(State::Running { .. })),
                 failure: match state {
                     Some(State::Failed(error)) => Some(error.clone()),
@@ -90,7 +92,7 @@ impl Joins {
                 },
             })
         };
-        client.reminders().into_iter().filter_map(pending).collect()
+        rows.into_iter().filter_map(pending).collect()
     }
 
     /// The thread of a request.

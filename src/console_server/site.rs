@@ -24,7 +24,8 @@ use super::{
 use crate::{
     client::{Client, Options, SystemOptions, signing::Acquaintances},
     console::{
-        ActionReport, Console, Fields, OwnKey, Page, People, RefusedForm, response, uninstall,
+        ActionReport, Console, Fields, OwnKey, Page, People, RefusedForm, recovery, response,
+        uninstall,
     },
     console_server::limits::UPLOAD_REQUEST_BYTES_MAX,
     control::request::Failure,
@@ -85,6 +86,9 @@ impl ConsoleSite {
     fn show(&self, path: &str, request: &HttpRequest<Bytes>) -> Option<Response<Full<Bytes>>> {
         let query = Fields::read(request.uri().query().unwrap_or_default().as_bytes());
         let mut client = lock(&self.reader);
+        // After a failure, the next view tries again.
+        let _ = client.finish_key_replacements();
+        let key_without_copy = path.is_empty().then(|| client.key_without_copy()).flatten();
         let keys = keys(&client);
         let people = People::new(Acquaintances::of(&mut client).rows()).shortened();
         let machine = if path.is_empty() { features::console::machine(&mut client) } else { None };
@@ -103,6 +107,7 @@ impl ConsoleSite {
             keys: Some(&keys),
             machine,
             joins: &joins,
+            key_without_copy: key_without_copy.map(|key| key.to_string()),
             dismissed: &dismissed,
             report,
             dht_entered_at: dht_entered_at.filter(|_| is_update),
@@ -180,7 +185,8 @@ impl ConsoleSite {
         };
         let sort = if form.folds_notes { form_ui::folded } else { form_ui::sorted };
         let notes = sort(&lock(&notes));
-        (ActionReport { command, succeeded: refused.is_none(), result, notes, refused }, form.back)
+        let (succeeded, recovery_code) = (refused.is_none(), form.recovery_code);
+        (ActionReport { command, succeeded, result, notes, refused, recovery_code }, form.back)
     }
 }
 
@@ -237,6 +243,9 @@ impl Site for ConsoleSite {
             }
             Passage::Inside(path) => match *request.method() {
                 Method::POST if path == "do" => self.act(request),
+                Method::POST if path == recovery::CODE_FILE => {
+                    actions::recovery::code_file(&Fields::read(request.body()))
+                }
                 Method::GET if path == features::console::SITE_DOWNLOAD => {
                     self.download_site(request)
                 }

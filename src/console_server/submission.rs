@@ -11,7 +11,8 @@ use super::{
 };
 use crate::{
     client::{
-        Client, ClientError, Id, Name, NoteKind, Passphrase, ProposeOptions, SignOptions, parse,
+        Client, ClientError, Id, Name, NoteKind, Passphrase, ProposeOptions, SecretText,
+        SignOptions, parse,
     },
     console::{Fields, link},
 };
@@ -90,6 +91,8 @@ pub struct Submission<'f> {
     pub back: String,
     /// A page and its invitation, if the console is to complete a request to join in the background.
     pub accepted_invitation: Option<(Id, String)>,
+    /// The recovery code that the next view shows.
+    pub recovery_code: Option<SecretText>,
     /// The folder that the field `upload` names.
     pub upload: Option<Arc<Upload>>,
     /// The client's remarks, which are shown with the result.
@@ -108,6 +111,7 @@ impl<'f> Submission<'f> {
             reason_option: "reason",
             back,
             accepted_invitation: None,
+            recovery_code: None,
             upload: None,
             notes: Arc::default(),
             folds_notes: false,

@@ -44,6 +44,7 @@ pub fn answer(
         keys: None,
         machine: None,
         joins: &[],
+        key_without_copy: None,
         dismissed: &[],
         report: None,
         dht_entered_at: None,

@@ -1,10 +1,12 @@
 //! `djdns key code` and `djdns key replace`: the remedies for a lost or stolen key.
 
+use std::io::{self, IsTerminal};
+
 use serde_json::json;
 
 use crate::{
     cli::{context::Context, output, terminal},
-    client::{ClientError, Result},
+    client::{ClientError, Result, keys::copies},
     control::shell_word::typed_page,
 };
 
@@ -57,4 +59,36 @@ pub fn replace(context: &mut Context, name: Option<&str>, asks: bool) -> Result<
         replaced.new.key.stub()
     ));
     Ok(())
+}
+
+/// Switches this machine to a new key whose proposal has become final. After a failure, the next command tries again.
+pub fn finish_replacements(context: &mut Context) {
+    for club in context.finish_key_replacements().unwrap_or_default() {
+        context.note(format!("your new key has replaced your old key in {}", typed_page(&club)));
+    }
+    context.disconnect();
+}
+
+/// Reports requests to join that were not sent, and reminds a user at a terminal once to write down the recovery code.
+pub fn remind(context: &mut Context) {
+    let (early, is_read) =
+        (copies::read(context).early_requests, io::stderr().is_terminal() && !context.json);
+    if (early.is_empty() && !is_read) || !context.daemon_runs().unwrap_or(false) {
+        return;
+    }
+    for (page, ..) in early {
+        if let Some((_, name)) = context.unsent_request(page) {
+            context.note(format!(
+                "note: your request to join was not sent, because a member is called {name} too\n\
+                 Run `djdns join` with the invitation again, which asks whether that member is you"
+            ));
+        }
+    }
+    if is_read && let Some(key) = context.key_without_copy() {
+        context.note(
+            "note: your key has no copy yet, so you would lose your vote with this machine\n\
+             Run `djdns key code`, and write the recovery code on paper. This is the only reminder",
+        );
+        copies::stop_reminding(context, key);
+    }
 }

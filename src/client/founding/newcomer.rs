@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::{
     client::{
         Client, ClientError, ErrorKind, FoundingState, HostOptions, JoinRequest, PetitionState,
-        PresenceUpdate, ProposalState, Result, signing,
+        PresenceUpdate, ProposalState, Result, keys::copies, signing,
     },
     control::{
         admissions::{self, Admissions},
@@ -114,8 +114,17 @@ impl Client {
         }
     }
 
-    /// The name with which this key requested to join a page from this machine.
+    /// The name with which this key requested to join a page from this machine, or the name of the key that it replaces.
     pub(crate) fn requested_name(&mut self, page: &str, key: &PublicKey) -> Result<Option<String>> {
+        let replacements = copies::read(self).replacements;
+        if replacements.iter().any(|row| row.new == *key) {
+            let page = signing::drafted(self, page, key, Vec::new(), 0)?.page;
+            if let Some(row) =
+                replacements.into_iter().find(|row| (row.page, row.new) == (page, *key))
+            {
+                return Ok(row.name);
+            }
+        }
         let mut own = self.own_petitions()?;
         own.retain(|petition| {
             petition.author == *key && petition.joins_as.as_deref().is_some_and(is_name)

@@ -8,6 +8,7 @@ use std::{
 use zeroize::Zeroizing;
 
 use super::{
+    copies,
     file::{self, KeyFile},
     people::People,
     ring::{self, Keyring, StoredKey},
@@ -33,7 +34,7 @@ pub struct Identity {
 }
 
 impl Identity {
-    pub(super) fn of(stored: StoredKey) -> Identity {
+    pub(crate) fn of(stored: StoredKey) -> Identity {
         let StoredKey { name, path, file } = stored;
         Identity { name, key: file.public(), is_encrypted: file.is_encrypted(), file: path }
     }
@@ -113,9 +114,10 @@ impl Client {
         let key = KeyFile::find(&text)
             .map_err(|refusal| ClientError::refused(format!("{}: {refusal}", source.display())))?;
         self.save_key(&ring, name, key, passphrase)
+            .inspect(|key| copies::stop_reminding(self, key.key))
     }
 
-    fn save_key(
+    pub(crate) fn save_key(
         &self,
         ring: &Keyring,
         name: &str,
@@ -144,7 +146,9 @@ impl Client {
     /// # Errors
     /// If there is no such key, or its file is unusable.
     pub fn export_key(&self, name: &str) -> Result<SecretText> {
-        Ok(Keyring::open(self)?.get(name)?.file.to_text())
+        let file = Keyring::open(self)?.get(name)?.file;
+        copies::stop_reminding(self, file.public());
+        Ok(file.to_text())
     }
 
     /// Writes a key, including the secret, to a new file that only the user can read.

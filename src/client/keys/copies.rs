@@ -1,6 +1,6 @@
-//! Remembers which keys need no reminder to make a copy, and which keys are being replaced.
+//! Remembers which keys need no reminder to make a copy, which keys are being replaced, and the names in early requests to join.
 //!
-//! The file `recovery` in the key directory has both lists. It has no secret. Without it, the user is reminded again, and
+//! The file `recovery` in the key directory has these lists. It has no secret. Without it, the user is reminded again, and
 //! completes a replacement with `djdns host`.
 
 use std::{fs, path::PathBuf, sync::Mutex};
@@ -24,12 +24,14 @@ use crate::{
 /// Held while the file is changed. The console uses it from several threads.
 static FILE: Mutex<()> = Mutex::new(());
 
-/// The contents of the file. Both lists name only keys that the user has.
+/// The contents of the file. The lists name only keys that the user has.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct RecoveryState {
     /// The keys that have a copy, or whose owner was reminded to make a copy.
     pub reminded: Vec<PublicKey>,
     pub replacements: Vec<PendingReplacement>,
+    /// The page, the key and the name of each request to join that was signed before its page arrived.
+    pub early_requests: Vec<(Id, PublicKey, String)>,
 }
 
 /// A proposal to replace a key of the user on one page.
@@ -65,6 +67,7 @@ pub(crate) fn change(client: &Client, edit: impl FnOnce(&mut RecoveryState)) {
         let is_own = |key: &PublicKey| keys.iter().any(|own| own.file.public() == *key);
         state.reminded.retain(is_own);
         state.replacements.retain(|row| is_own(&row.new));
+        state.early_requests.retain(|(_, key, _)| is_own(key));
     }
     let Some(path) = path(client).filter(|_| state != before) else { return };
     let new = path.with_extension("new");

@@ -133,8 +133,7 @@ impl Client {
             let Some(new) = ring.of(&row.new)? else { continue };
             if draft.presence.as_ref().is_none_or(|own| own.node.is_empty()) {
                 let Some(secret) = new.file.secret() else { continue };
-                let options = HostOptions { name: row.name.clone(), ..HostOptions::default() };
-                self.host_with(&page, &options, &secret)?;
+                self.host_with(&page, &HostOptions::default(), &secret)?;
             }
             if let Some(old) = ring.of(&row.old)?
                 && self.clubs_of(&row.old)?.is_empty()

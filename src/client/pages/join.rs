@@ -5,14 +5,14 @@ use crate::{
     beacon::{Code, Invitation, InvitationRefusal, hints::Hints},
     client::{
         Client, ClientError, HostOptions, NoteKind, Result, Silent, TrustedPage, dht_entry,
-        keys::{file::KeyFile, people::People, ring::Keyring},
+        keys::{copies, file::KeyFile, people::People, ring::Keyring},
         pages::anchor::{NewAnchor, check_name},
         participant, report_fields as field, signing,
     },
-    control::shell_word::typed,
+    control::{report::PetitionReport, shell_word::typed},
     governance::{
         operation,
-        petition::{Joining, Petition},
+        petition::{Joining, Petition, is_namesake},
     },
     id::Id,
     key::{PublicKey, SecretKey},
@@ -147,7 +147,12 @@ impl Client {
                 }
                 return Ok(None);
             }
-            if let Some(waiting) = participant::waiting(self, &page, is_meant)? {
+            // A request under another name takes the place of the waiting request.
+            let has_name = |waiting: &PetitionReport| {
+                let names = options.name.as_deref().zip(waiting.joins_as.as_deref());
+                names.is_none_or(|(new, old)| is_namesake(new, old)) || waiting.operation.is_some()
+            };
+            if let Some(waiting) = participant::waiting(self, &page, is_meant)?.filter(has_name) {
                 self.note("you have already sent a request, and the members have not decided yet");
                 return Ok(Some(JoinRequest {
                     key: field::key(&waiting.author)?,
@@ -155,7 +160,7 @@ impl Client {
                 }));
             }
         }
-        self.send_request(&trusted.name, trusted.page, is_here, options).map(Some)
+        self.send_request(&trusted.name, trusted.page, is_here, options, None).map(Some)
     }
 
     /// Does the part of [`Client::join`] that needs the user's key, without waiting for the page. [`Client::begin_to_fetch`]
@@ -182,22 +187,31 @@ impl Client {
         if comparison.is_some_and(|comparison| comparison.needs_consent) {
             return Ok(None);
         }
-        self.send_request(name, *page, false, options).map(Some)
+        self.send_request(name, *page, false, options, None).map(Some)
     }
 
-    /// Signs a request to join, and hands it to the daemon.
-    fn send_request(
+    /// Signs a request to join, and hands it to the daemon. With `lost`, the key asks to take the place of that key.
+    pub(crate) fn send_request(
         &mut self,
         page_name: &Name,
         page: Id,
         is_here: bool,
         options: &JoinOptions,
+        lost: Option<PublicKey>,
     ) -> Result<JoinRequest> {
         let (key, key_name) =
             signer_or_new_key(self, options.key.as_deref(), options.name.as_deref())?;
         let name = options.name.clone().unwrap_or(key_name);
-        let acceptance = operation::accept(&page, &key);
-        let asking = Joining { acceptance, name }.asking(key.public().raw(), system::now());
+        let (author, joining) =
+            (key.public(), Joining { acceptance: operation::accept(&page, &key), name });
+        // Only the newest request of a key counts (G13).
+        let waiting =
+            participant::waiting(self, &page.to_string(), |own| own == author.to_string())?;
+        let created = system::now().max(waiting.map_or(0, |waiting| waiting.created + 1));
+        let asking = match lost {
+            Some(lost) => joining.asking_to_replace(&lost, author.raw(), created),
+            None => joining.asking(author.raw(), created),
+        };
         let petition = Petition::sign(&page, &asking, &key).map_err(ClientError::refused)?;
         let signed = Rdata(petition.bytes().into());
         let outcome = "cannot keep a request until the page arrives";
@@ -207,6 +221,10 @@ impl Client {
             self.call_or_explain(calls::send_petition_on_arrival(signed), outcome)?;
         }
         self.remind_to_host(page_name, page, key.public(), None);
+        copies::change(self, |state| {
+            state.early_requests.retain(|row| row.0 != page);
+            state.early_requests.extend((!is_here).then_some((page, author, joining.name)));
+        });
         Ok(JoinRequest { key: key.public(), petition: petition.id() })
     }
 }
@@ -242,16 +260,9 @@ pub(crate) fn signer_or_new_key(
         let name = ring.of(&key.public())?.map_or_else(String::new, |stored| stored.name);
         return Ok((key, name));
     }
-    let wanted = person.unwrap_or(DEFAULT_KEY_NAME).to_lowercase();
-    let plain: String =
-        wanted.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '-' }).collect();
-    let name = plain.trim_matches('-');
-    let people = People::open(client)?;
-    // A name that means a friend's key cannot mean this one.
-    let is_free = !name.is_empty() && people.key(name).is_none();
-    let name = if is_free { name } else { DEFAULT_KEY_NAME };
+    let name = &new_key_name(client, person)?;
     let key = SecretKey::from_seed(&system::random());
-    people.check_free(name, &key.public())?;
+    People::open(client)?.check_free(name, &key.public())?;
     let stored = ring.add(name, KeyFile::plain(&key))?;
     client.note_of_kind(
         NoteKind::NewKey,
@@ -262,6 +273,17 @@ pub(crate) fn signer_or_new_key(
         ),
     );
     Ok((key, name.to_owned()))
+}
+
+/// The name of a first key for this person.
+pub(crate) fn new_key_name(client: &Client, person: Option<&str>) -> Result<String> {
+    let wanted = person.unwrap_or(DEFAULT_KEY_NAME).to_lowercase();
+    let plain: String =
+        wanted.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '-' }).collect();
+    let name = plain.trim_matches('-');
+    // A name that means a friend's key cannot mean this one.
+    let is_free = !name.is_empty() && People::open(client)?.key(name).is_none();
+    Ok(if is_free { name } else { DEFAULT_KEY_NAME }.to_owned())
 }
 
 /// Reads an invitation from the arguments of a command.

@@ -180,7 +180,7 @@ fn invitation_view(page: &str) -> String {
 }
 
 /// Starts the daemon now and at each login, unless it runs.
-fn start_daemon(client: &mut Client) -> Result<(), Refusal> {
+pub fn start_daemon(client: &mut Client) -> Result<(), Refusal> {
     if client.daemon_runs()? {
         return Ok(());
     }
@@ -277,8 +277,8 @@ fn admit(form: &mut Submission<'_>) -> Parsed {
     })
 }
 
-/// Signs the request to join, and leaves the other steps to [`Joins`](crate::console_server::joins::Joins).
-fn join(form: &mut Submission<'_>) -> Parsed {
+/// The field `line`, as one line and as an invitation.
+pub fn invitation(form: &Submission<'_>) -> Result<(String, Invitation), Refusal> {
     let line = form.get("line").split_whitespace().collect::<Vec<_>>().join(" ");
     if line.is_empty() {
         return Err(Refusal::at("line", "the invitation is missing. It begins with DJDNS:"));
@@ -292,6 +292,12 @@ fn join(form: &mut Submission<'_>) -> Parsed {
             other => other.to_string(),
         })
         .at("line")?;
+    Ok((line, invitation))
+}
+
+/// Signs the request to join, and leaves the other steps to [`Joins`](crate::console_server::joins::Joins).
+fn join(form: &mut Submission<'_>) -> Parsed {
+    let (line, invitation) = invitation(form)?;
     let replace = form.is_checked("replace");
     form.command.arguments(&["join", &line]).flag("replace", replace);
     let name = own_name(form, "name")?;
@@ -307,6 +313,17 @@ fn join(form: &mut Submission<'_>) -> Parsed {
             Some(request) => Some(request),
             None => {
                 let joined = client.begin_to_fetch(&line, replace).map_err(consent_refusal)?;
+                let (id, person) =
+                    (page.to_string(), options.name.clone().or(form.key()).unwrap_or_default());
+                let own = client.machines(Some(&id), options.key.as_deref()).unwrap_or_default();
+                if own.is_empty() && !client.namesakes(page, &person).is_empty() {
+                    form.back = link("namesake", &[("id", &id), ("name", &person)]);
+                    return Ok("One question is left before your request is sent.".to_owned());
+                }
+                if own.iter().any(|list| !list.machines.is_empty() && list.this_machine().is_none())
+                {
+                    form.back = link("returning", &[("id", &id)]);
+                }
                 client.request_to_join(&joined.trusted, &options)?
             }
         };
@@ -320,7 +337,7 @@ fn join(form: &mut Submission<'_>) -> Parsed {
 }
 
 /// Points an error about a missing consent to the form's checkbox.
-fn consent_refusal(error: ClientError) -> Refusal {
+pub fn consent_refusal(error: ClientError) -> Refusal {
     match error {
         ClientError::WouldReplacePage { .. } | ClientError::WouldReplacePublicNames { .. } => {
             Refusal::at("replace", error.to_string())

@@ -39,8 +39,13 @@ pub(crate) fn release(node: &Node, now: u64) -> bool {
         return false;
     }
     for petition in &arrived {
-        let queued =
-            inbox::judged(node, petition.bytes()).and_then(|_| outbox::share(node, petition, now));
+        let queued = inbox::judged(node, petition.bytes()).and_then(|(page, _)| {
+            // The author may be that member, and has to be asked first.
+            if let Some(name) = inbox::taken_name(&page, petition) {
+                return Err(Failure::refused(format!("a member is called {name} too")));
+            }
+            outbox::share(node, petition, now)
+        });
         if let Err(failure) = queued {
             node.notice(format!(
                 "the request to join page {} was not sent: {failure}",

@@ -1,0 +1,254 @@
+//! The questions of `djdns join` for a member on a new machine.
+
+use std::io::{self, IsTerminal};
+
+use clap::Args;
+use zeroize::Zeroizing;
+
+use crate::{
+    cli::{context::Context, output::clean, terminal},
+    client::{
+        ClientError, JoinOptions, JoinRequest, MemberMachine, PublicKey, Result, SecretText,
+        TrustedPage,
+        keys::{code, file::read_text},
+        participant,
+        presence::person_name,
+        signing,
+    },
+    control::shell_word::typed_page,
+    text::{bare, recovery::restored},
+};
+
+/// The options of `djdns join` for a person who is a member already.
+#[derive(Args)]
+pub struct Returning {
+    /// Use your recovery code, which is read from a prompt or from standard input
+    #[arg(long, conflicts_with_all = ["name", "only_follow", "lost_key", "signing-key"])]
+    pub recover: bool,
+    /// Your old machine is gone for good, so this machine makes changes final in its place
+    #[arg(long, conflicts_with_all = ["only_follow", "lost_key"])]
+    old_machine_gone: bool,
+    /// You are the member with this name and have no recovery code: ask the members to replace your key
+    #[arg(long, conflicts_with = "only_follow")]
+    lost_key: bool,
+}
+
+/// Refuses a recovery code among the arguments, without repeating it.
+pub fn refuse_code_in(arguments: &[String]) -> Result<()> {
+    let words: Vec<&str> =
+        arguments.iter().flat_map(|argument| argument.split_whitespace()).collect();
+    let loose: String = words.iter().filter(|word| !word.contains([':', '/'])).copied().collect();
+    if code::read(&loose).is_err() {
+        return Ok(());
+    }
+    Err(ClientError::invalid(
+        "a recovery code must not be an argument, where other programs can read it\n\
+         Remove this command from your shell's history\n\
+         Run `djdns join INVITATION --recover`, which asks for the code",
+    ))
+}
+
+/// Reads a valid recovery code. A user at a terminal can try again.
+pub fn read_code(context: &Context) -> Result<SecretText> {
+    if !io::stdin().is_terminal() {
+        let unreadable =
+            |error| ClientError::refused(format!("cannot read the recovery code: {error}"));
+        let text = read_text(&mut io::stdin().lock()).map_err(unreadable)?;
+        code::read(&text).map_err(ClientError::refused)?;
+        return Ok(text);
+    }
+    loop {
+        let reply = terminal::prompt("Your recovery code, in one line:")?.map(Zeroizing::new);
+        let reply = reply.filter(|reply| !reply.is_empty());
+        let reply = reply.ok_or_else(|| ClientError::refused("no recovery code was entered"))?;
+        match code::read(&reply) {
+            Ok(_) => return Ok(reply),
+            Err(error) => context.note(error),
+        }
+    }
+}
+
+impl Returning {
+    /// Restores a member, or sends a request to join or to replace a lost key. `code` is the code of `--recover`.
+    pub fn join(
+        &self,
+        context: &mut Context,
+        trusted: &TrustedPage,
+        options: &JoinOptions,
+        code: Option<&SecretText>,
+    ) -> Result<Option<JoinRequest>> {
+        if let Some(code) = code {
+            return self.recover(context, trusted, code).map(|()| None);
+        }
+        if !trusted.is_here() && (self.lost_key || self.old_machine_gone) {
+            return Err(not_arrived(trusted, "Run this command again"));
+        }
+        if options.only_follow || !trusted.is_here() {
+            return context.request_to_join(trusted, options);
+        }
+        let page = trusted.page.to_string();
+        let own = context.machines(Some(&page), options.key.as_deref())?;
+        let Some(list) = own.first() else { return self.request(context, trusted, options) };
+        let is_new_machine = !list.machines.is_empty() && list.this_machine().is_none();
+        if self.old_machine_gone || (is_new_machine && can_ask(context)) {
+            return self.restore(context, trusted, list.member).map(|()| None);
+        }
+        context.request_to_join(trusted, options)
+    }
+
+    /// Sends a request. If a member has the user's name, asks first whether that member is the user.
+    fn request(
+        &self,
+        context: &mut Context,
+        trusted: &TrustedPage,
+        options: &JoinOptions,
+    ) -> Result<Option<JoinRequest>> {
+        let (club, page) = (bare(&trusted.name), trusted.page);
+        if self.old_machine_gone {
+            return Err(ClientError::refused(format!(
+                "this machine has no key of a member of {club}\nAdd --recover to use your recovery code"
+            )));
+        }
+        let named = options
+            .key
+            .as_deref()
+            .map(|name| signing::identity(context, Some(name)))
+            .transpose()?;
+        let is_meant = |key: &str| named.is_none_or(|named| named.to_string() == key);
+        if participant::waiting(context, &page.to_string(), is_meant)?
+            .is_some_and(|own| own.replaces_key())
+        {
+            return context
+                .request_to_join(trusted, &JoinOptions { name: None, ..options.clone() });
+        }
+        let mut options = options.clone();
+        options.name = options.name.or_else(|| context.unsent_request(page).map(|(_, name)| name));
+        loop {
+            let key_name = || context.key(options.key.as_deref()).ok().map(|own| own.name);
+            let name = options.name.clone().or_else(key_name).unwrap_or_default();
+            let namesakes = context.namesakes(page, &name);
+            let taken = format!("{club} already has a member called {name}");
+            let lost = match namesakes[..] {
+                [member] if self.lost_key => member,
+                [] if self.lost_key => {
+                    return Err(ClientError::not_found(format!(
+                        "{club} has no member called `{name}`\nGive your name in the club with --name"
+                    )));
+                }
+                [] => return context.request_to_join(trusted, &options),
+                _ if can_ask(context) => match which_member(context, &taken, &namesakes)? {
+                    Some(member) => member,
+                    None => {
+                        options.name = Some(other_name(context)?);
+                        continue;
+                    }
+                },
+                _ if self.lost_key => {
+                    return Err(ClientError::refused(format!(
+                        "several members of {club} are called {name}\nRun this command on a terminal, to choose among them"
+                    )));
+                }
+                _ => {
+                    context.note(format!(
+                        "warning: {taken}, so you ask to become a second {name}\n\
+                         If you are that member, run this command again with --recover and your recovery code, or with --lost-key"
+                    ));
+                    return context.request_to_join(trusted, &options);
+                }
+            };
+            if !self.lost_key && context.confirm("Do you have your recovery code?")? {
+                let code = read_code(context)?;
+                return self.recover(context, trusted, &code).map(|()| None);
+            }
+            let request = context.request_new_key(page, lost, options.key.as_deref())?;
+            context.note(
+                "you ask the other members to replace your lost key\n\
+                 Tell them in person or by phone how your new key begins, so that they know it is you",
+            );
+            return Ok(Some(request));
+        }
+    }
+
+    fn recover(&self, context: &mut Context, trusted: &TrustedPage, code: &str) -> Result<()> {
+        let member = context.recover_key(trusted.page, code)?.key;
+        if !trusted.is_here() {
+            return Err(not_arrived(trusted, "Your key is stored. Run this command again"));
+        }
+        self.restore(context, trusted, member)
+    }
+
+    /// Asks which of the member's machines are gone, and adds this machine.
+    fn restore(
+        &self,
+        context: &mut Context,
+        trusted: &TrustedPage,
+        member: PublicKey,
+    ) -> Result<()> {
+        let club = typed_page(&trusted.name);
+        let list = context.member_machines(&trusted.page.to_string(), member)?;
+        let others: Vec<&MemberMachine> = list.machines.iter().filter(|one| !one.is_this).collect();
+        let mut lost = Vec::new();
+        if self.old_machine_gone && others.len() <= 1 {
+            lost.extend(others.iter().map(|machine| machine.node));
+        } else if can_ask(context) {
+            for machine in &others {
+                let question = format!(
+                    "Is your old machine ({}) gone for good? Answer yes only if it will never run djdns again",
+                    clean(&machine.name)
+                );
+                if context.confirm(&question)? {
+                    lost.push(machine.node);
+                }
+            }
+        } else if self.old_machine_gone {
+            return Err(ClientError::refused(format!(
+                "you have several other machines in {club}\nRun this command on a terminal, to say which machine is gone"
+            )));
+        }
+        let list = context.restore_member(trusted.page, member, &lost)?;
+        context.note(restored(&list));
+        if !lost.is_empty() {
+            context.note("if the old machine was stolen, its key can still vote as you. Run `djdns key replace`");
+        } else if !others.is_empty() && !can_ask(context) {
+            context.note("if your old machine is gone for good, run this command again with --old-machine-gone");
+        }
+        Ok(())
+    }
+}
+
+fn can_ask(context: &Context) -> bool {
+    !context.json && terminal::is_interactive()
+}
+
+fn not_arrived(trusted: &TrustedPage, remedy: &str) -> ClientError {
+    ClientError::refused(format!(
+        "{} has not arrived on this machine yet\n{remedy} while the machine of another member is on",
+        bare(&trusted.name)
+    ))
+}
+
+/// Asks "is this you?" about each member who has the user's name.
+fn which_member(
+    context: &mut Context,
+    taken: &str,
+    members: &[PublicKey],
+) -> Result<Option<PublicKey>> {
+    for member in members {
+        let key = if members.len() > 1 { format!(" ({})", member.stub()) } else { String::new() };
+        if context.confirm(&format!("{taken}{key}. Is this you?"))? {
+            return Ok(Some(*member));
+        }
+    }
+    Ok(None)
+}
+
+fn other_name(context: &Context) -> Result<String> {
+    loop {
+        let reply =
+            terminal::prompt("Choose a name that tells you apart, such as your full name:")?;
+        match person_name(&reply.ok_or_else(|| ClientError::refused("no request was sent"))?) {
+            Ok(name) => return Ok(name),
+            Err(why) => context.note(why),
+        }
+    }
+}

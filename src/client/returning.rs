@@ -1,0 +1,227 @@
+//! A member who returns on a new machine: with the recovery code, or with a request for a new key (G13, S2).
+
+use std::time::Duration;
+
+use super::{
+    AddMachineOptions, Client, ClientError, HostOptions, Identity, JoinOptions, JoinRequest,
+    MemberMachines, RemoveMachineOptions, Result, dht_entry,
+    founding::newcomer::POLL_INTERVAL,
+    keys::{code, copies, file::KeyFile, replacement::is_indispensable, ring::Keyring},
+    pages::join::new_key_name,
+    report_fields as field,
+};
+use crate::{
+    control::{peers::Alongside, report::PageReport, shell_word::typed_page},
+    governance::petition::is_namesake,
+    id::Id,
+    key::PublicKey,
+    system,
+    text::bare,
+};
+
+/// How long a new machine waits for the newest statements of its member (choice: several attempts to reach a peer).
+const SYNC_PATIENCE: Duration = Duration::from_secs(30);
+
+impl Client {
+    /// Stores the key of a [recovery code](Client::recovery_code), for a page that this machine trusts. The key has no
+    /// passphrase. [`Client::restore_member`] is the next step.
+    ///
+    /// # Errors
+    /// If the text is no recovery code, or if the page is here and the key is not a member. No key is stored then.
+    pub fn recover_key(&mut self, page: Id, recovery_code: &str) -> Result<Identity> {
+        let secret = code::read(recovery_code).map_err(ClientError::refused)?;
+        let key = secret.public();
+        let mut person = None;
+        if self.page_report(&page.to_string()).is_ok() {
+            let report = self.synced_report(page)?;
+            let seat = report.roster.iter().find(|seat| seat.key == key.to_string());
+            let seat = seat.ok_or_else(|| {
+                ClientError::refused(format!(
+                    "this recovery code belongs to no member of {}\n\
+                     It may be for another club, or its key was replaced or removed\n\
+                     Without a code, join under your old name, and the other members vote on a new key",
+                    bare(&report.summary.name)
+                ))
+            })?;
+            person.clone_from(&seat.name);
+        }
+        let (ring, name) = (Keyring::open(self)?, new_key_name(self, person.as_deref())?);
+        // A request to join under the member's name has created a key with that name, which has signed nothing else.
+        if let Some(unused) = ring.find(&name)?
+            && self.unsent_request(page).is_some_and(|(author, _)| author == unused.file.public())
+            && self.clubs_of(&unused.file.public())?.is_empty()
+        {
+            ring.set_aside(&unused)?;
+        }
+        self.forget_reminders(page);
+        let identity = match ring.of(&key)? {
+            Some(stored) => Identity::of(stored),
+            None => {
+                let file = KeyFile::plain(&secret);
+                self.save_key(&ring, &ring.free_name(&name), file, &mut || Ok(None))?
+            }
+        };
+        copies::stop_reminding(self, key);
+        dht_entry::permit(self, Some(page), true);
+        Ok(identity)
+    }
+
+    /// Makes this machine a machine of a member whose key is here. This needs no vote.
+    ///
+    /// `lost` are the member's [machines](Client::machines) that are gone for good. This machine takes over the sealing only
+    /// from a lost machine, or if no machine seals for the member. If a lost machine still runs, the page can fork.
+    ///
+    /// # Errors
+    /// If no peer confirms that this machine has the newest state of the page. Otherwise as [`Client::add_this_machine`].
+    pub fn restore_member(
+        &mut self,
+        page: Id,
+        member: PublicKey,
+        lost: &[PublicKey],
+    ) -> Result<MemberMachines> {
+        self.synced_report(page)?;
+        let (page, key) = (page.to_string(), Some(member.to_string()));
+        for node in lost {
+            let options = RemoveMachineOptions { key: key.clone(), is_lost: true };
+            self.remove_machine(&page, *node, &options)?;
+        }
+        let list = self.member_machines(&page, member)?;
+        if list.machines.iter().all(|machine| !machine.seals) {
+            self.host(&page, &HostOptions { key, ..HostOptions::default() })?;
+        } else if list.this_machine().is_none() {
+            self.add_this_machine(&page, &AddMachineOptions { key, name: None })?;
+        }
+        self.member_machines(&page, member)
+    }
+
+    pub(crate) fn member_machines(
+        &mut self,
+        page: &str,
+        member: PublicKey,
+    ) -> Result<MemberMachines> {
+        let list = self.machines(Some(page), Some(&member.to_string()))?.pop();
+        list.ok_or_else(|| ClientError::refused("your key is not a member of this club"))
+    }
+
+    /// The report of a page, once the page is in sync with a peer.
+    ///
+    /// A key that has signed elsewhere must first see those statements, or it would reuse their slots and sequences (P5, G11).
+    fn synced_report(&mut self, page: Id) -> Result<PageReport> {
+        let gives_up_at = system::ticks() + SYNC_PATIENCE.as_millis() as u64;
+        loop {
+            let report = self.page_report(&page.to_string())?;
+            if report.summary.alongside.as_ref().is_some_and(is_in_sync) {
+                return Ok(report);
+            }
+            if system::ticks() >= gives_up_at {
+                return Err(ClientError::refused(format!(
+                    "this machine may lack the newest changes of {}, so nothing was changed\n\
+                     Try again while the machine of another member is on",
+                    bare(&report.summary.name)
+                )));
+            }
+            system::pause(POLL_INTERVAL);
+        }
+    }
+
+    /// The members of a page who have this name. Empty if the page has not arrived.
+    pub fn namesakes(&mut self, page: Id, name: &str) -> Vec<PublicKey> {
+        let roster =
+            self.page_report(&page.to_string()).map(|page| page.roster).unwrap_or_default();
+        let named = roster
+            .iter()
+            .filter(|seat| seat.name.as_deref().is_some_and(|own| is_namesake(own, name)));
+        named.filter_map(|seat| PublicKey::parse(&seat.key).ok()).collect()
+    }
+
+    /// Asks the members to replace the lost key of a member with the key named `key`. Default: the user's only key, or a new key.
+    ///
+    /// [`Client::wait_for_admission`] waits for the decision.
+    ///
+    /// # Errors
+    /// If `lost` is not a member, or the vote cannot succeed without that key. Otherwise as [`Client::request_to_join`].
+    pub fn request_new_key(
+        &mut self,
+        page: Id,
+        lost: PublicKey,
+        key: Option<&str>,
+    ) -> Result<JoinRequest> {
+        let report = self.page_report(&page.to_string())?;
+        let club = typed_page(&report.summary.name);
+        let seat = report.roster.iter().find(|seat| seat.key == lost.to_string());
+        let seat =
+            seat.ok_or_else(|| ClientError::not_found(format!("{club} has no such member")))?;
+        if seat.away.is_empty() && is_indispensable(&report, &lost) {
+            return Err(ClientError::refused(format!(
+                "{club} cannot replace your key, because that needs the vote of the lost key too\n\
+                 Look for your recovery code, or for a backup of your key\n\
+                 Otherwise another member renews the club with its names, and invites you again: \
+                 `djdns page renew {club} --without {}`",
+                lost.stub().trim_end_matches('…')
+            )));
+        }
+        let options = JoinOptions {
+            name: seat.name.clone(),
+            key: key.map(str::to_owned),
+            ..JoinOptions::default()
+        };
+        self.send_request(&field::name(&report.summary.name)?, page, true, &options, Some(lost))
+    }
+
+    /// The key and the name of a request to join that the daemon has not sent, because a member turned out to have that name.
+    pub(crate) fn unsent_request(&mut self, page: Id) -> Option<(PublicKey, String)> {
+        let (_, key, name) =
+            copies::read(self).early_requests.into_iter().find(|row| row.0 == page)?;
+        let is_wanted = self.reminders().iter().any(|row| (row.page, row.key) == (page, key));
+        let is_sent =
+            self.own_petitions().ok()?.iter().any(|own| (own.page_id, own.author) == (page, key));
+        if is_sent || !is_wanted {
+            copies::change(self, |state| state.early_requests.retain(|row| row.0 != page));
+            return None;
+        }
+        self.namesakes(page, &name).iter().any(|member| *member != key).then_some((key, name))
+    }
+
+    /// Waits until a page has arrived. Returns whether the request to join it is [not sent](Client::unsent_request).
+    pub(crate) fn wait_for_namesake(&mut self, page: Id) -> Result<bool> {
+        while self.page_report(&page.to_string()).is_err() {
+            self.require_daemon()?;
+            system::pause(POLL_INTERVAL);
+        }
+        Ok(self.unsent_request(page).is_some())
+    }
+
+    /// A key of the user that is a member of a club and has no known copy, unless the user was reminded of it.
+    pub(crate) fn key_without_copy(&mut self) -> Option<PublicKey> {
+        let state = copies::read(self);
+        let (keys, _) = Keyring::open(self).and_then(|ring| ring.all()).ok()?;
+        keys.iter().map(|own| own.file.public()).find(|key| {
+            !state.reminded.contains(key)
+                && state.replacements.iter().all(|row| row.old != *key)
+                && self.clubs_of(key).is_ok_and(|clubs| !clubs.is_empty())
+        })
+    }
+}
+
+fn is_in_sync(others: &Alongside) -> bool {
+    others.in_step && others.lacking == 0 && others.peers > others.silent + others.elsewhere
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_peer_that_answers_shows_the_sync() {
+        let synced = Alongside { peers: 1, in_step: true, ..Alongside::default() };
+        assert!(is_in_sync(&synced));
+        for other in [
+            Alongside { peers: 0, ..synced.clone() },
+            Alongside { silent: 1, ..synced.clone() },
+            Alongside { lacking: 1, ..synced.clone() },
+            Alongside { in_step: false, ..synced },
+        ] {
+            assert!(!is_in_sync(&other), "{other:?}");
+        }
+    }
+}

@@ -1,0 +1,198 @@
+//! The user's key: its recovery code, its replacement, and the return of a member on a new machine.
+
+use maud::{Markup, html};
+
+use super::{
+    Console, Fields, OwnKey, View, founding, invite,
+    markup::{Tone, bare, clean, command, link, plain},
+    proposals::hidden,
+    ui, welcome,
+};
+use crate::{
+    api::{calls, machines::MemberMachines},
+    control::{report::PageReport, request::Failure},
+    governance::petition::is_namesake,
+    key::PublicKey,
+};
+
+/// The address to which the form that saves a recovery code is sent, and the name of the file.
+pub const CODE_FILE: &str = "djdns-recovery-code.txt";
+
+/// The reminder on the home view, for a member whose key has no copy.
+pub fn reminder(console: &Console<'_>) -> Markup {
+    html! {
+        @if let Some(key) = &console.key_without_copy {
+            (ui::notice(Tone::Notice, "Save your recovery code", html! {
+                p { "If you lose this machine, the code brings your vote back." }
+                form .buttons method="post" action="do" {
+                    (hidden("key", key))
+                    a .button .small href="key" { "Get the code" }
+                    button .quiet .small name="act" value="skip-code" { "Do not remind me" }
+                }
+            }))
+        }
+    }
+}
+
+/// The card on the home view that leads to [`key_view`].
+pub fn card(console: &Console<'_>) -> Markup {
+    let body = html! {
+        p .dim { "Your key signs your votes. Keep its recovery code on paper, and replace the key if it was stolen." }
+        div .buttons { a .button .secondary .small href="key" { "Recovery code" } }
+    };
+    html! { @if console.keys.is_some_and(|keys| !keys.is_empty()) { (ui::card("Your key", html! {}, body)) } }
+}
+
+/// Shows the recovery code on request, and offers to replace the key.
+pub fn key_view(console: &Console<'_>) -> View {
+    let main = html! {
+        (ui::back_link("./", "Home"))
+        (ui::page_header("Your key", html! {}, html! {}))
+        @match console.keys {
+            None => { (welcome::read_only()) }
+            Some([]) => { p { "You get a key when you found or join a club." } }
+            Some(keys) => {
+                (ui::card("Recovery code", html! {}, code_forms(console, keys)))
+                div #replace { (ui::card("Was your key stolen?", html! {}, replace_form(console, keys))) }
+            }
+        }
+    };
+    View::new("Your key", main)
+}
+
+fn code_forms(console: &Console<'_>, keys: &[OwnKey]) -> Markup {
+    let form = console.form("show-code");
+    let code = console.report.as_ref().and_then(|report| report.recovery_code.as_ref());
+    html! {
+        p { "With this code and any invitation, you get your vote back on a new machine. Anyone who has the code can vote as you, so show it to no one." }
+        @if let Some(code) = code {
+            // An update would take the code away, because the console does not keep it.
+            form .stack method="post" action=(CODE_FILE) data-still {
+                (ui::copy_box("the recovery code", code.as_str()))
+                p { "Write it on paper, or save it to a place other than this machine, such as a USB stick." }
+                (hidden("code", code.as_str()))
+                div .buttons { button { "Save as a file" } }
+            }
+        } @else {
+            form .stack method="post" action="do" {
+                (form.marker()) (form.signature(keys))
+                div .buttons { button name="act" value="show-code" { "Show the recovery code" } }
+                (command(&["key", "code"]))
+            }
+        }
+    }
+}
+
+fn replace_form(console: &Console<'_>, keys: &[OwnKey]) -> Markup {
+    let form = console.form("replace-key");
+    html! {
+        form .stack method="post" action="do" {
+            p { "If a machine with your key was stolen, or another person has seen your recovery code, ask your clubs to accept a new key. The other members vote on that." }
+            (form.marker()) (form.signature(keys))
+            div .buttons { button .secondary name="act" value="replace-key" { "Replace my key" } }
+            (command(&["key", "replace"]))
+        }
+    }
+}
+
+/// The form for a member who has a recovery code.
+pub fn code_view(console: &mut Console<'_>, query: &Fields) -> View {
+    let form = console.form("recover");
+    let area = |name: &str, default: &str, rows: u8| {
+        html! {
+            textarea name=(name) rows=(rows) required spellcheck="false" autocomplete="off" autocapitalize="none"
+                aria-invalid=[form.error(name).map(|_| "true")] { (form.value(name, default)) }
+        }
+    };
+    let error = |name: &str| form.error(name).unwrap_or_default().to_owned();
+    let lead = html! { "Get your vote back on a new machine, or use a second machine. The club does not have to vote on this." };
+    let main = html! {
+        (ui::back_link("join", "Join a club"))
+        (ui::page_header("Join with your recovery code", lead, html! {}))
+        @if console.keys.is_none() { (welcome::read_only()) } @else {
+            form .card .start-form method="post" action="do" {
+                (form.marker()) (hidden("act", "recover"))
+                (ui::field("Invitation", area("line", query.get("line"), 4), "Any member can send you an invitation.", &error("line")))
+                (ui::field("Recovery code", area("code", "", 2), "12 groups of 5 letters and digits.", &error("code")))
+                @if form.is_about("replace") || form.value("replace", "") == "on" { (super::pages::replace_box("")) }
+                (welcome::daemon_consent(console))
+                div .buttons { button { "Restore my membership" } }
+                (command(&["join", "DJDNS:…", "--recover"]))
+            }
+        }
+    };
+    View::new("Join with your recovery code", main)
+}
+
+/// Waits for the club of a member who has entered a recovery code, and asks which machines are gone.
+pub fn machines_view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> {
+    let id = query.get("id");
+    let body = if console.call(calls::page(id)).is_err() {
+        html! { p data-live="1000" { (ui::spinner()) " Looking for the club. The machine of another member has to be on." } }
+    } else if let Some(own) = console.seats(id).into_iter().next() {
+        let member = PublicKey::parse(&own.key).map_err(Failure::refused)?;
+        let draft = console.call(calls::draft(id, member.raw(), Vec::new(), 0))?;
+        machines_form(console, &MemberMachines::of(&draft, member), own)
+    } else {
+        html! {
+            p { "Your recovery code belongs to no member of this club." }
+            div .buttons { a .button href="join" { "Join a club" } }
+        }
+    };
+    let main = html! { (ui::page_header("Welcome back", html! {}, html! {})) section .card .start-form { (body) } };
+    Ok(View::new("Welcome back", main))
+}
+
+fn machines_form(console: &Console<'_>, list: &MemberMachines, own: OwnKey) -> Markup {
+    let form = console.form("restore");
+    let others: Vec<_> = list.machines.iter().filter(|machine| !machine.is_this).collect();
+    html! {
+        form .stack method="post" action="do" {
+            // Enter must not answer yes.
+            button disabled hidden {}
+            (form.marker()) (hidden("act", "restore")) (hidden("page", &list.page_id.to_string())) (hidden("member", &own.key))
+            (form.signature(std::slice::from_ref(&own)))
+            @if !others.is_empty() {
+                h2 { "Is your old machine gone for good?" }
+                p { "Answer yes only if it will never run djdns again. This machine then takes over its work for the club." }
+            }
+            div .buttons {
+                button { @if others.is_empty() { "Use this machine" } @else { "No, I still use it" } }
+                @for machine in &others {
+                    button .secondary name="lost" value=(machine.node.to_string()) { "Yes, " (plain(&machine.name)) " is gone for good" }
+                }
+            }
+        }
+    }
+}
+
+/// Asks a person who joins under the name of a member whether that member is the person.
+pub fn namesake_view(console: &mut Console<'_>, page: &str, name: &str) -> Result<View, Failure> {
+    let page: PageReport = console.call(calls::page(page))?;
+    let line = invite::to(&page.summary, None).unwrap_or_default();
+    let members = page
+        .roster
+        .iter()
+        .filter(|seat| seat.name.as_deref().is_some_and(|own| is_namesake(own, name)));
+    let members: Vec<&str> = members.map(|seat| seat.key.as_str()).collect();
+    let form = console.form("lost-key");
+    let lead = html! { (plain(bare(&page.summary.name))) " already has a member called " (plain(name)) "." };
+    let main = html! {
+        (ui::page_header("Is this you?", lead, html! {}))
+        form .card .start-form method="post" action="do" {
+            (form.marker()) (hidden("act", "lost-key")) (hidden("line", &line)) (hidden("name", &clean(name)))
+            p { "With your recovery code, you are back at once. Without it, the other members vote on a new key for you." }
+            (form.signature(console.keys.unwrap_or_default()))
+            div .buttons {
+                a .button href=(link("recover", &[("line", &line)])) { "Yes, and I have my recovery code" }
+                @for member in &members {
+                    button .secondary name="member" value=(member) {
+                        "Yes, but I have no code" @if members.len() > 1 { " (my old key begins with " (founding::code(member)) ")" }
+                    }
+                }
+                a .button .secondary href=(link("join", &[("line", &line)])) { "No, choose another name" }
+            }
+        }
+    };
+    Ok(View::new("Is this you?", main))
+}
