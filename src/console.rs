@@ -8,6 +8,7 @@
 
 mod applicants;
 pub(crate) mod assets;
+mod autostart;
 mod charts;
 mod form;
 mod founding;
@@ -36,6 +37,7 @@ pub(crate) mod uninstall;
 mod welcome;
 mod why;
 
+pub use autostart::NoticeState;
 pub use form::RefusedForm;
 pub use joining::PendingJoin;
 pub use markup::{bare, link, short, typed_line};
@@ -83,6 +85,8 @@ pub struct Console<'s> {
     pub dismissed: &'s [Id],
     /// A key whose owner is to be reminded of its recovery code.
     pub key_without_copy: Option<String>,
+    /// The settings for desktop and phone notices. `None`: the view does not offer them.
+    pub autostart: Option<NoticeState>,
     /// The outcome of the last action.
     pub report: Option<ActionReport>,
     /// When an invitation view last asked the daemon to enter the DHT. `None` makes the view ask now.

@@ -87,6 +87,7 @@ pub fn card(console: &Console<'_>, report: &StatusWithProblems, example: Option<
             None if status.daemon.is_none() => p .dim { "djdns starts when you found or join a club." },
             None => p .dim { "djdns answers DNS queries at " (status.dns.join(" and ")) "." },
         }
+        (super::autostart::fold(console))
         (list(&rest, "notice"))
         (list(&dismissed, "dismissed notice"))
         @if console.keys.is_some() { p .small { a href=(super::uninstall::PATH) { "Remove djdns" } } }

@@ -101,7 +101,7 @@ pub fn daemon_consent(console: &mut Console<'_>) -> Markup {
         @if !daemon_runs(console) {
             (hidden("start", "on"))
             (ui::notice(Tone::Dim, "", html! {
-                p { "This also starts djdns in the background, now and each time you log in, so that your friends can reach this machine." }
+                p { "This also starts djdns in the background, now and each time you log in, so that your friends can reach this machine. It shows a notice when a vote waits." }
             }))
         }
     }

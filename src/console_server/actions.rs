@@ -1,5 +1,6 @@
 //! The actions of the console's buttons. Each part parses its own forms, and performs them with a client.
 
+mod autostart;
 mod names;
 mod people;
 mod record_fields;
@@ -23,6 +24,7 @@ const PARTS: &[fn(&mut Submission<'_>) -> Parsed] = &[
     uploads::parse,
     people::parse,
     start::parse,
+    autostart::parse,
     recovery::parse,
     votes::parse,
     undo::parse,

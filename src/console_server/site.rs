@@ -100,6 +100,11 @@ impl ConsoleSite {
         let report = if is_update { None } else { lock(&self.report).take() };
         let report = report.map(|report| named(report, &people));
         let dismissed = dismissed::all(&client);
+        let autostart =
+            (path.is_empty() && !keys.is_empty()).then(|| crate::console::NoticeState {
+                is_on: client.watches_at_login(),
+                url: client.notice_settings().url.unwrap_or_default(),
+            });
         let dht_entered_at = *lock(&self.dht_entered_at);
         let mut console = Console {
             transport: &mut *client,
@@ -109,6 +114,7 @@ impl ConsoleSite {
             joins: &joins,
             key_without_copy: key_without_copy.map(|key| key.to_string()),
             dismissed: &dismissed,
+            autostart,
             report,
             dht_entered_at: dht_entered_at.filter(|_| is_update),
             host: host_of(request).unwrap_or_default(),

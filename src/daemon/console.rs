@@ -46,6 +46,7 @@ pub fn answer(
         joins: &[],
         key_without_copy: None,
         dismissed: &[],
+        autostart: None,
         report: None,
         dht_entered_at: None,
         host: asked.host,

@@ -240,8 +240,12 @@ impl Node {
         let (mut state, now) = (self.state(), self.round_clocks());
         self.resume_height(&mut state, id);
         let held = state.pages.get(id)?;
-        if held.open_rounds(now.unix)?.wake_at <= now.ticks || held.online != held.online_now(now) {
+        let has_other_nodes = held.online != held.online_now(now);
+        if held.open_rounds(now.unix)?.wake_at <= now.ticks || has_other_nodes {
             self.step_height(&mut state, id, false, now.unix);
+            if has_other_nodes {
+                self.change_counter.raise();
+            }
         }
         let held = state.pages.get_mut(id)?;
         let open = held.open_rounds(now.unix)?;

@@ -102,8 +102,12 @@ class Watch(lab.Test):
         self.arrives("^ann's proposal to .* was accepted", "club")
 
     def test_a_request_to_join_arrives_after_a_restart(self):
-        self.ben.stop()
-        self.ben.start()
+        lab.wait_for(lambda: not self.ann.json("page", "show", "ourclub")["soft_entries"], "the seal")
+        # Cleo's machine stays off. The other daemons would count her last signature as a sign of life for some minutes.
+        for home in (self.cleo, self.ann, self.ben, self.box):
+            home.stop()
+        for home in (self.ann, self.ben, self.box):
+            home.start()
         dan = lab.Home("dan")
         dan.run("join", self.ann.run("page", "invite", "ourclub"), "--name", "dan")
         lab.wait_for(lambda: self.ben.json("requests", "ourclub")["petitions"], "the request at ben's")
@@ -116,8 +120,6 @@ class Watch(lab.Test):
         self.arrives("^8 proposals wait for a vote", self.desktop.texts, "ben", "club")
 
     def test_a_machine_is_needed(self):
-        lab.wait_for(lambda: not self.ann.json("page", "show", "ourclub")["soft_entries"], "the seal")
-        self.cleo.stop()
         self.club.change("set", "www", "A", "192.0.2.80")
         self.arrives("^Your machine is needed .* the machine of cleo", self.desktop.texts, "ann")
         self.arrives("Switch on the machine of cleo", "club")

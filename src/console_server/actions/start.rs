@@ -1,7 +1,6 @@
 //! Actions of the first steps: keys, the daemon, founding, joining, admitting, trusting and hosting a page.
 
-use std::env;
-
+use super::autostart;
 use crate::{
     beacon::{Invitation, InvitationRefusal},
     client::{
@@ -179,23 +178,16 @@ fn invitation_view(page: &str) -> String {
     link("page", &[("id", page), ("show", "invite")])
 }
 
-/// Starts the daemon now and at each login, unless it runs.
+/// Starts the daemon and its notices now and at each login, unless the daemon runs.
 pub fn start_daemon(client: &mut Client) -> Result<(), Refusal> {
     if client.daemon_runs()? {
         return Ok(());
     }
-    let program = env::current_exe()
-        .map_err(|error| Refusal::new(format!("cannot find the djdns program: {error}")))?;
-    let started = client.start_daemon(&program)?;
-    client.note(match started.disable_command {
-        Some(command) => {
-            format!("djdns now starts each time you log in. To undo this: `{command}`")
-        }
-        None => format!(
-            "djdns now starts each time you log in. To undo this, delete `{}`",
-            started.file.display()
-        ),
-    });
+    client.start_daemon(&autostart::program()?)?;
+    // The club works without notices.
+    if let Err(refusal) = autostart::start_at_login(client) {
+        client.warn(refusal.message);
+    }
     Ok(())
 }
 

@@ -187,7 +187,8 @@ fn needed_machine(api: Api<'_>, page: &Governance, own: &[PublicKey]) -> Option<
         return None;
     }
     let (attendance, online) = (Attendance::of(api), node.online_sealers(&page.page().id()));
-    let is_searching = online.is_none() && node.now() < node.started().saturating_add(PEER_SEARCH);
+    let is_settled = online.as_ref().is_some_and(|online| online.is_settled);
+    let is_searching = !is_settled && node.now() < node.started().saturating_add(PEER_SEARCH);
     if is_searching || Seats::of(page, &attendance).has_quorum_online {
         return None;
     }

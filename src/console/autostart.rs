@@ -1,0 +1,47 @@
+//! The form that turns notices on, and that sends them to a phone.
+
+use maud::{Markup, html};
+
+use super::{Console, form::Input, markup::command, proposals::hidden, ui};
+
+/// The user's settings for notices.
+#[derive(Clone, Debug)]
+pub struct NoticeState {
+    /// Whether notices start at login.
+    pub is_on: bool,
+    /// The address of an ntfy topic, or empty.
+    pub url: String,
+}
+
+/// The fold in the card of this machine.
+pub fn fold(console: &Console<'_>) -> Markup {
+    let Some(state) = &console.autostart else { return html! {} };
+    let form = console.form("notices");
+    let url = Input::new("url", "Address for your phone (optional)").value(&state.url).hint(
+        "Install the app ntfy, subscribe to a topic with a long random name, and enter https://ntfy.sh/ and that name. \
+         The ntfy server, and anyone who knows the name, can read your notices.",
+    );
+    let body = html! {
+        form .stack method="post" action="do" {
+            (form.marker()) (hidden("act", "notices"))
+            p {
+                @if state.is_on { "You get a notice on this desktop when something waits for you." }
+                @else { "djdns can start each time you log in, and show a notice when something waits for you." }
+            }
+            (form.input(url))
+            div .buttons { button .small { @if state.is_on { "Save the address" } @else { "Turn notices on" } } }
+            (command(&["autostart", "--url", "URL"]))
+        }
+        @if state.is_on {
+            form method="post" action="do" {
+                button .small .secondary name="act" value="autostart-off" { "Do not start djdns and notices at login" }
+            }
+        }
+    };
+    let summary = if state.is_on {
+        "Desktop and phone notices: on"
+    } else {
+        "Desktop and phone notices: off"
+    };
+    if form.is_refused() { body } else { ui::fold(summary, html! { div .stack { (body) } }) }
+}
