@@ -86,7 +86,7 @@ fn plan(installation: &Installation, deleting: Deleting) -> String {
         lines.extend(removed.iter().find(|item| item.kind == kind).map(|_| warning.to_owned()));
     }
     lines.extend((!installation.clubs.is_empty()).then(|| LEAVE_FIRST.to_owned()));
-    let leave = |(club, _): &(String, String)| format!("  djdns people leave {}", typed(club));
+    let leave = |(club, _): &(String, String)| format!("  djdns people {} leave", typed(club));
     lines.extend(installation.clubs.iter().map(leave));
     if installation.needs_root_first() {
         lines.push(format!("{ROOT_FIRST}\n  {}", installation.root_command()));

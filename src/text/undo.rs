@@ -69,8 +69,8 @@ impl Undo {
                     "`djdns page history {club}` shows the changes, and `djdns propose {club} set` makes a new change"
                 )
             }
-            Hindrance::Admitted(_) => "`djdns people remove NAME` proposes that".to_owned(),
-            Hindrance::Removed(_) => "`djdns invite` prints an invitation".to_owned(),
+            Hindrance::Admitted(_) => format!("`djdns people {club} remove NAME` proposes that"),
+            Hindrance::Removed(_) => format!("`djdns invite {club}` prints an invitation"),
             Hindrance::NotNames => {
                 format!("`djdns propose {club} revert {id}` shows the command for that")
             }

@@ -9,6 +9,7 @@ use crate::{
         markup::{Tone, clean, plain},
         ui::{self, Icon, icon},
     },
+    features::sites::console::versions_link,
     page::name::Name,
 };
 
@@ -54,5 +55,10 @@ pub(crate) fn web_row(console: &Console<'_>, link: &WebLink) -> Markup {
             None => (plain(&link.host)),
         }
     };
-    ui::row(ui::tile(symbol, Tone::Good), title, html! { (kind) }, html! {})
+    ui::row(
+        ui::tile(symbol, Tone::Good),
+        title,
+        html! { (kind) },
+        html! { @if !link.is_service { (versions_link(&link.host)) } },
+    )
 }

@@ -1,5 +1,7 @@
 //! `djdns site`: publishes a folder as the site of a name, lists sites, and removes them.
 
+mod get;
+
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
@@ -24,7 +26,7 @@ use crate::{
     text::bare,
 };
 
-/// Publish a folder as a web site, list sites, or remove a site.
+/// Publish a folder as a web site, get its files back, list sites, or remove a site.
 ///
 /// A site needs no web server. The participants of its page vote on each version, and every node that follows the
 /// page serves it to its own browser.
@@ -65,6 +67,8 @@ enum Action {
     /// `sites-host-size`; `on demand`, if files are fetched when a browser requests them; or `invalid`.
     #[command(after_help = "EXAMPLE\n  djdns site list")]
     List,
+    Get(get::Get),
+    Versions(get::Versions),
     /// Propose to remove the site of a name.
     ///
     /// Other records of the name stay. Nodes keep the files for 30 days, so that the change can be reverted.
@@ -108,6 +112,8 @@ impl SiteCommand {
                     false => show(context, &name, &published, dry_run),
                 }
             }
+            Action::Get(get) => get.run(context),
+            Action::Versions(versions) => versions.run(context),
             Action::List => {
                 let report = context.sites()?.report;
                 if context.json {

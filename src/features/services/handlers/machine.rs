@@ -7,7 +7,10 @@ use crate::{
         Target,
         limits::{SERVICE_AWAY_AFTER, SERVICE_JUST_PARTED},
     },
-    governance::{Governance, operation::Register},
+    governance::{
+        Governance, machines::MachineList, operation::Register, presence::Presence,
+        statement::Statement,
+    },
     key::PublicKey,
     node::Node,
 };
@@ -16,7 +19,7 @@ use crate::{
 pub(crate) fn of(api: Api<'_>, target: &Target) -> Option<ServiceMachine> {
     let node = api.node;
     let (page, key) = (node.page(&target.page)?, PublicKey::admit(target.node).ok()?);
-    let member = member(node, &page, target, &key);
+    let member = member(node, &page, target);
     let owner = member.and_then(|it| Some(page.presence(&it)?.as_presence()?.name()?.to_owned()));
     if key == node.key() {
         let share = node.features.services.list().into_iter().find(|it| it.name == target.name);
@@ -43,8 +46,13 @@ pub(crate) fn of(api: Api<'_>, target: &Target) -> Option<ServiceMachine> {
 }
 
 /// The only member who has named the machine. Otherwise the member who set the service's name.
-fn member(node: &Node, page: &Governance, target: &Target, key: &PublicKey) -> Option<PublicKey> {
-    let mut members = page.hosted().filter(|(_, named)| named == key).map(|(member, _)| member);
+fn member(node: &Node, page: &Governance, target: &Target) -> Option<PublicKey> {
+    let is_listed = |presence: &Presence| {
+        presence.node.contains(&target.node)
+            || MachineList::of(presence).get(&target.node).is_some()
+    };
+    let presences = page.presences().filter(|it| it.as_presence().is_some_and(is_listed));
+    let mut members = presences.map(Statement::author);
     if let (Some(only), None) = (members.next(), members.next()) {
         return Some(only);
     }
