@@ -99,7 +99,7 @@ impl Client {
             }
             name.map_or(Ok(()), |name| rename(presence, &node, name))
         })?;
-        let list = self.machines_of(page, key.public())?;
+        let list = self.member_machines(page, key.public())?;
         dht_entry::permit(self, Some(list.page_id), false);
         Ok(list)
     }
@@ -153,10 +153,10 @@ impl Client {
             Ok(())
         })?;
         let machine = removed.ok_or(ClientError::UnexpectedResponse)?;
-        Ok(RemovedMachine { machine, remaining: self.machines_of(page, key.public())? })
+        Ok(RemovedMachine { machine, remaining: self.member_machines(page, key.public())? })
     }
 
-    fn machines_of(&mut self, page: &str, member: PublicKey) -> Result<MemberMachines> {
+    fn member_machines(&mut self, page: &str, member: PublicKey) -> Result<MemberMachines> {
         Ok(MemberMachines::of(&signing::drafted(self, page, &member, Vec::new(), 0)?, member))
     }
 }
