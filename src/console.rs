@@ -22,6 +22,7 @@ mod joining;
 mod machines;
 pub(crate) mod markup;
 mod notices;
+mod own_machines;
 mod page;
 mod pages;
 mod participants;
@@ -87,6 +88,8 @@ pub struct Console<'s> {
     pub key_without_copy: Option<String>,
     /// The settings for desktop and phone notices. `None`: the view does not offer them.
     pub autostart: Option<NoticeState>,
+    /// The pages in which the settings of the user's machines wait for a passphrase to be merged.
+    pub unmerged: &'s [crate::page::name::Name],
     /// The outcome of the last action.
     pub report: Option<ActionReport>,
     /// When an invitation view last asked the daemon to enter the DHT. `None` makes the view ask now.

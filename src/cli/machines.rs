@@ -6,7 +6,8 @@ use serde::Serialize;
 use super::{
     args::{self, Author},
     context::Context,
-    output,
+    key::recovery,
+    output, terminal,
 };
 use crate::{
     client::{
@@ -21,7 +22,7 @@ use crate::{
 /// List, add and remove your machines.
 ///
 /// Each of your machines votes and opens the club's services. One machine makes changes final for you, and `djdns host`
-/// chooses it. To set up another machine, run `djdns join` there with your recovery code.
+/// chooses it. To set up another machine, run `djdns join INVITATION --recover` there.
 #[derive(Args)]
 #[command(
     after_help = "EXAMPLE\n  djdns machines\n  djdns machines add --name kitchen\n  djdns machines remove mac --lost"
@@ -102,7 +103,7 @@ impl Machines {
         if lists.is_empty() && (club.is_some() || self.action.is_some()) {
             let club = club.as_deref().unwrap_or("any club");
             return Err(ClientError::not_found(format!(
-                "no key on this machine is a member of {club}\nIf you are a member on another machine, run `djdns join` with your recovery code"
+                "no key on this machine is a member of {club}\nIf you are a member on another machine, run `djdns join INVITATION --recover`"
             )));
         }
         let lists = match self.action {
@@ -202,7 +203,7 @@ fn remove(
             "several of your machines are called {name}\nAdd the name of the club to the command"
         )));
     }
-    let mut changed = Vec::new();
+    let mut changed: Vec<MemberMachines> = Vec::new();
     for list in lists.iter().filter(|list| list.machines.iter().any(|machine| machine.node == node))
     {
         let options = RemoveMachineOptions { key: Some(list.member.to_string()), is_lost };
@@ -211,18 +212,31 @@ fn remove(
         changed.push(removal.remaining);
     }
     say(context, text::KEY_STAYS)?;
-    let advice = if is_lost {
-        "To prevent that, replace your key"
+    let command = "`djdns key replace`";
+    if !is_lost {
+        say(context, &format!("If it is lost or stolen, replace your key: {command}"))?;
+    } else if !context.json
+        && terminal::is_interactive()
+        && context.confirm("Replace your key now? The other members have to vote for that")?
+    {
+        let own = context
+            .keys()?
+            .into_iter()
+            .find(|own| changed.iter().any(|list| list.member == own.key));
+        recovery::replace(context, own.as_ref().map(|own| own.name.as_str()), false)?;
     } else {
-        "If it is lost or stolen, replace your key"
-    };
-    say(context, &format!("{advice}: `djdns key replace`"))?;
+        say(context, &format!("To prevent that, replace your key: {command}"))?;
+    }
     Ok(changed)
 }
 
-/// Prints a result, unless the output is JSON.
+/// Prints a result. Beside JSON it is a note.
 fn say(context: &Context, sentence: &str) -> Result<()> {
-    if context.json { Ok(()) } else { output::print(&format!("{sentence}\n")) }
+    if context.json {
+        context.note(sentence);
+        return Ok(());
+    }
+    output::print(&format!("{sentence}\n"))
 }
 
 /// Merges the settings of the user's machines after a command, or says that this needs the passphrase.

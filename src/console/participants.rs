@@ -22,6 +22,7 @@ use crate::{
 pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
     let PageReport { summary, roster, .. } = page;
     let network = Network::ask(console, MachinesOf::Page(summary.page_id.clone()));
+    let own_machines = super::own_machines::cards(console, summary, seats);
     let console = &*console;
     // A founder's large power is only a means of the founding, which has its own notice.
     let is_equal = roster.iter().all(|one| one.power == roster[0].power)
@@ -41,6 +42,7 @@ pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -
     html! {
         (founding::dismissible_notice(console, page))
         (card(&counted(summary.participants, "member"), invite, people))
+        (own_machines)
         @for one in &network.machines.pages { (card("Final changes", html! {}, machines::seal(console, &one.seal))) }
         @if !seats.is_empty() && roster.len() > 1 { (lending(console, page, seats)) }
         @if console.keys.is_some() { (naming(console, page)) }

@@ -1,6 +1,7 @@
 //! The actions of the console's buttons. Each part parses its own forms, and performs them with a client.
 
 mod autostart;
+mod machines;
 mod names;
 mod people;
 mod record_fields;
@@ -19,6 +20,7 @@ use super::{
 use crate::console::OwnKey;
 
 const PARTS: &[fn(&mut Submission<'_>) -> Parsed] = &[
+    machines::parse,
     names::parse,
     records::parse,
     uploads::parse,

@@ -95,6 +95,7 @@ impl ConsoleSite {
         let joins = self.joins.pending(&mut client);
         let installation = (path == uninstall::PATH)
             .then(|| client.installation(&SystemOptions::default()).map_err(Failure::refused));
+        let unmerged = client.merge_machines_silently();
         // A live update must not take the outcome that the next view is about to show.
         let is_update = request.headers().get("x-djdns").is_some_and(|kind| kind == "update");
         let report = if is_update { None } else { lock(&self.report).take() };
@@ -113,6 +114,7 @@ impl ConsoleSite {
             machine,
             joins: &joins,
             key_without_copy: key_without_copy.map(|key| key.to_string()),
+            unmerged: &unmerged,
             dismissed: &dismissed,
             autostart,
             report,

@@ -45,6 +45,7 @@ pub fn answer(
         machine: None,
         joins: &[],
         key_without_copy: None,
+        unmerged: &[],
         dismissed: &[],
         autostart: None,
         report: None,

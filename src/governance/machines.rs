@@ -342,3 +342,6 @@ impl Presence {
         merged
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -51,8 +51,15 @@ impl Seating {
 
     /// Whether a seat names this node, or a participant lists it as a further machine.
     pub(crate) fn includes(&self, node: &PublicKey) -> bool {
-        let first = self.by_machine.range((node.raw(), RawKey([0; 32]))..).next();
-        first.is_some_and(|(machine, _)| *machine == node.raw()) || self.names(node)
+        self.names(node) || self.listing(node).next().is_some()
+    }
+
+    /// The participants that list this node as a further machine.
+    pub(crate) fn listing(&self, node: &PublicKey) -> impl Iterator<Item = PublicKey> + use<'_> {
+        let rows = self
+            .by_machine
+            .range((node.raw(), RawKey([0; 32]))..=(node.raw(), RawKey([u8::MAX; 32])));
+        rows.map(|(_, participant)| PublicKey::admitted_before(*participant))
     }
 
     /// The further machines of all participants, sorted. A machine comes once for each participant that lists it.

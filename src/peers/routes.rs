@@ -44,19 +44,24 @@ impl Peers {
         )
     }
 
-    /// For each node, the participants of stored pages who named it (S2).
+    /// For each node, the participants of stored pages who named it (S2) or list it (G6).
     fn participants_of(&self, nodes: &[PublicKey]) -> BTreeMap<PublicKey, BTreeSet<PublicKey>> {
         let mut found: BTreeMap<PublicKey, BTreeSet<PublicKey>> =
             nodes.iter().map(|node| (*node, BTreeSet::new())).collect();
         for page in self.shared.node.pages() {
             // Everybody has the keys of a demonstration.
-            if page.page().is_demonstration() || !nodes.iter().any(|node| page.is_named(node)) {
+            if page.page().is_demonstration()
+                || !nodes.iter().any(|node| page.seating().includes(node))
+            {
                 continue;
             }
             if self.shared.node.is_only_subpage(&page) {
                 continue;
             }
-            for (participant, node) in page.seats() {
+            let further = nodes.iter().flat_map(|node| {
+                page.seating().listing(node).map(move |participant| (participant, *node))
+            });
+            for (participant, node) in page.seats().chain(further) {
                 if let Some(keys) =
                     found.get_mut(&node).filter(|keys| keys.len() < PARTICIPANTS_MAX)
                 {

@@ -117,6 +117,7 @@ impl<'c> Watcher<'c> {
                 self.settings = settings;
             }
         }
+        self.client.merge_machines_silently();
         let (keys, clubs) = self.read_news()?;
         let mut timeout = u64::MAX;
         for outlet in &mut self.outlets {

@@ -179,3 +179,36 @@ fn keep_one_voter(draft: &Draft, newest: &Presence, merged: &mut Presence) {
         merged.take_sealing(newest);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        client::machines::unlist_machine, governance::speakers::OLD_NODE_LOST, key::SecretKey,
+    };
+
+    /// S2: a merge lets no second node vote, unless the user has called the first node lost.
+    #[test]
+    fn a_merged_sealing_node_waits_for_the_seal() {
+        let key = |n: u8| SecretKey::from_seed(&[n; 32]).public().raw();
+        // The newest presence names node 1. The merge names node 2, in place of a lost node.
+        let check = |sealed: Option<u8>, unsealed: Option<u8>, lost: u8, expect: (u8, bool)| {
+            let [sealed_node, unsealed_node] = [sealed, unsealed].map(|node| node.map(key));
+            let draft = Draft { sealed_node, unsealed_node, ..signing::tests::draft(1) };
+            let newest = Presence { node: vec![key(1)], ..Presence::new(key(0), 9) };
+            let mut merged = Presence {
+                node: vec![key(2)],
+                beacons: vec![OLD_NODE_LOST.to_owned()],
+                ..newest.clone()
+            };
+            unlist_machine(&mut merged, &key(lost));
+            keep_one_voter(&draft, &newest, &mut merged);
+            assert_eq!((merged.node[0], merged.replaces_lost_node()), (key(expect.0), expect.1));
+        };
+        check(Some(1), None, 1, (2, true));
+        check(Some(1), None, 3, (2, false));
+        check(Some(2), None, 1, (2, false));
+        check(None, Some(1), 1, (2, true));
+        check(None, Some(1), 3, (1, false));
+    }
+}
