@@ -58,7 +58,7 @@
 //! | G4 | `governance::operation`, `governance::roster`, `governance::sealing` | built |
 //! | G5 | `governance::admission`, `governance::ballot` | built |
 //! | G5b | `governance`, `governance::ballot` | built |
-//! | G6 | `governance::presence`, `governance::absence` | built |
+//! | G6 | `governance::presence`, `governance::absence`, `governance::machines`, `client::presence::merge` | built |
 //! | G7 | `governance::lending`, `governance::absence` | built |
 //! | G8 | `governance::tally`, `governance::ratification` | built |
 //! | G9 | `governance`, `governance::ratification` | built |

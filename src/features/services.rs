@@ -145,7 +145,7 @@ impl ServiceError {
                 "The service was turned off, or was never shared there. `djdns share` on that machine turns it on"
             }
             ServiceError::NotAdmitted => {
-                "If you are a participant of the name's page, `djdns host PAGE` makes this machine your node"
+                "If you are a member of the club, `djdns machines add` makes this one of your machines"
             }
             ServiceError::OtherUser => {
                 "Only users who may run commands on this machine's daemon reach it. For the system service, these are \
