@@ -155,10 +155,6 @@ impl Client {
         let machine = removed.ok_or(ClientError::UnexpectedResponse)?;
         Ok(RemovedMachine { machine, remaining: self.member_machines(page, key.public())? })
     }
-
-    fn member_machines(&mut self, page: &str, member: PublicKey) -> Result<MemberMachines> {
-        Ok(MemberMachines::of(&signing::drafted(self, page, &member, Vec::new(), 0)?, member))
-    }
 }
 
 /// The key of this node.

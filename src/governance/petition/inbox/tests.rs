@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::{
     governance::{
-        operation::{self, NewParticipant, Operation, SetEntry, SetRoster},
+        operation::{self, NewParticipant, Operation, RosterChange, SetEntry, SetRoster},
         petition::{Asking, Joining, Refusing},
         statement::Body,
     },
