@@ -273,7 +273,7 @@ fn parse(arguments: Vec<OsString>) -> Result<(Cli, String), clap::Error> {
 fn remind_to_host(context: &mut Context) {
     for page in context.pages_to_host().unwrap_or_default() {
         context.note(format!(
-            "note: you were admitted to {page}\nRun `djdns host {}`, so that this machine seals it for you",
+            "note: you were admitted to {0}\nRun `djdns host {0}`, so that this machine makes its changes final for you",
             crate::control::shell_word::typed_page(&page)
         ));
     }

@@ -229,7 +229,7 @@ pub fn superseded(one: &Superseded, known: &Acquaintances) -> String {
 /// A sentence about a page that a key was removed from.
 pub fn removed(one: &Removed, known: &Acquaintances) -> String {
     let reason = if one.reason.is_empty() { "" } else { ": " };
-    let (page, time, by) = (&one.page, date(one.time), known.short(&one.by));
+    let (page, time, by) = (bare(&one.page), date(one.time), known.short(&one.by));
     let how = match &one.replaced_by {
         None => format!("you were removed from {page} at {time}, as {by} proposed"),
         Some(key) => format!(
@@ -239,7 +239,7 @@ pub fn removed(one: &Removed, known: &Acquaintances) -> String {
     };
     let after = match &one.replaced_by {
         None => "",
-        Some(_) => "If that key is not yours, ask the other participants. ",
+        Some(_) => "If that key is not yours, ask the other members. ",
     };
     output::clean(&format!(
         "{how}{reason}{}. {after}Your copy of the page stays, and its names still work",

@@ -16,7 +16,9 @@ use crate::{
     control::request::PageSelector,
     limits::BASIS_POINTS,
     plural::whole_or_padded_percent,
-    system, time,
+    system,
+    text::bare,
+    time,
 };
 
 /// Choose the node that signs final changes of a page for you.
@@ -116,9 +118,15 @@ impl Host {
             name: self.name.map(|name| if name == "-" { String::new() } else { name }),
             old_node_lost: self.old_node_lost,
         };
+        let (is_here, details) = (options.node.is_none(), context.details);
         Present::of(&context.host(&self.page, &options)?).print(context, |said| {
-            let node = said.node.as_deref().unwrap_or_default();
-            format!("you chose the node {node} to sign final changes of {} for you", said.page)
+            let (node, page) = (said.node.as_deref().unwrap_or_default(), bare(&said.page));
+            let machine = if is_here && !details {
+                "this machine".to_owned()
+            } else {
+                format!("the machine {node}")
+            };
+            format!("you chose {machine} to make changes of {page} final for you")
         })
     }
 }
@@ -126,7 +134,9 @@ impl Host {
 impl Unhost {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let said = Present::of(&context.unhost(&self.page, self.author.key.as_deref())?);
-        said.print(context, |said| format!("you withdrew your choice of a node for {}", said.page))
+        said.print(context, |said| {
+            format!("you withdrew your choice of a machine for {}", bare(&said.page))
+        })
     }
 }
 
@@ -164,7 +174,7 @@ impl Present {
 
     fn lending(&self) -> String {
         if self.away.is_empty() {
-            return format!("your vote on {} is yours again", self.page);
+            return format!("your vote on {} is yours again", bare(&self.page));
         }
         let end = match self.until {
             Some(until) => format!("until the first final change after {}", time::date(until)),
@@ -175,7 +185,7 @@ impl Present {
             0 => String::new(),
             rest => format!("; {} of it abstains", whole_or_padded_percent(rest)),
         };
-        format!("your vote on {} is lent {end}{rest}", self.page)
+        format!("your vote on {} is lent {end}{rest}", bare(&self.page))
     }
 }
 

@@ -23,6 +23,7 @@ use crate::{
     },
     id::Id,
     page::record::RecordType,
+    text::bare,
 };
 
 /// Request a name in another group's page, or refuse such a request.
@@ -211,7 +212,7 @@ fn own(context: &mut Context) -> Result<()> {
     let of = |page: &str| -> String {
         let asked: Vec<PetitionReport> =
             own.iter().filter(|one| one.page == page).cloned().collect();
-        let head = context.style.paint(Paint::Bold, &output::clean(page));
+        let head = context.style.paint(Paint::Bold, &output::clean(&bare(page)));
         head + "\n" + &requests::render(&asked, &known, context.style, true)
     };
     let text = pages.into_iter().map(of).collect::<Vec<String>>().join("\n");

@@ -18,7 +18,7 @@ use crate::{
     control::{
         report::{HostWord, PetitionReport},
         request::PageSelector,
-        shell_word::typed,
+        shell_word::typed_page,
         states::{PetitionState, state_text},
     },
     system,
@@ -172,7 +172,7 @@ fn details(
     // Nodes that still wait have not heard of the decision yet.
     let is_answered = PetitionState::parse(&petition.state) == Some(PetitionState::TakenUp);
     for word in petition.hosts.iter().filter(|word| !is_answered || word.said != "waiting") {
-        let said = host_word(word, known, system::now());
+        let said = host_word(word, petition, known, system::now());
         out += &format!("    {}\n", style.paint(Paint::Dim, &one_line(&said)));
     }
     if let Some(fate) = fate(petition, known) {
@@ -182,10 +182,21 @@ fn details(
 }
 
 /// The response of a node that hosts the page.
-fn host_word(word: &HostWord, known: &Acquaintances, now: u64) -> String {
+fn host_word(
+    word: &HostWord,
+    petition: &PetitionReport,
+    known: &Acquaintances,
+    now: u64,
+) -> String {
     let (host, when) = (known.short(&word.host), time::since(word.at, now));
     let why = if word.words.is_empty() { String::new() } else { format!(": {}", word.words) };
-    format!("response of the node {host}: {}{why} ({when})", word.said)
+    // A newcomer has no use for the key.
+    let from = if petition.joins_as.is_some() {
+        "a member's machine".to_owned()
+    } else {
+        format!("the node {host}")
+    };
+    format!("response of {from}: {}{why} ({when})", word.said)
 }
 
 /// The result of a petition, in a sentence.
@@ -202,9 +213,9 @@ fn fate(petition: &PetitionReport, known: &Acquaintances) -> Option<String> {
                 && (operation.is_none()
                     || petition.operation_state.as_deref() == Some("sealed")) =>
         {
-            let (who, page) = (known.short(&petition.author), typed(&petition.page));
+            let (who, page) = (known.short(&petition.author), typed_page(&petition.page));
             Some(format!(
-                "{who} is a participant now. Next, they run `djdns host {page}` on their own machine"
+                "{who} is a member now. Next, they run `djdns host {page}` on their own machine"
             ))
         }
         (_, Some(operation), _) => Some(match &petition.operation_state {

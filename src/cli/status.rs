@@ -32,7 +32,7 @@ use crate::{
     system,
     text::{
         bare,
-        problem::{details, summary},
+        problem::{details, everyday, summary},
         review::standing,
     },
     time::{date, lasted},
@@ -78,7 +78,10 @@ impl Status {
             one.name = known.short(&one.key.to_string());
         }
         let connections = status.connections.unwrap_or_default();
-        let connections = connections.named(|key| known.name(key).map(str::to_owned));
+        let mut connections = connections.named(|key| known.name(key).map(str::to_owned));
+        for route in connections.routes.iter_mut().filter(|_| !context.details) {
+            route.name.get_or_insert_with(|| "another machine".to_owned());
+        }
         let text = pages(&attendance, !light.is_empty(), system::now(), context.style)
             + "\n"
             + &machine(
@@ -257,7 +260,11 @@ fn machine(
         }
     }
     status.mirrors.iter().for_each(|mirrors| row("secondaries", secondaries(mirrors)));
-    row("pages", format!("{}, with {} entries", status.pages, status.entries));
+    // These numbers include the demonstration.
+    if details {
+        row("pages", format!("{}, with {} entries", status.pages, status.entries));
+        row("proposals", status.open_operations.to_string());
+    }
     for LightReport { summary, light, .. } in light.iter().take(LIGHT_COPIES_SHOWN) {
         row(
             "light copy",
@@ -267,7 +274,6 @@ fn machine(
     if let more @ 1.. = light.len().saturating_sub(LIGHT_COPIES_SHOWN) {
         row("light copy", format!("and {more} more: see `djdns page list`"));
     }
-    row("proposals", status.open_operations.to_string());
     let root = status.root.as_deref().unwrap_or("none");
     row(
         "root",
@@ -333,7 +339,9 @@ fn attention(
     }
     for problem in details(problems) {
         let sentence = unsealed(problem, &pages, known);
-        let sentence = sentence.unwrap_or_else(|| known.named(&problem.to_string()));
+        let sentence = sentence.unwrap_or_else(|| {
+            known.named(&if context.details { problem.to_string() } else { everyday(problem) })
+        });
         out += &style.paint(Paint::Notice, &list_item(&sentence));
     }
     out

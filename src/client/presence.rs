@@ -18,7 +18,7 @@ use crate::{
         report::{PageReport, Participant},
         request::Draft,
         shares::Shares,
-        shell_word::typed,
+        shell_word::{typed, typed_page},
     },
     governance::{
         machines::{Lane, MachineList},
@@ -32,6 +32,7 @@ use crate::{
     page::name::Name,
     plural::agree,
     system,
+    text::bare,
     text::shortened,
     time,
 };
@@ -206,7 +207,7 @@ impl Client {
             if to.is_empty() && presence.away.is_empty() {
                 return Err(ClientError::refused(format!(
                     "your vote on {} is not lent",
-                    draft.name
+                    bare(&draft.name)
                 )));
             }
             if let Some(until) = options.until {
@@ -221,10 +222,10 @@ impl Client {
             if report.hosted < report.quorum {
                 self.warn(format!(
                     "the delegation ends only with a final change after that time\n\
-                     Changes of {0} become final once the nodes of {1} have signed\n\
+                     Changes of {0} become final once the machines of {1} have signed\n\
                      `djdns delegate {0} --back` ends it at any time",
-                    updated.page,
-                    shares(&report).reaching(report.quorum)
+                    typed_page(&updated.page),
+                    shares(&report).members(report.quorum)
                 ));
             }
         }
@@ -338,25 +339,23 @@ fn handover(report: &PageReport, participant: &str) -> Option<String> {
 /// When changes of a page become final, and what the participants can do for that. `None` if all is well.
 fn outlook(report: &PageReport, participant: &str) -> Option<String> {
     let PageReport { quorum, hosted, roster, summary, .. } = report;
-    let (page, shares) = (typed(&summary.name), shares(report));
-    let who = shares.reaching(*quorum);
-    let named = roster.iter().filter(|seat| seat.node.is_some());
-    let named: u64 = named.map(|seat| u64::from(seat.power)).sum();
-    let count = shares.number(named);
-    let so_far = format!("{count} {} chosen a node", agree(count, "has", "have"));
+    let (page, who) = (typed_page(&summary.name), shares(report).members(*quorum));
+    let chosen = roster.iter().filter(|seat| seat.node.is_some());
+    let named: u64 = chosen.clone().map(|seat| u64::from(seat.power)).sum();
+    let count = chosen.count();
+    let so_far = format!("{count} {} chosen a machine", agree(count, "has", "have"));
     if summary.demonstration {
         return (hosted < quorum).then(|| {
             format!(
-                "changes of {page} become final once {who} have chosen this node; so far {}\n\
-                 Run `djdns host {page}` as the other participants, too",
-                shares.number(*hosted)
+                "changes of {page} become final once {who} have chosen this machine; so far {so_far}\n\
+                 Run `djdns host {page}` as the other members, too"
             )
         });
     }
     if let Some(node) = common_node(report, participant) {
         return Some(format!(
-            "changes of {page} become final only once the nodes of {who} have signed\n\
-             To depend on only one node, let each participant choose the same node that is always on: `djdns host \
+            "changes of {page} become final only once the machines of {who} have signed\n\
+             To depend on only one machine, let each member choose the same machine that is always on: `djdns host \
              {page} --node {node}`"
         ));
     }
@@ -365,12 +364,12 @@ fn outlook(report: &PageReport, participant: &str) -> Option<String> {
     }
     Some(match named < *quorum {
         true => format!(
-            "changes of {page} become final once the nodes of {who} have signed; so far {so_far}\n\
-             The other participants run `djdns host {page}` on their own machines"
+            "changes of {page} become final once the machines of {who} have signed; so far {so_far}\n\
+             The other members run `djdns host {page}` on their own machines"
         ),
         false => format!(
-            "changes of {page} become final once the nodes of {who} have signed\n\
-             The nodes need not be on together: `djdns status` says whose turn it is"
+            "changes of {page} become final once the machines of {who} have signed\n\
+             The machines need not be on together: `djdns status` says whose turn it is"
         ),
     })
 }
@@ -434,7 +433,7 @@ pub(super) fn update_node(
         let delegate = known.short(&text(&delegate));
         client.note(format!(
             "{delegate} has left {}, so your vote is not lent to them any more",
-            updated.page
+            bare(&updated.page)
         ));
     }
     Ok(updated)
@@ -593,22 +592,22 @@ mod tests {
         check(&[a], 1, None);
         check(&[a, b, a, c], 3, None);
         let few = [
-            "3 of 4 participants have signed; so far 2 have chosen a node",
-            "`djdns host ct.` on their",
+            "3 of 4 members have signed; so far 2 have chosen a machine",
+            "`djdns host ct` on their",
         ];
         check(&[a, b, c, c], 2, Some(&few));
-        check(&[a, c, c, c], 1, Some(&["so far 1 has chosen a node"]));
+        check(&[a, c, c, c], 1, Some(&["so far 1 has chosen a machine"]));
         check(&[a, b, off, off], 2, Some(&["need not be on together: `djdns status` says whose"]));
         check(
             &[(Some("a"), 2, None), (None, 5, None)],
             2,
-            Some(&["with 5 of 7 power have signed; so far 2"]),
+            Some(&["with 71 % of the votes have signed; so far 1"]),
         );
         // All of two or three are needed, unless they name one node. It is never one that is missing.
-        let common = ["2 of 2 participants have signed\nTo", "`djdns host ct. --node a`"];
+        let common = ["2 of 2 members have signed\nTo", "`djdns host ct --node a`"];
         check(&[a, c], 1, Some(&common));
         check(&[a, off], 1, Some(&common));
-        check(&[a, b, b], 3, Some(&["3 of 3 participants", "--node b`"]));
+        check(&[a, b, b], 3, Some(&["3 of 3 members", "--node b`"]));
         check(&[a, a, a], 3, None);
         check(&[off, off], 0, Some(&["whose turn it is"]));
     }

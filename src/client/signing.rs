@@ -389,16 +389,16 @@ fn no_slot(page: &str, draft: &Draft, report: &PageReport) -> String {
     let mut ways = Vec::new();
     if holds(&[OperationState::Ratified, OperationState::Passed]) {
         let interval = parameter(draft, "seal_interval");
-        let nodes = Shares::of(report.roster.iter().map(|seat| seat.power)).reaching(report.quorum);
+        let nodes = Shares::of(report.roster.iter().map(|seat| seat.power)).members(report.quorum);
         ways.push(match (report.own_seats, report.quorum) {
             (own, quorum) if own >= quorum => {
                 format!("Changes with enough votes become final within {interval} s")
             }
             (_, quorum) if report.hosted >= quorum => format!(
-                "Changes with enough votes become final within {interval} s while the nodes of {nodes} are on"
+                "Changes with enough votes become final within {interval} s while the machines of {nodes} are on"
             ),
             _ => format!(
-                "Changes with enough votes become final once the nodes of {nodes} have signed: `djdns proposals \
+                "Changes with enough votes become final once the machines of {nodes} have signed: `djdns proposals \
                  {page}` shows the missing signatures"
             ),
         });
@@ -691,7 +691,7 @@ pub mod tests {
             assert!(!said.contains(never), "{said}");
         };
         let raise = "`djdns propose ct params open_operations_max=512`, which needs 70 %";
-        let host = "once the nodes of 4 of 5 participants have signed: `djdns proposals ct` shows";
+        let host = "once the machines of 4 of 5 members have signed: `djdns proposals ct` shows";
         check(
             draft(&[("ratified", 255)], &[255]),
             1,

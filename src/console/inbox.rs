@@ -18,7 +18,7 @@ use crate::{
         review::VotedPage,
         states::{OperationState, PetitionState},
     },
-    text::quorum::{self, Advice},
+    text::{quorum::Advice, review::standing, sentence::Reader},
 };
 
 /// The user's requests that are listed (choice: a screen).
@@ -160,7 +160,10 @@ fn notices(console: &mut Console<'_>, inbox: &InboxReport) -> Markup {
     let (people, voice) = (console.people, Voice::of(console));
     let viewer = viewers(&own).pop().filter(|_| !inbox.unsealed.is_empty());
     let unsealed: Vec<Advice> = match viewer.map(|key| console.call(calls::obstacles(key))) {
-        Some(Ok(obstacles)) => obstacles.iter().map(quorum::obstacle).collect(),
+        Some(Ok(obstacles)) => {
+            let reader = Reader { name: &|key| people.name(key), own: None };
+            obstacles.iter().map(|data| standing::obstacle(data, reader)).collect()
+        }
         _ => inbox.unsealed.iter().map(|message| Advice::of_lines(message)).collect(),
     };
     html! {

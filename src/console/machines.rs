@@ -18,8 +18,9 @@ use crate::{
         report::Participant,
     },
     text::{
-        quorum::{self, Advice},
-        sentence::{Text, Word, words},
+        quorum::Advice,
+        review::standing,
+        sentence::{Reader, Text, Word, words},
     },
 };
 
@@ -149,7 +150,8 @@ pub fn seal(console: &Console<'_>, seal: &NextSeal) -> Markup {
             )
         }
     };
-    let obstacle = seal.obstacle_data.as_ref().map(quorum::obstacle);
+    let reader = Reader { name: &|key| people.name(key), own: None };
+    let obstacle = seal.obstacle_data.as_ref().map(|data| standing::obstacle(data, reader));
     let obstacle = obstacle.or_else(|| seal.obstacle.as_deref().map(Advice::of_lines));
     html! {
         ul .rows .seal { (row(picture, title, about, html! {})) }

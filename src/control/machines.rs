@@ -42,7 +42,7 @@ pub struct NextSeal {
     /// The time of the newest seal, and the earliest time of the next, in seconds since 1970.
     pub sealed: u64,
     pub due: u64,
-    /// Whose machines must sign: "3 of 4 participants".
+    /// Whose machines must sign: "3 of 4 members".
     pub quorum: String,
     /// The share of the needed signatures that this node has, in percent.
     pub percent: u64,

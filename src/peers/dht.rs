@@ -39,6 +39,7 @@ use crate::{
     plural::counted,
     runtime::spawn_blocking,
     system,
+    text::bare,
 };
 
 mod entry;
@@ -224,8 +225,8 @@ impl DhtService {
         dht?;
         let listed = |pages: &[String], what: &str| match pages {
             [] => String::new(),
-            [one] => format!(", that it {what} {one}"),
-            [one, rest @ ..] => format!(", that it {what} {one} and {} more", rest.len()),
+            [one] => format!(", that it {what} {}", bare(one)),
+            [one, rest @ ..] => format!(", that it {what} {} and {} more", bare(one), rest.len()),
         };
         let (has, looks) = (listed(&announced, "has"), listed(&sought, "looks for"));
         Some(format!("the address, key and beacon of this node{has}{looks}"))

@@ -10,6 +10,7 @@ use crate::{
     page::name::Name,
     plural::{agree, counted, size},
     store::files::Declared,
+    text::bare,
     time::{date, lasted, since},
 };
 
@@ -102,7 +103,7 @@ pub(crate) fn headline(problem: &Problem) -> Headline<'_> {
         PageStale { .. } | LightCopyStale { .. } => (17, "a page may be out of date", BELOW),
         SealPending { .. } => (18, "changes are waiting for signatures", BELOW),
         VotesAwaited { .. } | RequestsWaiting { .. } => {
-            (19, "changes are waiting for participants", BELOW)
+            (19, "changes are waiting for members", BELOW)
         }
         _ => (20, "something needs attention", BELOW),
     };
@@ -147,6 +148,16 @@ pub(crate) fn memory_advice(others_are_large: bool) -> &'static str {
         "Use a 64-bit system, or remove another page with `djdns page forget`"
     } else {
         "Use a 64-bit system for this page"
+    }
+}
+
+/// A problem for a person: the command of its remedy takes a name in place of a key.
+pub(crate) fn everyday(problem: &Problem) -> String {
+    match &problem.remedy {
+        Some(Remedy::RemoveParticipant { page, .. }) => {
+            sentence(&problem.kind, &format!("`djdns people {} remove NAME`", typed_page(page)))
+        }
+        _ => problem.to_string(),
     }
 }
 
@@ -236,7 +247,7 @@ fn sentence(kind: &ProblemKind, command: &str) -> String {
         ),
         PageStale { page, is_ahead, reason } => {
             let state = if *is_ahead { "is served as stale" } else { "may be out of date" };
-            format!("{page} {state}: {reason}. See {command}")
+            format!("{} {state}: {reason}. See {command}", bare(page))
         }
         PageHidden { page, name, suffix } => format!(
             "the public DNS has the name {name} too, and answers for it\n\
@@ -265,16 +276,16 @@ fn sentence(kind: &ProblemKind, command: &str) -> String {
             let away = away
                 .iter()
                 .map(|(key, time)| format!("{key} (not seen for {})", lasted(time.as_secs())));
-            let away = away.collect::<Vec<_>>().join(", ");
+            let (page, away) = (bare(page), away.collect::<Vec<_>>().join(", "));
             if *is_stuck {
                 format!(
-                    "the participants of {page} can no longer be changed without these absent participants: {away}\n\
-                     If they are permanently gone, renew the page with the remaining participants: {command}"
+                    "the members of {page} can no longer be changed without these absent members: {away}\n\
+                     If they are permanently gone, renew the page with the remaining members: {command}"
                 )
             } else {
                 format!(
-                    "{page} cannot afford to lose another participant while these participants are away: {away}\n\
-                     If a participant is permanently gone, remove them now: {command}"
+                    "{page} cannot afford to lose another member while these members are away: {away}\n\
+                     If a member is permanently gone, remove them now: {command}"
                 )
             }
         }
@@ -343,16 +354,19 @@ fn sentence(kind: &ProblemKind, command: &str) -> String {
             listed(names)
         ),
         SiteIncomplete { site, reason } => format!(
-            "this machine hosts the site {site}, but lacks some of its files: {reason}\n\
-             djdns keeps trying to fetch them from the publisher or another host. See {command}"
+            "this machine hosts the site {}, but lacks some of its files: {reason}\n\
+             djdns keeps trying to fetch them from the publisher or another host. See {command}",
+            bare(site)
         ),
         SiteInvalid { site, reason } => format!(
-            "the site {site} is invalid, and is not served: {reason}\n\
-             Publish the site again, or revert the change"
+            "the site {} is invalid, and is not served: {reason}\n\
+             Publish the site again, or revert the change",
+            bare(site)
         ),
         ServiceNotListening { service, port } => format!(
-            "{service} is shared from port {port} of this machine, but no program listens there\n\
-             Start the program, or stop sharing it with {command}"
+            "{} is shared from port {port} of this machine, but no program listens there\n\
+             Start the program, or stop sharing it with {command}",
+            bare(service)
         ),
         AfterRestore { step, is_last } => {
             let dismiss = "\n`djdns repair --dismiss` hides the steps after the restore";
@@ -382,7 +396,7 @@ fn sentence(kind: &ProblemKind, command: &str) -> String {
             "{upstream} sends queries back to djdns, so it is no longer used\nName another resolver in {source}"
         ),
         RuleDown { domain, outage } => format!("names below {domain} do not resolve: {outage}"),
-        PageNotInSync { page, reason } => format!("{page} is not in sync: {reason}"),
+        PageNotInSync { page, reason } => format!("{} is not in sync: {reason}", bare(page)),
         SealPostponed { page, sealed, is_here, votes_expire } => {
             let date = date(*sealed);
             let state = if *is_here {
@@ -427,8 +441,9 @@ fn sentence(kind: &ProblemKind, command: &str) -> String {
             format!("{selector}: your key no longer takes part: see {command}")
         }
         KeyNotHosted { selector } => format!(
-            "you are a participant of {selector}, but no node signs its final changes for you yet\n\
-             Run {command} on your machine"
+            "you are a member of {}, but no machine makes its changes final for you yet\n\
+             Run {command} on your machine",
+            bare(selector)
         ),
     }
 }
@@ -489,7 +504,7 @@ impl Display for Remedy {
             ConfirmPage { page } => write!(f, "djdns page confirm {}", typed(page)),
             ChooseSeal { page } => write!(f, "djdns page choose {} SEAL", page.short()),
             RenewPage { selector, without } => {
-                write!(f, "djdns page renew {}", typed(selector))?;
+                write!(f, "djdns page renew {}", typed_page(selector))?;
                 without.iter().try_for_each(|key| write!(f, " --without {key}"))
             }
             AnnouncePage { selector } => {
@@ -498,7 +513,7 @@ impl Display for Remedy {
             FetchWholePage { page } => write!(f, "djdns page follow {} --whole", typed(page)),
             Host { selector } => write!(f, "djdns host {}", typed(selector)),
             RemoveParticipant { page, key } => {
-                write!(f, "djdns propose {} participant remove {key}", typed(page))
+                write!(f, "djdns propose {} participant remove {key}", typed_page(page))
             }
             ConfirmClock => write!(f, "djdns clock confirm"),
             PublishBeacon { page, owner } => {
@@ -522,7 +537,7 @@ impl Display for Remedy {
             RepairFromBackup => write!(f, "djdns repair --from BACKUP"),
             EnableNameserver => write!(f, "sudo djdns system enable"),
             EnableHttps => write!(f, "sudo djdns system https LABEL"),
-            ShowAttestations { page } => write!(f, "djdns attestations {}", typed(page)),
+            ShowAttestations { page } => write!(f, "djdns attestations {}", typed_page(page)),
             ShowPeers => write!(f, "djdns peers"),
             ShowProposals { selector } => write!(f, "djdns proposals {}", typed(selector)),
             ShowRequests { selector } => write!(f, "djdns requests {}", typed(selector)),

@@ -122,7 +122,7 @@ fn waiting_changes_and_petitions_are_counted() {
     let counted = |count| [Counted { page: "new.ff.ct.".to_owned(), count }];
     assert_eq!((status.waiting.len(), status.waiting_more), (5, counted(2).to_vec()));
     assert_eq!(status.petitions, counted(1));
-    assert!(status.health.contains("changes are waiting for participants"), "{}", status.health);
+    assert!(status.health.contains("changes are waiting for members"), "{}", status.health);
     assert_eq!(status.waiting[0].reason, "1 more vote is needed");
 }
 

@@ -114,6 +114,9 @@ impl Listing<'_> {
                 known.short(key)
             )]),
             ("founded", ..) => Some(vec!["the page was founded".to_owned()]),
+            ("jump", ..) => {
+                Some(vec!["this machine fetched the page, without its earlier history".to_owned()])
+            }
             ("seal", _, Some(seal)) => {
                 let (shown, more) = seal.applied.split_at(seal.applied.len().min(APPLIED_SHOWN));
                 let mut lines = vec![match seal.applied.len() {
@@ -127,7 +130,7 @@ impl Listing<'_> {
             }
             _ => None,
         };
-        // Forks and snapshots are compared by their ids.
+        // Forks are compared by their ids.
         let lines = lines.unwrap_or_else(|| {
             vec![one_line(&clean(&format!(
                 "{} {}: {}",

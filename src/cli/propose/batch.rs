@@ -9,7 +9,7 @@ use crate::{
         proposals::diff_line,
     },
     client::{ProposedBatch, Result, propose::apply::first_names},
-    control::shell_word::typed,
+    control::shell_word::typed_page,
     id::Id,
     limits::OPEN_OPERATIONS_MAX,
     plural::{agree, joined},
@@ -124,13 +124,12 @@ pub fn show(context: &Context, applied: &ProposedBatch, dry_run: bool) -> Result
     }
     output::print(&(texts(&applied.vote_on).join("\n") + "\n"))?;
     let count = applied.proposals.len();
-    let (are, all) =
-        (agree(count, "operation is", "operations are"), agree(count, "it", "all of them"));
+    let (are, all) = (agree(count, "change is", "changes are"), agree(count, "it", "all of them"));
     context.note(format!(
-        "{} {are} proposed{}\nThe other participants vote on {all} with `djdns vote {} {}`",
+        "{} {are} proposed{}\nThe other members vote on {all} with `djdns vote {} {}`",
         applied.proposals.len(),
         if applied.has_voted { " with your vote" } else { "" },
-        typed(&applied.page),
+        typed_page(&applied.page),
         joined(applied.vote_on.iter().map(Id::short), " ")
     ));
     Ok(())

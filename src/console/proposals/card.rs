@@ -15,9 +15,9 @@ use crate::{
     },
     features,
     text::{
-        quorum::{self, Advice},
-        review::Review,
-        sentence::{Word, words},
+        quorum::Advice,
+        review::{Review, standing},
+        sentence::{Reader, Word, words},
     },
     time::left,
 };
@@ -120,7 +120,11 @@ impl Cards<'_, '_> {
         let (voice, people) = (Voice::of(self.console), self.console.people);
         let state = OperationState::parse(&operation.state);
         let warning = self.reviews.get(&operation.id).and_then(|it| it.quorum_warning.as_ref());
-        let warning = warning.map_or_else(|| Advice::of_lines(&operation.warning), quorum::warning);
+        let reader = Reader { name: &|key| people.name(key), own: None };
+        let warning = warning.map_or_else(
+            || Advice::of_lines(&operation.warning),
+            |data| standing::warning(data, reader),
+        );
         let due = operation.seal_due.filter(|due| *due > self.console.now);
         html! {
             @if !operation.warning.is_empty() { (advice(Tone::Notice, people, &warning)) }

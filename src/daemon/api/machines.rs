@@ -73,7 +73,7 @@ fn next_seal(api: Api<'_>, page: &Governance, seats: &Seats<'_>) -> NextSeal {
         sealed,
         due: sealed.saturating_add(page.page().parameters().seal_interval.into()),
         quorum: Shares::of(page.page().roster().iter().map(|(_, power)| power))
-            .reaching(seats.quorum),
+            .members(seats.quorum),
         percent: progress.map_or(0, |progress| progress.percent),
         awaited: awaited.map(|speaker| speaker.participant.to_string()).collect(),
         delay: operations::unsealed(api.node, page).filter(|_| waiting > 0),

@@ -32,6 +32,7 @@ use crate::{
         record::RecordType,
     },
     plural::{counted, size},
+    text::bare,
 };
 
 /// Describes a daemon that does not know these calls.
@@ -148,7 +149,7 @@ impl Client {
             _ if place.sets.iter().any(is_served) => {
                 self.note_of_kind(
                     NoteKind::Result,
-                    format!("{name} already has exactly these files"),
+                    format!("{} already has exactly these files", bare(name)),
                 );
             }
             None => self.set_claimed_site(name, Some(data))?,
@@ -182,7 +183,8 @@ impl Client {
         let place = self.site_place(name)?;
         if place.sets.iter().all(|set| set.rtype != RecordType::SITE) {
             return Err(ClientError::not_found(format!(
-                "{name} has no site\n`djdns site list` shows all sites"
+                "{} has no site\n`djdns site list` shows all sites",
+                bare(name)
             )));
         }
         if place.is_claimed {
@@ -225,7 +227,7 @@ impl Client {
         self.call_or_explain(super::calls::set_record(name.clone(), record), UNSUPPORTED)?;
         self.note_of_kind(
             NoteKind::Result,
-            format!("the site of {name} {result}. A claimed name needs no vote"),
+            format!("the site of {} {result}. A claimed name needs no vote", bare(name)),
         );
         Ok(())
     }

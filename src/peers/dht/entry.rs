@@ -31,7 +31,7 @@ use crate::{
 };
 
 /// The notice that the user gets once, when the node enters the public DHT.
-const NOTICE: &str = "this node now uses BitTorrent's public DHT to find friends on other networks\n\
+const NOTICE: &str = "this machine now uses BitTorrent's public DHT to find friends on other networks\n\
                       Strangers can see its address and key there. To forbid this, set `dht = \"off\"` below [peers]";
 
 /// The daemon's upstream resolvers. The system's resolver may be this daemon, which would answer from pages.

@@ -47,7 +47,9 @@ pub fn signatures(page: &str, seal: &NextSeal, now: u64, reader: Reader<'_>) -> 
         bare(page),
         seal.percent
     )];
-    if !seal.awaited.is_empty() {
+    if seal.awaited.is_empty() {
+        text = text.and(". They wait for the machines of other members");
+    } else {
         let owners = seal.awaited.iter().map(|key| Word::Possessive(key.clone()).into());
         text = words![text, ". They wait for ", Text::list(owners, 0, "or"), " machine"];
     }

@@ -59,7 +59,7 @@ fn a_page_with_a_seal_dated_ahead_is_renewed() {
     change(&host, "ahead", &[&host]);
     host.set_clock_right();
     for node in [&host, &peer] {
-        node.types_until(&["status"], "`djdns page renew club.`");
+        node.types_until(&["status"], "`djdns page renew club`");
     }
     let renewed = host.types(&["page", "renew", "club"]);
     let page = renewed.lines().next().expect("the id of the new page");

@@ -96,7 +96,7 @@ fn a_site_with_missing_parts_is_a_problem() {
         }
     }
     node.run(&[]);
-    let problem = node.reports("hosts the site www.club., but lacks some of its files");
+    let problem = node.reports("hosts the site www.club, but lacks some of its files");
     assert!(
         matches!(problem.kind, ProblemKind::SiteIncomplete { site, .. } if site == name("www.club"))
     );

@@ -29,7 +29,7 @@ fn console(node: &Node) -> String {
 fn a_peer_has_the_name_of_its_participant() {
     let ann = Node::start(&[]);
     let ben = Node::start(&[&ann.reached_at]);
-    ben.says(&["status"], "…: direct");
+    ben.says(&["status"], "another machine: direct");
     let made = ann.types(&["key", "new", "ann"]);
     let key = made.split_whitespace().find(|word| word.starts_with("did:key:")).expect("a key");
     let page = ann.types(&["page", "create", "club", "--participant", "ann", "-q"]);
