@@ -6,6 +6,7 @@ pub mod calls;
 pub mod change;
 pub mod machines;
 pub mod news;
+pub mod people;
 pub mod problem;
 pub mod quorum;
 pub mod trace;

@@ -48,6 +48,7 @@ pub(crate) mod out;
 pub(crate) mod output;
 mod page;
 mod peers;
+mod people;
 mod presence;
 mod proposals;
 pub(crate) mod propose;
@@ -57,6 +58,7 @@ mod request;
 mod requests;
 mod resolve;
 mod restore;
+mod retry;
 mod sentences;
 mod serve;
 mod shell;
@@ -124,6 +126,9 @@ commands! {
     enum Command {
         Found(found::FoundCommand),
         Admit(admit::Admit),
+        Invite(people::Invite),
+        People(people::People),
+        Retry(retry::Retry),
         Serve(serve::Serve),
         Resolve(resolve::Resolve),
         Explain(explain::Explain),

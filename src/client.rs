@@ -85,6 +85,7 @@ pub(crate) mod pages;
 pub(crate) mod parse;
 pub(crate) mod participant;
 mod peers;
+mod people;
 pub(crate) mod petition;
 pub(crate) mod presence;
 pub(crate) mod proposal;

@@ -38,6 +38,7 @@ pub mod height;
 pub mod history;
 pub mod lending;
 pub(crate) mod light_seal;
+pub(crate) mod lineage;
 pub(crate) mod machines;
 pub mod node_power;
 pub mod operation;

@@ -159,6 +159,8 @@ pub enum ProblemKind {
     RequestsWaiting { selector: String, count: usize },
     /// Another change has replaced a proposal of the user.
     ProposalSuperseded { selector: String },
+    /// A proposal of the user has failed for another reason, is held up, or needs more votes than before.
+    ProposalSetBack { selector: String },
     /// A key of the user no longer takes part in a page.
     KeyRemoved { selector: String },
     /// No node signs seals for a key of the user.
@@ -324,6 +326,7 @@ impl ProblemKind {
             VotesAwaited { .. }
             | RequestsWaiting { .. }
             | ProposalSuperseded { .. }
+            | ProposalSetBack { .. }
             | KeyRemoved { .. } => Severity::Info,
             _ => Severity::Warning,
         }

@@ -18,6 +18,9 @@ const GROUPS: [(&str, &[&str]); 8] = [
         &[
             "undo",
             "watch",
+            "invite",
+            "people",
+            "retry",
             "page",
             "name",
             "key",

@@ -12,7 +12,7 @@ use super::{
         self,
         cards::{self, Cards},
     },
-    requests, terminal,
+    requests, retry, terminal,
 };
 use crate::{
     api::calls,
@@ -36,7 +36,7 @@ mod review;
 ///
 /// Lists the open proposals that you have not voted on, each as a sentence with its changes and expiry. A batch is one item.
 /// Also lists petitions, which are requests by people who are not participants. For some days it lists your
-/// proposals that another proposal replaced.
+/// proposals that have failed or need more votes, with the reason.
 ///
 /// On a terminal the command then asks you to approve, reject or skip each item; `q` quits. Approving a petition
 /// proposes it with your vote. Your passphrase is needed only when you decide. With --json, or if the output is a
@@ -55,7 +55,9 @@ pub struct Inbox {
 
 impl Inbox {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let inboxes = context.inbox(self.author.key.as_deref())?;
+        let mut inboxes = context.inbox(self.author.key.as_deref())?;
+        // An older daemon lists only superseded proposals, in the inbox itself.
+        let setbacks = context.setbacks(self.author.key.as_deref()).ok();
         if context.json {
             // What peers offer to one key does not keep a script from the inbox of another.
             let mut waiting: Vec<&InboxReport> = inboxes
@@ -67,7 +69,9 @@ impl Inbox {
                 waiting.extend(inboxes.first().map(|inbox| &inbox.report));
             }
             return match &waiting[..] {
-                [inbox] => output::print_json(inbox),
+                [inbox] => {
+                    output::print_json(&retry::WithSetbacks::new(inbox, setbacks.as_deref()))
+                }
                 _ => {
                     let keys: Vec<&str> = waiting.iter().map(|inbox| &*inbox.key).collect();
                     Err(ClientError::refused(format!(
@@ -85,11 +89,21 @@ impl Inbox {
             let ids = ids.chain(page.petitions.iter().map(|petition| &petition.id));
             reviews.extend(context.reviews(&page.page_id, ids));
         }
-        let mut text = String::new();
+        if setbacks.is_some() {
+            for pages in inboxes.iter_mut().map(|inbox| &mut inbox.report.pages) {
+                pages.iter_mut().for_each(|page| page.superseded.clear());
+                pages.retain(|page| {
+                    page.batches.len() + page.operations.len() + page.petitions.len() > 0
+                });
+            }
+        }
+        let mut text = retry::notices(context, &setbacks.unwrap_or_default(), &known);
         for inbox in &inboxes {
             let name = known.short(&inbox.report.key);
             if inbox.is_empty() {
-                context.note(format!("nothing waits for {name}"));
+                if text.is_empty() {
+                    context.note(format!("nothing waits for {name}"));
+                }
                 continue;
             }
             if inboxes.len() > 1 {

@@ -16,8 +16,8 @@ mod forget;
 mod history;
 mod import;
 mod inspect;
-mod invite;
-mod leave;
+pub mod invite;
+pub mod leave;
 pub mod light;
 mod renew;
 

@@ -10,7 +10,7 @@ use super::{
     inbox,
     output::{self, Paint, Style},
     proposals::{self, cards},
-    sentences,
+    retry, sentences,
     table::{Cell, Table, label, text},
 };
 use crate::{
@@ -56,7 +56,8 @@ pub struct Status {}
 
 impl Status {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let status = context.status()?;
+        let mut status = context.status()?;
+        let setbacks = status.setbacks.take();
         let light: Vec<LightReport> =
             context.light_copies()?.into_iter().map(|copy| copy.report).collect();
         if context.json {
@@ -65,13 +66,11 @@ impl Status {
             let anchors = status.report.anchors.iter().map(|anchor| anchor.name.as_str());
             let replaced_names =
                 anchors.filter(|name| OutsideUse::of_text(name).is_some()).collect();
-            return output::print_json(&WithWeb {
-                status,
-                web,
-                https,
-                light_copies: &light,
-                replaced_names,
-            });
+            let report = WithWeb { status, web, https, light_copies: &light, replaced_names };
+            return output::print_json(&retry::WithSetbacks::new(report, setbacks.as_deref()));
+        }
+        if setbacks.is_some() {
+            status.report.superseded.clear();
         }
         let (known, mut attendance) = (context.people(), context.attendance()?);
         for one in attendance.pages.iter_mut().flat_map(|page| &mut page.participants) {
@@ -94,7 +93,8 @@ impl Status {
                 &light,
             )
             + "\n"
-            + &attention(context, &attendance, &status.report, &status.problems, &known);
+            + &attention(context, &attendance, &status.report, &status.problems, &known)
+            + &retry::notices(context, &setbacks.unwrap_or_default(), &known);
         context.print_paged(&text)
     }
 }
@@ -171,7 +171,7 @@ fn pages(attendance: &Attendance, has_light_copies: bool, now: u64, style: Style
     }
 }
 
-fn contact(contact: NodeContact, now: u64) -> Cell {
+pub(super) fn contact(contact: NodeContact, now: u64) -> Cell {
     match contact {
         NodeContact::ThisNode => text("on this machine").painted(Paint::Good),
         NodeContact::Online => text("online").painted(Paint::Good),

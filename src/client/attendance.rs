@@ -103,16 +103,22 @@ impl Client {
             for page in chosen {
                 // The page may have been removed meanwhile.
                 if let Ok(report) = self.call(calls::page(&page.page_id)) {
-                    pages.push(observer.page(&report)?);
+                    pages.push(observer.page(&report, self.is_founding_ending(&report))?);
                 }
             }
         }
         Ok(Attendance { more_pages: count - pages.len(), pages, demonstration_pages })
     }
+
+    /// [`Client::attendance`] for one page.
+    pub(crate) fn page_attendance(&mut self, page: &str) -> Result<PageAttendance> {
+        let report = self.page_report(page)?;
+        Observer::of(self).page(&report, self.is_founding_ending(&report))
+    }
 }
 
 /// Whether a page is stored for the user, and not only because of queries.
-fn is_users_page(page: &PageSummary) -> bool {
+pub(super) fn is_users_page(page: &PageSummary) -> bool {
     !page.demonstration && page.kept.is_none_or(Kept::is_users_choice)
 }
 
@@ -140,7 +146,7 @@ impl Observer {
         }
     }
 
-    fn page(&self, report: &report::PageReport) -> Result<PageAttendance> {
+    fn page(&self, report: &report::PageReport, is_ending: bool) -> Result<PageAttendance> {
         let attendee = |one: &report::Participant| {
             let key = field::key(&one.key)?;
             let (name, is_own) = (self.known.short(&one.key), self.own_keys.contains(&key));
@@ -151,7 +157,7 @@ impl Observer {
         participants.sort_by(|a, b| (!a.is_own, &a.name).cmp(&(!b.is_own, &b.name)));
         let page = &report.summary;
         Ok(PageAttendance {
-            founding: crate::control::admissions::founding_notice(report, |key| {
+            founding: crate::control::admissions::founding_notice(report, is_ending, |key| {
                 self.known.short(key)
             }),
             name: field::name(&page.name)?,

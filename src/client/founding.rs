@@ -13,6 +13,7 @@ use crate::{
     control::{
         admissions::{self, Admissions},
         excerpt::{ExcerptOf, Subject},
+        report::PageReport,
         shell_word::typed_page,
     },
     governance::founding::{self, FRIENDS_MAX},
@@ -118,7 +119,17 @@ impl Client {
         let strongest = ExcerptOf { participants: 2, ..ExcerptOf::only(page, Subject::Overview) };
         admissions::founder(&self.call_optional(calls::excerpt(strongest))?.page?)?;
         let (report, known) = (self.page_report(page).ok()?, Acquaintances::of(self));
-        admissions::founding_notice(&report, |key| known.short(key))
+        admissions::founding_notice(&report, self.is_founding_ending(&report), |key| {
+            known.short(key)
+        })
+    }
+
+    /// Whether the founder has proposed the end of the founding.
+    pub(super) fn is_founding_ending(&mut self, page: &PageReport) -> bool {
+        admissions::founder(page).is_some()
+            && self
+                .call_optional(calls::admissions(&page.summary.page_id))
+                .is_some_and(|open| open.handover.is_some())
     }
 
     /// Shows [`Client::founding_notice`] as a note.

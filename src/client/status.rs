@@ -16,6 +16,7 @@ use super::{
 use crate::{
     api::{
         calls,
+        people::{OwnProposal, Setback},
         problem::{Problem, ProblemArea, ProblemKind, Remedy, StatusWithProblems},
     },
     compat,
@@ -60,6 +61,8 @@ pub struct Status {
     /// Whether the root page is the public demonstration.
     pub is_demonstration: bool,
     pub(crate) problems: Vec<Problem>,
+    /// `None` if the daemon is too old to know them.
+    pub(crate) setbacks: Option<Vec<OwnProposal>>,
     pub(crate) report: report::Status,
     pub(crate) connections: Option<Connections>,
     /// `None` unless the daemon serves https.
@@ -102,6 +105,8 @@ impl Client {
     pub fn status(&mut self) -> Result<Status> {
         let StatusWithProblems { status: mut report, mut problems } = self.node_problems()?;
         problems.extend(own_key_problems(self, &mut report));
+        let setbacks = self.setbacks(None).ok();
+        problems.extend(setback_problems(setbacks.as_deref(), &report));
         let unused = unused_settings(self, &report).into_iter();
         problems.extend(unused.map(|message| Problem::other(ProblemArea::General, message)));
         problems.sort_by_key(Problem::area);
@@ -132,6 +137,7 @@ impl Client {
             anchors: report.anchors.iter().map(anchor).collect::<Result<_>>()?,
             is_demonstration: report.demonstration,
             problems,
+            setbacks,
             report,
             connections,
             https,
@@ -151,15 +157,31 @@ fn own_key_problems(client: &mut Client, status: &mut report::Status) -> Vec<Pro
             status.removed.extend(own.removed);
         }
     }
-    let superseded = status
-        .superseded
-        .iter()
-        .map(|one| ProblemKind::ProposalSuperseded { selector: one.page.clone() });
     let removed =
         status.removed.iter().map(|one| ProblemKind::KeyRemoved { selector: one.page.clone() });
+    problems.extend(removed.map(|kind| Problem::new(kind).with(Remedy::ShowInbox)));
     problems
-        .extend(superseded.chain(removed).map(|kind| Problem::new(kind).with(Remedy::ShowInbox)));
-    problems
+}
+
+fn setback_problems(setbacks: Option<&[OwnProposal]>, status: &report::Status) -> Vec<Problem> {
+    let kind = |own: &OwnProposal| {
+        let selector = own.change.page.name.to_string();
+        match own.setback() {
+            Some(Setback::Outranked | Setback::Superseded) => {
+                ProblemKind::ProposalSuperseded { selector }
+            }
+            _ => ProblemKind::ProposalSetBack { selector },
+        }
+    };
+    let kinds: Vec<ProblemKind> = match setbacks {
+        Some(setbacks) => setbacks.iter().map(kind).collect(),
+        None => status
+            .superseded
+            .iter()
+            .map(|one| ProblemKind::ProposalSuperseded { selector: one.page.clone() })
+            .collect(),
+    };
+    kinds.into_iter().map(|kind| Problem::new(kind).with(Remedy::ShowInbox)).collect()
 }
 
 /// The notices that no daemon reports: a `~` in the directory of an option or variable, and the configuration while none runs.

@@ -61,6 +61,7 @@ pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
         (joining::card(console)?)
         @if !shown.is_empty() { (sites(console, &shown, &links)) }
         (votes(console, has_seat))
+        @if !shown.is_empty() { (super::setbacks::notices(console)) }
         (this_machine::warnings(console, &report))
         (recovery::reminder(console))
         @for (page, seats) in &shown { (club(console, page, seats, shown.len() == 1)) }

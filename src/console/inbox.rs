@@ -122,6 +122,7 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
             @if !own_keys(console).is_empty() { a .button .secondary href="undo" { (icon(Icon::Undo)) "Undo my latest proposal" } }
         }))
         @for inbox in &inboxes { (notices(console, inbox)) }
+        (super::setbacks::notices(console))
         @if own_keys(console).is_empty() {
             (empty(Icon::Vote, "Nothing to vote on yet", "You vote on the changes of a club that you belong to.", html! {
                 a .button href="./" { "Found or join a club" }
@@ -153,11 +154,11 @@ fn of_page(console: &mut Console<'_>, waiting: &Waiting<'_>) -> Markup {
     }
 }
 
-/// Notices for a key, besides proposals: hosting, replaced proposals, and removals.
+/// Notices for a key, besides proposals: hosting and removals.
 fn notices(console: &mut Console<'_>, inbox: &InboxReport) -> Markup {
     let own: Vec<OwnKey> =
         own_keys(console).iter().filter(|own| own.key == inbox.key).cloned().collect();
-    let (people, voice) = (console.people, Voice::of(console));
+    let people = console.people;
     let viewer = viewers(&own).pop().filter(|_| !inbox.unsealed.is_empty());
     let unsealed: Vec<Advice> = match viewer.map(|key| console.call(calls::obstacles(key))) {
         Some(Ok(obstacles)) => {
@@ -178,18 +179,6 @@ fn notices(console: &mut Console<'_>, inbox: &InboxReport) -> Markup {
             }))
         }
         @for why in &unsealed { (advice(Tone::Notice, people, why)) }
-        @for page in inbox.pages.iter().filter(|page| !page.superseded.is_empty()) {
-            @let replaced = &page.superseded[..page.superseded.len().min(REQUESTS_SHOWN)];
-            @let ids: Vec<&str> = replaced.iter().flat_map(|one| [&*one.id, &*one.by.id]).collect();
-            @let reviews = Reviews::ask(console, &page.page_id, &ids, &[]);
-            @let aim = |id: &str, summary: &str| reviews.get(id).map_or_else(|| plain(&people.named(summary)), |review| voice.aim(review));
-            @for one in replaced {
-                (notice(Tone::Notice, "", html! { p {
-                    "Your proposal " (aim(&one.id, &one.change)) " was replaced by the proposal " (aim(&one.by.id, &one.by.change))
-                    ". If you still want it, propose it again."
-                } }))
-            }
-        }
         @for one in &inbox.removed {
             (notice(Tone::Notice, "", html! { p {
                 "You are no longer a member of " (plain(bare(&one.page))) ", as " (plain(&people.name(&one.by))) " proposed"

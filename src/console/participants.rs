@@ -37,7 +37,7 @@ pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -
         @if summary.participants > roster.len() {
             p .dim .small { "The " (roster.len()) " with the most votes, of " (number(summary.participants)) "." }
         }
-        (command(&["page", "participants", bare(&summary.name)]))
+        (command(&["people", bare(&summary.name)]))
     };
     html! {
         (founding::dismissible_notice(console, page))
@@ -46,6 +46,7 @@ pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -
         @for one in &network.machines.pages { (card("Final changes", html! {}, machines::seal(console, &one.seal))) }
         @if !seats.is_empty() && roster.len() > 1 { (lending(console, page, seats)) }
         @if console.keys.is_some() { (naming(console, page)) }
+        (super::membership::forms(console, page, seats))
     }
 }
 

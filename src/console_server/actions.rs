@@ -2,6 +2,7 @@
 
 mod autostart;
 mod machines;
+mod membership;
 mod names;
 mod people;
 mod record_fields;
@@ -25,6 +26,7 @@ const PARTS: &[fn(&mut Submission<'_>) -> Parsed] = &[
     records::parse,
     uploads::parse,
     people::parse,
+    membership::parse,
     start::parse,
     autostart::parse,
     recovery::parse,

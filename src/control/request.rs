@@ -203,6 +203,8 @@ pub enum Request {
     AwaitChange { known: Option<u64>, milliseconds: u64 },
     /// The news of the clubs of these keys. Without keys, the news for all members.
     News { keys: Vec<crate::key::PublicKey> },
+    /// A request about changes of people, or about the proposals of some keys.
+    People(crate::api::people::PeopleRequest),
 }
 
 /// The answer to a request.
@@ -337,6 +339,7 @@ pub enum Answer {
     Changes(super::review::ReviewAnswer<crate::api::change::Change>),
     ChangeCount(u64),
     News(Vec<crate::api::news::ClubNews>),
+    People(crate::api::people::PeopleAnswer),
 }
 
 /// The settings to change (see [`Request::Follow`]). `None` keeps a setting.

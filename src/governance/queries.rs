@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{
-    operation::{Change, Operation, RosterChange, SetRoster},
+    operation::{Operation, RosterChange},
     tally::Tally,
     *,
 };
@@ -42,31 +42,6 @@ impl Governance {
     /// The version that a new change of `register` must name as its parent.
     pub fn version(&self, register: &Register) -> Id {
         self.chain(register).last().copied().unwrap_or_else(|| self.sealed_version(register))
-    }
-
-    /// The version on which a participant is added: the last open addition, so that both can become final (G4).
-    pub fn version_for_newcomer(&self) -> Id {
-        let register = Register::Roster;
-        let mut version = self.sealed_version(&register);
-        let Some(standing) = self.registers.get(&register) else { return version };
-        for _ in 0..SOFT_CHAIN_MAX {
-            let operations = standing.operations.iter().filter_map(|id| self.operations.get(id));
-            let additions = operations.filter(|proposal| {
-                let change = &proposal.operation().change;
-                let is_addition = matches!(
-                    change,
-                    Change::SetRoster(SetRoster { change: RosterChange::Add(_), .. })
-                );
-                is_addition
-                    && change.parent() == version
-                    && matches!(self.state(proposal), State::Open | State::Passed)
-                    && self.has_founders_approval(proposal)
-            });
-            let likeliest = additions.max_by_key(|one| (one.cast().count(), one.statement().id()));
-            let Some(next) = likeliest else { break };
-            version = next.statement().id();
-        }
-        version
     }
 
     /// The seal on which a new operation of this author is based (G3). Normally the newest one.

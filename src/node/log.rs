@@ -8,6 +8,7 @@ pub(crate) mod read_ahead;
 pub(crate) mod repair;
 pub mod replay;
 pub(crate) mod rewrite;
+pub(crate) mod roster_changes;
 pub(crate) mod snapshot;
 pub mod verify_parallel;
 pub(crate) mod versions;

@@ -1,5 +1,6 @@
 //! Petitions: received ones for hosted pages, and sent ones for pages hosted elsewhere.
 
+pub(crate) mod decided;
 pub(crate) mod early;
 pub mod hosts;
 pub mod inbox;

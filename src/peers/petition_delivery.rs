@@ -27,13 +27,17 @@ use crate::{
     limits::*,
     network::{AskError, Network},
     node::petitions::{
-        early, inbox,
+        decided, early, inbox,
         outbox::{self, Delivery},
     },
     runtime::spawn_blocking,
     sync::{Input, Known, outbox::Errand},
     system,
 };
+
+/// How often connected hosts are asked whether a request to join was refused there, while one waits here (choice: a
+/// person is waiting, and the question has 70 bytes).
+const REFUSALS_ASKED_EVERY: Duration = Duration::from_secs(10);
 
 /// All requests that are due for one host.
 #[derive(Default)]
@@ -113,6 +117,7 @@ impl Shared {
     /// Sends due petitions and requests at intervals. A slow host does not delay others.
     pub(crate) async fn deliver_petitions(self: Arc<Self>) {
         let mut tasks = HostTasks::new(PETITION_HOSTS_MAX);
+        let mut refusals_asked: Option<u64> = None;
         loop {
             let looking = self.clone();
             let busy = tasks.busy();
@@ -120,11 +125,25 @@ impl Shared {
                 early::release(&looking.node, looking.node.now());
                 outbox::due(&looking.node, &busy, looking.node.now())
             };
-            let due = spawn_blocking(due).await;
-            self.start_tasks(due.unwrap_or_default(), &mut tasks);
+            let mut due = spawn_blocking(due).await.unwrap_or_default();
+            if refusals_asked.is_none_or(|asked| {
+                Duration::from_millis(system::ticks() - asked) >= REFUSALS_ASKED_EVERY
+            }) {
+                let looking = self.clone();
+                let questions = move || decided::questions(&looking.node, looking.node.now());
+                let questions = spawn_blocking(questions).await.unwrap_or_default();
+                refusals_asked = (!questions.is_empty()).then(system::ticks);
+                let peers = self.network().map(Network::peers).unwrap_or_default();
+                let asked = questions
+                    .into_iter()
+                    .filter(|errand| peers.iter().any(|peer| peer.key == errand.host));
+                due.extend(asked.map(|errand| Delivery { errand, beacon: None }));
+            }
+            self.start_tasks(due, &mut tasks);
             let looking = self.clone();
             let pause = spawn_blocking(move || looking.until_due()).await;
             let pause = pause.unwrap_or(PETITIONS_LOOKED_EVERY).max(tasks.rest());
+            let pause = refusals_asked.map_or(pause, |_| pause.min(REFUSALS_ASKED_EVERY));
             // New petitions and questions about them wake this task at once.
             let woken = timeout(pause, self.node.outboxes.woken());
             tokio::select! {

@@ -19,6 +19,8 @@ pub(crate) enum PageFile {
     Heard,
     /// Operations that arrived after they had ended (G10).
     Late,
+    /// When failed proposals were first reported to their authors.
+    Reported,
 }
 
 impl PageFile {
@@ -27,6 +29,7 @@ impl PageFile {
             PageFile::Carried => ("carried", *b"djdnsca1"),
             PageFile::Heard => ("heard", *b"djdnshd1"),
             PageFile::Late => ("late", *b"djdnsla1"),
+            PageFile::Reported => ("reported", *b"djdnsrp1"),
         }
     }
 }

@@ -3,6 +3,7 @@
 //! A description is complete: each changed record is part of a clause, or is counted in a note.
 
 pub mod diff;
+pub mod own_proposal;
 mod records;
 mod roster;
 pub mod summary;

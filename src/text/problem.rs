@@ -437,6 +437,9 @@ fn sentence(kind: &ProblemKind, command: &str) -> String {
         ProposalSuperseded { selector } => {
             format!("{selector}: another change replaces your proposal: see {command}")
         }
+        ProposalSetBack { selector } => {
+            format!("{selector}: your proposal has failed, or is held up: see {command}")
+        }
         KeyRemoved { selector } => {
             format!("{selector}: your key no longer takes part: see {command}")
         }

@@ -23,10 +23,10 @@ use crate::{
 pub struct Invite {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
-    page: PageSelector,
+    pub page: PageSelector,
     /// Also draw it as a QR code, as on a terminal
     #[arg(long)]
-    qr: bool,
+    pub qr: bool,
 }
 
 #[derive(Serialize)]

@@ -20,12 +20,12 @@ use crate::{
 pub struct Leave {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
-    page: PageSelector,
+    pub page: PageSelector,
     /// A reason, for the other participants
     #[arg(long, value_name = "TEXT")]
-    reason: Option<String>,
+    pub reason: Option<String>,
     #[command(flatten)]
-    author: Author,
+    pub author: Author,
 }
 
 impl Leave {

@@ -132,7 +132,9 @@ impl Client {
                     }
                     (Some(open), _) => JoinStep::Operation(open.operation),
                     (None, PetitionState::Waiting) => JoinStep::Petition(petition.id),
-                    (None, _) if has_failed(&petition) => JoinStep::Petition(petition.id),
+                    (None, _) if has_failed(&petition) && petition.report.seconds_left > 0 => {
+                        JoinStep::Petition(petition.id)
+                    }
                     (None, _) if lost_key.is_some() => {
                         match self.unapproved(page, &petition, &own)? {
                             Some(operation) => JoinStep::Operation(operation),

@@ -11,7 +11,7 @@ use crate::{
     },
     governance::{
         operation::{NewParticipant, Replacement, RosterChange},
-        petition::{Petition, edit::Edit},
+        petition::{Joining, Petition, edit::Edit},
     },
 };
 
@@ -66,10 +66,7 @@ pub fn propose(client: &mut Client, proposer: Proposer, prefix: &str) -> Result<
         }
         let new = NewParticipant { key: asking.author, power: 1, acceptance: joining.acceptance };
         // The operation has only a key. The other participants read the name with this vote.
-        let said = |reason: String| match reason.is_empty() && !joining.name.is_empty() {
-            true => format!("{} asked to join", joining.name),
-            false => reason,
-        };
+        let said = |reason: String| Joining::vote_reason(&joining.name, &reason);
         let proposer = Proposer { approval: proposer.approval.map(said), ..proposer };
         return proposer.change_roster(client, &RosterChange::Add(new));
     }

@@ -2,6 +2,7 @@
 
 use super::{entry, track2};
 use crate::{
+    api::people,
     client::{
         Client, ClientError, ProposeOptions, Result,
         pages::lookup::{self, Meant},
@@ -35,6 +36,8 @@ pub struct Proposer {
     pub approval: Option<String>,
     /// The petition that the operation takes up.
     pub petition: Option<Id>,
+    /// Whether a change of the roster builds only on changes that have their votes.
+    pub is_independent: bool,
 }
 
 impl Proposer {
@@ -50,7 +53,14 @@ impl Proposer {
         approval: Option<String>,
     ) -> Result<Proposer> {
         let name = signing::draft(client, page, &key.public(), Vec::new(), 0)?.name;
-        Ok(Proposer { page: page.to_owned(), name, key, approval, petition: None })
+        Ok(Proposer {
+            page: page.to_owned(),
+            name,
+            key,
+            approval,
+            petition: None,
+            is_independent: false,
+        })
     }
 
     /// Parses an owner name.
@@ -115,7 +125,7 @@ impl Proposer {
         })
     }
 
-    /// Proposes a change of participants.
+    /// Proposes a change of participants, on top of the changes that are expected to become final before it.
     pub fn change_roster(
         &self,
         client: &mut Client,
@@ -143,7 +153,7 @@ impl Proposer {
         build: impl Fn(&Draft) -> Result<Change>,
     ) -> Result<OperationReport> {
         // A petition needs an operation of its own, so that its author can follow the result.
-        if self.petition.is_none() {
+        if self.petition.is_none() && !self.is_independent {
             let draft = signing::draft(client, &self.page, &self.key.public(), owners.to_vec(), 0)?;
             if let Some(open) = self.approve_open(client, build(&draft)?)? {
                 return Ok(open);
@@ -153,7 +163,18 @@ impl Proposer {
             let key = self.key.public();
             let draft = drafting(client, &self.page, &key, owners.to_vec(), 1)?;
             let slot = draft.slots.first().copied().unwrap_or_default();
-            let operation = signing::operation(&draft, &self.key, slot, build(&draft)?)?;
+            let mut change = build(&draft)?;
+            if let Change::SetRoster(set) = &mut change {
+                let call = people::roster_parent(
+                    draft.page,
+                    key.raw(),
+                    set.change.clone(),
+                    self.is_independent,
+                );
+                // An older daemon names a parent only in the draft.
+                set.parent = client.call_optional(call).unwrap_or(set.parent);
+            }
+            let operation = signing::operation(&draft, &self.key, slot, change)?;
             let id = operation.id();
             let mut statements = vec![operation];
             if let Some(reason) = &self.approval {

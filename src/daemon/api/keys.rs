@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use super::Api;
+use super::{Api, newcomers};
 use crate::{
     governance::Governance,
     key::PublicKey,
@@ -43,7 +43,7 @@ pub fn names(node: &Node) -> Vec<(String, String)> {
         names.extend(
             named.filter_map(|(key, name)| Some((PublicKey::admit(key).ok()?.to_string(), name))),
         );
-        names.extend(joining(node, &page));
+        names.extend(newcomers::names(node, &page));
     }
     names.into_iter().take(PEOPLE_TOLD_MAX).collect()
 }
@@ -52,17 +52,8 @@ pub fn names(node: &Node) -> Vec<(String, String)> {
 pub fn names_on(node: &Node, page: &Governance) -> Vec<(String, String)> {
     let named = node.named_participants(page).into_iter();
     let named = named.map(|(key, name)| (key.to_string(), name));
-    let names: BTreeSet<(String, String)> = named.chain(joining(node, page)).collect();
+    let names: BTreeSet<(String, String)> = named.chain(newcomers::names(node, page)).collect();
     names.into_iter().take(PEOPLE_TOLD_MAX).collect()
-}
-
-/// The keys and names of people who request to join a page.
-fn joining(node: &Node, page: &Governance) -> impl Iterator<Item = (String, String)> {
-    let waiting = inbox::rows(node, &page.page().id(), false, node.now()).unwrap_or_default();
-    waiting.into_iter().filter_map(|row| {
-        let name = row.petition.joining()?.name;
-        (!name.is_empty()).then(|| (row.petition.author().to_string(), name))
-    })
 }
 
 fn has_prefix(key: &PublicKey, prefix: &str) -> bool {

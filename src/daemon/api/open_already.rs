@@ -5,9 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use crate::{
     control::effect::{OpenAlready, fingerprint},
     governance::{
-        Governance, Proposal, State,
-        operation::{Change, RosterChange},
-        statement::Statement,
+        Governance, Proposal, State, lineage::Hindrance, operation::Change, statement::Statement,
     },
     id::Id,
 };
@@ -31,9 +29,12 @@ pub fn of(page: &Governance, changes: &[Id]) -> OpenAlready {
 /// An operation based on an earlier version would not take effect once that version has a successor.
 fn may_stand_for_another(page: &Governance, proposal: &Proposal) -> bool {
     let change = &proposal.operation().change;
-    // Additions of participants build on each other.
-    let is_addition =
-        matches!(change, Change::SetRoster(set) if matches!(set.change, RosterChange::Add(_)));
-    let is_newest = || change.parent() == page.version(&change.register());
-    matches!(page.state(proposal), State::Open | State::Passed) && (is_addition || is_newest())
+    let is_current = match change {
+        // Changes of the roster build on each other.
+        Change::SetRoster(_) => {
+            matches!(page.hindrance(proposal), None | Some(Hindrance::OpenParent(_)))
+        }
+        _ => change.parent() == page.version(&change.register()),
+    };
+    matches!(page.state(proposal), State::Open | State::Passed) && is_current
 }

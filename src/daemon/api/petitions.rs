@@ -18,6 +18,7 @@ use crate::{
     daemon::attached,
     governance::{
         Governance, Proposal, State,
+        history::Outcome,
         petition::{
             Petition, Refusal,
             edit::Edit,
@@ -31,6 +32,7 @@ use crate::{
     node::{
         Node,
         petitions::{
+            decided,
             hosts::{is_elsewhere, other_hosts},
             inbox, outbox, requested,
         },
@@ -308,7 +310,18 @@ fn row_report(
         hosts: sent.iter().flat_map(words_of).collect(),
     };
     let edit = requested::edit(node, page, row);
-    Ok(report_with_edit(page, &row.petition, edit.as_ref(), status, now))
+    let mut report = report_with_edit(page, &row.petition, edit.as_ref(), status, now);
+    let is_undecided =
+        inbox::proposed(page, &row.petition).is_none() && !inbox::has_joined(page, &row.petition);
+    // A rejected proposal ends as superseded or expired, which would offer the request again.
+    if let Some(rejected) =
+        is_undecided.then(|| decided::rejection(node, page, &row.petition)).flatten()
+    {
+        report.state = PetitionState::TakenUp.into();
+        report.operation = Some(rejected.to_string());
+        report.operation_state = Some(State::Defeated.word().to_owned());
+    }
+    Ok(report)
 }
 
 fn words_of(sent: &Sent) -> impl Iterator<Item = HostWord> {
@@ -377,7 +390,12 @@ fn report_with_edit(
     let (asking, PetitionStatus { refusal, .. }) = (petition.asking(), &status);
     // Another participant may have proposed it, also on another node.
     let proposed = inbox::proposed(page, petition);
-    let operation = proposed.or(status.operation);
+    // After a failed proposal, a second proposal may have admitted the author.
+    let is_current = |id: &Id| {
+        matches!(page.outcome(id), None | Some(Outcome::Sealed(_)))
+            || !inbox::has_joined(page, petition)
+    };
+    let operation = proposed.or(status.operation.filter(is_current));
     let joins_as = inbox::applicant_name(page, petition);
     let (change, diff, words) = match &joins_as {
         Some(_) if petition.lost_key().is_some() => {

@@ -197,6 +197,7 @@ impl Session for NodeSession {
                 Answer::ChangeCount(super::news::await_change(&node, known, milliseconds))
             }
             Request::News { keys } => Answer::News(super::news::of(api, &keys)?),
+            Request::People(request) => Answer::People(super::people::handle(api, request)?),
             Request::OwnPetitions => petitions::own(&node, node.now())?,
             Request::Refuse { refusal } => petitions::refuse(&node, &refusal, node.now())?,
             Request::Inbox { key } => {

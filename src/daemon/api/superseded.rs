@@ -1,4 +1,4 @@
-//! Notifies authors, for a few days, when their operations are superseded.
+//! The field `superseded` of the released reports. People read what `people::own_proposals` finds.
 //!
 //! The list is computed from the page's closed operations (G10). Nothing is stored for it.
 
@@ -54,10 +54,11 @@ fn ended<'a>(
         .collect();
     let superseded: Vec<_> = recent(page.closed(), author, times).collect();
     let rivals = superseded.iter().map(|(_, by, _)| *by).collect();
-    let approved = approved(node, &page.page().id(), author, &rivals);
+    let choices = last_choices(node, &page.page().id(), author, &rivals);
     superseded.into_iter().filter_map(move |(id, by, sealed)| {
         let statement = operations::read_statement(node, &id)?;
-        let is_settled = approved.contains(&by) && is_alternative(node, &statement, &by)
+        let is_settled = choices.get(&by) == Some(&Choice::Approve)
+            && is_alternative(node, &statement, &by)
             || is_open_again(page, author, &statement)
             || has_ended_again(node, page, author, &statement, sealed.0);
         (!is_settled).then(|| row(node, page, &statement, &by, Some(sealed)))?
@@ -115,12 +116,17 @@ fn proposes_the_same(one: &Statement, other: &Statement) -> bool {
     change(one) == change(other)
 }
 
-/// Filters ended operations to the ones that the author last voted to approve, individually or in a batch.
-fn approved(node: &Node, page: &Id, author: &PublicKey, operations: &BTreeSet<Id>) -> BTreeSet<Id> {
+/// A voter's last choices on these operations, individually or in a batch. Reads the whole log.
+pub(super) fn last_choices(
+    node: &Node,
+    page: &Id,
+    author: &PublicKey,
+    operations: &BTreeSet<Id>,
+) -> BTreeMap<Id, Choice> {
     let mut choices: BTreeMap<Id, (u64, Choice)> = BTreeMap::new();
     let mut batches: BTreeMap<Id, Vec<Id>> = BTreeMap::new();
     if operations.is_empty() {
-        return BTreeSet::new();
+        return BTreeMap::new();
     }
     // Without a readable log all of them are told of.
     let _ = node.store.read(page, Cursor::START, &mut |record| {
@@ -142,9 +148,12 @@ fn approved(node: &Node, page: &Id, author: &PublicKey, operations: &BTreeSet<Id
             }
         }
     });
-    let approved = choices.iter().filter(|(_, (_, choice))| *choice == Choice::Approve);
-    let listed = approved.flat_map(|(on, _)| batches.get(on).into_iter().flatten().chain([on]));
-    listed.filter(|id| operations.contains(id)).copied().collect()
+    let mut oldest_first = Vec::from_iter(choices);
+    oldest_first.sort_by_key(|(_, (sequence, _))| *sequence);
+    let listed = oldest_first.iter().flat_map(|(on, (_, choice))| {
+        batches.get(on).into_iter().flatten().chain([on]).map(|id| (*id, *choice))
+    });
+    listed.filter(|(id, _)| operations.contains(id)).collect()
 }
 
 /// Whether the bytes of a statement contain this key.

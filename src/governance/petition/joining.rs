@@ -9,6 +9,7 @@ use crate::{
         presence::is_name,
     },
     key::{PublicKey, RawKey, Signature},
+    limits::REASON_BYTES_MAX,
     page::name::Owner,
 };
 
@@ -19,6 +20,9 @@ const JOINING_OWNER: &[u8] = b"\x05_join";
 /// The owner of a request to take the place of a lost key. Version 0.3 does not take it for a request to join, and so
 /// does not offer to admit the same person twice.
 const REJOINING_OWNER: &[u8] = b"\x07_rejoin";
+
+/// Follows the newcomer's name in the reason of a vote (G13). Released versions write the same.
+const AFTER_NAME: &str = " asked to join";
 
 fn joining_owner() -> Owner {
     Owner::from_wire(JOINING_OWNER).expect("it is one label")
@@ -89,6 +93,19 @@ impl Joining {
         Asking { owner: rejoining_owner(), words: format!("{lost} {}", asking.words), ..asking }
     }
 
+    /// The reason of the proposer's vote on an addition. It brings the name to nodes that never get the request.
+    pub(crate) fn vote_reason(name: &str, reason: &str) -> String {
+        let colon = if reason.is_empty() { "" } else { ": " };
+        let named = format!("{name}{AFTER_NAME}{colon}{reason}");
+        if is_name(name) && named.len() <= REASON_BYTES_MAX { named } else { reason.to_owned() }
+    }
+
+    /// The name in a [`Joining::vote_reason`].
+    pub(crate) fn name_in(reason: &str) -> Option<&str> {
+        let first = reason.split(':').next()?;
+        first.strip_suffix(AFTER_NAME).filter(|name| is_name(name))
+    }
+
     /// The request in a petition, if that is one and its agreement is valid.
     pub(super) fn read(petition: &Petition) -> Option<Joining> {
         let Asking { words, author, .. } = petition.asking();
@@ -116,6 +133,15 @@ mod tests {
         let mut asking = joining.asking(key.public().raw(), 1000);
         edit(&mut asking);
         Petition::sign(&page, &asking, &key).unwrap()
+    }
+
+    #[test]
+    fn a_vote_carries_the_name_of_the_newcomer() {
+        for reason in ["", "my sister: zoe asked to join"] {
+            assert_eq!(Joining::name_in(&Joining::vote_reason("fay m", reason)), Some("fay m"));
+        }
+        assert_eq!(Joining::vote_reason("", "welcome"), "welcome");
+        assert_eq!(Joining::name_in("<b> asked to join"), None);
     }
 
     /// G13 accepts: a request to take the place of a lost key.

@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeMap, net::IpAddr, sync::Mutex};
 
-use super::{hosts, outbox, read_rows, requested};
+use super::{decided, hosts, outbox, read_rows, requested};
 use crate::{
     control::{request::Failure, shell_word::typed},
     governance::{
@@ -71,6 +71,10 @@ pub fn hand_in(node: &Node, from: IpAddr, bytes: &[u8], now: u64) -> PetitionAns
                 check_current(node, &page)?;
                 check_chosen(node, &page)?;
                 admit(node, inbox, &petition, Source::Address(from), now)?;
+                if petition.has_joining_form() {
+                    // Another host may have refused it.
+                    node.outboxes.wake();
+                }
             }
             Ok(answer_about(inbox, &petition.id(), now))
         })?;
@@ -227,7 +231,11 @@ pub(crate) fn is_answered(node: &Node, page: &Governance, row: &Row) -> bool {
     };
     let is_obsolete =
         petition.lost_key().is_some_and(|lost| page.page().roster().power(&lost).is_none());
-    has_joined(page, petition) || is_obsolete || is_granted() || proposed(page, petition).is_some()
+    has_joined(page, petition)
+        || is_obsolete
+        || is_granted()
+        || proposed(page, petition).is_some()
+        || decided::rejection(node, page, petition).is_some()
 }
 
 /// The name in a request to join. A request to replace a member's key has that member's name, whatever its author wrote.

@@ -27,7 +27,10 @@ use crate::{
     mutex::lock,
     node::{Node, sentence},
     store::PetitionBox,
-    sync::outbox::{Errand, Outbox, OutboxRefusal, Sent, SentFate},
+    sync::{
+        message::PetitionAnswer,
+        outbox::{Errand, Outbox, OutboxRefusal, Sent, SentFate},
+    },
 };
 
 /// Outboxes in memory, by page.
@@ -227,6 +230,12 @@ pub fn told(node: &Node, errand: &Errand, answer: Option<&[u8]>, now: u64) -> Re
     let answer = answer.map(|bytes| errand.request.read_petition(bytes)).transpose();
     let answer = answer.map_err(|refusal| refusal.to_string())?;
     let Some(page) = node.page(&errand.page) else { return Ok(()) };
+    if let Some(PetitionAnswer::Refused(refusal)) = &answer
+        && matches!(row(node, &errand.page, &errand.petition), Ok(None))
+    {
+        // This is the response to a question of `decided`. The inbox checks the refusal, and may have it already.
+        let _ = inbox::decline(node, &refusal.0, now);
+    }
     let kept = with_outbox(node, &errand.page, |outbox| {
         let mut after = outbox.clone();
         if after.told(errand, answer, page.page(), now) {

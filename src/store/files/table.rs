@@ -109,6 +109,8 @@ files! {
         "The times are requested from peers, and no node counts as lost for a week";
     "pages/*/late" Cache Own, Never, "proposals that arrived after they had ended",
         "They are requested from peers";
+    "pages/*/reported" Cache Own, Never, "when your failed proposals were first shown",
+        "They are shown for eight more days";
     "pages/*/log" Data Own, Always, "a page",
         "The page is repaired or fetched again, if a peer has it";
     "pages/*/inbox/*" Data Own, Always, "requests to a page",

@@ -1,0 +1,193 @@
+//! `djdns invite` and `djdns people`: lists the members of a club, and changes them by name.
+
+use clap::{Args, Subcommand};
+use serde::Serialize;
+
+use super::{
+    args::{self, Author},
+    context::Context,
+    output::{self, Paint},
+    page::{invite, leave::Leave},
+    propose, status,
+    table::{Table, text},
+};
+use crate::{
+    api::{calls, change::Tense},
+    client::{ProposeOptions, Result, signing::Acquaintances},
+    control::{
+        plain_text::list_item,
+        report::{OperationReport, ROSTER},
+        request::PageSelector,
+        shell_word::typed_page,
+    },
+    plural::counted,
+    system,
+    text::{bare, sentence::Reader},
+};
+
+/// Print an invitation to your club.
+///
+/// Send the line to a friend, who runs `djdns join` with it. The line is not secret, and gives no vote: the members
+/// decide on each request to join.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns invite\n  djdns invite ourclub")]
+pub struct Invite {
+    /// The club [default: your only club]
+    #[arg(value_name = "CLUB", value_parser = args::page)]
+    club: Option<PageSelector>,
+    /// Also draw it as a QR code, as on a terminal
+    #[arg(long)]
+    qr: bool,
+}
+
+impl Invite {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        invite::Invite { page: context.club(self.club)?, qr: self.qr }.run(context)
+    }
+}
+
+/// List the members of your club, remove a member, or leave.
+///
+/// Removing and leaving are proposals, on which the members vote. To add a friend, see `djdns invite`.
+#[derive(Args)]
+#[command(
+    after_help = "EXAMPLE\n  djdns people\n  djdns people remove dan\n  djdns people ourclub leave"
+)]
+pub struct People {
+    /// The club [default: your only club]
+    #[arg(value_name = "CLUB", value_parser = args::page)]
+    club: Option<PageSelector>,
+    #[command(subcommand)]
+    action: Option<Action>,
+}
+
+#[derive(Subcommand)]
+enum Action {
+    /// List the members, and who is about to come or go. This is the default.
+    #[command(after_help = "EXAMPLE\n  djdns people list")]
+    List,
+    /// Propose to remove a member.
+    #[command(after_help = "EXAMPLE\n  djdns people remove dan")]
+    Remove {
+        /// The member's name, or the first letters of the member's key
+        name: String,
+        #[command(flatten)]
+        signing: Signing,
+    },
+    /// Propose to leave the club.
+    ///
+    /// The club stays on this machine, and its names still work.
+    #[command(after_help = "EXAMPLE\n  djdns people leave")]
+    Leave {
+        #[command(flatten)]
+        signing: Signing,
+    },
+}
+
+#[derive(Args)]
+struct Signing {
+    /// A reason, for the other members
+    #[arg(long, value_name = "TEXT")]
+    reason: Option<String>,
+    #[command(flatten)]
+    author: Author,
+}
+
+impl People {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let club = context.club(self.club)?;
+        match self.action.unwrap_or(Action::List) {
+            Action::List => list(context, &club),
+            Action::Remove { name, signing: Signing { reason, author } } => {
+                let options =
+                    ProposeOptions { key: author.key, reason, ..ProposeOptions::default() };
+                let proposal = context.remove_member(&club, &name, &options)?;
+                propose::show(context, &club, &proposal.report)
+            }
+            Action::Leave { signing: Signing { reason, author } } => {
+                Leave { page: club, reason, author }.run(context)
+            }
+        }
+    }
+}
+
+/// The JSON output.
+#[derive(Serialize)]
+struct Report<'a> {
+    page: String,
+    page_id: String,
+    members: Vec<Person<'a>>,
+    /// The proposals that change members or rules.
+    proposals: &'a [OperationReport],
+    requests: Vec<Person<'a>>,
+}
+
+#[derive(Serialize)]
+struct Person<'a> {
+    name: &'a str,
+    key: String,
+    is_own: bool,
+}
+
+fn list(context: &mut Context, club: &str) -> Result<()> {
+    let page = context.page_attendance(club)?;
+    let mut proposals = context.call(calls::proposals(club, false, 0))?.operations;
+    proposals.retain(|proposal| proposal.owner == ROSTER);
+    let (_, mut requests) = context.call(calls::petitions(club, false))?;
+    requests.retain(|request| request.joins_as.is_some());
+    if context.json {
+        let members = page.participants.iter();
+        let members = members.map(|one| Person {
+            name: &one.name,
+            key: one.key.to_string(),
+            is_own: one.is_own,
+        });
+        let requests = requests.iter().map(|one| Person {
+            name: one.joins_as.as_deref().unwrap_or_default(),
+            key: one.author.clone(),
+            is_own: false,
+        });
+        return output::print_json(&Report {
+            page: page.name.to_string(),
+            page_id: page.id.to_string(),
+            members: members.collect(),
+            proposals: &proposals,
+            requests: requests.collect(),
+        });
+    }
+    let (style, known) = (context.style, Acquaintances::of(context));
+    let mut out = format!(
+        "{}  {}\n",
+        style.paint(Paint::Bold, &bare(&page.name)),
+        counted(page.participants.len(), "member")
+    );
+    let mut table = Table::new(["", "", "", ""]);
+    for one in &page.participants {
+        let name = if one.is_own { format!("{} (you)", one.name) } else { one.name.clone() };
+        let key = if context.details { one.key.to_string() } else { String::new() };
+        table.row([text(""), text(name), status::contact(one.contact, system::now()), text(key)]);
+    }
+    out += &table.render(style);
+    let reviews = context.reviews(club, proposals.iter().map(|proposal| &proposal.id));
+    let reader = Reader { name: &|key| known.short(key), own: None };
+    for review in proposals.iter().filter_map(|proposal| reviews.get(&proposal.id)) {
+        let votes = review.votes.as_ref().map(|votes| {
+            if votes.is_accepted {
+                "It has its votes, and is not final yet.".to_owned()
+            } else {
+                votes.line(reader)
+            }
+        });
+        let sentence =
+            review.description.sentence(&review.author, Tense::Wants, reader).line(reader);
+        out += &list_item(format!("{sentence}\n{}", votes.unwrap_or_default()).trim_end());
+    }
+    for request in &requests {
+        let name = known.short(&request.author);
+        out += &list_item(&format!(
+            "{name} asks to join\nTo decide: `djdns admit {}`",
+            typed_page(club)
+        ));
+    }
+    context.print_paged(&out)
+}

@@ -1,0 +1,128 @@
+//! `djdns retry`: proposes a failed proposal again. Also the notices about such proposals in other commands.
+
+use clap::Args;
+use serde::Serialize;
+
+use super::{
+    args,
+    context::Context,
+    output::Paint,
+    propose::{self, batch},
+};
+use crate::{
+    api::people::{OwnProposal, Setback},
+    client::{ClientError, Result, propose::retry::Retried, signing::Acquaintances},
+    control::plain_text::list_item,
+    text::{
+        change::{key_text, own_proposal},
+        sentence::Reader,
+    },
+};
+
+/// Propose again what was dropped, rejected or has expired.
+///
+/// `djdns status` and `djdns inbox` list your failed proposals, each with the reason. The new proposal builds on the
+/// club's present members and names. It has your vote, and the other members vote again.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns retry\n  djdns retry 4c5d6e7f")]
+pub struct Retry {
+    /// The proposal: the first six or more digits of its id [default: your only failed proposal]
+    #[arg(value_name = "ID", value_parser = args::prefix)]
+    id: Option<String>,
+    /// Only the proposals of this key [default: all of your keys]
+    #[arg(long = "as", value_name = "KEY")]
+    author: Option<String>,
+}
+
+impl Retry {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let mut failed = context.setbacks(self.author.as_deref())?;
+        failed.retain(|own| {
+            own.can_retry() && self.id.as_ref().is_none_or(|id| own.change.id.has_hex_prefix(id))
+        });
+        let own = match (&failed[..], &self.id) {
+            ([own], _) => own,
+            ([], None) => return Err(ClientError::not_found("you have no failed proposal")),
+            ([], Some(id)) => {
+                return Err(ClientError::not_found(format!(
+                    "you have no failed proposal {id}\n`djdns inbox` lists your failed proposals"
+                )));
+            }
+            _ => {
+                let known = Acquaintances::of(context);
+                let list: String =
+                    failed.iter().map(|own| list_item(&notice(own, &known))).collect();
+                return Err(ClientError::invalid(format!(
+                    "several of your proposals have failed\n{}",
+                    list.trim_end()
+                )));
+            }
+        };
+        match context.retry(own, self.author.as_deref())? {
+            Retried::Operation(operation) => propose::show(context, &own.page.short(), &operation),
+            Retried::Batch(proposed) => batch::show(context, &proposed, false),
+        }
+    }
+}
+
+/// What happened to a proposal, why, and the command that proposes it again.
+fn notice(own: &OwnProposal, known: &Acquaintances) -> String {
+    let author = key_text(own.change.author);
+    let reader = Reader { name: &|key| known.short(key), own: Some(&author) };
+    let mut lines: Vec<String> =
+        own_proposal::setback(own).iter().map(|text| text.line(reader)).collect();
+    if own.can_retry() {
+        let how = if own.setback() == Some(Setback::Blocked) { "on its own" } else { "again" };
+        lines.push(format!("To propose it {how}: `djdns retry {}`", own.change.id.short()));
+    }
+    lines.join("\n")
+}
+
+/// The setbacks as items of a list.
+pub fn notices(context: &Context, setbacks: &[OwnProposal], known: &Acquaintances) -> String {
+    setbacks
+        .iter()
+        .map(|own| context.style.paint(Paint::Notice, &list_item(&notice(own, known))))
+        .collect()
+}
+
+/// A report in JSON, with the user's setbacks as a further field.
+#[derive(Serialize)]
+pub struct WithSetbacks<T> {
+    #[serde(flatten)]
+    report: T,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    setbacks: Vec<SetbackJson>,
+}
+
+impl<T> WithSetbacks<T> {
+    pub fn new(report: T, setbacks: Option<&[OwnProposal]>) -> WithSetbacks<T> {
+        WithSetbacks {
+            report,
+            setbacks: setbacks.into_iter().flatten().map(SetbackJson::of).collect(),
+        }
+    }
+}
+
+/// A setback in JSON output.
+#[derive(Serialize)]
+struct SetbackJson {
+    page_id: String,
+    id: String,
+    reason: Option<Setback>,
+    /// The id of the other proposal.
+    cause: Option<String>,
+    can_retry: bool,
+}
+
+impl SetbackJson {
+    fn of(own: &OwnProposal) -> SetbackJson {
+        SetbackJson {
+            page_id: own.page.to_string(),
+            id: own.change.id.to_string(),
+            reason: own.setback(),
+            cause: own.cause.as_ref().map(|cause| cause.id.to_string()),
+            can_retry: own.can_retry(),
+        }
+    }
+}

@@ -1,0 +1,141 @@
+//! The user's club, and changes of its members by name.
+
+use super::{
+    Change, Client, ClientError, Proposal, ProposeOptions, Result,
+    attendance::is_users_page,
+    key_prefix,
+    keys::{people::People, ring::Keyring},
+    participant,
+    propose::apply::first_names,
+    report_fields as field, signing,
+};
+use crate::{
+    api::calls,
+    control::{report::PageSummary, shell_word::typed_page},
+    key::PublicKey,
+    text::bare,
+};
+
+/// A member with every name that the user may know the member by.
+struct Member {
+    key: PublicKey,
+    names: Vec<String>,
+}
+
+impl Client {
+    /// The club that the user has named, or else the user's only club. Pages in which a key of the user takes part come
+    /// before pages that are only stored for the user.
+    pub(crate) fn club(&mut self, named: Option<String>) -> Result<String> {
+        if let Some(named) = named {
+            return Ok(named);
+        }
+        let mut clubs = self.call(calls::pages())?;
+        clubs.retain(|page| is_users_page(page) && page.damaged.is_none());
+        let mut own: Vec<PageSummary> = Vec::new();
+        for club in &clubs {
+            if !participant::members(self, &club.page_id)?.is_empty() {
+                own.push(club.clone());
+            }
+        }
+        let mut clubs = if own.is_empty() { clubs } else { own };
+        // A club that was founded again has left an older page of its name.
+        let linked: Vec<String> =
+            clubs.iter().filter(|club| club.linked).map(|club| club.name.clone()).collect();
+        clubs.retain(|club| club.linked || !linked.contains(&club.name));
+        match &clubs[..] {
+            [club] if club.linked => Ok(bare(&club.name)),
+            [club] => Ok(club.page_id.clone()),
+            [] => Err(ClientError::not_found(
+                "you are not in a club yet\nFound a club, or join one with an invitation",
+            )),
+            _ => {
+                let names: Vec<String> = clubs.iter().map(|club| typed_page(&club.name)).collect();
+                Err(ClientError::invalid(format!(
+                    "you are in several clubs: {}\nWrite the club's name after the first word of the command",
+                    names.join(", ")
+                )))
+            }
+        }
+    }
+
+    /// Proposes to remove a member from a page. `name` is the name that the user or the member has chosen, or the first
+    /// letters of the member's key.
+    ///
+    /// # Errors
+    /// If no member has this name, or several do. Otherwise as [`Client::propose`].
+    pub fn remove_member(
+        &mut self,
+        page: &str,
+        name: &str,
+        options: &ProposeOptions,
+    ) -> Result<Proposal> {
+        let report = self.page_report(page)?;
+        let own =
+            Keyring::open(self)?.all()?.0.into_iter().map(|own| (own.file.public(), own.name));
+        let chosen = signing::names(self)
+            .into_iter()
+            .filter_map(|(key, name)| Some((field::key(&key).ok()?, name)));
+        let known: Vec<(PublicKey, String)> =
+            own.chain(People::open(self)?.rows).chain(chosen).collect();
+        let mut members = Vec::new();
+        for seat in &report.roster {
+            let key = field::key(&seat.key)?;
+            let names =
+                known.iter().filter(|(known, _)| *known == key).map(|(_, name)| name.clone());
+            members.push(Member { key, names: names.collect() });
+        }
+        let key = select(&members, name, &typed_page(&report.summary.name))?;
+        self.propose(page, &Change::RemoveParticipant { key: key.into() }, options)
+    }
+}
+
+/// The one member with this name, or whose key begins with it.
+fn select(members: &[Member], name: &str, club: &str) -> Result<PublicKey> {
+    let matches = |member: &&Member| match key_prefix::beginning(name) {
+        Some(prefix) => member.key.short_form().starts_with(prefix),
+        None => member.names.iter().any(|known| known.to_lowercase() == name.to_lowercase()),
+    };
+    match members.iter().filter(matches).collect::<Vec<_>>()[..] {
+        [member] => Ok(member.key),
+        [] => {
+            let mut names: Vec<String> = members
+                .iter()
+                .map(|member| member.names.first().cloned().unwrap_or_else(|| member.key.stub()))
+                .collect();
+            names.sort();
+            let names = first_names(names.iter().map(String::as_str));
+            Err(ClientError::not_found(format!(
+                "{club} has no member called {name}\nIts members are {names}"
+            )))
+        }
+        ref several => {
+            let keys: Vec<String> = several.iter().map(|member| member.key.stub()).collect();
+            Err(ClientError::refused(format!(
+                "several members of {club} are called {name}: {}\n\
+                 Ask the person how their key begins, and give these letters in place of the name",
+                keys.join(", ")
+            )))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::key::SecretKey;
+
+    #[test]
+    fn a_name_has_to_mean_one_member() {
+        let member = |n: u8, names: &[&str]| Member {
+            key: SecretKey::from_seed(&[n; 32]).public(),
+            names: names.iter().map(|name| (*name).to_owned()).collect(),
+        };
+        let members = [member(1, &["Ann"]), member(2, &["boss", "ben"]), member(3, &["ben"])];
+        let found = |name: &str| select(&members, name, "club").map_err(|error| error.to_string());
+        assert_eq!(found("ann"), Ok(members[0].key));
+        assert_eq!(found("boss"), Ok(members[1].key));
+        assert_eq!(found(&members[2].key.stub()), Ok(members[2].key));
+        assert!(found("ben").unwrap_err().contains(&members[2].key.stub()));
+        assert!(found("zoe").unwrap_err().ends_with("Its members are Ann, ben, boss"));
+    }
+}

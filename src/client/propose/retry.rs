@@ -1,0 +1,182 @@
+//! Lists the user's failed proposals, and proposes one of them again.
+
+use std::collections::BTreeMap;
+
+use super::{
+    apply::{self, DRAFT_OWNERS, ProposedBatch},
+    diff::{Difference, Differing},
+    entry::Sets,
+    proposer::Proposer,
+};
+use crate::{
+    api::{
+        change::EntryChange,
+        people::{self, OwnProposal, ProposedChange, Setback},
+    },
+    client::{Client, ClientError, ProposeOptions, Result, keys::ring::Keyring, signing},
+    control::report::OperationReport,
+    governance::{operation::RosterChange, petition::Joining},
+    page::{entry::RecordSets, name::Owner},
+    text::change::key_text,
+};
+
+/// The new proposal.
+pub(crate) enum Retried {
+    Operation(Box<OperationReport>),
+    Batch(Box<ProposedBatch>),
+}
+
+impl Client {
+    /// The proposals that have failed, or need more than their author expects: of one key, or by default of the user's
+    /// keys.
+    pub(crate) fn setbacks(&mut self, key: Option<&str>) -> Result<Vec<OwnProposal>> {
+        let authors = if key.is_some() {
+            vec![signing::identity(self, key)?.raw()]
+        } else {
+            Keyring::open(self)?.all()?.0.iter().map(|own| own.file.public().raw()).collect()
+        };
+        if authors.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.call_or_explain(people::own_proposals(authors, true), "cannot list failed proposals")
+    }
+
+    /// Makes a failed proposal again, on top of the present members or records, with the approval of its author.
+    /// `key` is the argument of [`Client::setbacks`].
+    pub(crate) fn retry(&mut self, failed: &OwnProposal, key: Option<&str>) -> Result<Retried> {
+        let (page, options) = (failed.page.to_string(), ProposeOptions::default());
+        let changes = self.call(people::proposed_changes(failed.page, failed.change.id))?;
+        // A passphrase may be asked for next, and no connection should be open meanwhile.
+        self.disconnect();
+        let key = signing::signer(self, Some(key.unwrap_or(&key_text(failed.change.author))))?;
+        let is_independent = failed.setback() == Some(Setback::Blocked);
+        let mut reason = String::new();
+        if let [ProposedChange::Roster(RosterChange::Add(new))] = &changes[..]
+            && let Some((_, name)) =
+                signing::names(self).iter().find(|(key, _)| *key == key_text(new.key))
+        {
+            reason = Joining::vote_reason(name, "");
+        }
+        let proposer = Proposer { is_independent, ..Proposer::of(self, &page, key, Some(reason))? };
+        let operation = match &changes[..] {
+            [ProposedChange::Roster(change)] => proposer.change_roster(self, change)?,
+            [ProposedChange::Link(link)] => {
+                proposer.relink(self, link.owner.clone(), link.page.clone())?
+            }
+            [ProposedChange::Entry(entry)] => {
+                proposer.change_entry(self, entry.owner.clone(), |sets| {
+                    redo(entry, sets);
+                    Ok(())
+                })?
+            }
+            _ => {
+                let difference = difference(self, &proposer, &changes)?;
+                let batch = apply::offer(
+                    self,
+                    &page,
+                    &proposer.name,
+                    difference,
+                    Some(&proposer.key),
+                    &options,
+                )?;
+                return Ok(Retried::Batch(Box::new(batch)));
+            }
+        };
+        Ok(Retried::Operation(Box::new(operation)))
+    }
+}
+
+/// The entries that the changes of a batch change today.
+fn difference(
+    client: &mut Client,
+    proposer: &Proposer,
+    changes: &[ProposedChange],
+) -> Result<Difference> {
+    let mut by_owner: BTreeMap<&Owner, Vec<&EntryChange>> = BTreeMap::new();
+    for change in changes {
+        let ProposedChange::Entry(entry) = change else {
+            return Err(ClientError::refused(
+                "only a batch of names can be proposed again\nPropose its changes one by one",
+            ));
+        };
+        by_owner.entry(&entry.owner).or_default().push(entry);
+    }
+    let (by_owner, mut entries) = (Vec::from_iter(by_owner), Vec::new());
+    for part in by_owner.chunks(DRAFT_OWNERS) {
+        let owners = part.iter().map(|(owner, _)| (*owner).clone()).collect();
+        let draft = signing::draft(client, &proposer.page, &proposer.key.public(), owners, 0)?;
+        for ((owner, changes), (_, before)) in part.iter().zip(draft.entries) {
+            let mut after = before.clone();
+            changes.iter().for_each(|change| redo(change, &mut after));
+            let after = RecordSets::admit(after, owner, &proposer.name)
+                .map_err(|refusal| {
+                    ClientError::refused(format!(
+                        "`{owner}` cannot be changed like this any more: {refusal}"
+                    ))
+                })?
+                .into_vec();
+            if after != before {
+                entries.push(Differing { owner: (*owner).clone(), before, after });
+            }
+        }
+    }
+    if entries.is_empty() {
+        return Err(ClientError::refused(
+            "nothing was proposed, because all of these changes are in effect",
+        ));
+    }
+    Ok(Difference { entries, ..Difference::default() })
+}
+
+/// Applies a change to the present records of its name. Other types stay, and added records join the present records.
+fn redo(change: &EntryChange, present: &mut Sets) {
+    if change.after.is_empty() && change.before.is_none() {
+        present.clear();
+    }
+    for rtype in change.changed_types() {
+        let now = present.iter().position(|set| set.rtype == rtype).map(|at| present.remove(at));
+        let Some(mut after) = change.after.get(rtype).cloned() else { continue };
+        if let (Some(before), Some(now)) = (change.known_before().get(rtype), now)
+            && before.rdata.iter().all(|record| after.rdata.contains(record))
+        {
+            after.rdata.retain(|record| !before.rdata.contains(record));
+            after.rdata.extend(now.rdata);
+            after.rdata.sort();
+            after.rdata.dedup();
+        }
+        present.push(after);
+    }
+    present.sort_by_key(|set| set.rtype);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::page::{name::Name, record::RecordType};
+
+    #[test]
+    fn a_change_is_redone_on_the_present_records() {
+        let page = Name::parse("club").unwrap();
+        let owner = Owner::parse("www", &page).unwrap();
+        let sets = |addresses: &[u8], has_text: bool| {
+            let addresses =
+                addresses.iter().map(|last| (RecordType::A, 60, vec![192, 0, 2, *last]));
+            let text = has_text.then(|| (RecordType::TXT, 60, vec![1, b'x']));
+            RecordSets::gather(addresses.chain(text), &owner, &page).unwrap()
+        };
+        let check = |before: &[u8], after: &[u8], present: &[u8], expect: &[u8]| {
+            let change = EntryChange {
+                owner: owner.clone(),
+                before: Some(sets(before, false)),
+                after: sets(after, false),
+            };
+            let mut present = sets(present, true).into_vec();
+            redo(&change, &mut present);
+            assert_eq!(present, sets(expect, true).into_vec());
+        };
+        check(&[], &[1], &[2], &[1]);
+        check(&[1], &[2], &[3], &[2]);
+        check(&[1], &[1, 2], &[3], &[2, 3]);
+        check(&[1], &[], &[3], &[]);
+    }
+}

@@ -1,0 +1,81 @@
+//! The names of people who are joining a page, and have no presence with a name there yet (G13).
+
+use std::collections::BTreeMap;
+
+use crate::{
+    governance::{
+        Governance,
+        operation::{Register, RosterChange},
+        petition::{Joining, inbox::Fate},
+        statement::Statement,
+    },
+    id::Id,
+    key::{PublicKey, RawKey},
+    limits::PEOPLE_TOLD_MAX,
+    node::{Node, log::rewrite::seal_of, petitions::inbox},
+};
+
+/// The newest changes of the roster in which names are looked for, and the ballots of each (choice: a newcomer has a
+/// presence within days, and a club has few voters).
+const CHANGES_READ_MAX: usize = 8;
+const BALLOTS_READ_MAX: usize = 32;
+
+/// Keys with their names. The request to join has the name. A node without the request finds it in the proposer's vote.
+pub(super) fn names(
+    node: &Node,
+    page: &Governance,
+) -> impl Iterator<Item = (String, String)> + use<> {
+    let mut names: BTreeMap<RawKey, String> = of_admitted(node, page).into_iter().collect();
+    for proposal in page.proposals_on(&Register::Roster) {
+        if let Some(RosterChange::Add(new)) = proposal.roster_change() {
+            let (author, id) = (proposal.statement().author(), proposal.statement().id());
+            names.extend(
+                proposal
+                    .cast_of(&author)
+                    .and_then(|cast| name_in(&cast.ballot, &id))
+                    .map(|name| (new.key, name)),
+            );
+        }
+    }
+    let now = node.now();
+    for row in inbox::rows(node, &page.page().id(), true, now).unwrap_or_default() {
+        let author = row.petition.author();
+        let is_coming = if page.page().roster().power(&author).is_some() {
+            page.presence(&author).is_none()
+        } else {
+            now < row.expires() && !matches!(row.fate(now), Fate::Refused(_))
+        };
+        let name = is_coming.then(|| row.petition.joining()).flatten().map(|joining| joining.name);
+        names.extend(name.filter(|name| !name.is_empty()).map(|name| (author.raw(), name)));
+    }
+    names
+        .into_iter()
+        .filter_map(|(key, name)| Some((PublicKey::admit(key).ok()?.to_string(), name)))
+}
+
+/// The participants without a presence, with the names in the votes that their seals list.
+fn of_admitted(node: &Node, page: &Governance) -> Vec<(RawKey, String)> {
+    let (id, roster) = (page.page().id(), page.page().roster());
+    let is_nameless = |key: &PublicKey| roster.power(key).is_some() && page.presence(key).is_none();
+    let has_changed = page.outcome(&page.page().roster_version()).is_some();
+    if !has_changed || !roster.iter().take(PEOPLE_TOLD_MAX).any(|(key, _)| is_nameless(key)) {
+        return Vec::new();
+    }
+    let named = node.roster_changes(page).take(CHANGES_READ_MAX).filter_map(|sealed| {
+        let RosterChange::Add(new) = &sealed.change else { return None };
+        PublicKey::admit(new.key).ok().filter(is_nameless)?;
+        let head = page.known_seals().find(|head| Some(head.height) == sealed.height)?;
+        let ballots = seal_of(&node.store.find_in(&id, &head.seal).ok()??)?.contents.ballots;
+        let mut ballots = ballots
+            .iter()
+            .take(BALLOTS_READ_MAX)
+            .filter_map(|ballot| node.stored_statement(&id, ballot));
+        Some((new.key, ballots.find_map(|ballot| name_in(&ballot, &sealed.id))?))
+    });
+    named.collect()
+}
+
+fn name_in(statement: &Statement, operation: &Id) -> Option<String> {
+    let ballot = statement.as_ballot().filter(|ballot| ballot.choice(operation).is_some())?;
+    Joining::name_in(&ballot.reason).map(str::to_owned)
+}

@@ -1,0 +1,38 @@
+//! Reads the sealed changes of a page's participants and rules from its log.
+
+use crate::{
+    governance::{
+        Governance,
+        history::Outcome,
+        operation::{Change, RosterChange},
+    },
+    id::Id,
+    limits::REVIEW_ROSTER_STEPS_MAX,
+    node::Node,
+};
+
+/// A change of the roster that a seal has applied.
+pub(crate) struct SealedChange {
+    pub id: Id,
+    pub change: RosterChange,
+    /// The height of the seal, if it is remembered.
+    pub height: Option<u64>,
+}
+
+impl Node {
+    /// The sealed changes of the roster, newest first, as far as the log has them.
+    pub(crate) fn roster_changes(&self, page: &Governance) -> impl Iterator<Item = SealedChange> {
+        let mut version = page.page().roster_version();
+        let read = move || {
+            let statement = self.stored_statement(&page.page().id(), &version)?;
+            let Change::SetRoster(set) = &statement.as_operation()?.change else { return None };
+            let height = match page.outcome(&version) {
+                Some(Outcome::Sealed(height)) => Some(height),
+                _ => None,
+            };
+            version = set.parent;
+            Some(SealedChange { id: statement.id(), change: set.change.clone(), height })
+        };
+        std::iter::from_fn(read).take(REVIEW_ROSTER_STEPS_MAX)
+    }
+}
