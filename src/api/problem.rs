@@ -251,6 +251,8 @@ pub enum Remedy {
     ShowRequests { selector: String },
     /// Show the user's inbox.
     ShowInbox,
+    /// Start the daemon and its notices, now and at each login.
+    StartAtLogin,
 }
 
 /// The state of a node, and its problems.

@@ -500,6 +500,7 @@ impl Display for Remedy {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         use Remedy::*;
         match self {
+            StartAtLogin => write!(f, "djdns autostart"),
             StartDaemon => write!(f, "djdns serve"),
             JoinPage { name, page: Some(id) } => write!(f, "djdns page join {} {id}", typed(name)),
             JoinPage { name, page: None } => write!(f, "djdns page join {} PAGE-ID", typed(name)),

@@ -45,8 +45,7 @@ fn a_backup_beside_a_busy_daemon_is_whole() {
     daemon.terminate();
     for bytes in backups {
         let new = Home::new();
-        let step =
-            "djdns ran on the old machine, and does not run here\nStart it with `djdns serve`\n";
+        let step = "djdns ran on the old machine, and does not run here\nStart it with `djdns autostart`\n";
         assert_eq!(restore(&new, &bytes), (Some(0), step.to_owned()));
         let verified = run(&new, &["page", "verify", "ff.ct", "--full"]);
         assert_eq!(verified.status.code(), Some(0), "{}", text(&verified.stderr));

@@ -50,7 +50,7 @@ pub(super) fn steps(api: Api<'_>, old: &OldMachine) -> Vec<Problem> {
     }
     steps.extend(features::restore_steps(api).map(|(step, remedy)| problem(step, remedy)));
     if old.had_daemon && api.daemon.is_none() {
-        steps.push(problem(RestoreStep::NoDaemon, Remedy::StartDaemon));
+        steps.push(problem(RestoreStep::NoDaemon, Remedy::StartAtLogin));
     }
     if old.was_nameserver && !Path::new(SYSTEM_RECORD).exists() {
         steps.push(problem(RestoreStep::NoNameserver, Remedy::EnableNameserver));
