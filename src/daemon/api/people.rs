@@ -1,7 +1,7 @@
 //! Responds to requests about changes of people, and about a participant's own proposals.
 
 mod more_votes;
-mod own_proposals;
+pub(super) mod own_proposals;
 mod reported;
 
 use super::Api;

@@ -60,7 +60,7 @@ impl Row {
 /// The proposals of these keys: for each page and key the newest setbacks, and then the newest other proposals.
 ///
 /// Proposals that their author has taken back are left out, and so are failed proposals that were made again.
-pub(super) fn of(
+pub(in crate::daemon::api) fn of(
     api: Api<'_>,
     authors: &[PublicKey],
     only_setbacks: bool,
@@ -117,7 +117,7 @@ pub(super) fn of(
     Ok(all)
 }
 
-fn height(outcome: Outcome) -> u64 {
+pub(in crate::daemon::api) fn height(outcome: Outcome) -> u64 {
     match outcome {
         Outcome::Sealed(height)
         | Outcome::Superseded { height, .. }
