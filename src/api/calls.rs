@@ -255,6 +255,11 @@ declare_calls! {
         = Request::Review(ReviewRequest::Describe { page: page.into(), ids, viewers, accepts_data: true }),
         Answer::Changes(ReviewAnswer::Reviews(changes)) => Review::all(changes),
         Answer::Review(ReviewAnswer::Reviews(reviews)) => reviews;
+    /// As [`reviews`], without sentences.
+    changes(page: &str, ids: Vec<Id>) -> Vec<super::change::Change>
+        = Request::Review(ReviewRequest::Describe { page: page.into(), ids, viewers: Vec::new(), accepts_data: true }),
+        Answer::Changes(ReviewAnswer::Reviews(changes)) => changes,
+        Answer::Review(ReviewAnswer::Reviews(_)) => Vec::new();
     /// Replies with the reviews, and the number of operations in the batch.
     batch_members(page: &str, batch: Id, from: usize, count: usize) -> (Vec<Review>, usize)
         = Request::Review(ReviewRequest::Members { page: page.into(), batch, from, count, accepts_data: true }),

@@ -209,6 +209,7 @@ impl Acquaintances {
     /// As [`Acquaintances::of`], but every name that a participant has chosen comes with the key.
     pub fn with_keys(client: &mut Client) -> Acquaintances {
         let names = names(client);
+        client.follow_replaced_keys(&names);
         Acquaintances::with(client, names)
     }
 

@@ -3,15 +3,23 @@
 use super::{
     actions::Identity,
     copies::{self, PendingReplacement},
+    people::People,
     ring::{Keyring, StoredKey},
 };
 use crate::{
+    api::{
+        calls,
+        change::{Content, Effect},
+    },
     client::{
         Change, Choice, Client, ClientError, HostOptions, Result, pages::lookup,
         report_fields as field, signing,
     },
     control::report::{Kept, PageReport},
-    governance::operation,
+    governance::{
+        operation::{self, RosterChange},
+        petition::is_namesake,
+    },
     id::Id,
     key::{PublicKey, SecretKey},
     page::name::Name,
@@ -145,6 +153,46 @@ impl Client {
             finished.push(draft.name);
         }
         Ok(finished)
+    }
+
+    /// Moves a name that the user gave to a friend's key to the key that has replaced it. Otherwise the friend would have a
+    /// namesake for ever. `chosen` are the keys of all members, with the names that they give themselves.
+    pub(crate) fn follow_replaced_keys(&mut self, chosen: &[(String, String)]) {
+        let Ok(mut people) = People::open(self) else { return };
+        for (old, name) in people.rows.clone() {
+            let mut namesakes = chosen.iter().filter(|(_, own)| is_namesake(own, &name));
+            let old_text = old.to_string();
+            if chosen.iter().all(|(key, _)| *key != old_text)
+                && let Some(new) = namesakes.find_map(|(key, _)| {
+                    PublicKey::parse(key)
+                        .ok()
+                        .filter(|new| self.has_replaced(&old, new).unwrap_or(false))
+                })
+                && let Err(error) = people.forget(&name).and_then(|_| people.name(new, &name))
+            {
+                tracing::debug!("the name of {new} is not stored: {error}");
+            }
+        }
+    }
+
+    /// Whether a key has become a member of one of the user's pages by replacing `old`.
+    fn has_replaced(&mut self, old: &PublicKey, new: &PublicKey) -> Result<bool> {
+        let replaces = |effect: &Effect| {
+            matches!(effect, Effect::Roster(roster)
+                if matches!(&roster.change, RosterChange::Replace(keys) if keys.old == old.raw()))
+        };
+        for page in self.clubs_of(new)? {
+            let page = page.to_string();
+            let presence = signing::drafted(self, &page, new, Vec::new(), 0)?.presence;
+            let joined_by = presence.map(|own| own.joined_by).unwrap_or_default();
+            for change in self.call_optional(calls::changes(&page, joined_by)).unwrap_or_default() {
+                if matches!(change.content, Content::Operations(all) if all.listed.iter().any(replaces))
+                {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
     }
 
     /// The pages in which a key takes part, among the pages that the user chose to keep.

@@ -206,7 +206,12 @@ impl Keyring {
     }
 
     fn move_file(&self, key: &StoredKey, to: &Path) -> Result<()> {
-        let moved = file_system::rename_new(&key.path, to).and_then(|()| sync_dir(&self.dir));
+        // The old name may remain as a hard link.
+        let unlink =
+            |()| if key.path.exists() { file_system::remove_file(&key.path) } else { Ok(()) };
+        let moved = file_system::rename_new(&key.path, to)
+            .and_then(unlink)
+            .and_then(|()| sync_dir(&self.dir));
         moved.map_err(|error| ClientError::file("renamed", &key.path, &error))
     }
 

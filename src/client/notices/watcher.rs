@@ -110,6 +110,8 @@ impl<'c> Watcher<'c> {
 
     /// Sends what is due. Returns the milliseconds until more is due.
     fn round(&mut self, show: Show<'_>) -> Result<u64> {
+        // A small club makes nothing final until a new key has a machine. After a failure, the next round tries again.
+        let _ = self.client.finish_key_replacements();
         if self.login.is_some() {
             let settings = self.client.notice_settings();
             if settings != self.settings || self.outlets.is_empty() {
