@@ -166,7 +166,7 @@ impl Client {
         if friends < 3 {
             self.warn(format!(
                 "with {} members, all of them are needed to change the members and to make changes final\n\
-                 One lost key then locks the list of members. With 4 or more members it does not",
+                 Ask every member to save their recovery code, because one lost key would lock the list of members",
                 friends + 1
             ));
         }

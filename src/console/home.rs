@@ -78,7 +78,7 @@ pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
     Ok(View::new("Home", main))
 }
 
-/// The sites and services of all clubs, with those of the first club first.
+/// The sites and services of all clubs, club by club. Sites come before services.
 fn sites(
     console: &Console<'_>,
     clubs: &[(&PageSummary, Vec<OwnKey>)],
@@ -86,7 +86,9 @@ fn sites(
 ) -> Markup {
     let mut all: Vec<&WebLink> = Vec::new();
     for (club, _) in clubs {
-        all.extend(links.iter().filter(|link| link.page == club.page_id));
+        let own = links.iter().filter(|link| link.page == club.page_id);
+        let (services, sites): (Vec<_>, Vec<_>) = own.partition(|link| link.is_service);
+        all.extend(sites.into_iter().chain(services));
     }
     let (first, more) = all.split_at(all.len().min(LINKS_SHOWN));
     let tiles = |links: &[&WebLink]| {

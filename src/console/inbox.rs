@@ -169,21 +169,21 @@ fn notices(console: &mut Console<'_>, inbox: &InboxReport) -> Markup {
     };
     html! {
         @for page in &inbox.unhosted {
-            (notice(Tone::Notice, &format!("You have no machine in {} yet", bare(page)), html! {
+            (console.dismissible(&format!("no machine {page} {}", inbox.key), notice(Tone::Notice, &format!("You have no machine in {} yet", bare(page)), html! {
                 p { "Changes become final when enough members' machines sign them." }
                 form method="post" action="do" {
                     (hidden("page", page)) (hidden("back", "inbox")) (signature(&own))
                     button name="act" value="host" { "Use this machine" }
                 }
                 (command(&["host", bare(page)]))
-            }))
+            })))
         }
-        @for why in &unsealed { (advice(Tone::Notice, people, why)) }
+        @for why in &unsealed { (console.dismissible(&why.fact, advice(Tone::Notice, people, why))) }
         @for one in &inbox.removed {
-            (notice(Tone::Notice, "", html! { p {
+            (console.dismissible(&format!("removed {one:?}"), notice(Tone::Dim, "", html! { p {
                 "You are no longer a member of " (plain(bare(&one.page))) ", as " (plain(&people.name(&one.by))) " proposed"
                 @if !one.reason.is_empty() { ": " (plain(&one.reason)) } "."
-            } }))
+            } })))
         }
     }
 }

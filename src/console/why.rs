@@ -131,12 +131,12 @@ fn answers(resolved: &Resolution, explanation: &Explanation) -> Markup {
     let is_found = !resolved.answers.is_empty();
     let (tone, state, meaning) = match NameStatus::parse(&explanation.status) {
         Some(NameStatus::Sealed) => {
-            (Tone::Good, "final", "The page's participants agreed on this answer.")
+            (Tone::Good, "final", "The members agreed on this answer.")
         }
         Some(NameStatus::Soft) => (
             Tone::Notice,
             "not final yet",
-            "A change has enough votes and is in use. It becomes final with the page's next seal.",
+            "A change has enough votes and is in use. It becomes final when enough machines have signed it.",
         ),
         Some(NameStatus::Contested) => (
             Tone::Notice,
@@ -220,7 +220,7 @@ fn path(
         }
         @for step in &resolved.pages {
             @if let Some(why) = &step.stale {
-                (notice(Tone::Notice, &format!("{} may be out of date", page_name(step)), html! { p { (named(why)) } }))
+                (notice(Tone::Dim, &format!("{} may be out of date", page_name(step)), fold("Details", html! { p { (named(why)) } })))
             }
         }
         @if !is_settled && !reasons.0.is_empty() { div .stack { (reasons) } }
@@ -299,7 +299,7 @@ fn request_form(console: &Console<'_>, explanation: &Explanation, seats: &[OwnKe
         field(label, control, "", error.unwrap_or_default())
     };
     let body = html! {
-        p .dim { "The participants of " (plain(bare(&page.name))) " decide." }
+        p .dim { "The members of " (plain(bare(&page.name))) " decide." }
         @if !keys.is_empty() {
             form method="post" action="do" {
                 (form.marker()) (hidden("page", &page.page_id)) (hidden("owner", owner)) (hidden("type", "A"))

@@ -61,7 +61,7 @@ fn parse_fields(form: &mut Submission<'_>) -> Parsed {
                 let update = client
                     .host(&page, &HostOptions { key: form.key(), ..HostOptions::default() })?;
                 Ok(format!(
-                    "This machine now helps to make the changes of {} final.",
+                    "This machine now makes changes of {} final for you.",
                     update.page.to_host()
                 ))
             })
