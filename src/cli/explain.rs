@@ -37,7 +37,7 @@ impl Explain {
         if !context.json
             && let Some(web) = context.web_of(&self.name)
         {
-            output::print(&clean(&format!("{}\n", web.lines(&self.name.to_host()))))?;
+            context.note(web.lines(&self.name.to_host()));
         }
         match context.json {
             true => output::print_json(explanation)?,

@@ -63,7 +63,7 @@ impl Client {
                 program_obstacle(&program, system.root.as_deref().unwrap_or(Path::new("/")));
             items.push(Item { obstacle, ..item(ItemKind::Program, Some(&program)) });
         }
-        let clubs = self.own_clubs().unwrap_or_default();
+        let clubs = self.sharing_link().own_clubs().unwrap_or_default();
         self.disconnect();
         Ok(Installation { items, clubs, program })
     }
@@ -108,7 +108,7 @@ impl Client {
             ItemKind::Data => return files::delete_data(&path),
             ItemKind::Keys => return files::delete_keys(&path, &self.key_files()),
             ItemKind::Settings | ItemKind::Program => {
-                file_system::remove_file(&path).map_err(failed)?
+                file_system::remove_file(&path).map_err(failed)?;
             }
         }
         Ok(Vec::new())

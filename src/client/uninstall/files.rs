@@ -79,7 +79,7 @@ fn is_data_file(path: &str) -> bool {
     let original =
         || path.split_once(".damaged-").map(|(name, _)| name).or(path.strip_suffix(".repaired"));
     match path.split_once('/') {
-        _ if declared.name == path => true,
+        _ if declared.name == path || path == "light/users" => true,
         Some(("index", name)) => {
             ["conf", "db"].contains(&name)
                 || name.starts_with("snap.")
@@ -130,7 +130,7 @@ mod tests {
 
     #[test]
     fn only_files_of_djdns_count_as_data() {
-        let own = "node.key peers.new index/db pages/ID/log sites/ab/ID sites/versions content/ab/ID.tree \
+        let own = "node.key light/users peers.new index/db pages/ID/log sites/ab/ID sites/versions content/ab/ID.tree \
                    votes/ID-ID anchors.damaged-1 sites/versions.damaged-2 restore.old/pages/ID/log tasks/ID/out/a";
         let foreign = "notes.txt notes.new sites/blog/index.html content/film.mp4 index/a.html tasks/todo \
                        a.damaged-1 car.repaired restore.sh/a pages/ID/notes.txt pages/cv/log votes/2024.csv";
