@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::people::{OwnProposal, Setback};
 use crate::{id::Id, key::PublicKey, page::name::Name};
 
 /// The current news of one club.
@@ -20,7 +21,7 @@ pub struct NewsItem {
     pub kind: NewsKind,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum NewsKind {
     /// A proposal waits for the reader's vote.
     Vote,
@@ -30,14 +31,17 @@ pub enum NewsKind {
     Request,
     /// The reader's proposal will soon expire.
     Expiring,
-    /// The reader's proposal was decided. `is_partial`: only some changes of a batch.
+    /// The reader's proposal has failed, or needs more than before.
+    Setback(Box<OwnProposal>),
+    /// The reader's proposal was accepted, or in the news for all members, any proposal was decided. `is_partial`: only some
+    /// changes of a batch.
     Decided { result: Verdict, is_partial: bool },
     /// A change waits for its seal, and too few machines are online. `offline` has some members whose machines are missing.
     MachineNeeded { own: Option<OwnMachine>, offline: Vec<PublicKey> },
 }
 
 /// How a proposal was decided.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Verdict {
     Accepted,
     Rejected,
@@ -66,6 +70,10 @@ impl NewsKind {
             NewsKind::Join { .. } => "join",
             NewsKind::Request => "request",
             NewsKind::Expiring => "expiring",
+            NewsKind::Setback(own) => match own.setback() {
+                Some(setback) if setback.awaits_votes() || setback == Setback::Blocked => "delayed",
+                _ => "failed",
+            },
             NewsKind::Decided { result: Verdict::Accepted, .. } => "accepted",
             NewsKind::Decided { .. } => "failed",
             NewsKind::MachineNeeded { .. } => "machine",

@@ -53,7 +53,7 @@ fn of_member(context: &mut Context) -> Result<Option<(String, Vec<Step>)>> {
     }
     let mut steps = Vec::new();
     if !context.daemon_runs()? {
-        steps.push(step("djdns serve", "start the daemon, which is not running"));
+        steps.push(step("djdns autostart", "start the daemon, which is not running"));
     }
     let pages = lookup::all(context)?;
     let mut own = Vec::new();

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use super::{
+    change::own_proposal::setback,
     review::Review,
     sentence::{Reader, Text, Word, count, words},
 };
@@ -57,6 +58,7 @@ impl Notice {
             ("join", "request", "to join waits", "to join wait"),
             ("request", "request", "for a name waits", "for names wait"),
             ("expiring", "proposal", "is about to expire", "are about to expire"),
+            ("delayed", "proposal", "has to wait longer", "have to wait longer"),
             ("accepted", "proposal", "was accepted", "were accepted"),
             ("failed", "proposal", "was not accepted", "were not accepted"),
             ("machine", "club", "needs a machine", "need a machine"),
@@ -120,6 +122,14 @@ fn sentences(
         NewsKind::Join { name } if name.is_empty() => "A person asks to join.".into(),
         NewsKind::Join { name } => words![Word::Quoted(name.clone()), " asks to join."],
         NewsKind::Expiring => words![proposal, " is about to expire. It still needs votes."],
+        NewsKind::Setback(own) => {
+            let mut sentences: Vec<String> = setback(own).into_iter().take(3).map(cut).collect();
+            if own.can_retry() {
+                sentences
+                    .push(format!("To propose it again: `djdns retry {}`", own.change.id.short()));
+            }
+            sentences.join(" ").into()
+        }
         NewsKind::Decided { result, is_partial } => {
             let part = if *is_partial { " in part" } else { "" };
             let (verb, reason) = match result {

@@ -6,7 +6,9 @@ use std::{
 };
 
 use super::{
-    Api, petitions,
+    Api,
+    people::own_proposals::{self, height},
+    petitions,
     quorum::{Attendance, Seats},
     survey,
 };
@@ -22,7 +24,6 @@ use crate::{
     },
     id::Id,
     key::PublicKey,
-    limits::OPERATION_LIFE,
     node::Node,
 };
 
@@ -48,6 +49,7 @@ pub(super) fn await_change(node: &Node, known: Option<u64>, milliseconds: u64) -
 /// The news for these keys. Without keys, the news for all members.
 pub(super) fn of(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Failure> {
     let (node, mut clubs) = (api.node, Vec::new());
+    let setbacks = own_proposals::of(api, keys, true)?;
     for page in survey::in_order(node) {
         let id = page.page().id();
         let is_member = |key: &PublicKey| page.page().roster().power(key).is_some();
@@ -61,6 +63,9 @@ pub(super) fn of(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Fail
             continue;
         }
         let mut items = proposals(node, &page, &own);
+        items.extend(setbacks.iter().filter(|proposal| proposal.page == id).map(|proposal| {
+            NewsItem { id: proposal.change.id, kind: NewsKind::Setback(Box::new(proposal.clone())) }
+        }));
         for request in petitions::petitions(node, &page, false, node.now())? {
             let kind = request.joins_as.map_or(NewsKind::Request, |name| NewsKind::Join { name });
             items.extend(Id::from_hex(&request.id).map(|id| NewsItem { id, kind }));
@@ -124,16 +129,6 @@ fn proposals(node: &Node, page: &Governance, own: &[PublicKey]) -> Vec<NewsItem>
     news
 }
 
-fn height(outcome: Outcome) -> u64 {
-    match outcome {
-        Outcome::Sealed(height)
-        | Outcome::Superseded { height, .. }
-        | Outcome::Expired(height)
-        | Outcome::AuthorGone(height)
-        | Outcome::Impossible(height) => height,
-    }
-}
-
 fn of_open(page: &Governance, own: &[PublicKey], open: &Proposal, now: u64) -> Option<NewsKind> {
     let is_author = own.contains(&open.statement().author());
     if !is_author && !own.is_empty() {
@@ -142,13 +137,13 @@ fn of_open(page: &Governance, own: &[PublicKey], open: &Proposal, now: u64) -> O
     if open.is_taken_back() {
         return None;
     }
-    let expires = open.base_time().saturating_add(OPERATION_LIFE.as_secs());
     let result = match page.state(open) {
-        State::Open if now.saturating_add(EXPIRY_WARNING) >= expires => {
+        State::Open if now.saturating_add(EXPIRY_WARNING) >= page.expiry(open) => {
             return Some(NewsKind::Expiring);
         }
         State::Open => return (!is_author).then_some(NewsKind::Vote),
         State::Waiting => return None,
+        State::Passed if page.hindrance(open).is_some() => return None,
         State::Ratified | State::Passed => Verdict::Accepted,
         State::Defeated => Verdict::Rejected,
         State::Outvoted(_) => Verdict::Replaced,
@@ -174,10 +169,10 @@ fn of_ended(page: &Governance, own: &[PublicKey], ended: &Ended) -> Option<NewsK
     decided(result, ended.tally, is_author)
 }
 
-/// `None` for an author who has decided alone, and so knows the result.
+/// An author learns of a failure as a setback, and knows the result of a vote that needed no other member.
 fn decided(result: Verdict, tally: Option<Tally>, is_author: bool) -> Option<NewsKind> {
-    let is_alone = result == Verdict::Accepted && tally.is_some_and(|tally| tally.approvers <= 1);
-    (!is_author || !is_alone).then_some(NewsKind::Decided { result, is_partial: false })
+    let is_known = result != Verdict::Accepted || tally.is_some_and(|tally| tally.approvers <= 1);
+    (!is_author || !is_known).then_some(NewsKind::Decided { result, is_partial: false })
 }
 
 /// The news that a change waits for its seal while too few machines are online (S8).
