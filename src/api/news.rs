@@ -70,12 +70,13 @@ impl NewsKind {
             NewsKind::Join { .. } => "join",
             NewsKind::Request => "request",
             NewsKind::Expiring => "expiring",
-            NewsKind::Setback(own) => match own.setback() {
-                Some(setback) if setback.awaits_votes() || setback == Setback::Blocked => "delayed",
-                _ => "failed",
-            },
+            NewsKind::Setback(own)
+                if own.setback.awaits_votes() || own.setback == Setback::Blocked =>
+            {
+                "delayed"
+            }
             NewsKind::Decided { result: Verdict::Accepted, .. } => "accepted",
-            NewsKind::Decided { .. } => "failed",
+            NewsKind::Setback(_) | NewsKind::Decided { .. } => "failed",
             NewsKind::MachineNeeded { .. } => "machine",
         }
     }

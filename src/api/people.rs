@@ -1,13 +1,11 @@
 //! Changes of people, and what became of a participant's own proposals.
 
+pub mod calls;
+
 use serde::{Deserialize, Serialize};
 
-use super::{
-    calls::declare_calls,
-    change::{Change, EntryChange},
-};
+use super::change::{Change, EntryChange};
 use crate::{
-    control::request::{Answer, Request},
     governance::operation::{RosterChange, SetLink},
     id::Id,
     key::RawKey,
@@ -16,8 +14,8 @@ use crate::{
 /// A request about the people of pages, and their proposals.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum PeopleRequest {
-    /// The open and the recently ended proposals of these keys, on all pages.
-    OwnProposals { authors: Vec<RawKey>, only_setbacks: bool },
+    /// The proposals of these keys that have a setback, on all pages.
+    Setbacks { authors: Vec<RawKey> },
     /// The version of the roster on which a change builds (G4). With `is_independent` it waits for no vote on another change.
     RosterParent { page: Id, author: RawKey, change: RosterChange, is_independent: bool },
     /// The changes of an operation or a batch.
@@ -27,46 +25,21 @@ pub enum PeopleRequest {
 /// The response to a [`PeopleRequest`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum PeopleAnswer {
-    OwnProposals(Vec<OwnProposal>),
+    Setbacks(Vec<OwnProposal>),
     RosterParent(Id),
     Changes(Vec<ProposedChange>),
 }
 
-// Version 0.3 does not know these calls.
-declare_calls! {
-    within Request::People, Answer::People;
-    /// Replies with what became of the proposals of these keys, and why.
-    own_proposals(authors: Vec<RawKey>, only_setbacks: bool) -> Vec<OwnProposal>
-        = PeopleRequest::OwnProposals { authors, only_setbacks }, PeopleAnswer::OwnProposals(all) => all;
-    roster_parent(page: Id, author: RawKey, change: RosterChange, is_independent: bool) -> Id
-        = PeopleRequest::RosterParent { page, author, change, is_independent }, PeopleAnswer::RosterParent(parent) => parent;
-    proposed_changes(page: Id, id: Id) -> Vec<ProposedChange>
-        = PeopleRequest::Changes { page, id }, PeopleAnswer::Changes(changes) => changes;
-}
-
-/// An operation or a batch, as its author has to know it.
+/// An operation or a batch with a setback, as its author has to know it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct OwnProposal {
     /// The id of the page.
     pub page: Id,
     /// The proposal, with its id, its author and its votes.
     pub change: Change,
-    pub standing: Standing,
-    /// The other proposal that has caused a [`Setback`], if it is stored here.
+    pub setback: Setback,
+    /// The other proposal that has caused the setback, if it is stored here.
     pub cause: Option<Change>,
-    /// When a proposal that waits for votes expires, in seconds since 1970.
-    pub expires: Option<u64>,
-}
-
-/// How far a proposal is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Standing {
-    /// It waits for votes.
-    Open,
-    /// It has its votes, and is not final yet.
-    Accepted,
-    Final,
-    Setback(Setback),
 }
 
 /// Why a proposal has failed, or is further from its goal than its author expects. "The cause" is [`OwnProposal::cause`].
@@ -108,17 +81,9 @@ pub enum ProposedChange {
 }
 
 impl OwnProposal {
-    pub fn setback(&self) -> Option<Setback> {
-        match self.standing {
-            Standing::Setback(setback) => Some(setback),
-            _ => None,
-        }
-    }
-
     /// Whether it helps to propose the change again.
     pub fn can_retry(&self) -> bool {
-        self.setback()
-            .is_some_and(|setback| !setback.awaits_votes() && setback != Setback::AuthorLeft)
+        !self.setback.awaits_votes() && self.setback != Setback::AuthorLeft
     }
 }
 

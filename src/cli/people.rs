@@ -12,12 +12,10 @@ use super::{
     table::{Table, text},
 };
 use crate::{
-    api::{calls, change::Tense},
-    client::{ProposeOptions, Result, signing::Acquaintances},
+    api::change::Tense,
+    client::{ProposalState, ProposeOptions, Result, signing::Acquaintances},
     control::{
-        plain_text::list_item,
-        report::{OperationReport, ROSTER},
-        request::PageSelector,
+        plain_text::list_item, report::OperationReport, request::PageSelector,
         shell_word::typed_page,
     },
     plural::counted,
@@ -131,9 +129,13 @@ struct Person<'a> {
 
 fn list(context: &mut Context, club: &str) -> Result<()> {
     let page = context.page_attendance(club)?;
-    let mut proposals = context.call(calls::proposals(club, false, 0))?.operations;
-    proposals.retain(|proposal| proposal.owner == ROSTER);
-    let (_, mut requests) = context.call(calls::petitions(club, false))?;
+    let open = context.proposals(club, false)?.proposals.into_iter();
+    let open = open.filter(|one| {
+        one.name.is_none() && matches!(one.state, ProposalState::Open | ProposalState::Passed)
+    });
+    let proposals: Vec<OperationReport> = open.map(|one| one.report).collect();
+    let mut requests: Vec<_> =
+        context.petitions(club, false)?.petitions.into_iter().map(|one| one.report).collect();
     requests.retain(|request| request.joins_as.is_some());
     if context.json {
         let members = page.participants.iter();
@@ -184,10 +186,9 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
     }
     for request in &requests {
         let name = known.short(&request.author);
-        out += &list_item(&format!(
-            "{name} asks to join\nTo decide: `djdns admit {}`",
-            typed_page(club)
-        ));
+        let wish =
+            if request.replaces_key() { "asks to replace a lost key" } else { "asks to join" };
+        out += &list_item(&format!("{name} {wish}\nTo decide: `djdns admit {}`", typed_page(club)));
     }
     context.print_paged(&out)
 }

@@ -72,7 +72,7 @@ fn notice(own: &OwnProposal, known: &Acquaintances) -> String {
     let mut lines: Vec<String> =
         own_proposal::setback(own).iter().map(|text| text.line(reader)).collect();
     if own.can_retry() {
-        let how = if own.setback() == Some(Setback::Blocked) { "on its own" } else { "again" };
+        let how = if own.setback == Setback::Blocked { "on its own" } else { "again" };
         lines.push(format!("To propose it {how}: `djdns retry {}`", own.change.id.short()));
     }
     lines.join("\n")
@@ -109,7 +109,7 @@ impl<T> WithSetbacks<T> {
 struct SetbackJson {
     page_id: String,
     id: String,
-    reason: Option<Setback>,
+    reason: Setback,
     /// The id of the other proposal.
     cause: Option<String>,
     can_retry: bool,
@@ -120,7 +120,7 @@ impl SetbackJson {
         SetbackJson {
             page_id: own.page.to_string(),
             id: own.change.id.to_string(),
-            reason: own.setback(),
+            reason: own.setback,
             cause: own.cause.as_ref().map(|cause| cause.id.to_string()),
             can_retry: own.can_retry(),
         }

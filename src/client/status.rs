@@ -166,8 +166,8 @@ fn own_key_problems(client: &mut Client, status: &mut report::Status) -> Vec<Pro
 fn setback_problems(setbacks: Option<&[OwnProposal]>, status: &report::Status) -> Vec<Problem> {
     let kind = |own: &OwnProposal| {
         let selector = own.change.page.name.to_string();
-        match own.setback() {
-            Some(Setback::Outranked | Setback::Superseded) => {
+        match own.setback {
+            Setback::Outranked | Setback::Superseded => {
                 ProblemKind::ProposalSuperseded { selector }
             }
             _ => ProblemKind::ProposalSetBack { selector },

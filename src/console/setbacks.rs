@@ -9,7 +9,7 @@ use super::{
     ui::notice,
 };
 use crate::{
-    api::people::{self, Setback},
+    api::people::{Setback, calls},
     text::change::{key_text, own_proposal},
 };
 
@@ -19,19 +19,19 @@ pub fn notices(console: &mut Console<'_>) -> Markup {
     if keys.is_empty() {
         return html! {};
     }
-    let setbacks = console.call(people::own_proposals(viewers(keys), true)).unwrap_or_default();
+    let setbacks = console.call(calls::setbacks(viewers(keys))).unwrap_or_default();
     let voice = Voice::of(console);
     html! {
         @for own in &setbacks {
             @let author = key_text(own.change.author);
             @let signer: Vec<OwnKey> = keys.iter().filter(|key| key.key == author).cloned().collect();
-            (console.dismissible(&format!("{} {:?}", own.change.id, own.setback()), notice(if own.can_retry() { Tone::Notice } else { Tone::Dim }, "", html! {
+            (console.dismissible(&format!("{} {:?}", own.change.id, own.setback), notice(if own.can_retry() { Tone::Notice } else { Tone::Dim }, "", html! {
                 p { (voice.texts(&own_proposal::setback(own))) }
                 @if own.can_retry() {
                     form method="post" action="do" {
                         (hidden("id", &own.change.id.to_string())) (hidden("back", "inbox")) (signature(&signer))
                         button .secondary name="act" value="retry" {
-                            @if own.setback() == Some(Setback::Blocked) { "Propose it on its own" } @else { "Propose it again" }
+                            @if own.setback == Setback::Blocked { "Propose it on its own" } @else { "Propose it again" }
                         }
                     }
                 }

@@ -16,6 +16,19 @@ pub(crate) enum Hindrance {
     OpenParent(Id),
 }
 
+impl Outcome {
+    /// The height at which the operation ended.
+    pub(crate) fn height(self) -> u64 {
+        match self {
+            Outcome::Sealed(height)
+            | Outcome::Superseded { height, .. }
+            | Outcome::Expired(height)
+            | Outcome::AuthorGone(height)
+            | Outcome::Impossible(height) => height,
+        }
+    }
+}
+
 impl Proposal {
     /// The change, if it is a change of the roster.
     pub(crate) fn roster_change(&self) -> Option<&RosterChange> {
@@ -150,6 +163,12 @@ impl Governance {
             }
         }
         open
+    }
+
+    /// Whether votes on an operation are in vain, because it builds on an operation that will not take effect.
+    pub(crate) fn has_failed_parent(&self, proposal: &Proposal) -> bool {
+        self.operations.contains_key(&proposal.operation().change.parent())
+            && matches!(self.hindrance(proposal), Some(Hindrance::FailedParent(_)))
     }
 
     /// The time by the clock from which a seal ends this operation (G10, S6).

@@ -525,6 +525,7 @@ mod heights;
 mod histories;
 mod invariants;
 mod judging;
+mod lineage;
 mod orders;
 mod presence;
 mod sealing;

@@ -2,7 +2,7 @@
 
 use super::{entry, track2};
 use crate::{
-    api::people,
+    api::people::calls,
     client::{
         Client, ClientError, ProposeOptions, Result,
         pages::lookup::{self, Meant},
@@ -165,7 +165,7 @@ impl Proposer {
             let slot = draft.slots.first().copied().unwrap_or_default();
             let mut change = build(&draft)?;
             if let Change::SetRoster(set) = &mut change {
-                let call = people::roster_parent(
+                let call = calls::roster_parent(
                     draft.page,
                     key.raw(),
                     set.change.clone(),

@@ -11,7 +11,7 @@ use super::{
 use crate::{
     api::{
         change::EntryChange,
-        people::{self, OwnProposal, ProposedChange, Setback},
+        people::{OwnProposal, ProposedChange, Setback, calls},
     },
     client::{Client, ClientError, ProposeOptions, Result, keys::ring::Keyring, signing},
     control::report::OperationReport,
@@ -38,18 +38,18 @@ impl Client {
         if authors.is_empty() {
             return Ok(Vec::new());
         }
-        self.call_or_explain(people::own_proposals(authors, true), "cannot list failed proposals")
+        self.call_or_explain(calls::setbacks(authors), "cannot list failed proposals")
     }
 
     /// Makes a failed proposal again, on top of the present members or records, with the approval of its author.
     /// `key` is the argument of [`Client::setbacks`].
     pub(crate) fn retry(&mut self, failed: &OwnProposal, key: Option<&str>) -> Result<Retried> {
         let (page, options) = (failed.page.to_string(), ProposeOptions::default());
-        let changes = self.call(people::proposed_changes(failed.page, failed.change.id))?;
+        let changes = self.call(calls::proposed_changes(failed.page, failed.change.id))?;
         // A passphrase may be asked for next, and no connection should be open meanwhile.
         self.disconnect();
         let key = signing::signer(self, Some(key.unwrap_or(&key_text(failed.change.author))))?;
-        let is_independent = failed.setback() == Some(Setback::Blocked);
+        let is_independent = failed.setback == Setback::Blocked;
         let mut reason = String::new();
         if let [ProposedChange::Roster(RosterChange::Add(new))] = &changes[..]
             && let Some((_, name)) =

@@ -7,7 +7,7 @@ use std::{
 
 use super::{
     Api,
-    people::own_proposals::{self, height},
+    people::own_proposals,
     petitions,
     quorum::{Attendance, Seats},
     survey,
@@ -49,7 +49,7 @@ pub(super) fn await_change(node: &Node, known: Option<u64>, milliseconds: u64) -
 /// The news for these keys. Without keys, the news for all members.
 pub(super) fn of(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Failure> {
     let (node, mut clubs) = (api.node, Vec::new());
-    let setbacks = own_proposals::of(api, keys, true)?;
+    let setbacks = own_proposals::of(api, keys)?;
     for page in survey::in_order(node) {
         let id = page.page().id();
         let is_member = |key: &PublicKey| page.page().roster().power(key).is_some();
@@ -86,7 +86,7 @@ fn proposals(node: &Node, page: &Governance, own: &[PublicKey]) -> Vec<NewsItem>
     let mut batches: Vec<Statement> = page.batches().cloned().collect();
     let (mut ended_kinds, mut batches_read) = (Vec::new(), 0);
     for (id, ended) in page.closed() {
-        if !heights.contains(&height(ended.outcome)) {
+        if !heights.contains(&ended.outcome.height()) {
             continue;
         }
         if ended.author.is_none() {

@@ -291,13 +291,7 @@ pub fn ended(node: &Node, page: &Governance, id: &Id) -> Option<OperationReport>
     let ended = page.ended(id)?;
     let statement = read_statement(node, id)?;
     let operation = statement.as_operation()?;
-    let height = match ended.outcome {
-        Outcome::Sealed(height)
-        | Outcome::Superseded { height, .. }
-        | Outcome::Expired(height)
-        | Outcome::AuthorGone(height)
-        | Outcome::Impossible(height) => Some(height),
-    };
+    let height = Some(ended.outcome.height());
     let state = closed_word(&ended.outcome);
     let tally = ended.tally.unwrap_or(Tally::empty(page.page().roster()));
     let outline = outline(page, &statement, operation, tally);
@@ -350,6 +344,7 @@ fn rivals_of(page: &Governance, proposal: &Proposal, state: &State) -> Vec<Rival
         let state = page.state(other);
         matches!(state, State::Open | State::Ratified | State::Passed | State::Outvoted(_))
             && !other.is_taken_back()
+            && !page.has_failed_parent(other)
     };
     let rival = |other: &Proposal| Rival {
         id: other.statement().id().to_string(),

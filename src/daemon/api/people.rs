@@ -17,9 +17,9 @@ use crate::{
 pub(super) fn handle(api: Api<'_>, request: PeopleRequest) -> Result<PeopleAnswer, Failure> {
     let key = |key: RawKey| PublicKey::admit(key).map_err(Failure::refused);
     Ok(match request {
-        PeopleRequest::OwnProposals { authors, only_setbacks } => {
+        PeopleRequest::Setbacks { authors } => {
             let authors = authors.into_iter().map(key).collect::<Result<Vec<_>, _>>()?;
-            PeopleAnswer::OwnProposals(own_proposals::of(api, &authors, only_setbacks)?)
+            PeopleAnswer::Setbacks(own_proposals::of(api, &authors)?)
         }
         PeopleRequest::RosterParent { page, author, change, is_independent } => {
             let page = api.node.select(&page.to_string())?;

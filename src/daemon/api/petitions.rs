@@ -255,6 +255,7 @@ pub(super) fn awaits(page: &Governance, proposal: &Proposal, key: &PublicKey) ->
     page.state(proposal) == State::Open
         && !proposal.is_taken_back()
         && proposal.cast_of(key).is_none()
+        && !page.has_failed_parent(proposal)
 }
 
 /// The petitions in the inbox of a page: undecided only, or `all`.

@@ -7,9 +7,8 @@ use crate::{
     text::sentence::{Text, Word, words},
 };
 
-/// The sentences about a setback: first what happened, then why. Empty if the proposal has no setback.
+/// The sentences about a setback: first what happened, then why.
 pub fn setback(own: &OwnProposal) -> Vec<Text> {
-    let Some(setback) = own.setback() else { return Vec::new() };
     let cause = match &own.cause {
         Some(cause) => {
             words![Word::Possessive(key_text(cause.author)), " proposal ", describe(cause).aim()]
@@ -17,7 +16,7 @@ pub fn setback(own: &OwnProposal) -> Vec<Text> {
         None => "another proposal".into(),
     };
     let votes = own.change.votes.as_ref();
-    let (result, reason) = match setback {
+    let (result, reason) = match own.setback {
         Setback::NeedsMoreVotes => (
             "needs more votes than before",
             words!["The votes were counted again when ", cause, " became final."],
@@ -31,10 +30,9 @@ pub fn setback(own: &OwnProposal) -> Vec<Text> {
         Setback::Outranked => {
             ("will be dropped", words!["It conflicts with ", cause, ", which takes precedence."])
         }
-        Setback::Superseded => (
-            "was dropped",
-            words!["It was made side by side with ", cause, ", which became final first."],
-        ),
+        Setback::Superseded => {
+            ("was dropped", words!["It conflicts with ", cause, ", which became final first."])
+        }
         Setback::ParentFailed => {
             ("cannot take effect", words!["It builds on ", cause, ", which has failed."])
         }
@@ -57,7 +55,8 @@ pub fn setback(own: &OwnProposal) -> Vec<Text> {
         ),
     };
     let headline = words!["Your proposal ", describe(&own.change).aim(), " ", result, "."];
-    let outlook = votes.filter(|_| setback.awaits_votes()).map(Votes::outlook).unwrap_or_default();
+    let outlook =
+        votes.filter(|_| own.setback.awaits_votes()).map(Votes::outlook).unwrap_or_default();
     [headline, reason].into_iter().chain(outlook).collect()
 }
 

@@ -1,4 +1,4 @@
-//! Finds what became of a participant's proposals, and why (G10).
+//! Finds the proposals of a participant that have failed or are held up, and the reasons (G10).
 
 use std::{
     cell::OnceCell,
@@ -7,7 +7,7 @@ use std::{
 
 use super::{more_votes, reported::Reported};
 use crate::{
-    api::people::{OwnProposal, Setback, Standing},
+    api::people::{OwnProposal, Setback},
     control::{
         effect::fingerprint,
         request::Failure,
@@ -32,38 +32,26 @@ use crate::{
 #[derive(Clone, Copy)]
 struct Row {
     id: Id,
-    standing: Standing,
+    setback: Setback,
     cause: Option<Id>,
-    expires: Option<u64>,
-    /// Whether the author has nothing to do about a setback, because the change was proposed again.
+    /// Whether the author has nothing to do about it, because the change was taken back or proposed again.
     is_settled: bool,
 }
 
 impl Row {
-    fn new(id: Id, standing: Standing) -> Row {
-        Row { id, standing, cause: None, expires: None, is_settled: false }
-    }
-
-    fn setback(id: Id, setback: Setback, cause: Option<Id>) -> Row {
-        Row { cause, ..Row::new(id, Standing::Setback(setback)) }
-    }
-
-    fn is_setback(&self) -> bool {
-        matches!(self.standing, Standing::Setback(_))
+    fn new(id: Id, setback: Setback, cause: Option<Id>) -> Row {
+        Row { id, setback, cause, is_settled: false }
     }
 
     fn has_failed(&self) -> bool {
-        matches!(self.standing, Standing::Setback(setback) if !setback.awaits_votes())
+        !self.setback.awaits_votes()
     }
 }
 
-/// The proposals of these keys: for each page and key the newest setbacks, and then the newest other proposals.
-///
-/// Proposals that their author has taken back are left out, and so are failed proposals that were made again.
+/// The setbacks of these keys. For each page and key, open proposals come first, and then the newest ended proposals.
 pub(in crate::daemon::api) fn of(
     api: Api<'_>,
     authors: &[PublicKey],
-    only_setbacks: bool,
 ) -> Result<Vec<OwnProposal>, Failure> {
     let (node, mut all) = (api.node, Vec::new());
     for page in survey::in_order(node) {
@@ -82,11 +70,9 @@ pub(in crate::daemon::api) fn of(
             old_height: reported.old_height(node.now()),
             roster: OnceCell::new(),
         };
-        let rows: Vec<Row> =
-            authors.iter().flat_map(|author| history.rows(author, only_setbacks)).collect();
-        let failed =
-            rows.iter().filter(|row| row.is_setback()).filter_map(|row| page.outcome(&row.id));
-        if let Some(newest) = failed.map(height).max() {
+        let rows: Vec<Row> = authors.iter().flat_map(|author| history.rows(author)).collect();
+        let failed = rows.iter().filter_map(|row| page.outcome(&row.id));
+        if let Some(newest) = failed.map(Outcome::height).max() {
             reported.save(node, &id, newest);
         }
         let rows: Vec<Row> = rows.into_iter().filter(|row| !row.is_settled).collect();
@@ -104,27 +90,11 @@ pub(in crate::daemon::api) fn of(
         let ReviewAnswer::Reviews(changes) = review::handle(api, request)? else { continue };
         let change = |id: Id| changes.iter().find(|change| change.id == id).cloned();
         all.extend(rows.iter().filter_map(|row| {
-            let Row { standing, expires, .. } = *row;
-            Some(OwnProposal {
-                page: id,
-                change: change(row.id)?,
-                standing,
-                cause: row.cause.and_then(change),
-                expires,
-            })
+            let cause = row.cause.and_then(change);
+            Some(OwnProposal { page: id, change: change(row.id)?, setback: row.setback, cause })
         }));
     }
     Ok(all)
-}
-
-pub(in crate::daemon::api) fn height(outcome: Outcome) -> u64 {
-    match outcome {
-        Outcome::Sealed(height)
-        | Outcome::Superseded { height, .. }
-        | Outcome::Expired(height)
-        | Outcome::AuthorGone(height)
-        | Outcome::Impossible(height) => height,
-    }
 }
 
 /// The proposals of one page.
@@ -138,23 +108,19 @@ struct History<'a> {
 }
 
 impl History<'_> {
-    fn rows(&self, author: &PublicKey, only_setbacks: bool) -> Vec<Row> {
+    fn rows(&self, author: &PublicKey) -> Vec<Row> {
         let page = self.page;
         let open = page.proposals().filter(|one| one.statement().author() == *author);
         let mut rows: Vec<Row> =
             open.take(INBOX_OPERATIONS_MAX).filter_map(|one| self.of_open(one)).collect();
-        let oldest_known = page.known_seals().map(|head| head.height).min();
-        let is_recent = |outcome: Outcome| match outcome {
-            Outcome::Sealed(height) => !only_setbacks && Some(height) >= oldest_known,
-            failed => Some(height(failed)) > self.old_height,
-        };
-        let recent = || page.closed().filter(|(_, ended)| is_recent(ended.outcome));
-        let ended =
-            recent().filter(|(_, ended)| ended.author == Some(*author)).take(INBOX_OPERATIONS_MAX);
-        rows.extend(ended.filter_map(|(id, ended)| self.of_ended(*id, ended)));
-        if only_setbacks {
-            rows.retain(Row::is_setback);
-        }
+        let recent =
+            || page.closed().filter(|(_, ended)| Some(ended.outcome.height()) > self.old_height);
+        let failed = recent().filter(|(_, ended)| {
+            ended.author == Some(*author) && !matches!(ended.outcome, Outcome::Sealed(_))
+        });
+        rows.extend(
+            failed.take(INBOX_OPERATIONS_MAX).filter_map(|(id, ended)| self.of_failed(*id, ended)),
+        );
         if rows.is_empty() {
             return rows;
         }
@@ -166,10 +132,11 @@ impl History<'_> {
         batches
             .filter(|batch| batch.author() == *author)
             .for_each(|batch| group(&mut rows, &batch));
+        // A failure is easier to understand before its consequences.
+        rows.sort_by_key(|row| row.setback == Setback::ParentFailed);
         let (settled, rows): (Vec<Row>, Vec<Row>) =
             rows.into_iter().partition(|row| row.is_settled);
-        let (setbacks, others): (Vec<Row>, Vec<Row>) = rows.into_iter().partition(Row::is_setback);
-        [setbacks, others, settled]
+        [rows, settled]
             .into_iter()
             .flat_map(|rows| rows.into_iter().take(SUPERSEDED_TOLD_MAX))
             .collect()
@@ -180,20 +147,21 @@ impl History<'_> {
         open.or_else(|| read_statement(self.node, id))
     }
 
-    /// `None` if the author has taken the proposal back.
+    /// `None` if the proposal has no setback, or its author has taken it back.
     fn of_open(&self, proposal: &Proposal) -> Option<Row> {
         let (page, id, author) =
             (self.page, proposal.statement().id(), proposal.statement().author());
         let own_choice =
             proposal.cast().find(|(voter, _)| **voter == author).map(|(_, cast)| cast.choice);
         let (state, hindrance) = (page.state(proposal), page.hindrance(proposal));
-        let setback = |setback, cause| Row::setback(id, setback, cause);
+        let setback = |setback, cause| Row::new(id, setback, cause);
         Some(match (&state, hindrance) {
-            (State::Ratified, _) | (State::Passed, None) => Row::new(id, Standing::Accepted),
+            (State::Ratified | State::Faulty(Fault::ChainFull), _) | (State::Passed, None) => {
+                return None;
+            }
             _ if own_choice.is_some_and(|choice| choice != Choice::Approve) => return None,
             (State::Defeated, _) => setback(Setback::Rejected, None),
             (State::Displaced(by), _) => setback(Setback::Displaced, Some(*by)),
-            (State::Faulty(Fault::ChainFull), _) => Row::new(id, Standing::Accepted),
             (State::Faulty(_), _) => setback(Setback::Impossible, None),
             (_, Some(Hindrance::Rival(by))) => setback(Setback::Outranked, Some(by)),
             (State::Outvoted(by), _) => setback(Setback::Outranked, Some(*by)),
@@ -203,13 +171,11 @@ impl History<'_> {
             (State::Passed | State::Waiting, Some(Hindrance::OpenParent(parent))) => {
                 setback(Setback::Blocked, Some(parent))
             }
-            (State::Open | State::Waiting, _) => {
-                Row { expires: Some(page.expiry(proposal)), ..self.of_undecided(proposal) }
-            }
+            (State::Open | State::Waiting, _) => self.of_undecided(proposal)?,
         })
     }
 
-    fn of_undecided(&self, proposal: &Proposal) -> Row {
+    fn of_undecided(&self, proposal: &Proposal) -> Option<Row> {
         let id = proposal.statement().id();
         let changes = self.roster.get_or_init(|| self.node.roster_changes(self.page).collect());
         // The votes on the steps of a founding are cast without a person (G14).
@@ -220,18 +186,13 @@ impl History<'_> {
             more_votes::cause(self.node, self.page, changes, proposal)
         };
         if cause.is_some() {
-            Row::setback(id, Setback::NeedsMoreVotes, cause)
-        } else if proposal.cast().any(|(_, cast)| cast.choice == Choice::Withdraw) {
-            Row::setback(id, Setback::VoteWithdrawn, None)
-        } else {
-            Row::new(id, Standing::Open)
+            return Some(Row::new(id, Setback::NeedsMoreVotes, cause));
         }
+        let has_lost_a_vote = proposal.cast().any(|(_, cast)| cast.choice == Choice::Withdraw);
+        has_lost_a_vote.then(|| Row::new(id, Setback::VoteWithdrawn, None))
     }
 
-    fn of_ended(&self, id: Id, ended: Ended) -> Option<Row> {
-        if let Outcome::Sealed(_) = ended.outcome {
-            return Some(Row::new(id, Standing::Final));
-        }
+    fn of_failed(&self, id: Id, ended: Ended) -> Option<Row> {
         let statement = self.statement(&id)?;
         let (operation, sealed) = (statement.as_operation()?, self.page.page());
         let (track, rules, parent) =
@@ -256,7 +217,7 @@ impl History<'_> {
             Outcome::Expired(_) => (Setback::Expired, None),
             _ => (Setback::Impossible, None),
         };
-        Some(Row::setback(id, setback, cause))
+        Some(Row::new(id, setback, cause))
     }
 
     /// Marks the failed operations that were taken back or made again. Of equal operations only the first stays.
@@ -301,10 +262,10 @@ impl History<'_> {
         if let Some(open) = page.proposal(&id) {
             return page.rivals(open).any(is_on_its_way);
         }
-        let ended_at = page.outcome(&id).map(height);
+        let ended_at = page.outcome(&id).map(Outcome::height);
         let is_since = |version: &Id| {
             *version != failed.change.parent()
-                && page.outcome(version).is_none_or(|it| Some(height(it)) >= ended_at)
+                && page.outcome(version).is_none_or(|it| Some(it.height()) >= ended_at)
         };
         let read = |version: Id| {
             Some(version)
@@ -318,7 +279,7 @@ impl History<'_> {
     }
 }
 
-/// Replaces the rows of a batch's operations with one row, if they all have the same standing.
+/// Replaces the rows of a batch's operations with one row, if they all have the same setback.
 fn group(rows: &mut Vec<Row>, statement: &Statement) {
     let Some(batch) = statement.as_batch() else { return };
     let is_member = |row: &Row| batch.operations.binary_search(&row.id).is_ok();
@@ -326,7 +287,7 @@ fn group(rows: &mut Vec<Row>, statement: &Statement) {
         rows.iter().copied().enumerate().filter(|(_, row)| is_member(row)).collect();
     let Some((&at, &first)) = members.first_key_value() else { return };
     if members.len() == batch.operations.len()
-        && members.values().all(|row| row.standing == first.standing)
+        && members.values().all(|row| row.setback == first.setback)
     {
         rows[at] = Row {
             id: statement.id(),

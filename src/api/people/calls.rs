@@ -1,0 +1,19 @@
+//! The calls about changes of people and a participant's own proposals. Version 0.3 does not know them.
+
+use super::{OwnProposal, PeopleAnswer, PeopleRequest, ProposedChange};
+use crate::{
+    api::calls::declare_calls,
+    control::request::{Answer, Request},
+    governance::operation::RosterChange,
+    id::Id,
+    key::RawKey,
+};
+
+declare_calls! {
+    within Request::People, Answer::People;
+    setbacks(authors: Vec<RawKey>) -> Vec<OwnProposal> = PeopleRequest::Setbacks { authors }, PeopleAnswer::Setbacks(all) => all;
+    roster_parent(page: Id, author: RawKey, change: RosterChange, is_independent: bool) -> Id
+        = PeopleRequest::RosterParent { page, author, change, is_independent }, PeopleAnswer::RosterParent(parent) => parent;
+    proposed_changes(page: Id, id: Id) -> Vec<ProposedChange>
+        = PeopleRequest::Changes { page, id }, PeopleAnswer::Changes(changes) => changes;
+}

@@ -1,0 +1,53 @@
+"""Changes of people in the console."""
+
+import lab
+from people import Person
+
+
+class People(lab.Test):
+    """Ann, Ben and Cleo have a club."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.ann, cls.ben, cls.cleo = lab.Home("ann"), lab.Home("ben"), lab.Home("cleo")
+        cls.club = lab.Club("ourclub", cls.ann, cls.ben, cls.cleo)
+        lab.wait_for(lambda: all(seat["node"] for seat in cls.ann.json("page", "show", "ourclub")["roster"]), "three machines")
+
+    def members(self, home):
+        return sorted(member["name"] for member in home.json("people")["members"])
+
+    def vote(self, home, proposal):
+        lab.wait_for(lambda: home.execute("djdns", "vote", "ourclub", proposal, check=False).returncode == 0, f"{home.name}'s vote")
+
+    def test_a_dropped_proposal_is_made_again_with_a_button(self):
+        ben = Person(self.ben, width=390)
+        ben.go("page?id=ourclub&show=people")
+        ben.click("Remove a member")
+        ben.choose("Member", "cleo")
+        self.assertEqual(ben.faults(), [])
+        ben.click("Propose the removal")
+        ben.sees("You proposed to remove cleo from ourclub")
+        rules = self.ann.run("propose", "ourclub", "params", "soft_ttl_max=30", "-q")
+        for home in (self.ben, self.cleo):
+            self.vote(home, rules)
+        ben.go("")
+        ben.sees("Your proposal to remove cleo from ourclub was dropped.", "ann's proposal to change the cache time")
+        self.assertEqual(ben.faults(), [])
+        ben.screenshot("dropped")
+        ben.click("Propose it again")
+        ben.sees("You proposed to remove cleo from ourclub")
+        ben.no_longer_sees("was dropped")
+        [removal] = self.ben.json("people")["proposals"]
+
+        ben.go("page?id=ourclub&show=people")
+        ben.click("Leave the club")
+        ben.click("Propose to leave")
+        ben.sees("You proposed to leave ourclub")
+        [leaving] = [proposal for proposal in self.ben.json("people")["proposals"] if proposal["id"] != removal["id"]]
+        self.vote(self.ann, leaving["id"])
+        for home in (self.ann, self.cleo):
+            self.vote(home, removal["id"])
+        lab.wait_for(lambda: self.members(self.ann) == ["ann"], "both changes")
+
+
+lab.main()
