@@ -67,7 +67,10 @@ pub(super) fn of(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Fail
             NewsItem { id: proposal.change.id, kind: NewsKind::Setback(Box::new(proposal.clone())) }
         }));
         for request in petitions::petitions(node, &page, false, node.now())? {
-            let kind = request.joins_as.map_or(NewsKind::Request, |name| NewsKind::Join { name });
+            let kind = match request.joins_as.clone() {
+                Some(name) if !request.replaces_key() => NewsKind::Join { name },
+                _ => NewsKind::Request,
+            };
             items.extend(Id::from_hex(&request.id).map(|id| NewsItem { id, kind }));
         }
         let seal = page.page().head().seal;
