@@ -11,7 +11,7 @@ use super::{
 use crate::{
     client::{
         ClientError, DelegateOptions, HostOptions, KeyRef, PresenceUpdate, Result,
-        presence::person_name,
+        presence::person_name, signing,
     },
     control::request::PageSelector,
     limits::BASIS_POINTS,
@@ -85,7 +85,7 @@ pub struct Delegate {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
-    /// A participant and the share of your power in percent, with up to two decimals [default: 100]; may be repeated
+    /// A member, by name or key, and the share of your power in percent, with up to two decimals [default: 100]; may be repeated
     #[arg(long, value_name = "KEY[=PERCENT]", value_parser = share)]
     to: Vec<(String, u16)>,
     /// End of the delegation: a day, a time in UTC, or a duration such as 14d [default: until --back]
@@ -148,7 +148,14 @@ impl Delegate {
             until: until.transpose().map_err(ClientError::invalid)?,
         };
         // With --back the list is empty.
-        let to: Vec<_> = self.to.into_iter().map(|(key, share)| (key.into(), share)).collect();
+        let mut to: Vec<(KeyRef, u16)> = Vec::new();
+        for (name, share) in self.to {
+            // The user's own names for keys come before the names that members give themselves.
+            let is_known = signing::key_named(context, &name).is_ok();
+            let member =
+                if is_known { None } else { context.member_called(&self.page, &name).ok() };
+            to.push((member.map_or_else(|| name.into(), KeyRef::from), share));
+        }
         Present::of(&context.delegate(&self.page, &to, &options)?).print(context, Present::lending)
     }
 }

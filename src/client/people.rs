@@ -69,6 +69,12 @@ impl Client {
         name: &str,
         options: &ProposeOptions,
     ) -> Result<Proposal> {
+        let key = self.member_called(page, name)?;
+        self.propose(page, &Change::RemoveParticipant { key: key.into() }, options)
+    }
+
+    /// The key of the only member of a page who has this name.
+    pub(crate) fn member_called(&mut self, page: &str, name: &str) -> Result<PublicKey> {
         let report = self.page_report(page)?;
         let own =
             Keyring::open(self)?.all()?.0.into_iter().map(|own| (own.file.public(), own.name));
@@ -84,8 +90,7 @@ impl Client {
                 known.iter().filter(|(known, _)| *known == key).map(|(_, name)| name.clone());
             members.push(Member { key, names: names.collect() });
         }
-        let key = select(&members, name, &typed_page(&report.summary.name))?;
-        self.propose(page, &Change::RemoveParticipant { key: key.into() }, options)
+        select(&members, name, &typed_page(&report.summary.name))
     }
 }
 

@@ -17,6 +17,7 @@ use crate::{
     governance::ballot::Choice,
     id::Id,
     key::SecretKey,
+    text::review::standing,
 };
 
 /// The proposals and batches of a vote, with their new vote counts.
@@ -62,8 +63,10 @@ impl Client {
         if prefixes.is_empty() {
             return Err(ClientError::invalid("a vote needs the id of a proposal"));
         }
-        let targets: Vec<Id> =
-            prefixes.iter().map(|prefix| find(self, page, prefix)).collect::<Result<_>>()?;
+        let targets: Vec<Id> = prefixes
+            .iter()
+            .map(|prefix| find(self, page, prefix, prefixes.len() == 1))
+            .collect::<Result<_>>()?;
         signing::cast(self, page, key, &targets, choice, reason)?;
         let (mut tally, mut seen) = (Tally::default(), HashSet::new());
         for (prefix, _) in prefixes.iter().zip(targets).filter(|(_, id)| seen.insert(*id)) {
@@ -82,7 +85,9 @@ impl Client {
 }
 
 /// The id that the ballot names: that of an operation, or that of a batch for all its operations.
-fn find(client: &mut Client, page: &str, prefix: &str) -> Result<Id> {
+///
+/// If it `is_only` in the ballot, an operation that has ended is refused here, in plainer words than the node's.
+fn find(client: &mut Client, page: &str, prefix: &str, is_only: bool) -> Result<Id> {
     let named = match signing::named(client, page, prefix) {
         Err(ClientError::Failed(failure)) if failure.kind == FailureKind::NotFound => {
             return Err(match client.call(calls::petition(prefix)) {
@@ -92,6 +97,14 @@ fn find(client: &mut Client, page: &str, prefix: &str) -> Result<Id> {
         }
         named => named?,
     };
+    if let (None, [ended]) = (&named.batch, &named.operations[..])
+        && is_only
+        && ended.height.is_some()
+        && let Some(state) = OperationState::parse(&ended.state)
+    {
+        let (id, state) = (short(&ended.id), standing::state(state, None));
+        return Err(ClientError::refused(format!("the proposal {id} is closed: it {state}")));
+    }
     let batch = named.batch.as_ref().map(|batch| &batch.id);
     let id = batch.or(named.operations.first().map(|operation| &operation.id));
     id.and_then(|id| Id::from_hex(id))

@@ -9,7 +9,8 @@ use crate::{
         propose,
     },
     client::{Result, SignOptions},
-    control::{request::PageSelector, shell_word::typed},
+    control::request::PageSelector,
+    text::bare,
 };
 
 /// Propose to leave a page.
@@ -34,9 +35,9 @@ impl Leave {
         let proposal = context.leave(&self.page, &options)?;
         propose::show(context, &self.page, &proposal.report)?;
         context.note(format!(
-            "you remain a participant until this change is final\n\
-         If your node seals {}, keep it running until then. The page stays on this machine",
-            typed(&self.page)
+            "you remain a member until this change is final\n\
+             If this machine hosts {}, keep it on until then. The page stays on this machine",
+            bare(&self.page)
         ));
         Ok(())
     }
