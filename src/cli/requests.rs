@@ -291,10 +291,13 @@ REQUEST   STATE     EXPIRES  BY             ASKS TO
         let host = crate::key::SecretKey::from_seed(&[8; 32]).public().to_string();
         let known = Acquaintances::just(PublicKey::parse(&host).unwrap(), "home");
         let word = HostWord { host, said: "waiting".into(), at: 1_800_000_000, words: "".into() };
-        let said = host_word(&word, &known, 1_800_000_120);
+        let request = petition(1, "on its way");
+        let said = host_word(&word, &request, &known, 1_800_000_120);
         assert_eq!(said, "response of the node home: waiting (08:00 UTC, 2 minutes ago)");
         let why = HostWord { said: "not taken".into(), words: "full".into(), ..word };
-        assert!(host_word(&why, &known, 1_800_000_120).contains("home: not taken: full ("));
+        assert!(
+            host_word(&why, &request, &known, 1_800_000_120).contains("home: not taken: full (")
+        );
         let sent = PetitionReport { hosts: vec![why], ..petition(1, "on its way") };
         let shown = render(&[sent], &known, Style::plain(), false);
         assert!(shown.contains("\n    response of the node home"), "{shown}");
