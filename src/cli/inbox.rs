@@ -15,7 +15,6 @@ use super::{
     requests, retry, terminal,
 };
 use crate::{
-    api::calls,
     client::{
         self, ClientError, Result, inbox::is_empty_here, inbox::unhosted, review::Reviews,
         signing::Acquaintances, text::short,
@@ -128,7 +127,7 @@ fn unsealed(context: &mut Context, inbox: &client::Inbox, known: &Acquaintances)
     let sentences = &inbox.report.unsealed;
     if !context.details
         && !sentences.is_empty()
-        && let Some(obstacles) = context.call_optional(calls::obstacles(inbox.key.raw()))
+        && let Some(obstacles) = context.obstacles(&inbox.key)
     {
         let advice = |one| cards::with_reader(known, |reader| standing::obstacle(one, reader));
         return obstacles.iter().map(|one| advice(one).to_string()).collect();

@@ -4,9 +4,10 @@ use std::collections::HashMap;
 
 use super::Client;
 use crate::{
-    api::calls,
+    api::{calls, quorum::Obstacle},
     control::machines::{MachinesOf, PageMachines},
     id::Id,
+    key::PublicKey,
     limits::REVIEWS_MAX,
     text::review::Review,
 };
@@ -35,6 +36,11 @@ impl Client {
     /// How far the next seal of a page is. `None` if the daemon is too old for that.
     pub(crate) fn machines_of(&mut self, page: &str) -> Option<PageMachines> {
         self.call_optional(calls::machines(MachinesOf::Page(page.to_owned())))?.pages.pop()
+    }
+
+    /// Why changes do not become final on the pages for which this key has named no node. `None` if the daemon is too old.
+    pub(crate) fn obstacles(&mut self, key: &PublicKey) -> Option<Vec<Obstacle>> {
+        self.call_optional(calls::obstacles(key.raw()))
     }
 
     /// Describes proposals, batches and petitions of a page, by their ids as reports have them.

@@ -269,8 +269,9 @@ fn sentence(kind: &ProblemKind, command: &str) -> String {
             format!("the light copy of {page} may be out of date: {reason}{choose}")
         }
         LightCopyWithoutPeer { page } => format!(
-            "no connected peer has {page}, so its light copy answers only for the names that it has stored\n\
-             Other names fail until a node with the whole page is connected. See {command}"
+            "no connected peer has {}, so its light copy answers only for the names that it has stored\n\
+             Other names fail until a node with the whole page is connected. See {command}",
+            bare(page)
         ),
         ParticipantsAway { page, away, is_stuck } => {
             let away = away

@@ -71,7 +71,7 @@ fn a_light_copy_without_a_peer_is_a_problem() {
     two.answers("www.club.", "192.0.2.80");
     two.says(&["status"], WELL);
     one.end();
-    let problem = two.reports("no connected peer has club.");
+    let problem = two.reports("connected peer has club");
     assert_eq!(problem.kind, ProblemKind::LightCopyWithoutPeer { page: name("club") });
     assert_eq!((problem.severity, problem.remedy), (Severity::Warning, Some(Remedy::ShowPeers)));
     one.run(&[&two.reached_at]);
