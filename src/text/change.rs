@@ -152,9 +152,9 @@ fn of_presence(before: Option<&Presence>, after: &Presence) -> Description {
     let (had_node, lent) = before.map_or((None, &[][..]), |before| (before.node(), &before.away));
     description.clauses.extend(match (had_node, after.node()) {
         (old, new) if old == new => None,
-        (None, _) => Some(Clause::act("start", "hosting the page".into())),
-        (_, None) => Some(Clause::act("stop", "hosting the page".into())),
-        _ => Some(Clause::act("move", "the page to another machine".into())),
+        (None, _) => Some(Clause::act("start", "making changes final".into())),
+        (_, None) => Some(Clause::act("stop", "making changes final".into())),
+        _ => Some(Clause::act("move", "to another machine".into())),
     });
     if after.away.is_empty() && !lent.is_empty() {
         description.clauses.push(Clause::act("take", "the lent vote back".into()));

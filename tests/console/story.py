@@ -7,6 +7,7 @@ import os
 
 import lab
 from club import site
+from everyday import jargon
 from people import Person
 
 # The most clicks of each person. Reaching a field counts as a click, and so does dropping the folder.
@@ -23,6 +24,7 @@ def story(width, keyboard=False, checked=("ann", "ben", "cleo")):
             cls.ann, cls.ben, cls.cleo = cls.people = [Person(home, width, keyboard=keyboard) for home in homes]
 
         def check(self, person, view):
+            self.assertEqual(jargon(person), [], view)
             if person.name in checked:
                 self.assertEqual(person.faults(), [], view)
             if "SHOTS" in os.environ and not keyboard:
@@ -41,7 +43,8 @@ def story(width, keyboard=False, checked=("ann", "ben", "cleo")):
             ann.sees("This also starts djdns")
             self.check(ann, "2-found")
             ann.click("Found the club")
-            ann.sees("You founded ourclub", "Keep a copy", "strangers can see its address", "No requests yet")
+            ann.sees("You founded ourclub", "Save its recovery code", "strangers can see its address", "No requests yet")
+            self.assertTrue(ann.js("return document.querySelector('#invite [data-copy]').getBoundingClientRect().bottom < innerHeight"))
             self.check(ann, "3-invitation")
             ann.click("Copy the invitation")
             ann.sees("Copied")
@@ -89,6 +92,7 @@ def story(width, keyboard=False, checked=("ann", "ben", "cleo")):
             ann.sees("Our club", "2 files")
             ann.click("Propose the site")
             ann.sees("You proposed", "www.ourclub")
+            self.assertEqual(jargon(ann), [])
             ben.sees("Waiting for your vote", "www.ourclub")
             self.assertTrue(ben.title.startswith("(1) Home"), ben.title)
             self.check(ben, "10-home-vote")
