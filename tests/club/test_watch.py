@@ -1,8 +1,10 @@
 """`djdns watch` with a real notification server and a real ntfy server."""
 
 import json
+import os
 import re
 import shutil
+import signal
 import subprocess
 import time
 
@@ -76,8 +78,8 @@ class Watch(lab.Test):
 
     def test_a_vote_waits_and_markup_stays_text(self):
         command = """sh -c 'printf "%s\\n" "$DJDNS_TEXT" >> told'"""
-        self.box.spawn("djdns", "-q", "watch", "--no-desktop", "--url", f"{self.ntfy.http}/club", "--command", command,
-                       stdout=subprocess.DEVNULL)
+        options = ["--no-desktop", "--url", f"{self.ntfy.http}/club", "--command", command]
+        type(self).box_watcher = self.box.spawn("djdns", "-q", "watch", *options, stdout=subprocess.DEVNULL)
         told = self.box.folder / "told"
         type(self).proposal = self.ann.run("propose", "ourclub", "set", "note", "TXT", '"' + MARKUP.replace("\\", "\\\\") + '"', "-q")
         self.arrives("^A vote waits: ann", self.desktop.texts, "ben", "club", lambda: told.read_text().splitlines() if told.exists() else [])
@@ -115,8 +117,15 @@ class Watch(lab.Test):
         dan.stop()
 
     def test_a_flood_becomes_one_summary(self):
+        # On a busy machine the commands are too slow for a flood, so the watchers sleep meanwhile.
+        sleepers = {self.ben: int(*watchers(self.ben)), self.box: self.box_watcher.pid}
+        for process in sleepers.values():
+            os.kill(process, signal.SIGSTOP)
         for number in range(8):
             self.ann.run("propose", "ourclub", "set", f"host{number}", "A", "192.0.2.1", "-q")
+        for home, process in sleepers.items():
+            lab.wait_for(lambda: len(home.json("proposals", "ourclub")["operations"]) == 8, f"the proposals at {home.name}'s")
+            os.kill(process, signal.SIGCONT)
         self.arrives("^8 proposals wait for a vote", self.desktop.texts, "ben", "club")
 
     def test_a_machine_is_needed(self):

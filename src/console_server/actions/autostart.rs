@@ -5,6 +5,7 @@ use std::{env, path::PathBuf};
 use crate::{
     client::{Client, notices::settings::NoticeSettings},
     console_server::submission::{AtField, Parsed, Refusal, Submission, action},
+    control::plain_text::one_line,
 };
 
 pub fn parse(form: &mut Submission<'_>) -> Parsed {
@@ -19,7 +20,8 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
                     None => "Notices are on.",
                 };
                 let settings = NoticeSettings { url, ..client.notice_settings() };
-                client.save_notice_settings(&settings).at("url")?;
+                let saved = client.save_notice_settings(&settings);
+                saved.map_err(|error| one_line(&error.to_string())).at("url")?;
                 start_at_login(client)?;
                 Ok(result.to_owned())
             })
