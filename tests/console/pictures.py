@@ -76,7 +76,10 @@ ann = user_of(club.ann)
 for proposal in ("delete", "params", "participant"):
     club.ann.run("vote", "ourclub", club.open[proposal])
 ann.go()
-save(ann, "home", 922)
+ann.click("Dismiss this notice", near="no program listens")
+ann.click("Do not remind me")
+ann.go()
+save(ann, "home", 1010)
 
 ann.go("page?id=ourclub")
 ann.sees("Add a name")
