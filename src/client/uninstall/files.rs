@@ -6,13 +6,14 @@ use std::{
 };
 
 use crate::{
-    client::{ClientError, Result},
+    client::{ClientError, Result, session::LOCK_PAUSE},
     os::file_system,
     store::{
         atomic_file::NEW_SUFFIX,
         files::{self, Declared},
         lock::{Lock, LockError},
     },
+    system,
 };
 
 /// Hexadecimal digits in a row that make a name an id (choice: the shortest id in a file's name).
@@ -20,6 +21,8 @@ const ID_DIGITS_MIN: usize = 16;
 
 /// The lists that djdns keeps beside the keys.
 const BESIDE_KEYS: [&str; 5] = ["people", "joining", "recovery", "presences", "dismissed"];
+/// Attempts to lock the data directory (choice: 30 s; a daemon closes its connections before it releases the lock).
+const LOCK_TRIES_MAX: usize = 1000;
 /// The folder of `djdns watch` in the key directory.
 const NOTICES: &str = "notices";
 
@@ -55,7 +58,15 @@ pub(super) fn delete_keys(dir: &Path, keys: &[PathBuf]) -> Result<Vec<PathBuf>> 
 /// Deletes the files of djdns in a data directory that no process uses. Returns what remains.
 pub(super) fn delete_data(dir: &Path) -> Result<Vec<PathBuf>> {
     let lock_file = dir.join("lock");
-    let lock = Lock::take(&lock_file, "djdns uninstall").map_err(|error| match error {
+    let mut tries = 0;
+    let lock = loop {
+        match Lock::take(&lock_file, "djdns uninstall") {
+            Err(LockError::Held(_)) if tries < LOCK_TRIES_MAX => system::pause(LOCK_PAUSE),
+            taken => break taken,
+        }
+        tries += 1;
+    };
+    let lock = lock.map_err(|error| match error {
         LockError::Held(holder) => ClientError::refused(format!(
             "the data was not deleted, because it is in use\nEnd {holder}, and uninstall again"
         )),
