@@ -778,8 +778,8 @@ impl Governance {
         // A clock behind the newest seal cannot measure an interval.
         let is_early = seal.time < due && self.check_clock(clock).is_ok();
         let ends = self.ends.get_min().is_some_and(|(until, _)| *until <= seal.time);
-        let expires = self.by_base.get_min();
-        let expires = expires.is_some_and(|(base, _)| history::has_expired(*base, seal.time));
+        let expires = self.expiring(seal.time).next().is_some()
+            && !self.would_expire_recent(seal.time, clock);
         match contents.is_empty() && !ends && !expires {
             true => Err(Unready::Nothing),
             false if is_early => Err(Unready::TooEarly(due)),

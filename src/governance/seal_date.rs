@@ -23,6 +23,12 @@ impl Governance {
             && self.operations_behind(id).iter().find_map(first_vote).is_some_and(is_new)
     }
 
+    /// Whether a seal with this date would expire an operation that is recent at `clock`. A seal without contents cannot be
+    /// dated early, so it has to wait until that operation is decided or old.
+    pub(super) fn would_expire_recent(&self, date: u64, clock: u64) -> bool {
+        self.expiring(date).any(|one| self.is_recent(one, clock))
+    }
+
     /// The time of a seal with these contents, made at `clock`. `is_slow`: its signatures may take days, in which more
     /// operations are based on the newest seal.
     pub(super) fn seal_date(&self, contents: &Contents, clock: u64, is_slow: bool) -> u64 {

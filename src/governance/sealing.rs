@@ -207,7 +207,7 @@ impl Governance {
     /// closes (S6).
     fn has_something_to_seal(&self, clock: u64) -> bool {
         let ends = self.ends.get_min().is_some_and(|(until, _)| *until <= clock);
-        ends || self.expiring(clock).any(|one| !self.is_recent(one, clock))
+        ends || self.expiring(clock).next().is_some() && !self.would_expire_recent(clock, clock)
             || !self.presences.is_empty()
             || self.registers.keys().any(|register| !self.walk_to_seal(register).is_empty())
     }

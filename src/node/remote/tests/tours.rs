@@ -176,6 +176,24 @@ fn a_proposal_outlives_the_seals_of_a_quiet_page() {
     }
 }
 
+/// S6 accepts: a seal that expires an old proposal, once no recent proposal would end with it.
+/// S6 refuses: that seal while a recent proposal is open.
+#[test]
+fn an_expiry_spares_a_recent_proposal() {
+    let mut friends = Friends::new();
+    let all = [0, 1, 2, 3, 4];
+    let old = friends.homes[0].pass(&friends.id, 200, &[1])[0].id();
+    friends.meet(&all);
+    friends.wait(100 * DAY);
+    let recent = friends.homes[1].pass(&friends.id, 201, &[2])[0].id();
+    let is_open = |friends: &Friends, id| friends.homes[0].page(&friends.id).proposal(id).is_some();
+    friends.meet_over(&all, &[(0, 1), (0, 2), (0, 3), (0, 4)], 20);
+    assert!(is_open(&friends, &recent));
+    friends.wait(31 * DAY);
+    friends.meet_over(&all, &[(0, 1), (0, 2), (0, 3), (0, 4)], 20);
+    assert!(!is_open(&friends, &old) && !is_open(&friends, &recent));
+}
+
 /// S9 accepts: a follower without power as the only peer of each laptop, also if it is restarted.
 #[test]
 fn a_mailbox_carries_all_votes() {
