@@ -54,6 +54,7 @@ fn body(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
         @if !list.machines.is_empty() { ul .rows { @for one in &list.machines { (machine(one)) } } }
         p .dim { "To set up another machine, join the club there with your recovery code." }
         (adding(console, list, own))
+        (always_on(console, list, own))
         @for one in list.machines.iter().filter(|one| !(one.is_this && one.seals)) { (removing(console, list, one, own)) }
     }
 }
@@ -88,6 +89,29 @@ fn adding(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup 
         } @else {
             p { "This machine is not listed, so it cannot open the club's services." }
             (fields)
+        }
+    }
+}
+
+fn always_on(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
+    let form = console.form(&format!("host-on-{}", own.name));
+    let key = Input::new("node", "Key of the always-on machine")
+        .hint("On that machine, Network and `djdns peers` show the key.");
+    html! {
+        details .fold open[form.is_refused()] {
+            summary { "Use an always-on machine" }
+            div {
+                p {
+                    "A machine that is always on can make changes final for you. It has to follow the club, and needs no "
+                    "copy of your key. This machine keeps voting and opening services."
+                }
+                form method="post" action="do" {
+                    (hidden("page", &list.page_id.to_string())) (form.marker()) (form.input(key))
+                    (form.signature(std::slice::from_ref(own)))
+                    button name="act" value="host-on" { "Let it make changes final" }
+                }
+                (command(&["host", bare(&list.page.to_string()), "--node", "KEY"]))
+            }
         }
     }
 }

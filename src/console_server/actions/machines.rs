@@ -1,7 +1,7 @@
-//! Actions on the user's machines: adding this machine, removing a machine, and merging their settings.
+//! Actions on the user's machines: adding this machine, removing a machine, naming an always-on machine, and merging their settings.
 
 use crate::{
-    client::{AddMachineOptions, PublicKey, RemoveMachineOptions},
+    client::{AddMachineOptions, HostOptions, KeyRef, PublicKey, RemoveMachineOptions},
     console::link,
     console_server::submission::{AtField, Parsed, Submission, action},
     text::{capitalized, machines as text},
@@ -9,7 +9,7 @@ use crate::{
 
 pub fn parse(form: &mut Submission<'_>) -> Parsed {
     let (fields, short_page) = (form.fields, form.short("page"));
-    if matches!(form.get("act"), "add-machine" | "remove-machine" | "merge-machines") {
+    if matches!(form.get("act"), "add-machine" | "remove-machine" | "host-on" | "merge-machines") {
         form.back = link("page", &[("id", fields.get("page")), ("show", "people")]);
     }
     match form.get("act") {
@@ -43,6 +43,16 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
                     result += "\nTo prevent that, press “Replace my key” below";
                 }
                 Ok(sentences(&result))
+            })
+        }
+        "host-on" => {
+            let (page, node) = (form.page()?, form.required("node")?);
+            form.command.arguments(&["host", &short_page]).option("node", &node);
+            action(move |client, form| {
+                let node = Some(KeyRef::from(node));
+                let options = HostOptions { key: form.key(), node, ..HostOptions::default() };
+                let club = client.host(&page, &options)?.page.to_host();
+                Ok(format!("The always-on machine will make changes of {club} final for you."))
             })
         }
         "merge-machines" => {
