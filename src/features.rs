@@ -68,7 +68,7 @@ use crate::{
 // The commands of the features, each with its group in `djdns --help`.
 commands! {
     pub(crate) enum Command {
-        System(system::cli::System) in "Every day",
+        System(system::cli::System) in "This machine",
         Site(sites::cli::SiteCommand) in "Sites and services",
         #[command(visible_alias = "music")]
         Track(music::cli::Track) in "Music and agents",

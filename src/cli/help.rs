@@ -11,16 +11,14 @@ const FEATURES: &str = "";
 
 /// The groups in order, with their commands. The first two fill the first screen.
 const GROUPS: [(&str, &[&str]); 8] = [
-    ("Start here", &["found", "join", "admit", "status", "open", "serve"]),
-    ("Every day", &["inbox", "propose", "vote", "proposals", "resolve", FEATURES]),
+    ("Start here", &["found", "join", "invite", "admit", "open", "serve"]),
+    ("Every day", &["status", "inbox", "propose", "vote", "undo", "people"]),
     (
         "Pages and people",
         &[
-            "undo",
-            "watch",
-            "invite",
-            "people",
+            "proposals",
             "retry",
+            "watch",
             "page",
             "name",
             "key",
@@ -30,6 +28,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
             "delegate",
             "request",
             "requests",
+            "resolve",
             "explain",
             "audit",
             "attestations",
@@ -41,6 +40,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
     (
         "This machine",
         &[
+            FEATURES,
             "autostart",
             "config",
             "backup",
