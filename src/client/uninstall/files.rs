@@ -7,6 +7,7 @@ use std::{
 
 use crate::{
     client::{ClientError, Result, session::LOCK_PAUSE},
+    key::PublicKey,
     os::file_system,
     store::{
         atomic_file::NEW_SUFFIX,
@@ -34,6 +35,10 @@ fn has_id(text: &str) -> bool {
 fn is_beside_keys(dir: &Path, path: &str) -> bool {
     if let Some((NOTICES, name)) = path.split_once('/') {
         return name.starts_with("login.") || name.starts_with("sent-");
+    }
+    // A key that was set aside is still a secret. Its file is `NAME.PUBLIC_KEY.replaced`.
+    if let Some(stem) = path.strip_suffix(".replaced") {
+        return stem.rsplit_once('.').is_some_and(|(_, key)| PublicKey::parse(key).is_ok());
     }
     let is_row = |line: &str| line.contains("z6Mk") || has_id(line);
     // A list is an array of MessagePack, or text with a key or an id on each line.
@@ -138,6 +143,13 @@ fn delete(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_replaced_key_is_deleted_with_the_keys() {
+        let key = crate::key::SecretKey::from_seed(&[1; 32]).public().short_form();
+        assert!(is_beside_keys(Path::new("keys"), &format!("ann.{key}.replaced")));
+        assert!(!is_beside_keys(Path::new("keys"), "notes.txt.replaced"));
+    }
 
     #[test]
     fn only_files_of_djdns_count_as_data() {
