@@ -64,6 +64,12 @@ impl Client {
         let key = secret.public();
         let stored = Keyring::open(self)?.of(&key)?;
         copies::stop_reminding(self, key);
+        if copies::read(self).replacements.iter().any(|row| row.new == key) {
+            self.warn(
+                "this is the code of your new key, which works only after the members have accepted it\n\
+                 Keep the code of your old key until then",
+            );
+        }
         let name = stored.map(|stored| stored.name).unwrap_or_default();
         Ok(RecoveryCode { name, key, code: write(&secret) })
     }
