@@ -35,8 +35,14 @@ struct Report {
 
 impl Autostart {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let settings = self.targets.applied_to(context.notice_settings());
+        let before = context.notice_settings();
+        let settings = self.targets.applied_to(before.clone());
         if !self.off {
+            // With a mistyped club, the watcher would send nothing.
+            if let Some(club) = settings.club.as_ref().filter(|_| settings.club != before.club) {
+                context.page_report(club)?;
+                context.disconnect();
+            }
             context.save_notice_settings(&settings)?;
             beginning::start_at_login(context)?;
             if let Some(url) = &settings.url {
