@@ -37,6 +37,8 @@ pub(super) fn names(
             );
         }
     }
+    // A proposal that adds a member again must not rename that member.
+    names.retain(|key, _| PublicKey::admit(*key).is_ok_and(|key| page.presence(&key).is_none()));
     let now = node.now();
     for row in inbox::rows(node, &page.page().id(), true, now).unwrap_or_default() {
         let author = row.petition.author();
