@@ -130,9 +130,7 @@ fn web_card(console: &mut Console<'_>, name: &Name, web: &Web) -> Markup {
 fn answers(resolved: &Resolution, explanation: &Explanation) -> Markup {
     let is_found = !resolved.answers.is_empty();
     let (tone, state, meaning) = match NameStatus::parse(&explanation.status) {
-        Some(NameStatus::Sealed) => {
-            (Tone::Good, "final", "The members agreed on this answer.")
-        }
+        Some(NameStatus::Sealed) => (Tone::Good, "final", "The members agreed on this answer."),
         Some(NameStatus::Soft) => (
             Tone::Notice,
             "not final yet",

@@ -105,7 +105,9 @@ fn a_bundle_is_not_written_to_a_terminal() {
 #[test]
 fn lines_are_cut_for_a_terminal_but_not_for_a_pipe() {
     let home = with_data();
-    for arguments in [&["page", "participants", "ff.ct"][..], &["page", "history", "ff.ct", "--details"]] {
+    for arguments in
+        [&["page", "participants", "ff.ct"][..], &["page", "history", "ff.ct", "--details"]]
+    {
         let (ours, theirs) = terminal();
         let size = Winsize { ws_row: 50, ws_col: 60, ws_xpixel: 0, ws_ypixel: 0 };
         tcsetwinsize(&ours, size).expect("it has a size");

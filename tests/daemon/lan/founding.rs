@@ -91,7 +91,9 @@ fn five_friends_found_a_page_as_documented() {
                     |node: &Node| node.json(&["page", "show", "ourclub"])["height"].as_u64();
                 // Four additions and the parameters.
                 until(&step, || roster(node).len() == 5 && height(node) > Some(5));
-                until(&step, || node.types(&["proposals", "ourclub", "--details"]).contains("set the power"));
+                until(&step, || {
+                    node.types(&["proposals", "ourclub", "--details"]).contains("set the power")
+                });
                 let said = node.says(&["key", "list"]);
                 let is_host = roster(node).iter().any(|seat| seat["name"] == who);
                 assert_eq!(said.contains("`djdns host ourclub`"), !is_host, "{said}");

@@ -304,7 +304,8 @@ fn a_seal_travels_between_pairs_of_laptops() {
             line.contains(absent) && (line.contains(share) || meeting == 0 && !line.contains('%'))
         };
         let expect = format!("{share}, waiting for {absent}");
-        let statuses = pair.map(|n| nodes[n].types_until_it(&["status", "--details"], &expect, is_over));
+        let statuses =
+            pair.map(|n| nodes[n].types_until_it(&["status", "--details"], &expect, is_over));
         assert!(statuses.iter().all(|said| !said.contains("lost")), "{statuses:?}");
         if seal_line(&statuses[0]).contains(share) {
             wait_for("the stored votes", || {
