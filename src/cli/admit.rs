@@ -40,6 +40,9 @@ pub struct Admit {
     /// Admit everyone who requested to join. This replaces no lost key
     #[arg(long, conflicts_with = "names")]
     all: bool,
+    /// Approve a request to replace a member's lost key without a question. Check the new key in person first
+    #[arg(long, requires = "names", conflicts_with = "all")]
+    lost_key: bool,
     /// End the founding with the friends who are admitted so far
     #[arg(long)]
     done: bool,
@@ -61,15 +64,12 @@ struct Person {
     name: String,
     key: String,
     operation: Option<String>,
-    /// The lost key whose place the person asks to take.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    replaces: Option<String>,
 }
 
 impl Admit {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let options = AdmitOptions { key: self.author.key, done: self.done };
-        let applicants = context.applicants(&self.page)?;
+        let applicants = context.applicants_and_returning(&self.page)?;
         let asks = !self.all
             && !self.done
             && self.names.is_empty()
@@ -87,8 +87,15 @@ impl Admit {
                     ));
                     false
                 }
-                Some(_) if !context.json && terminal::is_interactive() => {
+                Some(_) if !self.lost_key && !context.json && terminal::is_interactive() => {
                     confirm(context, &applicant)?
+                }
+                Some(_) if !self.lost_key => {
+                    return Err(ClientError::refused(format!(
+                        "{} asks to replace a lost key, so nothing was approved\n{warning}\n\
+                         Then run this command again with --lost-key",
+                        describe(&applicant)
+                    )));
                 }
                 _ => {
                     context.warn(warning);
@@ -253,8 +260,7 @@ fn print_json(
 }
 
 fn person(applicant: &Applicant, operation: Option<String>) -> Person {
-    let replaces = applicant.lost_key().map(|lost| lost.to_string());
-    Person { name: applicant.name.clone(), key: applicant.key.to_string(), operation, replaces }
+    Person { name: applicant.name.clone(), key: applicant.key.to_string(), operation }
 }
 
 fn describe(applicant: &Applicant) -> String {

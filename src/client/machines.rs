@@ -6,7 +6,7 @@ use super::{
     signing,
 };
 use crate::{
-    api::machines::FIRST_MACHINE,
+    api::{calls, machines::FIRST_MACHINE},
     control::{plain_text::clean, request::Draft, shell_word::typed_page},
     governance::{
         machines::{Lane, MACHINES_MAX, Machine, MachineList, is_same_name},
@@ -117,6 +117,7 @@ impl Client {
         options: &RemoveMachineOptions,
     ) -> Result<RemovedMachine> {
         let key = participant::signer(self, page, options.key.as_deref())?;
+        let connections = self.call_optional(calls::connections()).unwrap_or_default();
         let mut removed = None;
         update_node(self, page, &key, &mut |draft, presence| {
             let club = typed_page(&draft.name);
@@ -132,6 +133,14 @@ impl Client {
                 return Err(ClientError::refused(format!(
                     "{} is this machine, so it is not lost",
                     machine.name
+                )));
+            }
+            // Two running machines must not seal for one member (S2).
+            if options.is_lost && machine.seals && connections.route(&node.to_string()).is_some() {
+                return Err(ClientError::refused(format!(
+                    "{} is still running, so this machine cannot take its place at once\n\
+                     Remove it without calling it lost. If it was stolen, also replace your key",
+                    clean(&machine.name)
                 )));
             }
             if machine.is_this && machine.seals {

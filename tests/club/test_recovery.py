@@ -72,6 +72,8 @@ class Recovery(lab.Test):
         (seat,) = self.seats("cleo")
         self.assertEqual((seat["node"], seat["contradiction"]), (self.cleo.peers()["node"], None))
         self.assertNotIn(self.code[:11], second.log.read_text())
+        lab.wait_for(lambda: second.way_to(self.cleo), "the connection to cleo's first machine")
+        self.assertIn("is still running", says(second, "join", self.line, "--old-machine-gone", check=False))
         second.stop()
 
     def test_the_sealing_moves_only_from_a_lost_machine(self):
@@ -112,6 +114,8 @@ class Recovery(lab.Test):
             lab.wait_for(lambda: "Check in person" in says(voter, "inbox"), f"the request at {voter.name}'s")
             self.assertNotIn("already has", says(voter, "inbox"))
             self.assertIn("leaves out", says(voter, "admit", "ourclub", "--all"))
+            self.assertIn("nothing was approved", says(voter, "admit", "ourclub", "dan", check=False))
+            self.assertEqual(voter.json("admit", "ourclub")["waiting"], [])
             admit = Terminal(voter, "admit", "ourclub")
             admit.answer("Replace the key of dan?", "y")
             self.assertIn("Check in person", admit.end())

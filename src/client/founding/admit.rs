@@ -99,6 +99,17 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine.
     pub fn applicants(&mut self, page: &str) -> Result<Vec<Applicant>> {
+        let mut applicants = self.applicants_and_returning(page)?;
+        applicants.retain(|applicant| applicant.lost_key.is_none());
+        Ok(applicants)
+    }
+
+    /// The [`Client::applicants`], and the people who ask to [replace a lost key](Applicant::lost_key). Admitting such a person
+    /// hands over a member's vote, so check in person first.
+    ///
+    /// # Errors
+    /// If the page is not on this machine.
+    pub fn applicants_and_returning(&mut self, page: &str) -> Result<Vec<Applicant>> {
         let additions = self.admissions(page)?.additions;
         let mut petitions = self.petitions(page, true)?.petitions;
         petitions.retain(|petition| petition.joins_as.is_some() && petition.report.source != SENT);

@@ -257,8 +257,10 @@ fn admit(form: &mut Submission<'_>) -> Parsed {
     form.command.arguments(&["admit", &abbreviated(&page), &person]);
     form.back = invitation_view(&page);
     action(move |client, form| {
-        let applicant =
-            client.applicants(&page)?.into_iter().find(|one| one.key.to_string() == person);
+        let applicant = client
+            .applicants_and_returning(&page)?
+            .into_iter()
+            .find(|one| one.key.to_string() == person);
         let applicant = applicant.ok_or_else(|| Refusal::new("this request is already decided"))?;
         let name = applicant.name.clone();
         let admitted =

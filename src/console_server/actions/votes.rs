@@ -72,7 +72,7 @@ fn take_up(client: &mut Client, page: &str, id: &str, form: &mut Submission<'_>)
     let admits = petition.joins_as.is_some()
         && !petition.report.replaces_key()
         && (options.reason.is_none() || client.founding_state(page)? != FoundingState::Ended);
-    let applicants = if admits { client.applicants(page)? } else { Vec::new() };
+    let applicants = if admits { client.applicants_and_returning(page)? } else { Vec::new() };
     let Some(applicant) = applicants.into_iter().find(|person| person.key == petition.author)
     else {
         let proposal = client.propose_petition(page, id, options)?;
