@@ -2,6 +2,11 @@
 
 use unicode_normalization::{UnicodeNormalization, char::is_combining_mark};
 
+/// The [folded](fold) form of a person's name, in which letters and digits that look alike are equal too.
+pub(crate) fn lookalike(name: &str) -> String {
+    fold(name).replace(['i', '1'], "l").replace('0', "o")
+}
+
 /// The form in which texts are compared: lower case, without accents and punctuation, with single spaces.
 ///
 /// A text without letters or digits keeps its punctuation, so that `!!!` and `+/-` stay different names.

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use crate::{control::people, folding::fold, key::PublicKey, limits::PEOPLE_TOLD_MAX};
+use crate::{control::people, folding::lookalike, key::PublicKey, limits::PEOPLE_TOLD_MAX};
 
 /// Names by key.
 #[derive(Clone, Debug, Default)]
@@ -35,10 +35,9 @@ impl People {
         let chosen =
             |stub: &str, name: &str| name.strip_suffix(&format!(" ({stub})")).map(str::to_owned);
         let mut uses: HashMap<String, usize> = HashMap::new();
-        let look = |name: &str| fold(name).replace(['i', '1'], "l").replace('0', "o");
         for (key, name) in &self.names {
             *uses
-                .entry(look(&chosen(&stub(key), name).unwrap_or_else(|| name.clone())))
+                .entry(lookalike(&chosen(&stub(key), name).unwrap_or_else(|| name.clone())))
                 .or_default() += 1;
         }
         // "ann and ben agreed" must not be the vote of one person.
@@ -49,9 +48,9 @@ impl People {
             // Letters of other scripts can look like Latin letters. "You" stands for the user in sentences.
             let is_clear = |short: &String| {
                 short.chars().all(|letter| letter < '\u{180}')
-                    && !look(short).split(' ').any(|word| word == "you")
-                    && !has_other_name(&look(short))
-                    && uses.get(&look(short)) == Some(&1)
+                    && !lookalike(short).split(' ').any(|word| word == "you")
+                    && !has_other_name(&lookalike(short))
+                    && uses.get(&lookalike(short)) == Some(&1)
             };
             if let Some(short) = chosen(&stub, name).filter(is_clear) {
                 self.stubs.entry(stub).and_modify(|known| {

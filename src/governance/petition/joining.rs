@@ -4,6 +4,7 @@
 
 use super::{Asking, Petition};
 use crate::{
+    folding::lookalike,
     governance::{
         operation::{self, NewParticipant, RosterChange},
         presence::is_name,
@@ -34,7 +35,7 @@ pub(crate) fn rejoining_owner() -> Owner {
 
 /// Whether people would take two names for the name of one person.
 pub(crate) fn is_namesake(one: &str, other: &str) -> bool {
-    one.to_lowercase() == other.to_lowercase()
+    lookalike(one) == lookalike(other)
 }
 
 impl Petition {
