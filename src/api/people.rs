@@ -20,6 +20,8 @@ pub enum PeopleRequest {
     RosterParent { page: Id, author: RawKey, change: RosterChange, is_independent: bool },
     /// The changes of an operation or a batch.
     Changes { page: Id, id: Id },
+    /// The name of the person whom an operation admits, also after the operation and the request have ended.
+    NewcomerName { page: Id, id: Id },
 }
 
 /// The response to a [`PeopleRequest`].
@@ -28,6 +30,7 @@ pub enum PeopleAnswer {
     Setbacks(Vec<OwnProposal>),
     RosterParent(Id),
     Changes(Vec<ProposedChange>),
+    NewcomerName(Option<String>),
 }
 
 /// An operation or a batch with a setback, as its author has to know it.

@@ -16,4 +16,6 @@ declare_calls! {
         = PeopleRequest::RosterParent { page, author, change, is_independent }, PeopleAnswer::RosterParent(parent) => parent;
     proposed_changes(page: Id, id: Id) -> Vec<ProposedChange>
         = PeopleRequest::Changes { page, id }, PeopleAnswer::Changes(changes) => changes;
+    newcomer_name(page: Id, id: Id) -> Option<String>
+        = PeopleRequest::NewcomerName { page, id }, PeopleAnswer::NewcomerName(name) => name;
 }

@@ -59,15 +59,15 @@ pub fn propose(client: &mut Client, proposer: Proposer, prefix: &str) -> Result<
     let asking = petition.asking();
     if let Some(joining) = petition.joining() {
         client.check_may_admit(&proposer.page, &proposer.key.public())?;
+        // The operation has only a key. The other participants read the name with this vote.
+        let said = |reason: String| Joining::vote_reason(&joining.name, &reason);
+        let proposer = Proposer { approval: proposer.approval.map(said), ..proposer };
         if let Some(lost) = petition.lost_key() {
             let keys =
                 Replacement { old: lost.raw(), new: asking.author, acceptance: joining.acceptance };
             return proposer.change_roster(client, &RosterChange::Replace(keys));
         }
         let new = NewParticipant { key: asking.author, power: 1, acceptance: joining.acceptance };
-        // The operation has only a key. The other participants read the name with this vote.
-        let said = |reason: String| Joining::vote_reason(&joining.name, &reason);
-        let proposer = Proposer { approval: proposer.approval.map(said), ..proposer };
         return proposer.change_roster(client, &RosterChange::Add(new));
     }
     if let Some(subpage) = entry::linked(&asking.sets) {

@@ -46,17 +46,17 @@ impl Client {
     pub(crate) fn retry(&mut self, failed: &OwnProposal, key: Option<&str>) -> Result<Retried> {
         let (page, options) = (failed.page.to_string(), ProposeOptions::default());
         let changes = self.call(calls::proposed_changes(failed.page, failed.change.id))?;
+        let name = match &changes[..] {
+            [ProposedChange::Roster(RosterChange::Add(_) | RosterChange::Replace(_))] => {
+                self.call(calls::newcomer_name(failed.page, failed.change.id))?
+            }
+            _ => None,
+        };
+        let reason = name.map(|name| Joining::vote_reason(&name, "")).unwrap_or_default();
         // A passphrase may be asked for next, and no connection should be open meanwhile.
         self.disconnect();
         let key = signing::signer(self, Some(key.unwrap_or(&key_text(failed.change.author))))?;
         let is_independent = failed.setback == Setback::Blocked;
-        let mut reason = String::new();
-        if let [ProposedChange::Roster(RosterChange::Add(new))] = &changes[..]
-            && let Some((_, name)) =
-                signing::names(self).iter().find(|(key, _)| *key == key_text(new.key))
-        {
-            reason = Joining::vote_reason(name, "");
-        }
         let proposer = Proposer { is_independent, ..Proposer::of(self, &page, key, Some(reason))? };
         let operation = match &changes[..] {
             [ProposedChange::Roster(change)] => proposer.change_roster(self, change)?,

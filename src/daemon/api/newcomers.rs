@@ -9,10 +9,11 @@ use crate::{
         petition::{Joining, inbox::Fate},
         statement::Statement,
     },
-    id::Id,
+    id::{Id, Kind},
     key::{PublicKey, RawKey},
     limits::PEOPLE_TOLD_MAX,
     node::{Node, log::rewrite::seal_of, petitions::inbox},
+    store::Cursor,
 };
 
 /// The newest changes of the roster in which names are looked for, and the ballots of each (choice: a newcomer has a
@@ -64,17 +65,36 @@ fn of_admitted(node: &Node, page: &Governance) -> Vec<(RawKey, String)> {
         return Vec::new();
     }
     let named = node.roster_changes(page).take(CHANGES_READ_MAX).filter_map(|sealed| {
-        let RosterChange::Add(new) = &sealed.change else { return None };
-        PublicKey::admit(new.key).ok().filter(is_nameless)?;
+        let key = match &sealed.change {
+            RosterChange::Add(new) => new.key,
+            RosterChange::Replace(keys) => keys.new,
+            _ => return None,
+        };
+        PublicKey::admit(key).ok().filter(is_nameless)?;
         let head = page.known_seals().find(|head| Some(head.height) == sealed.height)?;
         let ballots = seal_of(&node.store.find_in(&id, &head.seal).ok()??)?.contents.ballots;
         let mut ballots = ballots
             .iter()
             .take(BALLOTS_READ_MAX)
             .filter_map(|ballot| node.stored_statement(&id, ballot));
-        Some((new.key, ballots.find_map(|ballot| name_in(&ballot, &sealed.id))?))
+        Some((key, ballots.find_map(|ballot| name_in(&ballot, &sealed.id))?))
     });
     named.collect()
+}
+
+/// The name in the proposer's vote on an admission that may have ended. Reads the whole log.
+pub(super) fn name_in_log(node: &Node, page: &Id, operation: &Id) -> Option<String> {
+    let (proposer, mut name) = (node.stored_statement(page, operation)?.author(), None);
+    let read = node.store.read(page, Cursor::START, &mut |record| {
+        if name.is_none()
+            && Kind::from_tag(record.kind) == Some(Kind::Ballot)
+            && let Ok(ballot) = Statement::reopen(&record.bytes)
+            && ballot.author() == proposer
+        {
+            name = name_in(&ballot, operation);
+        }
+    });
+    read.ok().and(name)
 }
 
 fn name_in(statement: &Statement, operation: &Id) -> Option<String> {

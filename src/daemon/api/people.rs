@@ -4,7 +4,7 @@ mod more_votes;
 pub(super) mod own_proposals;
 mod reported;
 
-use super::Api;
+use super::{Api, newcomers};
 use crate::{
     api::people::{PeopleAnswer, PeopleRequest, ProposedChange},
     control::request::Failure,
@@ -27,6 +27,9 @@ pub(super) fn handle(api: Api<'_>, request: PeopleRequest) -> Result<PeopleAnswe
         }
         PeopleRequest::Changes { page, id } => {
             PeopleAnswer::Changes(changes(api.node, &api.node.select(&page.to_string())?, id)?)
+        }
+        PeopleRequest::NewcomerName { page, id } => {
+            PeopleAnswer::NewcomerName(newcomers::name_in_log(api.node, &page, &id))
         }
     })
 }
