@@ -1,5 +1,7 @@
 //! `djdns undo`: takes back the user's latest proposal, or proposes to revert it.
 
+use std::io::{self, IsTerminal};
+
 use clap::Args;
 use serde_json::json;
 
@@ -77,7 +79,8 @@ impl Undo {
                 "proposed": proposals,
             }));
         }
-        // As `djdns propose` prints them.
+        // As `djdns propose` prints them: a person at a terminal needs no id.
+        proposals.retain(|_| context.details || context.quiet || !io::stdout().is_terminal());
         proposals.iter().try_for_each(|id| output::print(&format!("{id}\n")))
     }
 }

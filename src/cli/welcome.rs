@@ -42,7 +42,7 @@ fn of_new_user(context: &mut Context) -> (String, Vec<Step>) {
             false => step("djdns serve", "try the demonstration"),
         },
     ];
-    ("You are not a participant of any page yet. To begin:".to_owned(), steps)
+    ("You are not a member of any club. To begin:".to_owned(), steps)
 }
 
 /// The steps for a user who participates in a page or has requested to join.
@@ -72,9 +72,15 @@ fn of_member(context: &mut Context) -> Result<Option<(String, Vec<Step>)>> {
         let is_own =
             |key: &str| members.iter().any(|member| member.file.public().to_string() == key);
         if report.roster.iter().any(|seat| is_own(&seat.key) && seat.node.is_none()) {
-            steps.push(step(format!("djdns host {name}"), "let this machine seal changes for you"));
+            steps.push(step(
+                format!("djdns host {name}"),
+                "let this machine make changes final for you",
+            ));
         }
-        match context.applicants(&page.page_id).map_or(0, |applicants| applicants.len()) {
+        match context
+            .applicants_and_returning(&page.page_id)
+            .map_or(0, |applicants| applicants.len())
+        {
             0 => {}
             count => steps.push(step(
                 format!("djdns admit {name}"),

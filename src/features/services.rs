@@ -117,11 +117,11 @@ impl Refusal {
 pub(crate) enum ServiceError {
     #[error("the machine that the name leads to does not share this service")]
     NotShared,
-    #[error("the service is for participants only, and this machine is no participant's node")]
+    #[error("the service is for members only, and this is not a member's machine")]
     NotAdmitted,
-    #[error("the service is for participants only, and you are another user of this machine")]
+    #[error("the service is for members only, and you are another user of this machine")]
     OtherUser,
-    #[error("the service is for participants only, and this request came through a proxy")]
+    #[error("the service is for members only, and this request came through a proxy")]
     Proxied,
     #[error("the service is shared, but no program listens on its port")]
     NotListening,

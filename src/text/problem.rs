@@ -151,10 +151,15 @@ pub(crate) fn memory_advice(others_are_large: bool) -> &'static str {
     }
 }
 
-/// A problem for a person: the command of its remedy takes a name in place of a key.
+/// A problem for a person: without keys and vote power.
 pub(crate) fn everyday(problem: &Problem) -> String {
-    match &problem.remedy {
-        Some(Remedy::RemoveParticipant { page, .. }) => {
+    match (&problem.kind, &problem.remedy) {
+        (ProblemKind::PageStale { page, is_ahead: false, .. }, _) => format!(
+            "{} may be out of date, because this machine has not heard from enough members lately\n\
+             Keep djdns running until more of their machines are on. `djdns status --details` has the reason",
+            bare(page)
+        ),
+        (_, Some(Remedy::RemoveParticipant { page, .. })) => {
             sentence(&problem.kind, &format!("`djdns people {} remove NAME`", typed_page(page)))
         }
         _ => problem.to_string(),

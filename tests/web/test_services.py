@@ -156,7 +156,7 @@ class Services(lab.Test):
     def test_a_stranger_is_refused(self):
         count = len(self.app.requests)
         self.assertPage(self.eve.curl(FILMS), 403, "no participant")
-        self.assertFails(self.eve, ["pipe", "films.ourclub"], 1, "for participants only")
+        self.assertFails(self.eve, ["pipe", "films.ourclub"], 1, "for members only")
         self.assertEqual(len(self.app.requests), count)
 
     def test_the_client_of_a_proxy_is_a_guest(self):
