@@ -2,6 +2,7 @@
 
 pub(crate) mod append;
 pub(crate) mod checkpoint;
+mod former_members;
 pub(crate) mod lookups;
 mod past;
 pub(crate) mod read_ahead;

@@ -24,7 +24,7 @@ use crate::{
         statement::Statement,
     },
     id::Id,
-    key::PublicKey,
+    key::{PublicKey, RawKey},
     page::{Page, name::Name, trie::Trie},
     sync::last_heard::LastHeard,
 };
@@ -97,6 +97,8 @@ pub(crate) struct PageState {
     pub missing_parents: Option<Vec<Id>>,
     /// The bytes of its log after the last attempt to shorten it (N13).
     pub shortened_bytes: u64,
+    /// The names of removed participants, and the version of the roster for which they were read.
+    pub former_members: Option<(Id, Vec<(RawKey, String)>)>,
     /// Nodes that voted for two seals, with the last height of that.
     pub contradicting: BTreeMap<PublicKey, u64>,
     /// Whether the page has changed since this flag was last cleared.

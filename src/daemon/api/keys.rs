@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 
 use super::{Api, newcomers};
 use crate::{
-    governance::Governance,
-    key::PublicKey,
+    governance::{Governance, petition::is_namesake},
+    key::{PublicKey, RawKey},
     limits::PEOPLE_TOLD_MAX,
     node::{Node, directory::chosen_names, petitions::inbox},
 };
@@ -35,17 +35,18 @@ pub fn with_prefix(api: Api<'_>, prefix: &str) -> Vec<String> {
     found.iter().take(FOUND_MAX).map(PublicKey::to_string).collect()
 }
 
-/// The names that participants, and people who request to join, give themselves, with their keys.
+/// The names that participants, former participants, and people who request to join, give themselves, with their keys.
 pub fn names(node: &Node) -> Vec<(String, String)> {
-    let mut names = BTreeSet::new();
+    let (mut names, mut former) = (BTreeSet::new(), Vec::new());
     for page in node.pages() {
+        former.extend(node.former_members(&page));
         let named = chosen_names(&page).into_iter();
         names.extend(
             named.filter_map(|(key, name)| Some((PublicKey::admit(key).ok()?.to_string(), name))),
         );
         names.extend(newcomers::names(node, &page));
     }
-    names.into_iter().take(PEOPLE_TOLD_MAX).collect()
+    with_former(names, former)
 }
 
 /// [`names`] for the people of one page.
@@ -53,6 +54,22 @@ pub fn names_on(node: &Node, page: &Governance) -> Vec<(String, String)> {
     let named = node.named_participants(page).into_iter();
     let named = named.map(|(key, name)| (key.to_string(), name));
     let names: BTreeSet<(String, String)> = named.chain(newcomers::names(node, page)).collect();
+    with_former(names, node.former_members(page))
+}
+
+/// Adds the former members whose keys and names are not in use. A namesake would make the name of a present member ambiguous.
+fn with_former(
+    mut names: BTreeSet<(String, String)>,
+    former: Vec<(RawKey, String)>,
+) -> Vec<(String, String)> {
+    for (key, name) in former.into_iter().take(PEOPLE_TOLD_MAX) {
+        let Ok(key) = PublicKey::admit(key).map(|key| key.to_string()) else { continue };
+        if names.len() + 1 < PEOPLE_TOLD_MAX
+            && names.iter().all(|(used, own)| *used != key && !is_namesake(own, &name))
+        {
+            names.insert((key, name));
+        }
+    }
     names.into_iter().take(PEOPLE_TOLD_MAX).collect()
 }
 
