@@ -136,7 +136,7 @@ class Damage(lab.Test):
         self.ann.start()
         self.ann.run("backup", "plain.backup")
         self.ann.stop()
-        steps = ["djdns share 9000 --at films.ourclub", "the keys of claimed names", "the keys and permissions of agents", "djdns serve"]
+        steps = ["djdns share 9000 --at films.ourclub", "the keys of claimed names", "the keys and permissions of agents", "djdns autostart"]
         said, notices = self.restores("plain.backup"), self.notices("--data-dir", "new")
         for step in steps:
             self.assertIn(step, said)
