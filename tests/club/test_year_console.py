@@ -39,6 +39,7 @@ class Console:
         with visit(home) as person:
             person.click("Add a site")
             person.drop(folder, ".drop")
+            person.sees("1 file")
             person.click("Propose the site")
             person.sees("You proposed")
 
