@@ -155,7 +155,7 @@ class Services(lab.Test):
 
     def test_a_stranger_is_refused(self):
         count = len(self.app.requests)
-        self.assertPage(self.eve.curl(FILMS), 403, "no participant")
+        self.assertPage(self.eve.curl(FILMS), 403, "for members only")
         self.assertFails(self.eve, ["pipe", "films.ourclub"], 1, "for members only")
         self.assertEqual(len(self.app.requests), count)
 
@@ -223,7 +223,7 @@ class Services(lab.Test):
         for home in (self.cat, self.ann):
             lab.wait_for(lambda: home.execute("djdns", "vote", "ourclub", proposal, check=False).returncode == 0, "a vote")
         self.assertRevoked(pipe)
-        self.assertPage(self.ben.curl(FILMS), 403, "no participant")
+        self.assertPage(self.ben.curl(FILMS), 403, "for members only")
 
     def test_unshare_ends_streams_and_proposes_the_deletion(self):
         pipes = [self.open_events(home) for home in (self.cat, self.ann)]
