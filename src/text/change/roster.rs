@@ -5,7 +5,7 @@ use super::{
     records::{exactly, warn_of_link},
 };
 use crate::{
-    api::change::{Change, PageContext, RosterEffect, RosterOutlook, Threshold, Thresholds},
+    api::change::{Change, PageContext, RosterEffect, RosterOutlook, Tense, Threshold, Thresholds},
     governance::operation::{RosterChange, SetLink},
     key::RawKey,
     page::{genesis::Parameters, name::Owner},
@@ -63,6 +63,11 @@ pub(super) fn describe(change: &Change, effect: &RosterEffect) -> Description {
             let to = format!(" to {}", number(new.power as usize));
             let rest = words![whose, " vote power", old.unwrap_or_default(), to];
             Description::of(Clause::act("change", rest))
+        }
+        // The member's name now belongs to the new key.
+        RosterChange::Replace(keys) if matches!(change.tense, Tense::Done) => {
+            let member = Word::Possessive(key_text(keys.new));
+            Description::of(Clause::act("replace", words![member, " key"]))
         }
         RosterChange::Replace(keys) => {
             let (old, new) = (Word::Possessive(key_text(keys.old)), key_stub(keys.new));
