@@ -13,10 +13,10 @@ import nodes
 
 CLUB = "ourclub"
 MINUTE, HOUR, WEEK = 60, 3600, 7 * 24 * 3600
-# A seal takes three cycles of meetings (S9), and a week more if it is a lost laptop's turn to propose (S3).
-CYCLES_MAX = 20
-# Meetings are short, to keep the story quick. These cycles have seconds for the waits of S3 and S4 that `status` does not show.
-LONG_MEETINGS = {3: 2.5, 11: 11}
+# The length of the meetings in each cycle. A seal takes three cycles (S9), and more if it is a lost laptop's turn to propose it.
+# The first meetings are brief, to keep the story quick. Later meetings outlast the two seconds for which a node listens to its
+# peer before it ends a wait (S3), and finally the ten seconds before it objects (S4).
+MEETING_SECONDS = [0.5] * 3 + [2.5] * 9 + [11] * 4
 
 
 class Laptop(lab.Home):
@@ -88,8 +88,12 @@ class Laptops:
 
     def meet_until(self, names, condition, what):
         """These laptops meet ann's in turn, three a day, until the condition holds for the page on each of them."""
-        pending = set(names)
-        for cycle in range(CYCLES_MAX):
+        pending, awaited = set(names), None
+        for cycle, seconds in enumerate(MEETING_SECONDS):
+            # If every laptop has had its chance to propose, the turn is with a lost laptop until a week has passed (S3).
+            before, awaited = awaited, " ".join(self.status("ann")["unsealed"])
+            if cycle > 3 and awaited == before and "takes over after" in awaited:
+                self.pass_weeks(1)
             for name in names:
                 self.switch_on("ann")
                 self.pass_time(8 * HOUR)
@@ -97,8 +101,8 @@ class Laptops:
                 # A proposer first listens to its peer for two seconds (S3).
                 nodes.poll(lambda: "turn" not in " ".join(self.status(name)["unsealed"]), 5, pause=0.25)
                 # No command shows when the signatures for a seal have been passed on.
-                if nodes.poll(lambda: condition(self.page(name)), LONG_MEETINGS.get(cycle, 0.5), pause=0.25):
+                if nodes.poll(lambda: condition(self.page(name)), seconds, pause=0.25):
                     pending.discard(name)
                 if not pending:
                     return
-        raise AssertionError(f"waited {CYCLES_MAX} cycles of meetings for {what}:\n{self['ann'].run('status', check=False)}")
+        raise AssertionError(f"waited {len(MEETING_SECONDS)} cycles of meetings for {what}:\n{self['ann'].run('status', '--details', check=False)}")

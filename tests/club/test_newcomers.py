@@ -44,9 +44,7 @@ class Newcomers(lab.Test):
             lab.wait_for(lambda: not home.json("proposals", "ourclub")["operations"], "the seal")
             self.assertEqual(self.asking(home), set())
         self.assertIn("Your proposal to admit oscar to ourclub was rejected", self.ann.run("status"))
-        # The new proposal brings the name to voters who no longer have the request.
-        self.assertIn("oscar asked to join", self.ann.execute("djdns", "retry", admission).stderr)
-        self.ann.run("undo", "--yes")
+        type(self).rejected = admission
 
     def test_a_voter_without_the_request_sees_the_name(self):
         self.ben.daemon.terminate()
@@ -71,6 +69,9 @@ class Newcomers(lab.Test):
         status = self.ann.run("status")
         self.assertIn("choir is being founded", status)
         self.assertNotIn("--done", status)
+
+    def test_a_repeated_admission_has_the_name(self):
+        self.assertIn("oscar asked to join", self.ann.execute("djdns", "retry", self.rejected).stderr)
 
 
 lab.main()
