@@ -51,6 +51,18 @@ const ELSEWHERE: &[&str] = &[
     // These need a user with one key, and friends: `lan::founding` runs them.
     "djdns found",
     "djdns admit",
+    // These need a club: tests/club and tests/cli run them.
+    "djdns invite",
+    "djdns people",
+    "djdns retry",
+    "djdns undo",
+    "djdns machines",
+    "djdns key code",
+    "djdns key replace",
+    "www.ourclub",
+    // These keep running, and may post to a server.
+    "djdns watch",
+    "djdns autostart",
     // These need agents.
     "cad.model",
     "modeller",
