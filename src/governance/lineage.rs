@@ -54,7 +54,7 @@ impl Governance {
         ids.filter_map(|id| self.operations.get(id))
     }
 
-    /// The operations that are expected to take effect one after the other: those that have their votes, and the open
+    /// The operations that are expected to take effect in order: the operations that have their votes, and the open
     /// operations that `is_expected` selects.
     fn expected(
         &self,

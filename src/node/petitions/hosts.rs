@@ -7,7 +7,7 @@ use crate::{governance::Governance, key::PublicKey, node::Node};
 /// The further machines that count as hosts (choice: far more than a club has. Checking a key takes time).
 const FURTHER_HOSTS_MAX: usize = 64;
 
-/// Hosts of a page, those with the most power first. The further machines of participants come last.
+/// Hosts of a page, in descending order of power. The further machines of participants come last.
 pub fn hosts(page: &Governance) -> Vec<PublicKey> {
     let mut power: BTreeMap<PublicKey, u64> = BTreeMap::new();
     for (participant, node) in page.hosted() {
