@@ -4,6 +4,7 @@
 
 pub mod calls;
 pub mod change;
+pub mod error;
 pub mod machines;
 pub mod news;
 pub mod people;

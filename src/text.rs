@@ -1,6 +1,7 @@
 //! Turns the data of [`crate::api`] into sentences, for the command line, the console and MCP alike.
 
 pub mod change;
+pub mod error;
 pub mod machines;
 pub mod news;
 pub mod people;
