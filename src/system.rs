@@ -11,7 +11,10 @@ use std::{
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
-use crate::os::{clock, process, signals};
+use crate::{
+    os::{clock, process, signals},
+    time::{Tick, Timestamp},
+};
 
 pub(crate) mod path_error;
 
@@ -28,6 +31,16 @@ pub fn milliseconds() -> u64 {
 /// Milliseconds on a monotonic clock, since its first use.
 pub fn ticks() -> u64 {
     since_first_use().as_millis() as u64
+}
+
+/// The present on the monotonic clock.
+pub(crate) fn tick() -> Tick {
+    Tick(ticks())
+}
+
+/// The present on the wall clock.
+pub(crate) fn timestamp() -> Timestamp {
+    Timestamp(now())
 }
 
 /// The time until [`ticks`] is a multiple of `interval`. Periodic tasks that pause so long wake the process together.

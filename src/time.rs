@@ -1,5 +1,12 @@
-//! Reads and writes times for people: UTC, days and spans. Callers pass the current time.
+//! The types of time, and functions that read and write times for people. Callers pass the current time.
+//!
+//! A point in time is a `Tick` or a `Timestamp`, and a span is a `Duration`. Released items and the signed statements of
+//! `governance` keep plain numbers, whose unit their documentation names.
 
+mod tick;
+mod timestamp;
+
+pub(crate) use self::{tick::Tick, timestamp::Timestamp};
 use crate::plural::counted;
 
 /// A time in UTC as in RFC 3339, without fractions of a second.

@@ -1,0 +1,66 @@
+//! Points on the monotonic clock.
+
+use std::{
+    ops::{Add, AddAssign, Sub},
+    time::Duration,
+};
+
+/// A point on the monotonic clock, in milliseconds. It is for timeouts and rates, and means nothing after a restart.
+///
+/// Unlike an `Instant`, any value can be made, so tests and simulations choose the time. Arithmetic saturates.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Tick(pub u64);
+
+impl Tick {
+    /// The start of the clock. A deadline with this value is due.
+    pub const START: Tick = Tick(0);
+    /// A deadline that never comes.
+    pub const NEVER: Tick = Tick(u64::MAX);
+
+    /// The time that has passed since `earlier`. Zero if `earlier` is later.
+    pub fn since(self, earlier: Tick) -> Duration {
+        Duration::from_millis(self.0.saturating_sub(earlier.0))
+    }
+}
+
+fn millis(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}
+
+impl Add<Duration> for Tick {
+    type Output = Tick;
+
+    fn add(self, duration: Duration) -> Tick {
+        Tick(self.0.saturating_add(millis(duration)))
+    }
+}
+
+impl AddAssign<Duration> for Tick {
+    fn add_assign(&mut self, duration: Duration) {
+        *self = *self + duration;
+    }
+}
+
+impl Sub<Duration> for Tick {
+    type Output = Tick;
+
+    fn sub(self, duration: Duration) -> Tick {
+        Tick(self.0.saturating_sub(millis(duration)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn arithmetic_saturates() {
+        let second = Duration::from_secs(1);
+        assert_eq!(Tick(500) + second, Tick(1500));
+        assert_eq!(Tick::NEVER + second, Tick::NEVER);
+        assert_eq!(Tick(1) + Duration::MAX, Tick::NEVER);
+        assert_eq!(Tick(500) - second, Tick::START);
+        assert_eq!(Tick(1500).since(Tick(500)), second);
+        assert_eq!(Tick(500).since(Tick(1500)), Duration::ZERO);
+    }
+}

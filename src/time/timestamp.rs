@@ -1,0 +1,50 @@
+//! Points on the wall clock.
+
+use std::{
+    ops::{Add, Sub},
+    time::Duration,
+};
+
+use serde::{Deserialize, Serialize};
+
+/// A date and time, in seconds since 1970 (UTC). It is stored and sent as that number. Arithmetic saturates.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
+#[serde(transparent)]
+pub struct Timestamp(pub u64);
+
+impl Timestamp {
+    /// The time that has passed since `earlier`. Zero if `earlier` is later, as after the clock was set back.
+    pub fn since(self, earlier: Timestamp) -> Duration {
+        Duration::from_secs(self.0.saturating_sub(earlier.0))
+    }
+}
+
+impl Add<Duration> for Timestamp {
+    type Output = Timestamp;
+
+    fn add(self, duration: Duration) -> Timestamp {
+        Timestamp(self.0.saturating_add(duration.as_secs()))
+    }
+}
+
+impl Sub<Duration> for Timestamp {
+    type Output = Timestamp;
+
+    fn sub(self, duration: Duration) -> Timestamp {
+        Timestamp(self.0.saturating_sub(duration.as_secs()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_timestamp_has_the_bytes_of_its_number() {
+        let seconds = 1_700_000_000_u64;
+        assert_eq!(rmp_serde::to_vec(&Timestamp(seconds)).ok(), rmp_serde::to_vec(&seconds).ok());
+        assert_eq!(serde_json::to_string(&Timestamp(seconds)).unwrap(), "1700000000");
+    }
+}
