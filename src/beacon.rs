@@ -15,12 +15,12 @@ use crate::{
     id::{Id, Kind},
     key::{KeyRefusal, PublicKey, RawKey, SecretKey, Signature, WrongSignature},
     limits::*,
-    octets,
     page::{
         codec::{self, CodecRefusal},
         entry::Rdata,
     },
     time,
+    util::octets,
 };
 
 mod code;

@@ -35,7 +35,6 @@ use crate::{
         CHECKPOINT_INTERVAL, DNS_CERTIFICATE_EARLY_CHECKS, DNS_CERTIFICATE_EARLY_PAUSE,
         DNS_CERTIFICATE_LOOK, SEAL_LOOK_INTERVAL,
     },
-    mutex::lock,
     network::{NetworkError, relay::RelayLimits},
     node::{Node, retention},
     os::{
@@ -43,11 +42,11 @@ use crate::{
         signals::{Hangup, Request, Signals},
     },
     peers::{self, Peers, handle::PeersHandle},
-    plural::joined,
     runtime::{SharedRuntime, Spawner, spawn_blocking},
     sync::Book,
     system,
     time::date,
+    util::{mutex::lock, plural::joined},
 };
 
 pub mod api;

@@ -8,7 +8,7 @@ use std::{cmp::Ordering, fmt, ops::RangeInclusive};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use sha2::{Digest, Sha256, block_api::compress256};
 
-use crate::octets;
+use crate::util::octets;
 
 /// The kind of a statement. The tag is sent, the word goes into hashes and signatures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

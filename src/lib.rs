@@ -25,10 +25,9 @@
 //! layer 2  network, discovery                 drivers: execute what the pure machines decide
 //! layer 1  store, os, runtime                 disk; the operating system; tasks off the DNS path
 //! layer 0  limits, time, id, key, text_file,  pure: no clock, no randomness, no runtime, no files,
-//!          chunks, octets, forwarding, page,  no sockets
+//!          util, forwarding, page,            no sockets
 //!          governance, beacon, sync, content,
-//!          pasted, mutex, plural,
-//!          rate_limiter, folding, features
+//!          features
 //! ```
 //!
 //! Music, sites, services, the web gateway, agents, updates and the set-up of the system each have a folder in `src/features`. A
@@ -132,7 +131,6 @@
 pub(crate) mod api;
 #[doc(hidden)]
 pub mod beacon;
-pub(crate) mod chunks;
 #[doc(hidden)]
 pub mod cli;
 pub mod client;
@@ -154,7 +152,6 @@ pub mod discovery;
 #[doc(hidden)]
 pub mod dns;
 pub(crate) mod features;
-mod folding;
 pub(crate) mod forwarding;
 #[cfg(any(test, feature = "fuzzing"))]
 #[doc(hidden)]
@@ -170,19 +167,14 @@ pub mod key;
 #[doc(hidden)]
 pub mod limits;
 pub(crate) mod mcp;
-mod mutex;
 #[doc(hidden)]
 pub mod network;
 #[doc(hidden)]
 pub mod node;
-mod octets;
 pub(crate) mod os;
 #[doc(hidden)]
 pub mod page;
-mod pasted;
 pub(crate) mod peers;
-mod plural;
-mod rate_limiter;
 pub(crate) mod runtime;
 #[doc(hidden)]
 pub mod simulation;
@@ -197,6 +189,7 @@ pub(crate) mod text;
 pub mod text_file;
 #[doc(hidden)]
 pub mod time;
+mod util;
 #[doc(hidden)]
 pub use compat::paths::root::*;
 

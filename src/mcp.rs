@@ -26,7 +26,7 @@ pub(crate) use tools::Toolbox;
 use crate::{
     client::json,
     limits::{MCP_CALLS_MAX, MCP_LINE_BYTES_MAX},
-    mutex::lock,
+    util::mutex::lock,
 };
 
 /// Serves requests until the input ends, and then finishes the calls that are running.

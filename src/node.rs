@@ -38,10 +38,10 @@ use crate::{
     id::Id,
     key::{KnownKeys, PublicKey, SecretKey},
     limits::PAGES_MEMORY_MAX,
-    mutex::lock,
     page::name::Owner,
     store::{Notice, Record, Store, StoreError, files},
     system,
+    util::mutex::lock,
 };
 
 pub(crate) mod add_page;

@@ -24,12 +24,12 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::*,
-    mutex::lock,
     network::{self, Bounds, Network, NetworkError, upnp::Routers},
     node::{Node, retention::policy},
     runtime::Spawner,
     sync::{Book, Event, Handed, Input, Moment, SyncEngine, Want},
     system,
+    util::mutex::lock,
 };
 
 pub(crate) mod ability;

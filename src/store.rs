@@ -63,7 +63,7 @@ use report::failed;
 pub use report::{FaultKind, LogFault, Notice, StoreError};
 pub use state_files::StateFile;
 
-use crate::{id::Id, mutex::lock};
+use crate::{id::Id, util::mutex::lock};
 
 /// A stored record: opaque bytes with a kind and an optional id.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -7,7 +7,7 @@ mod tick;
 mod timestamp;
 
 pub(crate) use self::{tick::Tick, timestamp::Timestamp};
-use crate::plural::counted;
+use crate::util::plural::counted;
 
 /// A time in UTC as in RFC 3339, without fractions of a second.
 pub fn date(seconds: u64) -> String {

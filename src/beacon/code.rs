@@ -9,7 +9,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::{BEACON_PHASES, PRESENCE_BEACON_BYTES_MAX},
-    pasted,
+    util::pasted,
 };
 
 /// The short form: `DMCT:0.5428:31415:a3f2c8b9`. It finds a node, and authenticates none.

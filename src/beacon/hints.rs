@@ -16,7 +16,7 @@ use super::is_reachable;
 use crate::{
     id::Id,
     limits::{INTRODUCERS_WANTED, INVITATION_BYTES_MAX, INVITATION_DHT_NODES},
-    octets, pasted,
+    util::{octets, pasted},
 };
 
 const HEAD: &str = "VIA:";

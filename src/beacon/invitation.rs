@@ -14,7 +14,7 @@ use crate::{
     id::Id,
     limits::INVITATION_BYTES_MAX,
     page::name::{Name, NameRefusal},
-    pasted,
+    util::pasted,
 };
 
 /// An invitation to a page.

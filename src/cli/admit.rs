@@ -15,8 +15,8 @@ use crate::{
         text::short,
     },
     control::{request::PageSelector, shell_word::typed_page},
-    plural::counted,
     text::change::second_member,
+    util::plural::counted,
 };
 
 /// Confirm people who requested to join a page.

@@ -14,8 +14,8 @@ use crate::{
         report::{CandidateReport, Contradiction, FieldReport, VoiceReport},
         request::PageSelector,
     },
-    plural::{joined, padded_percent},
     time::date,
+    util::plural::{joined, padded_percent},
 };
 
 /// Show whether other nodes confirm that a page is up to date.

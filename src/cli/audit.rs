@@ -16,8 +16,8 @@ use crate::{
         AuditFormat, ClientError, Result, pages::audit::limit, signing::Acquaintances, text::short,
     },
     control::{history::AuditRow, request::PageSelector},
-    plural::agree,
     system, time,
+    util::plural::agree,
 };
 
 /// Export the history of a page, with hashes that reveal changed rows.

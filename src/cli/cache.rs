@@ -4,7 +4,7 @@ use clap::{Args, Subcommand};
 use serde::Serialize;
 
 use super::{context::Context, output};
-use crate::{client::Result, plural::counted};
+use crate::{client::Result, util::plural::counted};
 
 /// Empty the cache of names outside the pages.
 #[derive(Args)]

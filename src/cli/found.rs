@@ -20,9 +20,9 @@ use crate::{
         AdmitOptions, ClientError, FoundOptions, FoundingState, Name, Result, presence::person_name,
     },
     control::shell_word::typed_page,
-    plural::counted,
     system,
     text::bare,
+    util::plural::counted,
 };
 
 /// Found a page for you and your friends.

@@ -16,8 +16,8 @@ use crate::{
         connections::{Connections, WithConnections},
         peers::{Liar, Peer, Peers as Report, SharedPage, no_peers},
     },
-    plural::agree,
     time::{lasted, since},
+    util::plural::agree,
 };
 
 /// Show the peers of this node.

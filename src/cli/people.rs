@@ -18,9 +18,9 @@ use crate::{
         plain_text::list_item, report::OperationReport, request::PageSelector,
         shell_word::typed_page,
     },
-    plural::counted,
     system,
     text::{bare, sentence::Reader},
+    util::plural::counted,
 };
 
 /// Print an invitation to your club.

@@ -15,10 +15,10 @@ use crate::{
     },
     control::request::PageSelector,
     limits::BASIS_POINTS,
-    plural::whole_or_padded_percent,
     system,
     text::bare,
     time,
+    util::plural::whole_or_padded_percent,
 };
 
 /// Choose the node that signs final changes of a page for you.

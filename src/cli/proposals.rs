@@ -20,10 +20,10 @@ use crate::{
         states::{OperationState, state_text},
     },
     page::change::ChangeKind,
-    plural::{counted, whole_or_padded_percent},
     system,
     text::{bare, change::diff::Line, review::Review},
     time::{date, left as time_left},
+    util::plural::{counted, whole_or_padded_percent},
 };
 
 pub mod cards;

@@ -16,7 +16,7 @@ use crate::{
     },
     dns::Source,
     page::{name::Name, record::RecordType},
-    plural::padded_percent,
+    util::plural::padded_percent,
 };
 
 /// Resolve a name as the daemon does.

@@ -9,15 +9,15 @@ use super::{
     output::{self, Paint, Style},
     table::{Table, number, text},
 };
-pub(super) use crate::plural::size;
+pub(super) use crate::util::plural::size;
 use crate::{
     client::Result,
     control::running::{
         ContentStats, Forwarded, MirrorStats, PeerStats, Queries, Stats as Report, Times,
         UpstreamReport,
     },
-    plural::counted,
     time::since,
+    util::plural::counted,
 };
 
 /// Show counters of the running daemon: queries, cache, upstream resolvers, peers.

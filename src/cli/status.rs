@@ -28,7 +28,6 @@ use crate::{
     },
     features::{client::HttpsReport, introduction_url},
     page::outside_use::OutsideUse,
-    plural::{agree, counted},
     system,
     text::{
         bare,
@@ -36,6 +35,7 @@ use crate::{
         review::standing,
     },
     time::{date, lasted},
+    util::plural::{agree, counted},
 };
 
 /// Show your pages, who is online, and what needs attention.

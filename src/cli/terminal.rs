@@ -12,7 +12,7 @@ use super::{
 use crate::{
     client::{ClientError, Passphrase, Result, Ui},
     limits::PROMPT_BYTES_MAX,
-    mutex::lock,
+    util::mutex::lock,
 };
 
 /// The user at the terminal. With `quiet`, only prompts are shown.

@@ -4,8 +4,8 @@ use super::{context::Context, output};
 use crate::{
     client::{Result, keys::ring::Keyring, pages::lookup, participant},
     control::shell_word::typed_page,
-    plural::counted,
     text::news::Notice,
+    util::plural::counted,
 };
 
 /// A command, and what it is for.

@@ -27,7 +27,6 @@ use crate::{
     id::Id,
     node,
     os::platform::Platform,
-    plural::counted,
     store::{
         backup::{
             Part, SavedFile,
@@ -37,6 +36,7 @@ use crate::{
         files::{Class, Declared, Format, LostFile},
     },
     system,
+    util::plural::counted,
 };
 
 /// Options for [`Client::backup`].

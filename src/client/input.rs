@@ -10,7 +10,7 @@ use std::{
 };
 
 use super::{ClientError, Result};
-use crate::{os::platform::Platform, plural::exact_size, system::path_error};
+use crate::{os::platform::Platform, system::path_error, util::plural::exact_size};
 
 /// The size limit for one kind of input.
 #[derive(Clone, Copy)]

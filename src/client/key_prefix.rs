@@ -11,7 +11,7 @@ use crate::{
     api::calls,
     demo,
     key::{PublicKey, STUB_CHARS},
-    plural::joined,
+    util::plural::joined,
 };
 
 /// Keys that an ambiguous prefix lists in its refusal (choice: a line).

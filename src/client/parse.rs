@@ -6,7 +6,8 @@ use crate::{
     control::request::PageSelector,
     limits::{BASIS_POINTS, TOTAL_POWER_MAX},
     page::name::{Name, NameRefusal, to_ascii},
-    pasted, time,
+    time,
+    util::pasted,
 };
 
 /// The fewest digits that may stand for a whole id.

@@ -16,7 +16,7 @@ use crate::{
     control::{connections::Connections, peers as report},
     id::Id,
     key::PublicKey,
-    pasted,
+    util::pasted,
 };
 
 /// This node and the nodes that it is connected to.

@@ -30,11 +30,11 @@ use crate::{
     key::{PublicKey, RawKey, SecretKey},
     limits::PERSON_NAME_CHARS_MAX,
     page::name::Name,
-    plural::agree,
     system,
     text::bare,
     text::shortened,
     time,
+    util::plural::agree,
 };
 
 /// Options of [`Client::host`].

@@ -39,13 +39,13 @@ use crate::{
     node,
     os::{file_names, permissions, platform::Platform, privileges},
     page::name::Name,
-    plural::counted,
     store::{
         self, StoreError,
         backup::{Part, RestoreError, Restoring, SavedFile, hand_over},
         content::{ContentError, ContentStore},
     },
     system,
+    util::plural::counted,
 };
 
 /// Options for [`Client::restore`].

@@ -25,11 +25,11 @@ use crate::{
     },
     daemon,
     limits::{BEACON_RECORD_LETTERS, CONTROL_SILENCE, PEERS_PORT},
-    mutex::lock,
     node::{self, Node},
     os::platform::Platform,
     store::StoreError,
     system::{self, path_error},
+    util::mutex::lock,
 };
 
 /// A handle to the node of one data directory, and to the user's identity keys.

@@ -28,9 +28,8 @@ use crate::{
     key::{KeyRefusal, PublicKey, SecretKey},
     limits::{BALLOT_ROWS_MAX, BATCH_ROWS_MAX, BATCH_SLOTS, OPEN_OPERATIONS_MAX},
     page::{entry::Rdata, name::Owner},
-    pasted,
-    plural::whole_or_padded_percent,
     text,
+    util::{pasted, plural::whole_or_padded_percent},
 };
 
 /// Attempts to sign statements again after another command took their slot or sequence number (choice).

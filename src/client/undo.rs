@@ -13,8 +13,8 @@ use crate::{
     control::review::Votes,
     id::Id,
     key::PublicKey,
-    plural::counted,
     text::{sentence::Reader, undo::NO_PROPOSAL},
+    util::plural::counted,
 };
 
 /// The reasons that the other members read.

@@ -18,8 +18,7 @@ use crate::{
     beacon::{Code, CodeRefusal},
     limits::PEERS_PORT,
     page::name::{self, Name},
-    pasted,
-    plural::joined,
+    util::{pasted, plural::joined},
 };
 
 /// The section `[peers]`.

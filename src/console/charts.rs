@@ -17,8 +17,8 @@ use crate::{
         request::Failure,
         running::{Stats, UpstreamReport},
     },
-    plural::size,
     time::lasted,
+    util::plural::size,
 };
 
 const HOUR: u64 = 3600;

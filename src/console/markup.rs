@@ -5,8 +5,8 @@ use maud::{Markup, PreEscaped, Render, html};
 pub use crate::control::plain_text::clean;
 use crate::{
     control::shell_word::typed,
-    plural::agree,
     time::{date, lasted},
+    util::plural::agree,
 };
 
 /// Text of other people: in its own direction, without characters that steer others.

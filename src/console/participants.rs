@@ -16,7 +16,7 @@ use crate::{
         machines::MachinesOf,
         report::{PageReport, Participant},
     },
-    plural::percent,
+    util::plural::percent,
 };
 
 pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {

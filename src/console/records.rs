@@ -7,8 +7,8 @@ use crate::{
         rdata::{Album, SiteRecord},
         record::RecordType,
     },
-    plural::{counted, size},
     text::change::diff::data_text,
+    util::plural::{counted, size},
 };
 
 /// The longest string in a TXT record (RFC 1035 section 3.3).

@@ -13,8 +13,8 @@ use std::{
 use super::submission::{AtField, Parsed, Refusal, Submission, action};
 use crate::{
     client::{Client, Id},
-    mutex::lock,
     os::{file_system, permissions},
+    util::mutex::lock,
 };
 
 const FILE_NAME: &str = "dismissed";

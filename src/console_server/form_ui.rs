@@ -6,7 +6,7 @@ use super::uploads::Upload;
 use crate::{
     client::{ClientError, NoteKind, Passphrase, Result, Ui},
     console::Notes,
-    mutex::lock,
+    util::mutex::lock,
 };
 
 /// Supplies the form's passphrase and collects notes. It confirms nothing: consent is a checkbox of the form.

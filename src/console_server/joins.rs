@@ -15,8 +15,8 @@ use crate::{
         founding::{newcomer::POLL_INTERVAL, reminders::Reminder},
     },
     console::PendingJoin,
-    mutex::lock,
     system,
+    util::mutex::lock,
 };
 
 /// The requests that are in progress. Clones share their state.

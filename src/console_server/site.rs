@@ -32,8 +32,8 @@ use crate::{
     features,
     http::{Site, host_of, plain, refusal},
     limits::HTTP_BODY_BYTES_MAX,
-    mutex::lock,
     system,
+    util::mutex::lock,
 };
 
 /// The console of one user.

@@ -28,9 +28,9 @@ use crate::{
     console::Fields,
     console_server::limits::{UPLOAD_IDLE, UPLOADS_MAX},
     http::plain,
-    mutex::lock,
     system,
     time::millis,
+    util::mutex::lock,
 };
 
 /// The uploads of one console.

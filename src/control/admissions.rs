@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{report::PageReport, shell_word::typed_page};
-use crate::{governance::founding, id::Id, key::RawKey, plural::counted, text::bare};
+use crate::{governance::founding, id::Id, key::RawKey, text::bare, util::plural::counted};
 
 /// The open operations that admit participants or end the founding of a page.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

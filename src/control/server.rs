@@ -20,12 +20,12 @@ use super::{
 };
 use crate::{
     limits::{CONTROL_ALIVE, CONTROL_CLIENTS_MAX, CONTROL_IDLE},
-    mutex::lock,
     os::{
         control_socket::{self, AsyncListener, Listener, Stream},
         scheduling,
     },
     runtime::Spawner,
+    util::mutex::lock,
 };
 
 /// Executes the requests of one client and keeps what it staged.

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     limits::ASKED_IDLE,
-    plural::{agree, counted},
+    util::plural::{agree, counted},
 };
 
 /// Formats a number with a noun that has a regular plural.

@@ -34,7 +34,6 @@ use crate::{
         DNS_CERTIFICATE_AHEAD, DNS_CERTIFICATE_BEFORE, DNS_CERTIFICATE_FILE_BYTES_MAX,
         DNS_CERTIFICATE_LIFE, DNS_CERTIFICATE_TOLD,
     },
-    mutex::lock,
     os::{
         file_system,
         permissions::{create_private, create_public, exposed_mode, private_command},
@@ -42,6 +41,7 @@ use crate::{
     store::disk::sync_dir,
     text_file,
     time::date,
+    util::mutex::lock,
 };
 
 /// The files of the self-signed certificate and its key, in the data directory.

@@ -30,12 +30,12 @@ use crate::{
     },
     features,
     limits::{FORWARD_FAILURES_OUTAGE, FORWARD_FAILURES_TOLD},
-    mutex::lock,
     node::Node,
     page::name::Name,
     peers::{Peers, handle::PeersHandle},
     runtime::Spawner,
     system,
+    util::mutex::lock,
 };
 
 /// A running daemon.

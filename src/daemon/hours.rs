@@ -11,9 +11,9 @@ use std::{
 use crate::{
     control::day::{HourReport, Latency},
     daemon::handle::DaemonHandle,
-    mutex::lock,
     node::Node,
     peers::Peers,
+    util::mutex::lock,
 };
 
 const HOUR: u64 = 3600;

@@ -44,10 +44,10 @@ use crate::{
     features,
     http::ProxyNames,
     limits::HOSTS_BYTES_READ_FIRST,
-    mutex::lock,
     node::Node,
     runtime::{Spawner, spawn_blocking},
     system,
+    util::mutex::lock,
 };
 
 /// The configuration in force.

@@ -19,8 +19,8 @@ use tracing_subscriber::{Layer, layer::Context};
 use crate::{
     control::running::{LogLine, LogPart},
     limits::{LOG_LINE_CHARACTERS_MAX, LOG_LINES_MAX},
-    mutex::lock,
     system,
+    util::mutex::lock,
 };
 
 /// A ring buffer of log lines. Clones share their contents.

@@ -15,9 +15,9 @@ use crate::{
     dns::transfer::{Rules, Sealed},
     governance::Governance,
     id::Id,
-    mutex::lock,
     node::Node,
     runtime::{Spawner, spawn_blocking},
+    util::mutex::lock,
 };
 
 mod notifier;

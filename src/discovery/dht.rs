@@ -16,7 +16,7 @@ use crate::{
     id::Id,
     key::{PublicKey, SecretKey},
     limits::DOORBELL_NODES,
-    octets,
+    util::octets,
 };
 
 pub mod agenda;

@@ -9,7 +9,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::*,
-    rate_limiter::{Rate, RateLimiter},
+    util::rate_limiter::{Rate, RateLimiter},
 };
 
 /// Signature checks for all sources together, and for one source.

@@ -23,7 +23,7 @@ use super::{
     intake::{Intake, Taken},
     interfaces::lan_port,
 };
-use crate::{beacon::Beacon, limits::*, mutex::lock, os::process, runtime, sync::How};
+use crate::{beacon::Beacon, limits::*, os::process, runtime, sync::How, util::mutex::lock};
 
 const SERVICE: &str = "_djdns._udp.local.";
 

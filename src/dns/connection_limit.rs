@@ -11,7 +11,7 @@ use std::{
 
 use tokio::sync::Notify;
 
-use crate::mutex::lock;
+use crate::util::mutex::lock;
 
 /// The open connections. Cheap to clone.
 #[derive(Clone)]

@@ -28,8 +28,8 @@ use crate::{
         ADDITIONAL_SETS_MAX, NAME_BYTES_MAX, NEGATIVE_TTL, UDP_ANSWER_BYTES_MAX,
         UDP_ANSWER_BYTES_PLAIN,
     },
-    octets,
     page::{apex, record::RecordType},
+    util::octets,
 };
 
 /// A written answer.

@@ -23,7 +23,7 @@ use super::{
     query_name::QueryName,
     service::{Seeking, Wanted},
 };
-use crate::{limits::*, mutex::lock};
+use crate::{limits::*, util::mutex::lock};
 
 pub mod cache;
 mod delegated;

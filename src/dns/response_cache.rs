@@ -22,7 +22,7 @@ use super::{
 };
 use crate::{
     limits::{DNS_REPLIES_HELD, DNS_REPLIES_PER_WORKER, DNS_REPLY_BYTES_MAX},
-    octets,
+    util::octets,
 };
 
 /// Responses of the last seconds.

@@ -18,7 +18,7 @@ use foldhash::{
 };
 
 use super::packed_name::PackedName;
-use crate::octets;
+use crate::util::octets;
 
 mod builder;
 mod radix_vec;

@@ -16,8 +16,8 @@ use serde::Deserialize;
 use super::address_table::AddressTable;
 use crate::{
     limits::OWN_REVERSE_NAMES_MAX,
-    octets,
     page::{name::Name, record::RecordType},
+    util::octets,
 };
 
 /// An upstream resolver.

@@ -4,7 +4,7 @@ use std::{fmt, net::IpAddr};
 
 use imbl::OrdMap;
 
-use crate::{key::PublicKey, octets};
+use crate::{key::PublicKey, util::octets};
 
 /// The source of something that waits, for quotas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -22,8 +22,8 @@ use tokio::{
 use super::{Admits, Serving};
 use crate::{
     limits::HTTP_RETRY,
-    mutex::lock,
     runtime::{self, Spawner},
+    util::mutex::lock,
 };
 
 /// An accepted connection.

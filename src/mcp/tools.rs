@@ -11,7 +11,7 @@ use crate::{
     control::plain_text::is_bidi_control,
     features,
     key::SecretKey,
-    mutex::lock,
+    util::mutex::lock,
 };
 
 /// The tools, and what the user allows them.

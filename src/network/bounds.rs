@@ -11,7 +11,7 @@ use crate::{
         NETWORK_OUTBOUND_MAX, NETWORK_PER_ADDRESS_MAX, NETWORK_REQUEST_BURST, NETWORK_REQUEST_RATE,
         NETWORK_REQUEST_TIME, NETWORK_TURN_TIME, NETWORK_UNREAD_TIME,
     },
-    rate_limiter::Rate,
+    util::rate_limiter::Rate,
 };
 
 /// Limits on connections, handshakes, requests and answers. The defaults are in [`crate::limits`].

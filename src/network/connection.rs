@@ -35,9 +35,8 @@ use crate::{
         NETWORK_NOTICES_TAKEN_BYTES, NETWORK_REQUEST_BYTES_MAX, NETWORK_REQUESTS_OVERDRAWN_MAX,
         NETWORK_WORKED_ON_PER_PEER_MAX, RELAY_DRAIN,
     },
-    mutex::lock,
-    rate_limiter::RateLimiter,
     runtime::{self, spawn_blocking},
+    util::{mutex::lock, rate_limiter::RateLimiter},
 };
 
 /// A connection that both sides have accepted.

@@ -19,8 +19,10 @@ use crate::{
         NETWORK_ADDRESSES_COUNTED_MAX, NETWORK_HANDSHAKE_BURST, NETWORK_HANDSHAKE_RATE,
         NETWORK_RESERVED_HALF_OPEN, NETWORK_RESERVED_PLACES,
     },
-    mutex::lock,
-    rate_limiter::{Rate, RateLimiter},
+    util::{
+        mutex::lock,
+        rate_limiter::{Rate, RateLimiter},
+    },
 };
 
 /// The unit that limits per address count: an IPv4 address or an IPv6 /64. None: this machine.

@@ -21,8 +21,8 @@ use tokio::{sync::oneshot, time::timeout};
 
 use super::canonical;
 use crate::{
-    mutex::lock,
     os::{quic_socket, udp},
+    util::mutex::lock,
 };
 
 /// A socket for quinn that takes out the responses of DHT nodes.

@@ -16,7 +16,7 @@ use super::{
     connection_limits::ConnectionPermit,
     fault::{CloseReason, Code, DIRECT, Misbehaviour, REPLACED},
 };
-use crate::{key::PublicKey, mutex::lock, runtime};
+use crate::{key::PublicKey, runtime, util::mutex::lock};
 
 /// An event for the [`ConnectionHandler`].
 ///

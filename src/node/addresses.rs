@@ -23,11 +23,10 @@ use crate::{
     governance::Governance,
     id::Id,
     limits::{LOST_ADDRESS_LIFE, LOST_ADDRESSES_MAX, LOST_NAMES_LISTED},
-    mutex::lock,
-    octets,
     page::{entry::RecordSets, name::Owner, record::RecordType},
     store::files,
     sync::Group,
+    util::{mutex::lock, octets},
 };
 
 /// The types of address records, in the order of [`Addresses::of`].

@@ -14,7 +14,7 @@ use std::{
 use tokio::sync::Notify;
 
 use super::state::State;
-use crate::mutex::lock;
+use crate::util::mutex::lock;
 
 /// Whether anything may have become due since [`Node::seal_due`](super::Node::seal_due) ran.
 #[derive(Default)]

@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use crate::mutex::lock;
+use crate::util::mutex::lock;
 
 #[derive(Default)]
 pub(crate) struct ChangeCounter {

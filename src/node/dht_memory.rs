@@ -5,7 +5,7 @@
 use std::{fmt, net::SocketAddrV4, sync::Mutex};
 
 use super::{Node, sentence};
-use crate::{control::request::Failure, mutex::lock, store::files};
+use crate::{control::request::Failure, store::files, util::mutex::lock};
 
 /// Whether the user has done something that concerns other machines, which permits entering the public DHT.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

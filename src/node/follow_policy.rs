@@ -21,10 +21,10 @@ use crate::{
     },
     id::Id,
     limits::{FOLLOW_EVERY_MAX, FOLLOW_EVERY_MIN, WISHES_MAX},
-    mutex::lock,
     page::name::Name,
     store::{Store, StoreError, files},
     sync::{Pace, Wish},
+    util::mutex::lock,
 };
 
 /// How a page is followed without settings of its own.

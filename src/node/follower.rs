@@ -23,10 +23,9 @@ use super::{
 use crate::{
     control::names::Scope,
     limits::{FOLLOW_ABSENCE, FOLLOW_RETRY, FOLLOW_TTL_SECONDS},
-    mutex::lock,
-    octets,
     page::{change::Change, entry::RecordSets, name::Name, record::RecordType},
     time::millis,
+    util::{mutex::lock, octets},
 };
 
 /// The state of following.

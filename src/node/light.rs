@@ -25,7 +25,6 @@ use crate::{
     id::Id,
     key::{PublicKey, RawKey},
     limits::{LIGHT_BUCKETS_MAX, LIGHT_BYTES_MAX, LIGHT_OWN_KEYS_MAX, WISHES_MAX},
-    mutex::lock,
     page::{
         entry::RecordSets,
         entry_key,
@@ -36,6 +35,7 @@ use crate::{
     store::StoreError,
     store::files,
     sync::light_copy::{CopyPolicy, LightCopy, LightStore, WILDCARD},
+    util::mutex::lock,
 };
 
 pub(crate) mod state;

@@ -22,8 +22,8 @@ use crate::{
     governance::{Governance, attestations::Attestations},
     id::Id,
     limits::IMAGE_NAMES_MIN,
-    mutex::lock,
     store::StoreError,
+    util::mutex::lock,
 };
 
 /// Pages whose logs are not read yet. Callers can wait for them.

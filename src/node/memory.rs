@@ -24,9 +24,9 @@ use crate::{
         bundle::{self, StateLeaf},
         trie::Fetched,
     },
-    plural::size,
     store::Record,
     text::problem::memory_advice,
+    util::plural::size,
 };
 
 /// The longest row of a participant in a genesis.

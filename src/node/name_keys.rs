@@ -22,7 +22,6 @@ use crate::{
     id::Id,
     key::{PublicKey, SecretKey},
     limits::*,
-    mutex::lock,
     page::{
         codec,
         entry::{Entry, Rdata, RecordSets},
@@ -31,6 +30,7 @@ use crate::{
         roster_rows,
     },
     store::files,
+    util::mutex::lock,
 };
 
 /// The only participant of one page. The secret never leaves this type, so it cannot sign for another page (P4).

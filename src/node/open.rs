@@ -18,9 +18,9 @@ use crate::{
     governance::{Governance, attestations::Attestations, forks::Forks},
     id::Id,
     limits::{CHECKPOINT_BYTES_MAX, CHECKPOINT_GROWTH_BYTES, CHECKPOINT_RENEWED_LEAVES_MAX},
-    mutex::lock,
     page::{Founding, bundle, genesis::Genesis, name::Name},
     store::{Cursor, Mark, Record, StoreError},
+    util::mutex::lock,
 };
 
 /// Why a page cannot be read from its log.

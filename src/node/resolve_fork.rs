@@ -37,8 +37,8 @@ use crate::{
     },
     id::{Id, Kind},
     page::bundle,
-    plural::joined,
     store::{Cursor, Record},
+    util::plural::joined,
 };
 
 /// Result of resolving a fork.

@@ -21,9 +21,9 @@ use crate::{
     governance::Governance,
     id::Id,
     limits::*,
-    mutex::lock,
     page::{genesis::Genesis, name::Name},
     store::{PetitionBox, StoreError},
+    util::mutex::lock,
 };
 
 pub(crate) mod choice;

@@ -7,7 +7,7 @@
 use std::{collections::BTreeSet, sync::MutexGuard};
 
 use super::Node;
-use crate::{id::Id, limits::SEAL_HEARING, mutex::lock};
+use crate::{id::Id, limits::SEAL_HEARING, util::mutex::lock};
 
 /// The delay of each page since the start.
 #[derive(Debug, Default)]

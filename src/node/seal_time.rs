@@ -13,8 +13,8 @@ use crate::{
     control::request::Failure,
     governance::Governance,
     limits::SEAL_CLOCK_LEAP,
-    mutex::lock,
     store::{Store, files},
+    util::mutex::lock,
 };
 
 /// The state of a node's clocks.

@@ -36,10 +36,10 @@ use crate::{
     key::PublicKey,
     limits::*,
     node::dht_memory::DhtMemory,
-    plural::counted,
     runtime::spawn_blocking,
     system,
     text::bare,
+    util::plural::counted,
 };
 
 mod entry;

@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, sync::Mutex};
 
 use crate::{
     limits::{COMPLAINTS_KINDS_MAX, COMPLAINTS_SAID},
-    mutex::lock,
+    util::mutex::lock,
 };
 
 /// The number of messages of each kind.

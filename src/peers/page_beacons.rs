@@ -7,11 +7,11 @@ use crate::{
     dns::{Answer, answer::Part, query_name::QueryName},
     id::Id,
     node::{Node, select::locate},
-    octets,
     page::{
         name::{Name, Owner},
         record::RecordType,
     },
+    util::octets,
 };
 
 /// The peers that may have a missing page: the peers that its link names, then the peers of the

@@ -15,8 +15,8 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::{JOBS_LOOKS_MAX, JOBS_NOTICES_BYTES_MAX},
-    mutex::lock,
     sync::{Input, SyncEngine, Want},
+    util::mutex::lock,
 };
 
 /// A job for the sync engine's thread.

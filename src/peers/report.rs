@@ -23,8 +23,8 @@ use crate::{
     limits::{NETWORK_SILENT, PEERS_LOOK_PATIENCE},
     network::{Network, PeerLook},
     page::name::Name,
-    plural::counted,
     sync::{Beside, How, Known, PeerReport, Postponed, Progress},
+    util::plural::counted,
 };
 
 impl Peers {

@@ -11,8 +11,8 @@ use std::{
 use super::{Peers, Shared};
 use crate::{
     limits::{PEERS_LOOK_PATIENCE, PEERS_PORT},
-    plural::joined,
     sync::PeerReport,
+    util::plural::joined,
 };
 
 impl Peers {

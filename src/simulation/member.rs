@@ -20,10 +20,10 @@ use crate::{
     beacon::Beacon,
     id::Id,
     key::{PublicKey, SecretKey},
-    mutex::lock,
     node::{Node, env::Environment},
     store::fake::{Bytes, FakeDisk, Names, Survival},
     sync::{Book, Input, Moment, Output, Replica, SyncEngine, answer},
+    util::mutex::lock,
 };
 
 const DATA_DIR: &str = "/data";

@@ -13,7 +13,7 @@ use super::{
     report::{FaultKind, StoreError},
     scan::CHUNK_STREAM,
 };
-use crate::{id::Id, limits::IMAGE_WRITE_BYTES, mutex::lock};
+use crate::{id::Id, limits::IMAGE_WRITE_BYTES, util::mutex::lock};
 
 pub(super) const CHECKPOINT: &str = "checkpoint";
 const MAGIC: Magic = *b"djdnscp1";

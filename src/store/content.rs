@@ -40,8 +40,8 @@ use crate::{
         CLOCK_SET_BACK_MIN, CONTENT_BLOCK_BYTES, CONTENT_BYTES_MAX, CONTENT_PIECE_BYTES,
         CONTENT_UNFINISHED_KEPT,
     },
-    mutex::lock,
     os::{file_system, permissions},
+    util::mutex::lock,
 };
 
 /// The first bytes of a tree's file.

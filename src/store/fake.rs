@@ -12,7 +12,7 @@ use std::path::{Component, Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use super::disk::{Access, Disk, DiskFile};
-use crate::mutex::lock;
+use crate::util::mutex::lock;
 
 /// A file system in memory. Clones share their content.
 #[derive(Clone, Debug, Default)]

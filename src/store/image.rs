@@ -27,7 +27,7 @@ use super::{
 use crate::{
     id::Id,
     limits::{IMAGE_BYTES_MAX, IMAGE_SPARES, IMAGE_WRITE_BYTES, PAGES_MEMORY_MAX},
-    mutex::lock,
+    util::mutex::lock,
 };
 
 const MAGIC: Magic = *b"djdnsim1";

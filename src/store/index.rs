@@ -18,7 +18,7 @@ use on_disk::OnDisk;
 use super::frame::LogPosition;
 use super::log::Spot;
 use super::report::LogFault;
-use crate::{id::Id, mutex::lock};
+use crate::{id::Id, util::mutex::lock};
 
 mod flusher;
 mod in_memory;

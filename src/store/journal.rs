@@ -11,7 +11,7 @@ use super::{
     atomic_file::{self, Magic},
     report::{StoreError, failed},
 };
-use crate::{id::Id, key::RawKey, limits::JOURNAL_KEYS_MAX, mutex::lock};
+use crate::{id::Id, key::RawKey, limits::JOURNAL_KEYS_MAX, util::mutex::lock};
 
 const VOTES: &str = "votes";
 const MAGIC: Magic = *b"djdnsvo2";

@@ -6,7 +6,7 @@ use super::{
     FileHead, Log, Record, Store, image, log,
     report::{StoreError, failed},
 };
-use crate::{id::Id, mutex::lock};
+use crate::{id::Id, util::mutex::lock};
 
 /// Why a log is replaced.
 #[derive(Clone, Copy, PartialEq, Eq)]

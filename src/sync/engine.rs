@@ -29,7 +29,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     page::{entry::Rdata, name::Name},
-    rate_limiter::{Rate, RateLimiter},
+    util::rate_limiter::{Rate, RateLimiter},
 };
 
 /// Synchronises pages with peers. See the [module](super).

@@ -23,7 +23,7 @@ use crate::{
         codec::{self, tagged},
         entry::Rdata,
     },
-    rate_limiter::Rate,
+    util::rate_limiter::Rate,
 };
 
 /// The node that a peer is asked to introduce.

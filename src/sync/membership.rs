@@ -17,7 +17,7 @@ use crate::{
         entry::Rdata,
         name::Name,
     },
-    rate_limiter::Rate,
+    util::rate_limiter::Rate,
 };
 
 /// A question about at most [`MEMBERSHIP_KEYS_MAX`] keys.

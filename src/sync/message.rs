@@ -13,12 +13,12 @@ use crate::{
     governance::rounds::messages::RoundMessages,
     id::Id,
     limits::*,
-    octets,
     page::{
         codec::{self, CodecRefusal, tagged},
         entry::Rdata,
         trie::Path,
     },
+    util::octets,
 };
 
 /// The version of the protocol that a node speaks.

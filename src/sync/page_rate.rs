@@ -6,7 +6,7 @@
 use super::message::{Part, Parts, Request};
 use crate::{
     limits::*,
-    rate_limiter::{Rate, RateLimiter},
+    util::rate_limiter::{Rate, RateLimiter},
 };
 
 /// Paces the requests for one page by the bytes of their responses.

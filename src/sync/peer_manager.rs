@@ -19,7 +19,7 @@ use crate::{
     beacon::Beacon,
     key::PublicKey,
     limits::*,
-    rate_limiter::{Rate, RateLimiter},
+    util::rate_limiter::{Rate, RateLimiter},
 };
 
 /// The bytes of notices that one peer may send.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use crate::{
     key::PublicKey,
-    rate_limiter::{Rate, RateLimiter},
+    util::rate_limiter::{Rate, RateLimiter},
 };
 
 /// Counts the requests of all peers.

@@ -22,8 +22,8 @@ use crate::{
     key::{PublicKey, RawKey},
     limits::REVIEW_TEXT_CHARS_MAX,
     page::name::{Name, Owner},
-    plural::percent,
     time::date,
+    util::plural::percent,
 };
 
 pub fn describe(change: &Change) -> Description {

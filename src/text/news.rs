@@ -12,7 +12,7 @@ use super::{
 use crate::{
     api::news::{ClubNews, NewsItem, NewsKind, OwnMachine, Verdict},
     control::shell_word::typed_page,
-    plural::agree,
+    util::plural::agree,
 };
 
 /// The most characters of a proposal's description (choice: desktops show a few lines, and ntfy takes 4,096 bytes).

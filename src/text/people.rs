@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use crate::{control::people, folding::lookalike, key::PublicKey, limits::PEOPLE_TOLD_MAX};
+use crate::{control::people, key::PublicKey, limits::PEOPLE_TOLD_MAX, util::folding::lookalike};
 
 /// Names by key.
 #[derive(Clone, Debug, Default)]

@@ -8,10 +8,10 @@ use crate::{
     limits::TOO_LARGE,
     os::platform::Platform,
     page::name::Name,
-    plural::{agree, counted, size},
     store::files::Declared,
     text::bare,
     time::{date, lasted, since},
+    util::plural::{agree, counted, size},
 };
 
 /// The notice shown while the query log is on.

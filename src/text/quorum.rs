@@ -6,8 +6,8 @@ use super::change::key_text;
 use crate::{
     api::quorum::{Obstacle, Participants, QuorumWarning, Shortfall},
     control::shell_word::typed,
-    plural::agree,
     time::lasted,
+    util::plural::agree,
 };
 
 /// A fact and its remedy. The console folds the remedy away, because it needs a terminal.

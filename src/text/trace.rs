@@ -3,8 +3,8 @@
 use crate::{
     api::trace::{MachineState, ServiceMachine, Web, WebKind},
     control::plain_text::clean,
-    plural::{counted, size},
     time::lasted,
+    util::plural::{counted, size},
 };
 
 impl ServiceMachine {

@@ -8,7 +8,7 @@ use crate::{
     api::undo::{Hindrance, Undo, UndoStep},
     control::shell_word::typed_page,
     key::{PublicKey, RawKey},
-    plural::agree,
+    util::plural::agree,
 };
 
 /// The message for a user without a proposal.

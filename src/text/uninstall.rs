@@ -6,7 +6,7 @@ use crate::{
     api::uninstall::{Installation, Item, ItemKind, ItemObstacle, Uninstalled},
     control::{plain_text::clean, shell_word::typed},
     os::platform::Platform,
-    plural::counted,
+    util::plural::counted,
 };
 
 /// Files of other programs that are named (choice: a few lines).

@@ -17,7 +17,7 @@ use crate::{
     },
     id::Id,
     key::{PublicKey, SecretKey},
-    plural::counted,
+    util::plural::counted,
 };
 
 /// A proposal, batch or petition that waits for a decision.

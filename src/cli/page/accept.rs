@@ -13,7 +13,7 @@ use crate::{
     control::{request::PageSelector, shell_word::typed},
     governance::operation,
     key::Signature,
-    pasted,
+    util::pasted,
 };
 
 /// Agree to become a participant of a page.

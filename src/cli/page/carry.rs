@@ -15,7 +15,7 @@ use crate::{
     },
     id::Id,
     page::{bundle, name::Name},
-    plural::counted,
+    util::plural::counted,
 };
 
 /// Import a bundle, a file with a signed copy of a page.

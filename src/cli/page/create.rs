@@ -24,7 +24,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::{genesis::Parameters, name::Name},
-    plural::{agree, counted},
+    util::plural::{agree, counted},
 };
 
 /// Found a page with its first participants.

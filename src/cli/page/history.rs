@@ -21,8 +21,8 @@ use crate::{
         plain_text::one_line,
         request::PageSelector,
     },
-    plural::{agree, counted},
     time::date,
+    util::plural::{agree, counted},
 };
 
 /// Show the history of a page, newest first.

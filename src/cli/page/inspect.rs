@@ -23,10 +23,10 @@ use crate::{
     },
     control::{report::Participant, request::PageSelector, sync_status},
     page::name::Name,
-    plural::{counted, padded_percent, whole_or_padded_percent},
     system,
     text::bare,
     time::{date, since},
+    util::plural::{counted, padded_percent, whole_or_padded_percent},
 };
 
 /// List the pages on this machine.

@@ -16,8 +16,8 @@ use crate::{
         shell_word::typed,
         sync_status,
     },
-    plural::counted,
     time::date,
+    util::plural::counted,
 };
 
 /// A row of `page list`.

@@ -14,7 +14,7 @@ use crate::{
     control::{report::PageSummary, request::PageSelector, shell_word::typed},
     id::Id,
     page::name::Name,
-    plural::counted,
+    util::plural::counted,
 };
 
 /// Replace a page with a new page, after keys were lost or a seal was dated far ahead.

@@ -12,7 +12,7 @@ use crate::{
     control::shell_word::typed_page,
     id::Id,
     limits::OPEN_OPERATIONS_MAX,
-    plural::{agree, joined},
+    util::plural::{agree, joined},
 };
 
 /// The JSON output. See [`ProposedBatch`].

@@ -24,7 +24,7 @@ use crate::{
     id::Id,
     key::{PublicKey, SecretKey},
     page::{genesis::Parameters, name::Name},
-    plural::counted,
+    util::plural::counted,
 };
 
 /// A person who requested to join a page.

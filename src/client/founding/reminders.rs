@@ -9,10 +9,10 @@ use crate::{
     client::{Client, Result, signing},
     id::Id,
     key::PublicKey,
-    mutex::lock,
     os::file_system,
     page::name::Name,
     system,
+    util::mutex::lock,
 };
 
 /// The most requests that are remembered (choice).

@@ -16,9 +16,9 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::TEXT_FILE_BYTES_MAX,
-    mutex::lock,
     os::file_system,
     page::codec,
+    util::mutex::lock,
 };
 
 /// Held while the file is changed. The console uses it from several threads.

@@ -22,7 +22,8 @@ use zeroize::Zeroizing;
 
 use crate::{
     key::{KeyRefusal, PublicKey, SecretKey},
-    pasted, text_file,
+    text_file,
+    util::pasted,
 };
 
 /// The largest key file, in bytes (choice: ten times the usual size).

@@ -18,7 +18,8 @@ use crate::{
     key::PublicKey,
     limits::{PEOPLE_MAX, TEXT_FILE_BYTES_MAX},
     os::{file_system, permissions},
-    pasted, text_file,
+    text_file,
+    util::pasted,
 };
 
 /// The names, in the order of their keys.

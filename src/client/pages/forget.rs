@@ -10,7 +10,7 @@ use crate::{
     id::Id,
     node::log::replay::Cause,
     page::name::Name,
-    plural::counted,
+    util::plural::counted,
 };
 
 /// Options for [`Client::forget_page`].

@@ -296,7 +296,7 @@ pub fn parse(words: &[String]) -> Result<Invitation> {
 
 /// The refusal of a text that belongs to another command.
 fn other_command(words: &[String], refusal: InvitationRefusal) -> ClientError {
-    let last: &str = &crate::pasted::code(words.last().map_or("", String::as_str));
+    let last: &str = &crate::util::pasted::code(words.last().map_or("", String::as_str));
     let meant = match (words, refusal == InvitationRefusal::Foreign) {
         ([name, _], true) if Id::from_hex(last).is_some() => {
             format!("a page id. To trust that page: `djdns page join {} {last}`", typed(name))

@@ -5,7 +5,7 @@
 use crate::{
     governance::{seal::quorum, tally::voters_needed},
     page::genesis::{Parameters, reaches},
-    plural::{counted, whole_or_padded_percent},
+    util::plural::{counted, whole_or_padded_percent},
 };
 
 /// The losses that a page survives in the worst case, when the most powerful participants fail.

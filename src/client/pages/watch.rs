@@ -14,8 +14,8 @@ use crate::{
     },
     id::Id,
     key::PublicKey,
-    plural::counted,
     system,
+    util::plural::counted,
 };
 
 /// The pause between two polls of a daemon (choice: fast enough for a person who waits).

@@ -15,9 +15,9 @@ use crate::{
     governance::{machines::MachineList, presence::Presence},
     id::Id,
     key::{PublicKey, RawKey},
-    mutex::lock,
     os::file_system,
     page::name::Name,
+    util::mutex::lock,
 };
 
 /// The most presences that are remembered (choice: people are in a few clubs).

@@ -8,7 +8,7 @@ use crate::{
     id::Id,
     key::Signature,
     page::{genesis::Parameters, name::Owner},
-    pasted,
+    util::pasted,
 };
 
 /// Parses an acceptance code. The node checks its key and page.

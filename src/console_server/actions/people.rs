@@ -5,7 +5,8 @@ use crate::{
     console::{People, link},
     console_server::submission::{AtField, Parsed, Submission, action},
     limits::BASIS_POINTS,
-    plural, time,
+    time,
+    util::plural,
 };
 
 pub fn parse(form: &mut Submission<'_>) -> Parsed {

@@ -15,7 +15,7 @@ use crate::{
     },
     governance::founding::FRIENDS_MAX,
     page::icann,
-    plural::counted,
+    util::plural::counted,
 };
 
 /// The actions of people who may never have seen a terminal.

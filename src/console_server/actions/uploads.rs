@@ -10,8 +10,7 @@ use crate::{
         outcome,
         submission::{AtField, Parsed, Refusal, Submission, action},
     },
-    mutex::lock,
-    plural::counted,
+    util::{mutex::lock, plural::counted},
 };
 
 /// Remarks about a folder that are shown (choice: a few lines).

@@ -8,7 +8,7 @@ use crate::{
         outcome,
         submission::{Parsed, Refusal, Submission, action},
     },
-    plural::counted,
+    util::plural::counted,
 };
 
 pub fn parse(form: &mut Submission<'_>) -> Parsed {

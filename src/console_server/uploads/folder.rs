@@ -16,7 +16,7 @@ use crate::{
         UPLOAD_PATH_BYTES_MAX,
     },
     os::{file_names, file_system, permissions, platform::Platform},
-    plural::size,
+    util::plural::size,
 };
 
 /// The beginning of the folder's name.

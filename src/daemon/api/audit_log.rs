@@ -36,13 +36,13 @@ use crate::{
         entry::{Rdata, RecordSet},
         genesis::Genesis,
     },
-    plural::{counted, percent},
     store::Cursor,
     text::{
         change::{diff::data_text, summary},
         shortened,
     },
     time,
+    util::plural::{counted, percent},
 };
 
 /// A record in the log of a page.

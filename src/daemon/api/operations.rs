@@ -29,7 +29,6 @@ use crate::{
     limits::{OPERATION_LIFE, POWER_UNITS},
     node::{Node, forks},
     page::{entry::RecordSets, name::Owner},
-    plural::agree,
     text::{
         self,
         change::{
@@ -38,6 +37,7 @@ use crate::{
         },
     },
     time::lasted,
+    util::plural::agree,
 };
 
 /// The response to `djdns proposals`: open operations (G10), and with `all` also closed operations.

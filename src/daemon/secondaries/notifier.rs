@@ -15,9 +15,9 @@ use tokio::{net::UdpSocket, sync::Notify, time::sleep};
 use crate::{
     control::running::{Mirror, MirrorStats},
     dns::transfer::{Moment, Rules, Secondaries, Transfers, secondaries::MirrorState},
-    mutex::lock,
     page::name::Name,
     system,
+    util::mutex::lock,
 };
 
 /// Sends NOTIFY, and tracks the state of each secondary.

@@ -17,11 +17,11 @@ use super::{
     lookup::Responder,
 };
 use crate::{
-    mutex::lock,
     os::{
         udp,
         waker::{self, Waiter, Waker},
     },
+    util::mutex::lock,
 };
 
 /// Bytes of a datagram that are read (choice: an item of 1000 bytes, with nodes and signature).

@@ -21,7 +21,7 @@ use super::{
 use crate::{
     id::Id,
     limits::*,
-    rate_limiter::{Rate, RateLimiter},
+    util::rate_limiter::{Rate, RateLimiter},
 };
 
 /// A node's role towards other nodes.

@@ -40,7 +40,7 @@ pub(crate) fn run(bytes: &[u8]) {
 #[cfg(test)]
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
     use super::krpc::Body;
-    use crate::octets;
+    use crate::util::octets;
     let from = SocketAddr::from(([198, 51, 100, 7], 6881));
     let item = Item::sign(&crate::key::SecretKey::from_seed(&[1; 32]), b"salt", 1, b"value");
     let body = item.write(Body {

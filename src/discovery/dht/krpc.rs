@@ -8,7 +8,7 @@ use serde_bencode::value::Value;
 use serde_bytes::{ByteArray, ByteBuf};
 
 use super::routing::{Contact, Key};
-use crate::{key::SecretKey, octets};
+use crate::{key::SecretKey, util::octets};
 
 /// Nested lists and dictionaries in a message (choice: the deepest known message has 3).
 const DEPTH_MAX: usize = 8;

@@ -11,8 +11,10 @@ use super::{
 use crate::{
     id::Id,
     limits::*,
-    octets,
-    rate_limiter::{Rate, RateLimiter},
+    util::{
+        octets,
+        rate_limiter::{Rate, RateLimiter},
+    },
 };
 
 /// A KRPC error code and its text.

@@ -14,7 +14,7 @@ use tokio::{
     net::TcpStream,
 };
 
-use crate::{mutex::lock, os::sockets};
+use crate::{os::sockets, util::mutex::lock};
 
 /// Bytes that wait at most (choice: the longest TLS record; a slow client then blocks further answers).
 const HELD_BYTES_MAX: usize = 16 * 1024;

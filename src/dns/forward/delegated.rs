@@ -22,7 +22,7 @@ use crate::{
         Answer, Rcode, Source, answer::EDE_NO_REACHABLE_AUTHORITY, service::Wanted, source::Told,
     },
     limits::{DELEGATED_ATTEMPT, DELEGATED_CACHE_BYTES},
-    mutex::lock,
+    util::mutex::lock,
 };
 
 /// Answers of servers that pages name.

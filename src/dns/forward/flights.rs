@@ -9,7 +9,7 @@ use foldhash::quality::RandomState;
 use tokio::sync::{oneshot, watch};
 
 use super::{cache::Key, reply::Kept};
-use crate::mutex::lock;
+use crate::util::mutex::lock;
 
 /// The running questions of one network.
 pub struct Flights {

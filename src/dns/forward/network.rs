@@ -42,8 +42,8 @@ use crate::{
         upstream::Upstream,
     },
     limits::*,
-    mutex::lock,
     page::record::RecordType,
+    util::mutex::lock,
 };
 
 /// Upstreams, cache and running questions for one set of rules.

@@ -17,8 +17,8 @@ use crate::{
     limits::{
         FORWARD_PORT_QUESTIONS_MAX, FORWARD_PORT_TIME, FORWARD_PORTS_KEPT, UDP_ANSWER_BYTES_MAX,
     },
-    mutex::lock,
     os::udp,
+    util::mutex::lock,
 };
 
 /// Size of a receive buffer. It exceeds what upstreams may send ([`UDP_ANSWER_BYTES_MAX`]). A datagram that fills it may be

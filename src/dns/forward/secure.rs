@@ -28,7 +28,7 @@ use crate::{
         upstream::{Transport, Upstream},
     },
     limits::*,
-    mutex::lock,
+    util::mutex::lock,
 };
 
 mod doh;

@@ -4,7 +4,7 @@
 //! its buckets are built, so that a large page is never in memory twice.
 
 use super::{BUILT, Bucket, Hashing, RadixVec, Table, index, tag};
-use crate::{chunks::Chunks, dns::packed_name::PackedName};
+use crate::{dns::packed_name::PackedName, util::chunks::Chunks};
 
 /// Buckets for each heap (choice: 4096 names, some 200 kB).
 const HEAP_BUCKETS: usize = 256;

@@ -15,9 +15,8 @@ use tokio::sync::OwnedSemaphorePermit;
 use super::refusal::{RecentRefusals, Refusal};
 use crate::{
     dns::{Transport, options::Client},
-    mutex::lock,
     page::name::Name,
-    plural::traffic_size,
+    util::{mutex::lock, plural::traffic_size},
 };
 
 /// Receives the outcome of transfer requests, on the thread that answers DNS.

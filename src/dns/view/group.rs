@@ -7,8 +7,8 @@
 use super::{AuthoritativePage, Authority, PageView, View};
 use crate::{
     dns::{query_name::QueryName, suffix, table::Probe},
-    octets,
     page::record::RecordType,
+    util::octets,
 };
 
 /// Lookups in one view. [`Group::begin`] is called for each name, then [`Group::load`], then [`Group::place`].

@@ -39,9 +39,9 @@ use crate::{
     control::{report::OperationReport, request::PageSelector, shell_word::typed},
     key::PublicKey,
     os::stdio,
-    plural::{agree, counted},
     text::shortened,
     time::date,
+    util::plural::{agree, counted},
 };
 
 pub mod confine;

@@ -27,13 +27,13 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::*,
-    mutex::lock,
     node::Node,
     os::{confinement, permissions},
     page::entry::Rdata,
     peers::handle::PeersHandle,
     runtime::spawn_blocking,
     store::content::Pin,
+    util::mutex::lock,
 };
 
 pub mod confine;

@@ -30,10 +30,10 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::IDLE_LOOK_INTERVAL,
-    mutex::lock,
     node::{Node, petitions::hosts, select::is_shadowed, sentence},
     page::{name::Owner, rdata::AgentEntry},
     store::{Record, StoreError, content::Pin, files},
+    util::mutex::lock,
 };
 
 mod seal;

@@ -7,7 +7,6 @@ use std::path::PathBuf;
 
 use crate::{
     id::Id,
-    mutex::lock,
     store::{
         Record, Store,
         files::MAIL,
@@ -18,6 +17,7 @@ use crate::{
         scan::{CHUNK_STREAM, Scan},
         verified::Verified,
     },
+    util::mutex::lock,
 };
 
 /// Bytes of the log that may be out of date before it is rewritten, besides as many as it had then (choice).

@@ -19,13 +19,13 @@ use crate::{
     },
     id::Id,
     limits::CNAME_CHAIN_MAX,
-    octets,
     page::{
         apex,
         name::Name,
         rdata::{ServiceRecord, SiteRecord},
         record::RecordType,
     },
+    util::octets,
 };
 
 /// The labels before a name at which its TLSA records for https are (RFC 6698 section 3).

@@ -18,7 +18,7 @@ use crate::{
     },
     client::{ClientError, Result},
     control::request::PageSelector,
-    plural::agree,
+    util::plural::agree,
 };
 
 mod get;

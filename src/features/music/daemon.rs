@@ -26,13 +26,13 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::CONTENT_PIECE_BYTES,
-    mutex::lock,
     node::Node,
     page::rdata::Track,
     peers::content::Transfer,
     runtime::{run_limited, spawn_blocking},
     store::content::Pin,
     system,
+    util::mutex::lock,
 };
 
 /// The content of a node, for players.

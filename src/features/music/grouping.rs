@@ -10,7 +10,7 @@ use super::{
     details::{self, Details, Place, VARIOUS_ARTISTS},
     discs,
 };
-use crate::{folding::fold, page::rdata::Track};
+use crate::{page::rdata::Track, util::folding::fold};
 
 /// A file in the folder of an album.
 #[derive(Clone, Debug)]

@@ -12,7 +12,7 @@ use std::{
 use unicode_normalization::UnicodeNormalization;
 
 use super::library::{Release, Shelf, Song};
-use crate::{folding::fold, id::Id};
+use crate::{id::Id, util::folding::fold};
 
 /// The item that an id names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -7,7 +7,6 @@ use super::{
     details::{self, Tags},
 };
 use crate::{
-    folding::fold,
     id::Id,
     limits::ENTRY_BYTES_MAX,
     page::{
@@ -17,6 +16,7 @@ use crate::{
         record::RecordType,
         zonefile::TTL_DEFAULT,
     },
+    util::folding::fold,
 };
 
 /// Bytes of the tracks in one entry (choice: other records fit in the same entry).

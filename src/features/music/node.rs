@@ -21,7 +21,6 @@ use crate::{
     governance::{Governance, operation::Register},
     id::Id,
     limits::{CONTENT_STORE_BYTES, WISHES_MAX},
-    mutex::lock,
     node::{Node, sentence},
     os::permissions,
     page::{
@@ -37,6 +36,7 @@ use crate::{
         content::ContentStore,
         files::{self, Declared},
     },
+    util::mutex::lock,
 };
 
 /// The types of records that are found in all pages at once.

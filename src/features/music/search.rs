@@ -1,8 +1,8 @@
 //! Finds text as people type it: in any case, with or without accents and punctuation, and as several words in any order.
 
 use crate::{
-    folding::{fold, is_letter},
     limits::MUSIC_SEARCH_WORDS_MAX,
+    util::folding::{fold, is_letter},
 };
 
 /// The text that a person typed into a search field.

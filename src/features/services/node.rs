@@ -13,10 +13,10 @@ use crate::{
     governance::Governance,
     id::Id,
     key::PublicKey,
-    mutex::lock,
     node::{Node, sentence},
     page::name::Name,
     store::{Store, files},
+    util::mutex::lock,
 };
 
 /// The shared services of a node.

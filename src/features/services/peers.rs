@@ -30,7 +30,6 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::*,
-    mutex::lock,
     network::Peer,
     node::Node,
     os::{
@@ -40,6 +39,7 @@ use crate::{
     peers::{Peers, Shared},
     runtime::spawn_blocking,
     sync::Replica,
+    util::mutex::lock,
 };
 
 /// Connects admitted streams to the shared ports of this machine. A clone shares the limits.

@@ -22,8 +22,8 @@ use crate::{
     client::{Result, text::short},
     control::{report::OperationReport, shell_word::typed_page},
     page::name::Name,
-    plural::{counted, size},
     text::bare,
+    util::plural::{counted, size},
 };
 
 /// Publish a folder as a web site, get its files back, list sites, or remove a site.

@@ -31,8 +31,8 @@ use crate::{
         rdata::{self, SiteRecord, Style},
         record::RecordType,
     },
-    plural::{counted, size},
     text::bare,
+    util::plural::{counted, size},
 };
 
 /// Describes a daemon that does not know these calls.

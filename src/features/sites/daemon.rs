@@ -21,11 +21,11 @@ use super::{
 use crate::{
     daemon::handle::DaemonHandle,
     id::Id,
-    mutex::lock,
     node::Node,
     page::rdata::SiteRecord,
     peers::handle::PeersHandle,
     runtime::{self, Spawner, spawn_blocking},
+    util::mutex::lock,
 };
 
 /// Why a site or one of its files cannot be read.

@@ -19,10 +19,10 @@ use crate::{
     features::music::node::Listing,
     governance::{Governance, State, operation::Register},
     id::Id,
-    mutex::lock,
     node::{Node, sentence},
     page::{codec, name::Owner, rdata::SiteRecord, record::RecordType},
     store::files,
+    util::mutex::lock,
 };
 
 /// A node's state of sites.

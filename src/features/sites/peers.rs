@@ -18,11 +18,11 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::*,
-    mutex::lock,
     page::codec,
     peers::{Peers, Shared, ability::Family},
     runtime::spawn_blocking,
     system,
+    util::mutex::lock,
 };
 
 /// The state that the fetches of parts share.

@@ -24,16 +24,15 @@ use super::{
 use crate::{
     id::Id,
     limits::NOTE_BYTES_MAX,
-    mutex::lock,
     os::{file_system, permissions},
     page::{codec, rdata::SiteRecord},
-    plural::size,
     store::{
         atomic_file,
         backup::{SITES, VERSIONS},
         disk::{RealDisk, sync_dir},
         files::{SITE_VERSIONS, ledger::Found},
     },
+    util::{mutex::lock, plural::size},
 };
 
 /// Why a part or the list of versions cannot be stored.

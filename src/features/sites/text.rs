@@ -2,8 +2,8 @@
 
 use super::api::{SiteVersion, VersionState};
 use crate::{
-    plural::{counted, size},
     time::lasted,
+    util::plural::{counted, size},
 };
 
 impl SiteVersion {

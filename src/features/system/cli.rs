@@ -19,8 +19,8 @@ use crate::{
     client::{ClientError, Result, session::environment},
     os::platform::Platform,
     page::name::Name,
-    plural::joined,
     system, time,
+    util::plural::joined,
 };
 
 pub(crate) mod runner;

@@ -18,8 +18,8 @@ use crate::{
     },
     client::{Name, RecordType, Result},
     os::interfaces::default_routes,
-    plural::joined,
     time::date,
+    util::plural::joined,
 };
 use recipes::Places;
 

@@ -27,8 +27,8 @@ use crate::{
         },
     },
     limits::TSIG_FUDGE,
-    mutex::lock,
     page::{Page, credential::Credential, record::RecordType},
+    util::mutex::lock,
 };
 
 mod rejection;

@@ -25,10 +25,12 @@ use crate::{
     http::{Answering, Endpoint, plain, proxy::Proxied},
     id::Id,
     limits::REFUSAL_SAID_EVERY,
-    mutex::lock,
     page::{change::Change, credential::Credential, name::Name, record::RecordType},
-    plural::joined,
-    rate_limiter::{Rate, RateLimiter},
+    util::{
+        mutex::lock,
+        plural::joined,
+        rate_limiter::{Rate, RateLimiter},
+    },
 };
 
 #[cfg(any(test, feature = "fuzzing"))]

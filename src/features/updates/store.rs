@@ -11,8 +11,8 @@ use std::{
 
 use super::limits::UPDATE_KEYS_MAX;
 use crate::{
-    mutex::lock,
     store::disk::{Access, Disk, DiskFile},
+    util::mutex::lock,
 };
 
 const FILE: &str = "update-times";

@@ -4,7 +4,6 @@
 
 use super::{Asking, Petition};
 use crate::{
-    folding::lookalike,
     governance::{
         operation::{self, NewParticipant, RosterChange},
         presence::is_name,
@@ -12,6 +11,7 @@ use crate::{
     key::{PublicKey, RawKey, Signature},
     limits::REASON_BYTES_MAX,
     page::name::Owner,
+    util::folding::lookalike,
 };
 
 /// The owner of a petition by which its author asks to take part. It has no records, so that version 0.1 nodes take it

@@ -23,7 +23,6 @@ use super::{
 use crate::{
     key::PublicKey,
     limits::*,
-    mutex::lock,
     network::{
         Network, Peer, Shared,
         connection::Live,
@@ -33,6 +32,7 @@ use crate::{
         tls,
     },
     runtime,
+    util::mutex::lock,
 };
 
 /// A lock for each node that is being called, since all calls to a node share one route.

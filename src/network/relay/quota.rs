@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use super::wire::KeyBytes;
 use crate::{
     limits::*,
-    rate_limiter::{Rate, RateLimiter},
+    util::rate_limiter::{Rate, RateLimiter},
 };
 
 /// How many bytes a relay forwards. 0: no limit.

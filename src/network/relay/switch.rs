@@ -29,8 +29,8 @@ use super::{
 use crate::{
     key::{PublicKey, RawKey},
     limits::{RELAY_CHECKED_EVERY, RELAY_INBOX_PACKETS},
-    mutex::lock,
     runtime,
+    util::mutex::lock,
 };
 
 pub(super) struct Switch {

@@ -19,7 +19,7 @@ use crate::{
         ANNOUNCEMENTS_KEPT_MAX,
     },
     os::{platform::Platform, sockets, udp},
-    rate_limiter::{Rate, RateLimiter},
+    util::rate_limiter::{Rate, RateLimiter},
 };
 
 /// The destination of announcements by PCP and NAT-PMP (RFC 6887 section 14.1.3).

@@ -15,7 +15,6 @@ use crate::{
     },
     id::{Id, Kind},
     limits::LOG_LOOKUP_BYTES,
-    mutex::lock,
     node::{
         Node,
         log::{replay::is_said, snapshot::leaves_of},
@@ -28,6 +27,7 @@ use crate::{
         origin_version,
     },
     store::{Cursor, Record},
+    util::mutex::lock,
 };
 
 /// The operations and batches in a page's log, with the entries that they replaced.

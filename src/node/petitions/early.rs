@@ -4,10 +4,10 @@ use super::{inbox, outbox};
 use crate::{
     control::request::Failure,
     governance::petition::Petition,
-    mutex::lock,
     node::{Node, sentence},
     page::{codec, entry::Rdata},
     store::files,
+    util::mutex::lock,
 };
 
 /// The most requests that wait for their pages. A further request replaces the oldest (choice).

@@ -20,11 +20,11 @@ use crate::{
         statement::Statement,
     },
     id::Id,
-    mutex::lock,
     node::{Node, sentence},
     page::entry::Rdata,
     store::PetitionBox,
     sync::message::PetitionAnswer,
+    util::mutex::lock,
 };
 
 /// Inboxes in memory, by page.

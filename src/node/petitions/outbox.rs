@@ -24,13 +24,13 @@ use crate::{
     },
     id::Id,
     key::PublicKey,
-    mutex::lock,
     node::{Node, sentence},
     store::PetitionBox,
     sync::{
         message::PetitionAnswer,
         outbox::{Errand, Outbox, OutboxRefusal, Sent, SentFate},
     },
+    util::mutex::lock,
 };
 
 /// Outboxes in memory, by page.

@@ -11,13 +11,13 @@ use crate::{
     governance::{Governance, State as Standing, operation::Change},
     id::Id,
     limits::{KEPT_SUBPAGE_LOGS_BYTES_MAX, *},
-    mutex::lock,
     node::{
         Node,
         entry_index::{EntryIndex, Filter},
         pages_towards,
     },
     page::{name::Owner, record::RecordType},
+    util::mutex::lock,
 };
 
 /// The kept subpages of a node.

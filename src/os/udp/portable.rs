@@ -8,7 +8,7 @@ use std::{
 
 use socket2::SockRef;
 
-use crate::mutex::lock;
+use crate::util::mutex::lock;
 
 /// Sends one octet that passes at most `ttl - 1` routers, and restores the socket's TTL. A datagram that another thread
 /// sends in between may be lost.

@@ -39,11 +39,11 @@ use windows_sys::Win32::{
 use super::Access;
 use crate::{
     limits::SERVICE_CHANGE_TIMEOUT,
-    mutex::lock,
     os::{
         permissions, signals,
         windows::{Sid, check, wide},
     },
+    util::mutex::lock,
 };
 
 const WINDOWS_NT: &str = r"SOFTWARE\Microsoft\Windows NT\CurrentVersion";

@@ -9,7 +9,7 @@ use super::{
     Trie, build, nibble,
     node::{Node, Row, join},
 };
-use crate::{chunks::Chunks, id::Id};
+use crate::{id::Id, util::chunks::Chunks};
 
 /// Leaves from which on there are several heaps (choice: fewer are sorted at once as fast).
 const HEAPS_FROM: usize = 4096;

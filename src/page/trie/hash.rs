@@ -4,7 +4,7 @@ use std::{array, sync::LazyLock};
 
 use crate::{
     id::{Id, Midstate, pad},
-    octets,
+    util::octets,
 };
 
 /// Blocks of SHA-256 that a node takes.

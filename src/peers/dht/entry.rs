@@ -24,10 +24,10 @@ use crate::{
     dns::{Resolver, Wanted, answer::Part, query_name::QueryName},
     limits::*,
     node::dht_memory::Permission,
-    octets,
     page::{name::Name, record::RecordType},
     peers::{Peers, Shared, ability::Family, lock},
     system,
+    util::octets,
 };
 
 /// The notice that the user gets once, when the node enters the public DHT.

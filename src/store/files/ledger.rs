@@ -15,12 +15,12 @@ use zeroize::Zeroizing;
 use super::{Class, Declared, Format, INVENTORY, Loss, LostFile, inventory::Inventory};
 use crate::{
     limits::{DAMAGED_FILES_KEPT, NOTE_BYTES_MAX},
-    mutex::lock,
     store::{
         Store, atomic_file,
         disk::{Access, Disk},
         report::{StoreError, failed},
     },
+    util::mutex::lock,
 };
 
 /// The ending of a file that `djdns repair` has taken from a backup. It replaces the lost file at the next start.

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
 
 use crate::id::Id;
-use crate::mutex::lock;
 use crate::store::frame::LogPosition;
 use crate::store::log::Spot;
+use crate::util::mutex::lock;
 
 #[derive(Default)]
 pub struct InMemory(Mutex<Tables>);

@@ -11,12 +11,12 @@ use crate::{
     beacon::{Beacon, BeaconRefusal},
     key::{KeyRefusal, PublicKey, RawKey},
     limits::*,
-    octets,
     page::{
         codec::{self, CodecRefusal},
         entry::Rdata,
     },
     sync::How,
+    util::octets,
 };
 
 const VERSION: u8 = 1;

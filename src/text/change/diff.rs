@@ -12,8 +12,8 @@ use crate::{
         rdata::{self, Style},
         record::RecordType,
     },
-    plural::{counted, percent, size},
     text::shortened,
+    util::plural::{counted, percent, size},
 };
 
 /// Lines of a diff, and characters of each (choice: a large entry must keep a list readable and a

@@ -13,9 +13,9 @@ use crate::{
         rdata::{AgentEntry, ServiceRecord, SiteRecord},
         record::{PageLink, RecordType},
     },
-    plural::{agree, percent, size},
     text::sentence::{Clause, Description, Text, Word, count, number, words},
     time::lasted,
+    util::plural::{agree, percent, size},
 };
 
 /// A new record that is cached for longer than this many seconds gets a note (choice: a day is the longest common TTL).

@@ -9,8 +9,8 @@ use crate::{
     governance::operation::{RosterChange, SetLink},
     key::RawKey,
     page::{genesis::Parameters, name::Owner},
-    plural::percent,
     text::sentence::{Clause, Description, Text, Word, count, number, words},
+    util::plural::percent,
 };
 
 pub(super) fn of_link(page: &PageContext, link: &SetLink) -> Description {

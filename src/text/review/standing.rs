@@ -5,7 +5,6 @@
 use crate::{
     api::quorum::{Obstacle, Participants, QuorumWarning},
     control::{machines::NextSeal, shell_word::typed_page, states::OperationState},
-    plural::agree,
     text::{
         bare,
         change::key_text,
@@ -13,6 +12,7 @@ use crate::{
         sentence::{Reader, Text, Word, words},
     },
     time::{lasted, left},
+    util::plural::agree,
 };
 
 /// The state of a proposal, as the words after its id.

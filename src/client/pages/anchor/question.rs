@@ -4,7 +4,7 @@ use super::NewAnchor;
 use crate::{
     client::signing::Acquaintances,
     control::replacement::{Comparison, NameSource, Rosters, SomeKeys},
-    plural::counted,
+    util::plural::counted,
 };
 
 /// Both pages, and which participants of the page in use have signed the new page.

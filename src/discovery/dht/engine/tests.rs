@@ -1,7 +1,7 @@
 //! Engines that exchange datagrams in memory.
 
 use super::*;
-use crate::{discovery::dht::krpc::Item, key::SecretKey, octets};
+use crate::{discovery::dht::krpc::Item, key::SecretKey, util::octets};
 
 const KEY: Key = [7; 20];
 

@@ -19,7 +19,7 @@ use crate::{
         reply::Kept,
     },
     limits::{SECURE_HEADERS_BYTES_MAX, SECURE_HTTP1_CONNECTIONS_MAX},
-    mutex::lock,
+    util::mutex::lock,
 };
 
 /// A connection. It closes when this is dropped.

@@ -20,12 +20,12 @@ use crate::{
     },
     features::updates::{Applying, Outcome, Update, UpdateRefusal, Updates, store::SignatureTimes},
     id::Id,
-    mutex::lock,
     page::{Page, change::Change, credential::Credential, name::Name, rdata, record::RecordType},
     store::{
         disk::Disk,
         fake::{Bytes, FakeDisk, Names, Operation, Survival},
     },
+    util::mutex::lock,
 };
 
 const NOW: u64 = 1_700_000_000;

@@ -9,7 +9,8 @@ use crate::{
     },
     id::Id,
     key::PublicKey,
-    pasted, system,
+    system,
+    util::pasted,
 };
 
 /// Milliseconds to wait for the delivery of a message (choice: most messages arrive by then).

@@ -14,7 +14,8 @@ use crate::{
     },
     id::Id,
     key::PublicKey,
-    pasted, system,
+    system,
+    util::pasted,
 };
 
 /// A task that an agent of this node gave or received.

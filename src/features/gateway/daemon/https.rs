@@ -37,12 +37,12 @@ use crate::{
         limits::https::{HTTPS_ACCEPT_RETRY, HTTPS_HANDSHAKE_TIMEOUT, HTTPS_HANDSHAKES_MAX},
     },
     limits::TEXT_FILE_BYTES_MAX,
-    mutex::lock,
     node::Node,
     os::port_helper,
     page::name::Name,
     runtime, system,
     time::date,
+    util::mutex::lock,
 };
 
 pub(crate) mod authority;

@@ -14,7 +14,7 @@ use crate::{
         sites::File,
     },
     id::Id,
-    mutex::lock,
+    util::mutex::lock,
 };
 
 /// About how much memory an entry takes besides its bytes.

@@ -44,9 +44,9 @@ use crate::{
         Destination, Lookup, WebName,
         limits::origins::{PROXY_RESPONSE_TIMEOUT, PROXY_TUNNEL_BUFFER_BYTES},
     },
-    mutex::lock,
     page::name::Name,
     runtime,
+    util::mutex::lock,
 };
 
 /// Where a request goes, and who sent it.

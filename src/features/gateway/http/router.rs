@@ -28,9 +28,9 @@ use crate::{
     http::proxy::host_of,
     id::Id,
     limits::MISS_PATIENCE,
-    mutex::lock,
     page::{name::Name, rdata::SiteRecord},
     runtime::{run_limited, spawn_blocking},
+    util::mutex::lock,
 };
 
 /// How the hosts of a connection name sites.

@@ -21,7 +21,9 @@ use tokio::{
     net::TcpStream,
 };
 
-use crate::{features::sites::limits::SITE_PART_BYTES_MAX, mutex::lock, os::sockets::send_file};
+use crate::{
+    features::sites::limits::SITE_PART_BYTES_MAX, os::sockets::send_file, util::mutex::lock,
+};
 
 /// Only the address of these bytes is used.
 static PLACEHOLDER: LazyLock<Box<[u8]>> = LazyLock::new(|| vec![0; SITE_PART_BYTES_MAX].into());

@@ -30,8 +30,8 @@ use crate::{
         rdata::{self, Style},
         zonefile::TTL_DEFAULT,
     },
-    plural::{agree, counted, size},
     system,
+    util::plural::{agree, counted, size},
 };
 
 /// Replaced tracks that are named, except in a dry run (choice: a screenful).

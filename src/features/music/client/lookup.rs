@@ -15,7 +15,7 @@ use crate::{
         api::{AlbumRow, Albums, TrackRow},
         search::Query,
     },
-    folding::fold,
+    util::folding::fold,
 };
 
 /// Matches that an error lists (choice: half a screen).

@@ -18,7 +18,7 @@ use crate::{
     },
     id::Id,
     page::rdata::Track,
-    plural::counted,
+    util::plural::counted,
 };
 
 /// Albums whose tracks are named while they are stored (choice: more would scroll past unread).

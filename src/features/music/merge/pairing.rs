@@ -8,9 +8,9 @@ use crate::{
         details::{self, Place, VARIOUS_ARTISTS},
         grouping::{File, Slot, lead, slot},
     },
-    folding::fold,
     id::Id,
     page::rdata::Track,
+    util::folding::fold,
 };
 
 /// Seconds by which two files of one recording may differ (choice: rips differ in the gap after a track).

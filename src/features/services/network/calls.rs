@@ -16,13 +16,13 @@ use crate::{
         },
     },
     key::PublicKey,
-    mutex::lock,
     network::{
         ConnectError, Network, Peer,
         fault::{Code, close, connect_error, is_closed_for},
         tls,
     },
     runtime,
+    util::mutex::lock,
 };
 
 /// A connection to a sharing node.

@@ -30,7 +30,6 @@ use crate::{
         },
     },
     key::PublicKey,
-    mutex::lock,
     network::{
         Network, Shared,
         connection_limits::{Neighbourhood, neighbourhood},
@@ -38,6 +37,7 @@ use crate::{
     },
     runtime,
     sync::introduction::is_relayed,
+    util::mutex::lock,
 };
 
 /// An accepted connection.

@@ -15,8 +15,8 @@ use crate::{
     control::request::Failure,
     features::sites::{api::SiteVersion, limits::SITE_CHANGES_LISTED},
     page::name::Name,
-    plural::{agree, counted},
     system,
+    util::plural::{agree, counted},
 };
 
 /// Copy the files of a site into a new folder.

@@ -27,10 +27,10 @@ use crate::{
         retention::Listed,
     },
     limits::*,
-    mutex::lock,
     page::rdata::SiteRecord,
     runtime::{Spawner, spawn_blocking},
     system,
+    util::mutex::lock,
 };
 
 /// Starts both tasks.

@@ -18,10 +18,10 @@ use crate::{
         Part,
         limits::{SITE_VERIFIED_PARTS_MAX, SITE_VERIFIED_TIME},
     },
-    mutex::lock,
     os::file_system::{self, Version},
     runtime::spawn_blocking,
     system,
+    util::mutex::lock,
 };
 
 /// Changes with every write to a file.

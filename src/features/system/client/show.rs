@@ -11,7 +11,7 @@ use super::{
     https::{self, HttpsStatus},
     record::{FileState, Phase, Record},
 };
-use crate::{client::Result, plural::joined, time::date};
+use crate::{client::Result, time::date, util::plural::joined};
 
 /// The nameservers of this machine. Serializes as in `djdns system status --json`; `Display` gives the text.
 #[derive(Clone, Debug, Serialize)]

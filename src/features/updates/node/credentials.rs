@@ -19,10 +19,10 @@ use crate::{
     },
     id::Id,
     limits::NOTE_BYTES_MAX,
-    mutex::lock,
     node::{Node, name_keys::NameKey, sentence},
     page::{codec, credential::Credential, entry::Rdata, name::Name, record::RecordType},
     store::files,
+    util::mutex::lock,
 };
 
 /// A credential as the file has it.

@@ -31,8 +31,8 @@ use crate::{
         HTTPS_LEAF_BACKDATING, HTTPS_LEAF_LIFE, HTTPS_LEAVES_MAX, HTTPS_ROOT_BACKDATING,
         HTTPS_ROOT_LIFE, HTTPS_ROOT_RENEWAL,
     },
-    mutex::lock,
     page::{icann, outside_use::RESERVED},
+    util::mutex::lock,
 };
 
 /// Checks that a root may be made for this label, which is in lower case and has no dot.

@@ -7,7 +7,7 @@ use super::{
     query::Handled,
     writer::Writer,
 };
-use crate::{features::music::search::Query, folding::fold};
+use crate::{features::music::search::Query, util::folding::fold};
 
 /// `search2` and `search3`.
 pub(super) fn everything(call: &Call<'_>, view: View, out: &mut Writer) -> Handled {

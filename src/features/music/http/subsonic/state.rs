@@ -17,7 +17,7 @@ use crate::{
         listening::{History, PlayerFile, Playlists, Resume, Saved, Stars, TooLarge},
     },
     id::Id,
-    mutex::lock,
+    util::mutex::lock,
 };
 
 /// The clock, randomness and disk of the machine.

@@ -20,13 +20,13 @@ use crate::{
         listening::PlayerFile,
     },
     id::Id,
-    mutex::lock,
     page::{
         entry::RecordSets,
         name::{Name, Owner},
         rdata::{Album, TagsRecord, Track},
         record::RecordType,
     },
+    util::mutex::lock,
 };
 
 /// A library, a clock and a disk.

@@ -3,7 +3,7 @@
 //! Later chunks are so large that the allocator gives each pages of its own. Freeing one therefore frees memory for other
 //! sizes, which many small allocations of different owners would not.
 
-use crate::octets;
+use crate::util::octets;
 
 /// Octets of the first two chunks (choice: little stays unused in a page of a million names).
 const FIRST_BYTES: usize = 256 * 1024;

@@ -1,0 +1,9 @@
+//! Small helpers that know nothing about pages or nodes.
+
+pub(crate) mod chunks;
+pub(crate) mod folding;
+pub(crate) mod mutex;
+pub(crate) mod octets;
+pub(crate) mod pasted;
+pub(crate) mod plural;
+pub(crate) mod rate_limiter;
