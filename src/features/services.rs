@@ -18,6 +18,7 @@ pub(crate) mod limits;
 pub(crate) mod network;
 pub(crate) mod node;
 pub(crate) mod peers;
+pub(crate) mod visitor_address;
 
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzz;
