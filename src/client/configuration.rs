@@ -193,12 +193,13 @@ fn report(
         let size = size.filter(|size| size.0 > 0).map(|size| size_words(size.0));
         row(setting, size.into_iter().collect(), &origin(set.is_some()));
     }
-    for (name, bytes, is_set) in
-        config::sites::SiteSettings::load(config).unwrap_or_default().sizes()
-    {
+    let sites = config::sites::SiteSettings::load(config).unwrap_or_default();
+    for (name, bytes, is_set) in sites.sizes() {
         let size = (bytes > 0).then(|| size_words(bytes));
         row(&format!("content.{name}"), size.into_iter().collect(), &origin(is_set));
     }
+    let other_hosts = vec![sites.allows_other_hosts().to_string()];
+    row("content.sites-other-hosts", other_hosts, &origin(sites.sites_other_hosts.is_some()));
     let transfer = &config.transfer;
     let of_key = |text: Option<String>| text.into_iter().collect::<Vec<_>>();
     let key = of_key(transfer.key.as_ref().map(KeyName::called));

@@ -1,4 +1,4 @@
-//! The settings of `[content]` that limit the disk space of sites (W1).
+//! The settings of `[content]` for sites: their disk space (W1), and whether they may load from other hosts (W2).
 //!
 //! They are read separately from [`Config`], whose fields are part of the library's released interface.
 
@@ -13,7 +13,7 @@ const SITE_STORE_BYTES: u64 = 4096 * MIB as u64;
 const SITE_HOST_BYTES: u64 = 512 * MIB as u64;
 
 /// The names of these settings.
-pub(super) const NAMES: [&str; 2] = ["sites-max-size", "sites-host-size"];
+pub(super) const NAMES: [&str; 3] = ["sites-max-size", "sites-host-size", "sites-other-hosts"];
 
 /// The settings, as far as they are written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -21,6 +21,7 @@ pub(super) const NAMES: [&str; 2] = ["sites-max-size", "sites-host-size"];
 pub(crate) struct SiteSettings {
     sites_max_size: Option<Size>,
     sites_host_size: Option<Size>,
+    pub sites_other_hosts: Option<bool>,
 }
 
 #[derive(Deserialize)]
@@ -58,6 +59,11 @@ impl SiteSettings {
     /// Bytes of one page's sites that a host fetches in advance.
     pub(crate) fn host_bytes_max(&self) -> u64 {
         self.limit(1)
+    }
+
+    /// Whether a site may load from other hosts over https.
+    pub(crate) fn allows_other_hosts(&self) -> bool {
+        self.sites_other_hosts.unwrap_or(true)
     }
 
     fn limit(&self, at: usize) -> u64 {

@@ -130,6 +130,10 @@ impl Backend for NodeBackend {
         self.daemon.sites()?.proposed(label)
     }
 
+    fn allows_other_hosts(&self) -> bool {
+        self.node.site_settings().allows_other_hosts()
+    }
+
     async fn open_site(&self, record: &SiteRecord) -> Result<Arc<dyn SiteFiles>, SiteFailure> {
         let Some(sites) = self.daemon.sites() else {
             return Err(SiteFailure {

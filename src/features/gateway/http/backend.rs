@@ -41,6 +41,9 @@ pub(crate) trait Backend: Send + Sync + 'static {
     /// The version of a site that has this label, if a stored proposal has it.
     fn proposed(&self, label: &str) -> Option<SiteRecord>;
 
+    /// Whether this machine's user lets sites load from other hosts.
+    fn allows_other_hosts(&self) -> bool;
+
     /// Opens a version of a site, and fetches its index if necessary.
     async fn open_site(&self, record: &SiteRecord) -> Result<Arc<dyn SiteFiles>, SiteFailure>;
 

@@ -1,7 +1,8 @@
 //! Keeps a stranger's code inside its own origin (W2).
 //!
 //! Browsers let a document from a loopback address send requests to every local port. So responses get a policy that limits
-//! them to their own origin. In the other direction, the gateway refuses requests that another origin has caused.
+//! them to their own origin, and a site also to port 443 of other hosts. In the other direction, the gateway refuses requests
+//! that another origin has caused.
 
 use hyper::{
     HeaderMap, Method, Request,
@@ -14,6 +15,18 @@ use crate::{features::gateway::limits::WEB_COOKIES_EXPIRED_MAX, http::is_prefetc
 /// Any script may run, but everything that it loads, sends or submits stays at its origin.
 const POLICY: &str = "default-src 'self' data: blob: 'unsafe-inline' 'unsafe-eval'; form-action 'self'; \
     frame-ancestors 'self'";
+
+/// The same, and other hosts over TLS. `https://*` matches only port 443, whereas `https:` would match every local port.
+const POLICY_WITH_HOSTS: &str = "default-src 'self' data: blob: 'unsafe-inline' 'unsafe-eval' https://* wss://*; \
+    form-action 'self' https://*; frame-ancestors 'self'";
+
+/// Where a document may send requests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Reach {
+    OwnOrigin,
+    /// Also port 443 of any host, over TLS.
+    OtherHosts,
+}
 
 const SEC_FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 const SEC_FETCH_DEST: HeaderName = HeaderName::from_static("sec-fetch-dest");
@@ -47,10 +60,14 @@ pub(super) fn is_service_worker(headers: &HeaderMap) -> bool {
     headers.contains_key("service-worker")
 }
 
-/// Adds the headers that limit a response to its origin.
-pub(super) fn confine(headers: &mut HeaderMap) {
+/// Adds the headers that limit a response to its reach, and that keep other origins from using it.
+pub(super) fn confine(headers: &mut HeaderMap, reach: Reach) {
+    let policy = match reach {
+        Reach::OwnOrigin => const { HeaderValue::from_static(POLICY) },
+        Reach::OtherHosts => const { HeaderValue::from_static(POLICY_WITH_HOSTS) },
+    };
     // A browser enforces each policy of a response.
-    headers.append(header::CONTENT_SECURITY_POLICY, const { HeaderValue::from_static(POLICY) });
+    headers.append(header::CONTENT_SECURITY_POLICY, policy);
     let same_origin = const { HeaderValue::from_static("same-origin") };
     let opener = const { HeaderName::from_static("cross-origin-opener-policy") };
     let resource = const { HeaderName::from_static("cross-origin-resource-policy") };

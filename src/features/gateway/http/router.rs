@@ -13,7 +13,8 @@ use super::{
     backend::{Backend, SiteFailure},
     body::Body,
     cache::{self, Cache},
-    files, introduction, isolation,
+    files, introduction,
+    isolation::{self, Reach},
     owners::{self, Owners},
     pages::{error_page, sentence},
     proxy::{self, Route},
@@ -116,7 +117,11 @@ impl Router {
         }
         let must_clear = self.must_clear(&host, found.page, &request, visitor).await;
         let mut response = match &found.destination {
-            Destination::Site(record) => self.serve_site(record, &host, &request.map(drop)).await,
+            Destination::Site(record) => {
+                let allows_hosts = self.backend.allows_other_hosts();
+                let reach = if allows_hosts { Reach::OtherHosts } else { Reach::OwnOrigin };
+                self.serve_site(record, &host, &request.map(drop), reach).await
+            }
             _ => {
                 let mut request = request;
                 if must_clear {
@@ -128,7 +133,7 @@ impl Router {
                 let mut response = Box::pin(proxy::forward(request, &route)).await;
                 if is_confined {
                     isolation::remove_reporting(response.headers_mut());
-                    isolation::confine(response.headers_mut());
+                    isolation::confine(response.headers_mut(), Reach::OwnOrigin);
                 }
                 response
             }
@@ -163,7 +168,8 @@ impl Router {
         let port = port(request);
         match target {
             Target::Preview(label) => match self.backend.proposed(&label) {
-                Some(record) => self.serve_site(&record, host, request).await,
+                // Nobody has accepted this version yet, so it must not tell other hosts who looks at it.
+                Some(record) => self.serve_site(&record, host, request, Reach::OwnOrigin).await,
                 None => {
                     let text = "No open proposal on this node has this version of a site.\n\
                         The proposal may have ended, or not have arrived yet. `djdns inbox` lists open proposals.";
@@ -208,6 +214,7 @@ impl Router {
         record: &SiteRecord,
         host: &str,
         request: &Request<()>,
+        reach: Reach,
     ) -> Response<Body> {
         if let Some(refusal) = wrong_method(request) {
             return refusal;
@@ -218,7 +225,7 @@ impl Router {
             Err(_) => Err(cache::timed_out()),
         };
         let mut response = served.unwrap_or_else(|failure| site_failure(&failure));
-        isolation::confine(response.headers_mut());
+        isolation::confine(response.headers_mut(), reach);
         isolation::expire_shared_cookies(request, host, response.headers_mut());
         response
     }
