@@ -130,6 +130,7 @@ pub(crate) mod client {
     pub use super::services::client::{
         PipeReader, PipeWriter, ShareChange, ShareOptions, SharedService,
     };
+    pub use super::services::share::Share;
     pub use super::sites::client::{
         LeftOut, LeftOutReason, PublishOptions, PublishedSite, Site, SiteList,
     };

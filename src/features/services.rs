@@ -18,6 +18,9 @@ pub(crate) mod limits;
 pub(crate) mod network;
 pub(crate) mod node;
 pub(crate) mod peers;
+#[warn(missing_docs)]
+pub(crate) mod share;
+mod text;
 pub(crate) mod visitor_address;
 
 #[cfg(any(test, feature = "fuzzing"))]
@@ -139,39 +142,6 @@ pub(crate) enum ServiceError {
 }
 
 impl ServiceError {
-    /// The likely cause and the remedy.
-    pub fn advice(self) -> &'static str {
-        match self {
-            ServiceError::NotShared => {
-                "The service was turned off, or was never shared there. `djdns share` on that machine turns it on"
-            }
-            ServiceError::NotAdmitted => {
-                "If you are a member of the club, `djdns machines add` makes this one of your machines"
-            }
-            ServiceError::OtherUser => {
-                "Only users who may run commands on this machine's daemon reach it. For the system service, these are \
-                 the members of the group djdns"
-            }
-            ServiceError::Proxied => {
-                "Open it on a participant's machine, without the proxy. `djdns share --public` opens it to everybody"
-            }
-            ServiceError::NotListening => {
-                "The program has to be started on the machine that shares it. `djdns share list` there shows the port"
-            }
-            ServiceError::Busy => "Close some connections to it, or try again later",
-            ServiceError::Unreachable => {
-                "It may be switched off or offline. `djdns peers` shows the connections of this machine"
-            }
-            ServiceError::OldNode => "djdns has to be upgraded on that machine",
-            ServiceError::PeersOff => {
-                "The daemon is still starting, or runs with `--listen off`. `djdns status` shows which"
-            }
-            ServiceError::InvalidKey => {
-                "`djdns share` on the machine with the service proposes a correct record"
-            }
-        }
-    }
-
     /// The status of the gateway's error page (RFC 9110 section 15).
     pub fn http_status(self) -> u16 {
         match self {

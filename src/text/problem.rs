@@ -539,10 +539,7 @@ impl Display for Remedy {
                     typed(owner)
                 )
             }
-            Share { service, port, is_public } => {
-                let public = if *is_public { " --public" } else { "" };
-                write!(f, "djdns share {port} --at {}{public}", typed_page(service))
-            }
+            Share(share) => f.write_str(&share.command()),
             Unshare { service } => write!(f, "djdns unshare {}", typed_page(service)),
             RepairFromBackup => write!(f, "djdns repair --from BACKUP"),
             EnableNameserver => write!(f, "sudo djdns system enable"),

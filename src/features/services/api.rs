@@ -4,9 +4,9 @@ use std::io;
 
 use serde::{Deserialize, Serialize};
 
+use super::share::Share;
 use crate::{
     control::{read_message, write_message},
-    id::Id,
     key::RawKey,
     os::{
         control_socket::Stream,
@@ -15,33 +15,43 @@ use crate::{
     page::name::Name,
 };
 
-/// A local port that this machine shares under one name of one page.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Share {
-    pub(crate) name: Name,
-    pub(crate) page: Id,
-    pub(crate) port: u16,
-    /// Whether nodes of other people than the page's participants are admitted.
-    pub(crate) is_public: bool,
+/// Why a request about services fails.
+#[derive(Debug)]
+pub(crate) enum ShareError {
+    NoNodeKey,
+    /// The root, or a wildcard.
+    UnusableName(Name),
+    PageMissing(Name),
+    NoPage(Name),
+    Demonstration {
+        name: Name,
+        page: Name,
+    },
+    PortZero,
+    OwnPort(u16),
+    /// Another page has the name than a moment ago.
+    Moved(Name),
+    IsSite(Name),
+    TooMany,
+    NotShared(Name),
+    NoSuchName(Name),
+    NotAService(Name),
 }
 
 /// Fails if a djdns process has the port. Both the daemon and the command check this, since a daemon without privileges
 /// cannot see the sockets of another user's console.
-pub(crate) fn refuse_own_port(port: u16) -> Result<(), String> {
-    match tcp_owner::loopback_listeners(port).any(ListenerId::is_of_this_program) {
-        false => Ok(()),
-        true => Err(format!(
-            "port {port} belongs to djdns itself, and cannot be shared\n\
-             Visitors would get the rights of this machine's users. Give the port of another program"
-        )),
+pub(crate) fn refuse_own_port(share: &Share) -> Result<(), ShareError> {
+    if tcp_owner::loopback_listeners(share.port).any(ListenerId::is_of_this_program) {
+        return Err(ShareError::OwnPort(share.port));
     }
+    Ok(())
 }
 
 /// A request about services.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum ServiceRequest {
-    /// Finds the page of a name, and checks that the port can be shared there. Changes nothing.
+    /// [`ServiceRequest::Prepare`] for a plain share, as version 0.3 has it.
     Check { name: Name, port: u16, is_public: bool },
     /// Shares a port, in place of an earlier share of that name.
     Share(Share),
@@ -51,6 +61,18 @@ pub enum ServiceRequest {
     List,
     /// Opens a stream to the service of a name. After the answer, the connection carries [`PipeMessage`]s.
     Pipe { name: Name },
+    /// Checks that a service can be shared, and fills in its page. Changes nothing.
+    Prepare(Share),
+}
+
+impl ServiceRequest {
+    /// The request that prepares a share. A daemon of version 0.3 understands it only if it knows all options of the share.
+    pub(crate) fn prepare(share: Share) -> ServiceRequest {
+        if !share.is_plain() {
+            return ServiceRequest::Prepare(share);
+        }
+        ServiceRequest::Check { name: share.name, port: share.port, is_public: share.is_public }
+    }
 }
 
 /// A share, and whether visitors can use it.

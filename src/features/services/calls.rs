@@ -1,6 +1,9 @@
 //! The calls about shared services.
 
-use super::api::{ServiceRequest, Share, ShareReport};
+use super::{
+    api::{ServiceRequest, ShareReport},
+    share::Share,
+};
 use crate::{
     api::calls::declare_calls,
     control::request::{Answer, Request},
@@ -9,8 +12,7 @@ use crate::{
 
 declare_calls! {
     within Request::Service, Answer::Services;
-    check(name: Name, port: u16, is_public: bool) -> ShareReport
-        = ServiceRequest::Check { name, port, is_public }, mut shares => shares.pop()?;
+    prepare(share: Share) -> ShareReport = ServiceRequest::prepare(share), mut shares => shares.pop()?;
     share(share: Share) -> ShareReport = ServiceRequest::Share(share), mut shares => shares.pop()?;
     unshare(name: Name) -> ShareReport = ServiceRequest::Unshare { name }, mut shares => shares.pop()?;
     list() -> Vec<ShareReport> = ServiceRequest::List, shares => shares;

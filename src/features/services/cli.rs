@@ -6,6 +6,7 @@ use serde::Serialize;
 use super::{
     api::refuse_own_port,
     client::{ShareChange, ShareOptions, SharedService},
+    share,
 };
 use crate::{
     cli::{
@@ -118,10 +119,11 @@ impl Share {
             (None, Some(port), Some(name)) => (port, name),
             _ => return Err(ClientError::invalid("give either a port and --at NAME, or `list`")),
         };
-        refuse_own_port(port).map_err(ClientError::refused)?;
-        let (public, no_propose) = (self.public, self.no_propose);
-        let options = ShareOptions { public, no_propose, propose: self.casting.options() };
-        let change = context.share(port, name, &options).inspect_err(|error| {
+        let public = self.public;
+        let share = share::Share { is_public: public, ..share::Share::of_port(name.clone(), port) };
+        refuse_own_port(&share).map_err(ClientError::refused)?;
+        let propose = (!self.no_propose).then(|| self.casting.options());
+        let change = context.share_service(share, propose.as_ref()).inspect_err(|error| {
             if matches!(error, ClientError::NotParticipant { .. } | ClientError::NoKey { .. }) {
                 context.note(
                     "note: with --no-propose, a member can propose the name on another machine",

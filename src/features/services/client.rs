@@ -3,8 +3,9 @@
 use std::io::{self, Read, Write};
 
 use super::{
-    api::{PipeEnd, PipeMessage, ShareReport},
+    api::{PipeEnd, PipeMessage, ShareError, ShareReport},
     limits::SERVICE_BUFFER_BYTES,
+    share::Share,
 };
 use crate::{
     api::calls::Call,
@@ -29,7 +30,13 @@ pub struct ShareOptions {
     pub propose: ProposeOptions,
 }
 
-/// A local port that this machine shares.
+impl ShareOptions {
+    fn proposing(&self) -> Option<&ProposeOptions> {
+        (!self.no_propose).then_some(&self.propose)
+    }
+}
+
+/// A service that this machine shares, and its state. [`SharedService::share`] has all its options.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct SharedService {
@@ -49,13 +56,14 @@ pub struct SharedService {
     pub is_named: bool,
     /// Whether a program listens on the port.
     pub is_listening: bool,
+    share: Share,
 }
 
 impl SharedService {
     fn of(report: ShareReport) -> Result<SharedService> {
         let ShareReport { share, page_name, node, is_named, is_listening } = report;
         Ok(SharedService {
-            name: share.name,
+            name: share.name.clone(),
             page: share.page,
             page_name,
             port: share.port,
@@ -63,7 +71,13 @@ impl SharedService {
             node: PublicKey::admit(node).map_err(|_| ClientError::UnexpectedResponse)?,
             is_named,
             is_listening,
+            share,
         })
+    }
+
+    /// What is shared, and how.
+    pub fn share(&self) -> &Share {
+        &self.share
     }
 }
 
@@ -78,27 +92,35 @@ pub struct ShareChange {
 }
 
 impl Client {
-    /// Shares a TCP port of this machine under a name, and proposes the SERVICE record unless the name leads here already.
+    /// [`Client::share_service`] for a TCP port of this machine.
+    ///
+    /// # Errors
+    /// As [`Client::share_service`].
+    pub fn share(&mut self, port: u16, name: &Name, options: &ShareOptions) -> Result<ShareChange> {
+        let share = Share { is_public: options.public, ..Share::of_port(name.clone(), port) };
+        self.share_service(share, options.proposing())
+    }
+
+    /// Shares a service. With `propose`, also proposes the SERVICE record, unless the name leads here already.
     ///
     /// # Errors
     /// If no page has the name, if the port belongs to djdns, or as [`Client::propose`]. Nothing is shared then.
-    pub fn share(&mut self, port: u16, name: &Name, options: &ShareOptions) -> Result<ShareChange> {
-        let checked =
-            self.call_about_shares(super::calls::check(name.clone(), port, options.public))?;
+    pub fn share_service(
+        &mut self,
+        share: Share,
+        propose: Option<&ProposeOptions>,
+    ) -> Result<ShareChange> {
+        let checked = self.call_about_shares(super::calls::prepare(share))?;
         let data = Rdata(ServiceRecord { node: checked.node }.to_rdata().into());
         let edit = |sets: &mut Sets, _: &Name| {
             if sets.iter().any(|set| set.rtype == RecordType::SITE) {
-                return Err(ClientError::refused(format!(
-                    "{name} is a site, and cannot be a service as well\n\
-                     Choose another name, or first remove the site with `djdns site unpublish`"
-                )));
+                return Err(ClientError::refused(ShareError::IsSite(checked.share.name.clone())));
             }
             entry::set(sets, RecordType::SERVICE, None, data.clone())
         };
-        let proposal = match checked.is_named || options.no_propose {
-            true => None,
-            false => Some(self.edit_record(&checked, options, &edit)?),
-        };
+        let propose = propose.filter(|_| !checked.is_named);
+        let proposal =
+            propose.map(|options| self.edit_record(&checked, options, &edit)).transpose()?;
         let shared = self.call_about_shares(super::calls::share(checked.share))?;
         Ok(ShareChange { service: SharedService::of(shared)?, proposal })
     }
@@ -112,7 +134,7 @@ impl Client {
         let removed = self.call_about_shares(super::calls::unshare(name.clone()))?;
         let edit = |sets: &mut Sets, _: &Name| entry::delete(sets, Some(RecordType::SERVICE));
         let mut proposal = None;
-        if removed.is_named && !options.no_propose {
+        if let Some(options) = options.proposing().filter(|_| removed.is_named) {
             match self.edit_record(&removed, options, &edit) {
                 Ok(proposed) => proposal = Some(proposed),
                 Err(error) => self.hint(format!(
@@ -154,19 +176,19 @@ impl Client {
     fn edit_record(
         &mut self,
         report: &ShareReport,
-        options: &ShareOptions,
+        options: &ProposeOptions,
         edit: &dyn Fn(&mut Sets, &Name) -> Result<()>,
     ) -> Result<Proposal> {
         // The page answers for the shared name, so its own name selects it.
         let page = report.page_name.as_ref().ok_or(ClientError::UnexpectedResponse)?.to_string();
-        let key = participant::signer(self, &page, options.propose.key.as_deref())?;
-        self.edit_with(&page, &report.share.name.to_string(), &options.propose, &key, edit)
+        let key = participant::signer(self, &page, options.key.as_deref())?;
+        self.edit_with(&page, &report.share.name.to_string(), options, &key, edit)
     }
 
     fn call_about_shares<T>(&mut self, call: Call<T>) -> Result<T> {
         match self.call(call) {
             Err(error) if self.is_connection_lost() => {
-                Err(self.explain_old_daemon(error, "does not know shared services"))
+                Err(self.explain_old_daemon(error, "does not know this way of sharing a service"))
             }
             result => result,
         }

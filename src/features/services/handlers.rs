@@ -4,7 +4,8 @@ pub(crate) mod machine;
 
 use super::{
     Target,
-    api::{ServiceRequest, Share, ShareReport, refuse_own_port},
+    api::{ServiceRequest, ShareError, ShareReport, refuse_own_port},
+    share::Share,
 };
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy, RestoreStep},
@@ -25,25 +26,19 @@ pub(crate) fn handle(
     let node = api.node;
     let shares = match request {
         ServiceRequest::Check { name, port, is_public } => {
-            vec![check(api, name, port, is_public)?]
+            vec![check(api, Share { is_public, ..Share::of_port(name, port) })?]
         }
+        ServiceRequest::Prepare(share) => vec![check(api, share)?],
         ServiceRequest::Share(share) => {
-            if check(api, share.name.clone(), share.port, share.is_public)? != share {
-                return Err(Failure::refused(format!(
-                    "{} has just moved to another page. Run the command again",
-                    share.name
-                )));
+            if check(api, share.clone())? != share {
+                return Err(ShareError::Moved(share.name).into());
             }
             node.features.services.set(node, &share.name, Some(share.clone()))?;
             vec![share]
         }
         ServiceRequest::Unshare { name } => {
             let removed = node.features.services.set(node, &name, None)?;
-            vec![removed.ok_or_else(|| {
-                Failure::not_found(format!(
-                    "this machine shares nothing as {name}\n`djdns share list` shows what it shares"
-                ))
-            })?]
+            vec![removed.ok_or(ShareError::NotShared(name))?]
         }
         ServiceRequest::List => node.features.services.list(),
         ServiceRequest::Pipe { name } => {
@@ -59,48 +54,32 @@ fn look_up(node: &Node, name: &Name) -> Lookup {
     gateway::dns::look_up(&node.view().load(), name)
 }
 
-fn page_missing(page: &Name) -> Failure {
-    Failure::unreachable(format!(
-        "the page {page} is not on this machine yet\n`djdns status` shows why it is missing"
-    ))
-}
-
-/// The share for a name, on the page that answers for the name.
-fn check(api: Api<'_>, name: Name, port: u16, is_public: bool) -> Result<Share, Failure> {
-    let node = api.node;
+/// Checks a share, and fills in the page that answers for its name.
+fn check(api: Api<'_>, share: Share) -> Result<Share, ShareError> {
+    let (node, name) = (api.node, share.name.clone());
     if node.nameable_key().is_none() {
-        return Err(Failure::refused(
-            "this machine has no usable node key, so it cannot share a service\n`djdns status` shows why",
-        ));
+        return Err(ShareError::NoNodeKey);
     }
     if name.is_root() || name.labels().any(|label| label == b"*") {
-        return Err(Failure::refused(format!(
-            "a service cannot be shared as {name}\nChoose a single name, such as films.ourclub"
-        )));
+        return Err(ShareError::UnusableName(name));
     }
     if let Lookup::PageMissing { name: page, .. } = look_up(node, &name) {
-        return Err(page_missing(&page));
+        return Err(ShareError::PageMissing(page));
     }
-    let (page, _) = select::locate(node, &node.view().load(), &name).ok_or_else(|| {
-        Failure::not_found(format!(
-            "no page on this machine answers for {name}\n`djdns page list` shows all pages"
-        ))
-    })?;
-    if page.page().is_demonstration() && !is_public {
-        return Err(Failure::refused(format!(
-            "{name} belongs to the demonstration page {}, whose keys are public\n\
-             Everybody can act as its participant. Choose a name of your own page, or add --public",
-            page.page().name()
-        )));
+    let Some((page, _)) = select::locate(node, &node.view().load(), &name) else {
+        return Err(ShareError::NoPage(name));
+    };
+    if page.page().is_demonstration() && !share.is_public {
+        return Err(ShareError::Demonstration { name, page: page.page().name().clone() });
     }
-    if port == 0 {
-        return Err(Failure::refused("0 is not a port. Give the TCP port of the service"));
+    if share.port == 0 {
+        return Err(ShareError::PortZero);
     }
     // Without a daemon this process may be a program that shares a port of its own.
     if api.daemon.is_some() {
-        refuse_own_port(port).map_err(Failure::refused)?;
+        refuse_own_port(&share)?;
     }
-    Ok(Share { name, page: page.page().id(), port, is_public })
+    Ok(Share { page: page.page().id(), ..share })
 }
 
 pub(crate) fn report(node: &Node, share: Share) -> ShareReport {
@@ -138,14 +117,15 @@ pub(crate) fn restore_steps(api: Api<'_>) -> impl Iterator<Item = (RestoreStep, 
     let reports =
         api.node.features.services.list().into_iter().map(|share| report(api.node, share));
     reports.filter(|report| !report.is_named).map(|ShareReport { share, .. }| {
-        let Share { name: service, port, is_public, .. } = share;
-        let step = RestoreStep::ServiceElsewhere { service: service.clone() };
-        (step, Remedy::Share { service, port, is_public })
+        (
+            RestoreStep::ServiceElsewhere { service: share.name.clone() },
+            Remedy::Share(Box::new(share)),
+        )
     })
 }
 
 /// The service that a name leads to.
-fn target(api: Api<'_>, name: &Name) -> Result<Target, Failure> {
+fn target(api: Api<'_>, name: &Name) -> Result<Target, ShareError> {
     if matches!(look_up(api.node, name), Lookup::PageMissing { .. }) {
         // A query fetches the page.
         resolve::resolve(api, name, RecordType::SERVICE, false);
@@ -154,12 +134,8 @@ fn target(api: Api<'_>, name: &Name) -> Result<Target, Failure> {
         Lookup::Found(WebName { name, page, destination: Destination::Service(record) }) => {
             Ok(Target { node: record.node, page, name })
         }
-        Lookup::PageMissing { name: page, .. } => Err(page_missing(&page)),
-        Lookup::NoSuchName => Err(Failure::not_found(format!(
-            "no page has the name {name}\nIf it was just shared, its proposal may still need votes: see `djdns inbox`"
-        ))),
-        Lookup::Found(_) | Lookup::NotAWebName => Err(Failure::not_found(format!(
-            "{name} is not a shared service\n`djdns share PORT --at NAME` on the machine with the service proposes it"
-        ))),
+        Lookup::PageMissing { name: page, .. } => Err(ShareError::PageMissing(page)),
+        Lookup::NoSuchName => Err(ShareError::NoSuchName(name.clone())),
+        Lookup::Found(_) | Lookup::NotAWebName => Err(ShareError::NotAService(name.clone())),
     }
 }

@@ -7,7 +7,12 @@ use std::{collections::BTreeMap, sync::Mutex};
 
 use tokio::sync::watch;
 
-use super::{Refusal, StreamRequest, api::Share, limits::SERVICES_MAX};
+use super::{
+    Refusal, StreamRequest,
+    api::ShareError,
+    limits::SERVICES_MAX,
+    share::{Share, parse, write},
+};
 use crate::{
     control::request::Failure,
     governance::Governance,
@@ -118,10 +123,7 @@ impl SharedServices {
             None => shares.remove(name),
         };
         if shares.len() > SERVICES_MAX {
-            return Err(Failure::refused(format!(
-                "this machine already shares {SERVICES_MAX} services, which is the limit\n\
-                 Remove a service with `djdns unshare NAME`"
-            )));
+            return Err(ShareError::TooMany.into());
         }
         let closes = match (&previous, &share) {
             (Some(old), Some(new)) => {
@@ -141,24 +143,6 @@ impl SharedServices {
         self.table.send_replace(Table { shares, pages });
         stored.map(|()| previous)
     }
-}
-
-/// Lines of page id, port, `public` or `participants`, and name.
-fn write(shares: &BTreeMap<Name, Share>) -> Vec<u8> {
-    let line = |Share { name, page, port, is_public }: &Share| {
-        format!("{page} {port} {} {name}\n", if *is_public { "public" } else { "participants" })
-    };
-    shares.values().map(line).collect::<String>().into_bytes()
-}
-
-fn parse(text: &[u8]) -> BTreeMap<Name, Share> {
-    let line = |line: &str| {
-        let mut words = line.splitn(4, ' ');
-        let (page, port) = (Id::from_hex(words.next()?)?, words.next()?.parse().ok()?);
-        let (is_public, name) = (words.next()? == "public", Name::parse(words.next()?).ok()?);
-        Some((name.clone(), Share { name, page, port, is_public }))
-    };
-    String::from_utf8_lossy(text).lines().filter_map(line).collect()
 }
 
 #[cfg(test)]
