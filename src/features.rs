@@ -34,7 +34,7 @@ use anyhow::Context as _;
 pub(crate) use {
     gateway::{handlers::web_of, host::introduction_url},
     music::handlers::track_count,
-    services::handlers::restore_steps,
+    services::{handlers::restore_steps, share::Share},
     sites::store::published_files as saved_files,
     updates::daemon::start as start_updates,
 };

@@ -232,7 +232,7 @@ pub enum Remedy {
     /// Propose an address, or request it from the participants.
     SetAddress { page: Name, owner: String, address: IpAddr, is_request: bool },
     /// Share a service from this machine.
-    Share(Box<crate::features::client::Share>),
+    Share(Box<crate::features::Share>),
     /// Stop sharing a service.
     Unshare { service: Name },
     /// Take lost files from a backup.
