@@ -3,4 +3,5 @@
 mod node;
 pub(crate) mod paths;
 pub mod review;
+mod serve;
 pub mod status;

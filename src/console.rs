@@ -1,6 +1,6 @@
 //! The console: web pages that show a node, and forms whose actions `console_server` performs.
 //!
-//! Pages are built only from the node's responses, for `djdns open` and for the daemon's own HTTP address. They are whole
+//! Pages are built only from what a [`Client`] returns, for `djdns open` and for the daemon's own HTTP address. They are whole
 //! without scripts. Text is escaped where it is written: by `maud`, and by [`markup::plain`], which also takes away
 //! characters that steer the text around them.
 //!
@@ -55,11 +55,8 @@ use zeroize::{Zeroize, Zeroizing};
 
 use self::frame::Frame;
 use crate::{
-    api::calls::{self, Call, Transport},
-    control::{
-        report::PageSummary,
-        request::{Failure, FailureKind},
-    },
+    client::{Client, ClientError, ErrorKind, Result, signing::drafted},
+    control::report::PageSummary,
     demo, features,
     id::Id,
 };
@@ -75,8 +72,8 @@ pub struct OwnKey {
 
 /// A visit to the console.
 pub struct Console<'s> {
-    /// The client, or a session of the daemon at the daemon's own address.
-    pub transport: &'s mut dyn Transport,
+    /// At the daemon's own address, the client has no keys.
+    pub client: &'s mut Client,
     pub people: &'s People,
     /// The user's keys. `None`: the console only shows.
     pub keys: Option<&'s [OwnKey]>,
@@ -228,7 +225,31 @@ impl View {
     }
 }
 
-impl Console<'_> {
+impl<'s> Console<'s> {
+    /// A visit that only shows.
+    pub fn read_only(
+        client: &'s mut Client,
+        people: &'s People,
+        host: &'s str,
+        now: u64,
+    ) -> Console<'s> {
+        Console {
+            client,
+            people,
+            keys: None,
+            machine: None,
+            joins: &[],
+            dismissed: &[],
+            key_without_copy: None,
+            autostart: None,
+            unmerged: &[],
+            report: None,
+            dht_entered_at: None,
+            host,
+            now,
+        }
+    }
+
     /// The page at a path without its folder. `None` if there is none.
     pub fn show(&mut self, path: &str, query: &Fields) -> Option<Page> {
         let route = Route::of(path)?;
@@ -256,10 +277,10 @@ impl Console<'_> {
     }
 
     /// The page with a view, in the section of a route.
-    fn framed(&mut self, route: Route, view: Result<View, Failure>) -> Page {
+    fn framed(&mut self, route: Route, view: Result<View>) -> Page {
         let (status, view) = match view {
             Ok(view) => (200, view),
-            Err(failure) => (status(failure.kind), failed(&failure)),
+            Err(error) => (status(error.kind()), failed(&error)),
         };
         let is_refused = self.report.as_ref().is_some_and(|report| !report.succeeded);
         // An error that stands at its field is not repeated above the view.
@@ -294,11 +315,6 @@ impl Console<'_> {
         Page { status: 400, html: frame.around(&view).into_string(), media: None }
     }
 
-    /// Sends a call to the node.
-    pub(crate) fn call<T>(&mut self, call: Call<T>) -> Result<T, Failure> {
-        call.send(|request| self.transport.execute(request))
-    }
-
     /// The user's keys that are participants of a page.
     pub(crate) fn seats(&mut self, page: &str) -> Vec<OwnKey> {
         let keys = self.keys.unwrap_or_default().iter().take(KEYS_ASKED).cloned();
@@ -319,26 +335,25 @@ impl Console<'_> {
 
     fn takes_part(&mut self, page: &str, key: &str) -> bool {
         let Ok(author) = crate::key::PublicKey::parse(key) else { return false };
-        self.call(calls::draft(page, author.raw(), Vec::new(), 0))
-            .is_ok_and(|draft| draft.takes_part)
+        drafted(self.client, page, &author, Vec::new(), 0).is_ok_and(|draft| draft.takes_part)
     }
 }
 
 /// The most keys of the user that are looked up (choice: each costs a request).
 const KEYS_ASKED: usize = 8;
 
-fn status(kind: FailureKind) -> u16 {
+fn status(kind: ErrorKind) -> u16 {
     match kind {
-        FailureKind::NotFound => 404,
-        FailureKind::Unreachable => 503,
-        FailureKind::Refused | FailureKind::Overtaken => 400,
+        ErrorKind::NotFound => 404,
+        ErrorKind::Unreachable => 503,
+        ErrorKind::Refused | ErrorKind::InvalidInput | ErrorKind::Cancelled => 400,
     }
 }
 
-fn failed(failure: &Failure) -> View {
+fn failed(error: &ClientError) -> View {
     let main = html! {
         h1 { "That did not work" }
-        (ui::notice(markup::Tone::Bad, "", html! { @for line in failure.message.lines() { p { (markup::sentence(line)) } } }))
+        (ui::notice(markup::Tone::Bad, "", html! { @for line in error.to_string().lines() { p { (markup::sentence(line)) } } }))
         p { a .button .secondary href="./" { "Go to Home" } }
     };
     View::new("Failed", main)

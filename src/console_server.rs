@@ -1,6 +1,7 @@
 //! The HTTP server of `djdns open`: shows the pages of [`crate::console`], and performs the actions of their forms.
 //!
 //! It runs as the user and calls [`crate::client::Client`], so the daemon never sees a key. The only process that it starts is the daemon.
+//! The daemon serves the same pages at its own address through `read_only`.
 
 mod actions;
 mod command_line;
@@ -10,6 +11,7 @@ mod gate;
 mod joins;
 pub(crate) mod limits;
 mod outcome;
+pub(crate) mod read_only;
 mod site;
 mod submission;
 mod uploads;

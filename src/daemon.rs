@@ -52,7 +52,6 @@ use crate::{
 pub mod api;
 mod attached;
 pub mod certificate;
-mod console;
 mod follower;
 pub mod handle;
 mod hours;
@@ -140,22 +139,12 @@ impl Startup {
 ///
 /// # Errors
 /// When the sockets cannot be served, or the control socket cannot be made.
-pub fn serve(
-    node: &Arc<Node>,
-    bound: BoundSockets,
-    options: &ServeOptions,
-    startup: Startup,
-) -> anyhow::Result<()> {
-    let configured = PublicAddress::load(&options.config)?;
-    serve_with(node, bound, options, PublicAddressSetting { argument: None, configured }, startup)
-}
-
-/// [`serve`] with the setting for which the released [`ServeOptions`] has no field.
 pub(crate) fn serve_with(
     node: &Arc<Node>,
     mut bound: BoundSockets,
     options: &ServeOptions,
     public_address: PublicAddressSetting,
+    console: http::ConsoleHook,
     Startup { runtime, hangup }: Startup,
 ) -> anyhow::Result<()> {
     node.set_content_max(options.config.content.bytes_max());
@@ -231,7 +220,8 @@ pub(crate) fn serve_with(
             features::serve(shared, node, &daemon, &started_peers, &config, sockets, dns)?;
         let http = http
             .map(|http| http.with_names(config.http_names.clone()).with_endpoint(Arc::new(dyndns)));
-        let http = http.map(|http| http::serve(node, &daemon, http, config.access.clone()));
+        let http =
+            http.map(|http| http::serve(node, &daemon, http, config.access.clone(), console));
         let _http = http.transpose().context("serving HTTP")?;
         let (served, serving_daemon) = (node.clone(), daemon.clone());
         let new_session = move || -> Box<dyn Session> {

@@ -97,12 +97,10 @@ pub(crate) const TOOLS: &[&[Tool]] = &[agents::mcp::TOOLS];
 pub(crate) mod console {
     pub(crate) use super::gateway::{
         api::WebLink,
-        calls::web_names,
         console::{gateway_port, open_link, web_row},
     };
     pub(crate) use super::music::console::{player::bar as player, proposed_album, view as music};
     pub(crate) use super::sites::{
-        calls::versions as site_versions,
         console::{DOWNLOAD as SITE_DOWNLOAD, versions_link, view as site_view},
         console_server::download as download_site,
     };

@@ -12,14 +12,14 @@
 //!
 //! ```text
 //! layer 8  main, cli, client, simulation      commands, their library, and many nodes in one process
-//!          console_server                     the console of `djdns open`, which signs
+//!          console, console_server            pages for browsers, and their server, which signs
 //!          mcp                                the tools of `djdns mcp` for assistants
 //!          fuzzing                            the fuzz targets of private parsers
 //!          compat                             released paths and reports
 //! layer 7  daemon                             the process: sockets, systemd, reports
 //! layer 6  peers                              drives sync, network and discovery
 //! layer 5  node                               pages of one data directory
-//! layer 4  config, console, demo, system      settings; the only real clock and randomness; pages for browsers
+//! layer 4  config, demo, system               settings; the only real clock and randomness
 //! layer 3  dns, http, control                 interfaces: read an immutable view, submit statements
 //!          api, text                          the data that calls return; the sentences made from it
 //! layer 2  network, discovery                 drivers: execute what the pure machines decide

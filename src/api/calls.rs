@@ -1,7 +1,7 @@
 //! The table of calls: each row pairs a request with its answer, and gives the reply a type.
 //!
-//! `calls::page("club")` is a [`Call`] whose reply is a [`PageReport`]. `Client::call` sends it, and so does `Console::call`
-//! in a view. The calls of a feature are in that feature's module. `daemon::api::session` handles the requests.
+//! `calls::page("club")` is a [`Call`] whose reply is a [`PageReport`]. `Client::call` sends it.
+//! The calls of a feature are in that feature's module. `daemon::api::session` handles the requests.
 
 use super::problem::StatusWithProblems;
 use crate::{
@@ -55,12 +55,6 @@ impl<T> Call<T> {
     ) -> Result<T, E> {
         (self.reply)(send(self.request)?).ok_or_else(|| UnexpectedAnswer.into())
     }
-}
-
-/// Executes requests: a session in this process, or a connection to the daemon.
-pub trait Transport {
-    /// Executes a request, and discards its progress.
-    fn execute(&mut self, request: Request) -> Result<Answer, Failure>;
 }
 
 /// The answer does not belong to the request.

@@ -35,7 +35,7 @@ impl Explain {
         let explained = context.explain(&self.name)?;
         let explanation = &explained.report;
         if !context.json
-            && let Some(web) = context.web_of(&self.name)
+            && let Some(web) = context.trace(&self.name).web
         {
             context.note(web.lines(&self.name.to_host()));
         }

@@ -25,6 +25,7 @@ use crate::{
         peers::{Contact, Listen, PeerListen},
         public_address::{PublicAddress, PublicAddressSetting},
     },
+    console_server::read_only,
     control::{report::Status, request::FailureKind},
     daemon::{self, ServeOptions, Startup, log_output, sockets},
     dns::{Places, Upstream},
@@ -253,6 +254,6 @@ impl Serve {
         let publish =
             |dir: PathBuf| Publisher::start(node.clone(), &bound.dns_addresses(), dir.join(FILE));
         let _suffixes = self.service.map(publish).transpose().map_err(anyhow::Error::from)?;
-        Ok(daemon::serve_with(&node, bound, &options, public_address, ground)?)
+        Ok(daemon::serve_with(&node, bound, &options, public_address, read_only::answer, ground)?)
     }
 }

@@ -137,7 +137,7 @@ impl Observer {
         let has_daemon = client.daemon_runs().unwrap_or(false);
         Observer {
             connections: has_daemon
-                .then(|| client.connections(&known))
+                .then(|| client.connections(known.people()))
                 .flatten()
                 .unwrap_or_default(),
             node: client.node_key(),

@@ -1,6 +1,6 @@
 //! Tells the node that the user has done something that concerns other machines, which permits the public DHT (D3).
 
-use super::Client;
+use super::{Client, Result};
 use crate::{api::calls, client::NoteKind, id::Id};
 
 /// Permits the DHT, and prints the notice if this is the first time. Returns whether the DHT is joined, or about to be.
@@ -19,4 +19,9 @@ pub fn permit(client: &mut Client, page: Option<Id>, is_shared: bool) -> bool {
             false
         }
     }
+}
+
+/// Announces a page in the DHT for an invitation. Returns the notice for the user, if this is the first use of the DHT.
+pub fn announce(client: &mut Client, page: Option<Id>) -> Result<Option<String>> {
+    Ok(client.call_or_explain(calls::enter_dht(page, true), "made no invitation")?.0)
 }

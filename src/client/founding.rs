@@ -140,7 +140,7 @@ impl Client {
     }
 
     /// The open operations that admit participants or end the founding.
-    pub(super) fn admissions(&mut self, page: &str) -> Result<Admissions> {
+    pub(crate) fn admissions(&mut self, page: &str) -> Result<Admissions> {
         self.call_or_explain(calls::admissions(page), "cannot admit participants")
     }
 

@@ -8,9 +8,12 @@ use crate::{
         calls,
         problem::{Problem, ProblemKind, Remedy},
     },
-    control::report::{InboxPage, InboxReport},
+    control::{
+        peers::OfferedPage,
+        report::{InboxPage, InboxReport},
+    },
     id::Id,
-    key::PublicKey,
+    key::{PublicKey, RawKey},
 };
 
 /// Everything that waits for one key.
@@ -100,23 +103,36 @@ impl Client {
         };
         let mut inboxes = Vec::new();
         for key in &keys {
-            inboxes.push(self.call(calls::inbox(key.raw()))?);
+            inboxes.push(self.inbox_of(key.raw())?);
         }
-        // A daemon of an earlier version does not know this request.
-        if let Ok(offered) =
-            self.call(calls::offered_pages(keys.iter().map(PublicKey::raw).collect()))
-        {
-            for page in offered {
-                let inbox =
-                    inboxes.iter_mut().find(|inbox: &&mut InboxReport| inbox.key == page.key);
-                inbox.into_iter().for_each(|inbox| inbox.offered.push(page.clone()));
-            }
+        for page in self.offered_pages(keys.iter().map(PublicKey::raw).collect()) {
+            let inbox = inboxes.iter_mut().find(|inbox: &&mut InboxReport| inbox.key == page.key);
+            inbox.into_iter().for_each(|inbox| inbox.offered.push(page.clone()));
         }
         match inboxes.iter().any(|inbox| !is_empty(inbox)) {
             true => inboxes.retain(|inbox| !is_empty(inbox)),
             false => inboxes.truncate(1),
         }
         inboxes.into_iter().map(Inbox::of).collect()
+    }
+
+    /// The inbox of one key on the pages of this machine. Queries no peer.
+    pub(crate) fn inbox_of(&mut self, key: RawKey) -> Result<InboxReport> {
+        self.call(calls::inbox(key))
+    }
+
+    /// The pages that peers have and in which these keys participate. Empty without peers, or if the daemon is too old.
+    pub(crate) fn offered_pages(&mut self, keys: Vec<RawKey>) -> Vec<OfferedPage> {
+        self.call_optional(calls::offered_pages(keys)).unwrap_or_default()
+    }
+
+    /// The number of proposals, batches and petitions that wait for these keys. 0 if the daemon is too old to count them.
+    pub(crate) fn count_waiting(&mut self, keys: Vec<RawKey>) -> usize {
+        if keys.is_empty() {
+            0
+        } else {
+            self.call_optional(calls::count_waiting(keys)).unwrap_or(0)
+        }
     }
 }
 

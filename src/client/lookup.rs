@@ -6,7 +6,7 @@ use super::{
     session::Client,
 };
 use crate::{
-    api::calls,
+    api::{calls, trace::Trace},
     control::{
         report::{self, PageStep},
         states::NameStatus,
@@ -139,7 +139,12 @@ impl Client {
         self.look_up(name, rtype, true)
     }
 
-    fn look_up(&mut self, name: &Name, rtype: RecordType, offline: bool) -> Result<Resolution> {
+    pub(crate) fn look_up(
+        &mut self,
+        name: &Name,
+        rtype: RecordType,
+        offline: bool,
+    ) -> Result<Resolution> {
         if !rtype.is_data() && rtype != RecordType::ANY {
             return Err(ClientError::invalid(format!(
                 "{rtype} is not a type that records can have"
@@ -159,6 +164,11 @@ impl Client {
             notes: report.notes.clone(),
             report,
         })
+    }
+
+    /// The steps by which a name leads to a site or a service. Empty if the daemon is too old to tell.
+    pub(crate) fn trace(&mut self, name: &Name) -> Trace {
+        self.call_optional(calls::trace(name.clone())).unwrap_or_default()
     }
 
     /// Explains the answer for a name: its page, whether it is final, and which votes are missing.

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     api::calls,
-    control::{request::Failure, running},
+    control::{day::HourReport, request::Failure, running},
 };
 
 /// Counters since the start of the daemon. Nothing is counted by name or by client.
@@ -87,6 +87,11 @@ impl Client {
             peers: report.peers.as_ref().map(|peers| peers.connected),
             report: *report,
         })
+    }
+
+    /// The daemon's counters for each of the last 24 hours. `None` if no daemon runs, or it is too old.
+    pub(crate) fn hourly_stats(&mut self) -> Option<Vec<HourReport>> {
+        self.call_optional(calls::day())
     }
 
     /// Returns the newest log lines, of which the daemon keeps a thousand.

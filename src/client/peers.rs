@@ -16,6 +16,7 @@ use crate::{
     control::{connections::Connections, peers as report},
     id::Id,
     key::PublicKey,
+    text::people::People,
     util::pasted,
 };
 
@@ -80,7 +81,7 @@ impl Client {
     pub fn peers(&mut self) -> Result<Peers> {
         let report = self.call_daemon(calls::peers())?;
         let known = Acquaintances::with_keys(self);
-        let connections = self.connections(&known);
+        let connections = self.connections(known.people());
         let connected = report.peers.iter().map(|one| peer(one, connections.as_ref()));
         Ok(Peers {
             node: field::key(&report.node)?,
@@ -126,10 +127,10 @@ impl Client {
     }
 
     /// The daemon's connections, with the names that this user knows. `None` if the daemon is too old to report them.
-    pub(super) fn connections(&mut self, known: &Acquaintances) -> Option<Connections> {
+    pub(crate) fn connections(&mut self, known: &People) -> Option<Connections> {
         self.require_daemon().ok()?;
         let connections = self.call_optional(calls::connections())?;
-        Some(connections.named(|key| known.name(key).map(str::to_owned)))
+        Some(connections.named(|key| known.known(key).map(str::to_owned)))
     }
 }
 

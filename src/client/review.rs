@@ -2,12 +2,15 @@
 
 use std::collections::HashMap;
 
-use super::Client;
+use super::{Client, Result};
 use crate::{
     api::{calls, quorum::Obstacle},
-    control::machines::{MachinesOf, PageMachines},
+    control::{
+        machines::{Machines, MachinesOf, PageMachines},
+        review::{Timeline, VotedPage},
+    },
     id::Id,
-    key::PublicKey,
+    key::{PublicKey, RawKey},
     limits::REVIEWS_MAX,
     text::review::Review,
 };
@@ -25,6 +28,17 @@ impl Reviews {
     pub(crate) fn extend(&mut self, more: Reviews) {
         self.0.extend(more.0);
     }
+
+    /// Whether one of the proposals adds music.
+    pub(crate) fn has_albums(&self) -> bool {
+        self.0.values().any(|review| !review.albums.is_empty())
+    }
+}
+
+impl From<Vec<Review>> for Reviews {
+    fn from(reviews: Vec<Review>) -> Reviews {
+        Reviews(reviews.into_iter().map(|review| (review.id, review)).collect())
+    }
 }
 
 impl Client {
@@ -35,7 +49,12 @@ impl Client {
 
     /// How far the next seal of a page is. `None` if the daemon is too old for that.
     pub(crate) fn machines_of(&mut self, page: &str) -> Option<PageMachines> {
-        self.call_optional(calls::machines(MachinesOf::Page(page.to_owned())))?.pages.pop()
+        self.page_machines(MachinesOf::Page(page.to_owned())).pages.pop()
+    }
+
+    /// The machines of pages, as this node sees them. Empty if the daemon is too old for that.
+    pub(crate) fn page_machines(&mut self, of: MachinesOf) -> Machines {
+        self.call_optional(calls::machines(of)).unwrap_or_default()
     }
 
     /// Why changes do not become final on the pages for which this key has named no node. `None` if the daemon is too old.
@@ -52,14 +71,46 @@ impl Client {
         ids: impl IntoIterator<Item = &'i String>,
     ) -> Reviews {
         let ids: Vec<Id> = ids.into_iter().filter_map(|id| Id::from_hex(id)).collect();
-        let mut all = Reviews::default();
-        for ids in ids.chunks(REVIEWS_MAX) {
-            let Some(reviews) = self.call_optional(calls::reviews(page, ids.to_vec(), Vec::new()))
-            else {
-                break;
-            };
-            all.0.extend(reviews.into_iter().map(|review| (review.id, review)));
-        }
-        all
+        self.reviews_for(page, &ids, &[])
+    }
+
+    /// [`Client::reviews`] with the votes of `viewers`.
+    pub(crate) fn reviews_for(&mut self, page: &str, ids: &[Id], viewers: &[RawKey]) -> Reviews {
+        let part =
+            |ids: &[Id]| self.call_optional(calls::reviews(page, ids.to_vec(), viewers.to_vec()));
+        ids.chunks(REVIEWS_MAX).map_while(part).flatten().collect::<Vec<_>>().into()
+    }
+
+    /// Describes `count` proposals of a batch, beginning with number `from`. Also returns the size of the batch.
+    pub(crate) fn batch_reviews(
+        &mut self,
+        page: &str,
+        batch: Id,
+        from: usize,
+        count: usize,
+    ) -> Result<(Vec<Review>, usize)> {
+        self.call_or_explain(
+            calls::batch_members(page, batch, from, count),
+            "cannot describe batches",
+        )
+    }
+
+    /// The proposals that these keys have voted on lately. Empty if the daemon is too old for that.
+    pub(crate) fn voted(&mut self, keys: Vec<RawKey>) -> Vec<VotedPage<Review>> {
+        self.call_optional(calls::voted(keys)).unwrap_or_default()
+    }
+
+    /// Describes the final changes of a page, newest first, from the seals below a height.
+    pub(crate) fn timeline(
+        &mut self,
+        page: &str,
+        below: Option<u64>,
+        count: usize,
+        is_recent: bool,
+    ) -> Result<Timeline<Review>> {
+        self.call_or_explain(
+            calls::timeline(page, below, count, is_recent),
+            "cannot describe the history",
+        )
     }
 }

@@ -14,7 +14,7 @@ use super::{
     ui::{Progress, Silent, Ui},
 };
 use crate::{
-    api::calls::{self, Call, Transport},
+    api::calls::{self, Call},
     config::{self, Config, paths, sites::SiteSettings},
     control::{
         client::{self, Client as Connection},
@@ -42,6 +42,8 @@ pub struct Client {
     ui: Arc<dyn Ui>,
     /// Whether the action may create the data directory.
     may_create: bool,
+    /// Whether the client runs inside the daemon, where it has one lasting session and none of a user's files.
+    is_in_daemon: bool,
     /// Shared with the clients that [`Client::sharing_link`] makes.
     link: Arc<Mutex<Option<Link>>>,
 }
@@ -111,7 +113,7 @@ fn nothing_in(dir: &Path) -> ClientError {
 enum Link {
     /// The daemon of the data directory.
     Daemon(Connection),
-    /// This process, which opened the data directory itself.
+    /// This process, which opened the data directory itself or is the daemon.
     Direct(Box<dyn Session>),
 }
 
@@ -126,37 +128,30 @@ pub(crate) fn daemon_status(data_dir: &Path) -> Option<Result<Status, Failure>> 
     call_daemon_at(data_dir, calls::status())
 }
 
-/// Executes the calls of the console's views.
-impl Transport for Client {
-    fn execute(&mut self, request: Request) -> Result<Answer, Failure> {
-        let invites = matches!(request, Request::EnterDht { .. } | Request::Invite { .. });
-        let answer = match request {
-            Request::Problems => self.node_problems().map(|report| Answer::Problems(report.into())),
-            other => self.ask(other),
-        };
-        answer.map_err(|mut error| {
-            if invites {
-                error = self.explain_old_daemon(error, "made no invitation");
-            }
-            // An older daemon closes the connection on an unknown request. The view's next call needs a new connection.
-            if error.kind() == ErrorKind::Unreachable {
-                self.disconnect();
-            }
-            match error {
-                ClientError::Failed(failure) => failure,
-                other => Failure::refused(other),
-            }
-        })
-    }
-}
-
 /// The source of a setting that the configuration file has.
 pub(crate) const CONFIGURATION: &str = "the configuration";
 
 impl Client {
     /// Creates a client with the [`Silent`] user interface. Opens nothing yet.
     pub fn new(options: Options) -> Client {
-        Client { options, ui: Arc::new(Silent), may_create: false, link: Arc::default() }
+        let (ui, link) = (Arc::new(Silent), Arc::default());
+        Client { options, ui, may_create: false, is_in_daemon: false, link }
+    }
+
+    /// A client inside the daemon. It has no keys, and reads no configuration and no other file of a user.
+    pub(crate) fn in_daemon(session: Box<dyn Session>) -> Client {
+        let link = Arc::new(Mutex::new(Some(Link::Direct(session))));
+        Client { is_in_daemon: true, link, ..Client::new(Options::default()) }
+    }
+
+    /// Fails inside the daemon. Every way to a user's files begins here.
+    fn require_user(&self) -> Result<()> {
+        if self.is_in_daemon {
+            return Err(ClientError::refused(
+                "the daemon has no access to a user's keys and settings",
+            ));
+        }
+        Ok(())
     }
 
     /// Sets the user interface for passphrases, confirmations, notes and progress.
@@ -172,7 +167,8 @@ impl Client {
 
     /// A silent client that uses this client's connection. A separate client would wait for this client's lock.
     pub(crate) fn sharing_link(&self) -> Client {
-        Client { link: self.link.clone(), ..Client::new(self.options.clone()) }
+        let (is_in_daemon, link) = (self.is_in_daemon, self.link.clone());
+        Client { is_in_daemon, link, ..Client::new(self.options.clone()) }
     }
 
     pub(crate) fn ui(&self) -> &dyn Ui {
@@ -181,6 +177,7 @@ impl Client {
 
     /// The directory of identity keys.
     pub(crate) fn key_dir(&self) -> Result<PathBuf> {
+        self.require_user()?;
         match &self.options.key_dir {
             Some(dir) => Ok(dir.clone()),
             None => config::key_dir(&environment).map_err(ClientError::refused),
@@ -189,6 +186,7 @@ impl Client {
 
     /// The configuration.
     pub(crate) fn config(&self) -> Result<Config> {
+        self.require_user()?;
         Config::load(self.options.config_file.as_deref(), &environment)
             .map_err(ClientError::refused)
     }
@@ -203,6 +201,7 @@ impl Client {
 
     /// The data directory, and the option, variable or file that names it.
     pub(crate) fn data_dir_from(&self) -> Result<(PathBuf, &'static str)> {
+        self.require_user()?;
         // A configuration file named with --config is always read, so that errors in it are reported.
         if self.options.config_file.is_some() {
             self.config()?;
@@ -315,7 +314,7 @@ impl Client {
     /// # Errors
     /// When a daemon listens, but cannot be reached.
     pub fn daemon_runs(&mut self) -> Result<bool> {
-        if !matches!(*lock(&self.link), Some(Link::Daemon(_))) {
+        if !self.is_in_daemon && !matches!(*lock(&self.link), Some(Link::Daemon(_))) {
             let (dir, from) = self.data_dir_from()?;
             let mut client =
                 Connection::connect(&dir).map_err(|error| unreachable(&dir, &error))?;
@@ -402,7 +401,9 @@ impl Client {
     /// Closes the connection, so that other commands can use the data directory. The next request
     /// connects again.
     pub fn disconnect(&mut self) {
-        *lock(&self.link) = None;
+        if !self.is_in_daemon {
+            *lock(&self.link) = None;
+        }
     }
 
     /// Takes the connection to the daemon out of this client. The next request connects again.
@@ -448,4 +449,33 @@ impl Client {
 /// Reads a variable of the process's environment.
 pub(crate) fn environment(name: &str) -> Option<OsString> {
     std::env::var_os(name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    struct Flushing;
+
+    impl Session for Flushing {
+        fn handle(
+            &mut self,
+            _: Request,
+            _: &mut dyn FnMut(&str, u64, u64),
+        ) -> Result<Answer, Failure> {
+            Ok(Answer::CacheFlushed { removed: 3 })
+        }
+    }
+
+    #[test]
+    fn a_client_in_the_daemon_has_no_files() {
+        let mut client = Client::in_daemon(Box::new(Flushing));
+        for client in [&client, &client.sharing_link()] {
+            assert!(
+                client.keys().is_err() && client.config().is_err() && client.data_dir().is_err()
+            );
+        }
+        client.disconnect();
+        assert_eq!(client.call_daemon(calls::flush_cache()).unwrap(), 3);
+    }
 }

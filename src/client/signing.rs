@@ -248,6 +248,11 @@ impl Acquaintances {
         Acquaintances(text::people::People::new(known.map(|(key, name)| (key.to_string(), name))))
     }
 
+    /// The names, for sentences.
+    pub fn people(&self) -> &text::people::People {
+        &self.0
+    }
+
     /// All keys with their names.
     pub fn rows(self) -> impl Iterator<Item = (String, String)> {
         self.0.rows()

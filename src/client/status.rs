@@ -83,7 +83,7 @@ impl Client {
     }
 
     /// [`Client::node_status`] with the node's problems.
-    pub(super) fn node_problems(&mut self) -> Result<StatusWithProblems> {
+    pub(crate) fn node_problems(&mut self) -> Result<StatusWithProblems> {
         let begun = system::ticks();
         let result = self.call(calls::problems());
         // An older daemon closes the connection at once. A stuck daemon must not be waited for twice.
@@ -112,7 +112,7 @@ impl Client {
         problems.sort_by_key(Problem::area);
         compat::status::set_sentences(&mut report, &problems);
         let known = Acquaintances::with_keys(self);
-        let connections = report.peers.as_ref().and_then(|_| self.connections(&known));
+        let connections = report.peers.as_ref().and_then(|_| self.connections(known.people()));
         let web = report.daemon.and_then(|_| self.gateway_address());
         let https = report.daemon.and_then(|_| self.https_report());
         let anchor = |one: &report::Anchor| Ok((field::name(&one.name)?, field::id(&one.page_id)?));

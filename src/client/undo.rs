@@ -12,7 +12,7 @@ use crate::{
     },
     control::review::Votes,
     id::Id,
-    key::PublicKey,
+    key::{PublicKey, RawKey},
     text::{sentence::Reader, undo::NO_PROPOSAL},
     util::plural::counted,
 };
@@ -36,9 +36,18 @@ impl Client {
             Some(_) => vec![signing::identity(self, key)?.raw()],
             None => self.keys()?.iter().map(|identity| identity.key.raw()).collect(),
         };
+        self.latest_undo(page, authors)?
+            .ok_or_else(|| ClientError::not_found(NO_PROPOSAL.to_lowercase()))
+    }
+
+    /// [`Client::plan_undo`] for these keys. `None` if they have no proposal to undo.
+    pub(crate) fn latest_undo(
+        &mut self,
+        page: Option<&str>,
+        authors: Vec<RawKey>,
+    ) -> Result<Option<Undo>> {
         let call = calls::undo(page.map(str::to_owned), authors);
-        let undo = self.call_or_explain(call, "cannot undo proposals")?;
-        undo.map(|undo| *undo).ok_or_else(|| ClientError::not_found(NO_PROPOSAL.to_lowercase()))
+        Ok(self.call_or_explain(call, "cannot undo proposals")?.map(|undo| *undo))
     }
 
     /// Takes the step of a plan, unless the votes or the user's proposals have changed since. `key` names the author's key.

@@ -33,6 +33,7 @@ pub mod control {
 }
 
 pub mod daemon {
+    pub use crate::compat::serve::serve;
     pub use crate::daemon::{
         api::beacon, handle as running, log_buffer as recent, sockets as doors,
     };

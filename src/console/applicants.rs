@@ -9,11 +9,10 @@ use super::{
     ui::{self, Icon},
 };
 use crate::{
-    api::calls,
+    client::Result,
     control::{
         admissions,
         report::{PageSummary, Participant, PetitionReport, SENT},
-        request::Failure,
     },
     governance::petition::is_namesake,
     key::PublicKey,
@@ -24,10 +23,11 @@ use crate::{
 const REQUESTS_SHOWN: usize = 30;
 
 /// The card next to the invitation.
-pub fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup, Failure> {
+pub fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup> {
     let id = &page.page_id;
-    let (_, mut asking) = console.call(calls::petitions(id, false))?;
-    let open = console.call(calls::admissions(id))?;
+    let petitions = console.client.petitions(id, false)?.petitions;
+    let mut asking: Vec<_> = petitions.into_iter().map(|one| one.report).collect();
+    let open = console.client.admissions(id)?;
     let report = founding::small_page(console, page);
     let seats = console.seats(id);
     let founder = report.as_ref().and_then(admissions::founder);

@@ -11,10 +11,8 @@ use super::{
     ui::{self, Icon},
 };
 use crate::{
-    api::calls,
     control::{
         day::HourReport,
-        request::Failure,
         running::{Stats, UpstreamReport},
     },
     time::lasted,
@@ -44,11 +42,11 @@ struct Day {
 }
 
 impl Day {
-    fn ask(console: &mut Console<'_>) -> Result<Day, Failure> {
-        let reports = console.call(calls::day())?;
+    fn ask(console: &mut Console<'_>) -> Option<Day> {
+        let reports = console.client.hourly_stats()?;
         let newest = reports.last().map_or(console.now / HOUR * HOUR, |hour| hour.start);
         let starts = (0..HOURS_SHOWN).rev().map(|ago| newest.saturating_sub(ago * HOUR)).collect();
-        Ok(Day { starts, reports })
+        Some(Day { starts, reports })
     }
 
     fn series(
@@ -146,7 +144,7 @@ pub fn tabs(is_charts: bool) -> Markup {
 
 /// A card with the queries of the last day. Empty without a daemon.
 pub fn summary(console: &mut Console<'_>) -> Markup {
-    let Ok(day) = Day::ask(console) else { return html! {} };
+    let Some(day) = Day::ask(console) else { return html! {} };
     let queries = day.sum(&HourReport::queries);
     let body = html! {
         p { span .figure { (number(queries)) } span .dim { " in the last 24 hours" } }
@@ -156,10 +154,10 @@ pub fn summary(console: &mut Console<'_>) -> Markup {
 }
 
 pub fn view(console: &mut Console<'_>) -> View {
-    let stats = console.call(calls::stats()).ok();
+    let stats = console.client.stats().ok().map(|stats| stats.report);
     let content = match (&stats, Day::ask(console)) {
-        (Some(stats), Ok(day)) => charts(&day, stats, console.now),
-        (Some(_), Err(_)) => ui::empty(
+        (Some(stats), Some(day)) => charts(&day, stats, console.now),
+        (Some(_), None) => ui::empty(
             Icon::Chart,
             "The running djdns is too old for charts",
             "Restart it to use the installed version.",

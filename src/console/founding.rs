@@ -10,7 +10,6 @@ use super::{
     ui, welcome,
 };
 use crate::{
-    api::calls,
     control::{
         admissions,
         report::{PageReport, PageSummary},
@@ -153,7 +152,7 @@ pub fn small_page(console: &mut Console<'_>, page: &PageSummary) -> Option<PageR
     if page.demonstration || page.participants > PARTICIPANTS_MAX {
         return None;
     }
-    console.call(calls::page(&page.page_id)).ok()
+    console.client.page_report(&page.page_id).ok()
 }
 
 /// The user's key that founded the page. Empty if there is none, or the founding has ended.

@@ -5,16 +5,16 @@ use maud::{Markup, html};
 use super::{
     Console, Fields, OwnKey,
     markup::{Tone, bare, command, counted, link, number, plain, short, time},
-    proposals::{Reviews, Voice, details, hidden},
+    proposals::{self, Reviews, Voice, details, hidden},
     ui::{Icon, avatar, card, icon, notice, row, tile},
 };
 use crate::{
-    api::{calls, change::Tense},
+    api::change::Tense,
+    client::Result,
     control::{
-        excerpt::{ExcerptOf, HistoryOf, HistoryPart, Position, Subject},
+        excerpt::{HistoryOf, Position},
         history::Event,
         report::PageSummary,
-        request::Failure,
         review::{FinalChange, Timeline, Votes},
     },
     text::review::Review,
@@ -27,20 +27,12 @@ const APPLIED_SHOWN: usize = 10;
 /// The history of a page with more names and participants is updated rarely (choice: a log of about a megabyte).
 const LARGE_PAGE: usize = 10_000;
 
-fn timeline(
-    console: &mut Console<'_>,
-    page: &str,
-    below: Option<u64>,
-    count: usize,
-    is_recent: bool,
-) -> Result<Timeline<Review>, Failure> {
-    console.call(calls::timeline(page, below, count, is_recent))
-}
-
 /// A list of the newest final changes of a page. Empty if there are none.
 pub fn recent(console: &mut Console<'_>, page: &PageSummary, most: usize) -> Markup {
-    let changes =
-        timeline(console, &page.page_id, None, most, true).map_or(Vec::new(), |it| it.changes);
+    let changes = console
+        .client
+        .timeline(&page.page_id, None, most, true)
+        .map_or(Vec::new(), |it| it.changes);
     let voice = Voice::of(console);
     html! {
         @if !changes.is_empty() {
@@ -58,8 +50,10 @@ const ORIGINS_SEARCHED: usize = 50;
 
 /// The recent final change that has this operation, as an item of a `ul.rows`. Empty if there is none.
 pub fn cited(console: &mut Console<'_>, page: &str, operation: crate::id::Id) -> Markup {
-    let changes =
-        timeline(console, page, None, ORIGINS_SEARCHED, true).map_or(Vec::new(), |it| it.changes);
+    let changes = console
+        .client
+        .timeline(page, None, ORIGINS_SEARCHED, true)
+        .map_or(Vec::new(), |it| it.changes);
     let is_cited = |change: &&FinalChange<Review>| change.review.id == operation;
     let voice = Voice::of(console);
     html! {
@@ -78,14 +72,14 @@ pub fn section(
     page: &PageSummary,
     seats: &[OwnKey],
     query: &Fields,
-) -> Result<Markup, Failure> {
+) -> Result<Markup> {
     if !query.get("events").is_empty() || !query.get("from").is_empty() {
         return events(console, page, query);
     }
     let below = query.get("below").parse().ok();
     // An older daemon has only the events.
     let Ok(Timeline { changes, next, founded, has_gap }) =
-        timeline(console, &page.page_id, below, SHOWN, false)
+        console.client.timeline(&page.page_id, below, SHOWN, false)
     else {
         return events(console, page, query);
     };
@@ -157,28 +151,18 @@ fn undo(console: &Console<'_>, page: &PageSummary, id: &str, seats: &[OwnKey]) -
 }
 
 /// Every statement and seal, with proposals that did not become final, forks and snapshots.
-fn events(
-    console: &mut Console<'_>,
-    page: &PageSummary,
-    query: &Fields,
-) -> Result<Markup, Failure> {
+fn events(console: &mut Console<'_>, page: &PageSummary, query: &Fields) -> Result<Markup> {
     let position = |text: &str| {
         let mut numbers = text.split('-').map(|number| number.parse::<u64>().ok());
         let (log, end, sent) = (numbers.next()??, numbers.next()??, numbers.next()??);
         Some(Position { log, end, sent: usize::try_from(sent).ok()? })
     };
     let of = HistoryOf { from: position(query.get("events")), count: SHOWN, diff: false };
-    let part =
-        console.call(calls::excerpt(ExcerptOf::only(&page.page_id, Subject::History(of))))?.history;
-    let part = match part {
-        Some(part) => part,
-        // An older daemon sends the whole history.
-        None => {
-            let mut events = console.call(calls::history(&page.page_id))?;
-            events.truncate(SHOWN);
-            HistoryPart { events, next: None }
-        }
-    };
+    let mut part = console.client.history_part(&page.page_id, of)?;
+    // An older daemon sends the whole history.
+    if part.next.is_none() {
+        part.events.truncate(SHOWN);
+    }
     let ids: Vec<&str> = part
         .events
         .iter()
@@ -187,7 +171,7 @@ fn events(
         })
         .map(String::as_str)
         .collect();
-    let reviews = Reviews::ask(console, &page.page_id, &ids, &[]);
+    let reviews = proposals::reviews(console, &page.page_id, &ids, &[]);
     let body = html! {
         ul .rows .history { @for event in &part.events { (event_row(console, event, &reviews)) } }
         @if let Some(Position { log, end, sent }) = part.next {

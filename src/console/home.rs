@@ -11,13 +11,12 @@ use super::{
     welcome,
 };
 use crate::{
-    api::calls,
+    client::{Result, pages::lookup},
     control::{
         machines::MachinesOf,
         report::{PageReport, PageSummary, Participant},
-        request::Failure,
     },
-    features::console::{WebLink, web_names, web_row},
+    features::console::{WebLink, web_row},
 };
 
 /// The most pages that are shown, and that are searched for the user's seats (choice: each costs several requests).
@@ -32,9 +31,9 @@ const LINKS_SHOWN: usize = 6;
 /// The sites and services in the fold below them (choice: a few screens).
 const LINKS_FOLDED: usize = 60;
 
-pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
-    let report = console.call(calls::problems())?;
-    let pages = console.call(calls::pages())?;
+pub fn view(console: &mut Console<'_>) -> Result<View> {
+    let report = console.client.node_problems()?;
+    let pages = lookup::all(console.client)?;
     let has_demonstration = pages.iter().any(|page| page.demonstration);
     let is_pending =
         |page: &PageSummary| console.joins.iter().any(|join| join.page == page.page_id);
@@ -44,8 +43,7 @@ pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
     let mut shown: Vec<(&PageSummary, Vec<OwnKey>)> = seated.collect();
     shown.sort_by_key(|(page, seats)| (seats.is_empty(), !page.linked));
     shown.truncate(PAGES_SHOWN);
-    let links =
-        if own.is_empty() { Vec::new() } else { console.call(web_names()).unwrap_or_default() };
+    let links = if own.is_empty() { Vec::new() } else { console.client.web_links() };
     let example = shown.first().map(|(page, _)| {
         let first = links.iter().find(|link| link.page == page.page_id && !link.is_service);
         first.map_or_else(|| format!("www.{}", pages::title(page)), |link| link.host.clone())

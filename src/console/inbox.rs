@@ -11,13 +11,13 @@ use super::{
     ui::{Icon, avatar, card, copy_box, empty, fold, icon, notice, page_header, row},
 };
 use crate::{
-    api::calls,
+    client::Result,
     control::{
         report::{InboxPage, InboxReport, PetitionReport},
-        request::Failure,
         review::VotedPage,
         states::{OperationState, PetitionState},
     },
+    key::PublicKey,
     text::{quorum::Advice, review::standing, sentence::Reader},
 };
 
@@ -30,21 +30,18 @@ fn own_keys<'s>(console: &Console<'s>) -> &'s [OwnKey] {
 }
 
 /// The inboxes of the user's keys.
-fn all(console: &mut Console<'_>) -> Result<Vec<InboxReport>, Failure> {
+fn all(console: &mut Console<'_>) -> Result<Vec<InboxReport>> {
     let mut inboxes = Vec::new();
     for key in viewers(own_keys(console)) {
-        inboxes.push(console.call(calls::inbox(key))?);
+        inboxes.push(console.client.inbox_of(key)?);
     }
     Ok(inboxes)
 }
 
 /// The number of proposals, batches and requests that wait for the user's keys.
 pub fn waiting(console: &mut Console<'_>) -> usize {
-    let viewers = viewers(own_keys(console));
-    if viewers.is_empty() {
-        return 0;
-    }
-    console.call(calls::count_waiting(viewers)).unwrap_or(0)
+    let keys = viewers(own_keys(console));
+    console.client.count_waiting(keys)
 }
 
 /// The items that wait on one page for any of the user's keys.
@@ -81,7 +78,7 @@ pub fn waiting_rows(console: &mut Console<'_>, most: usize) -> Markup {
     for Waiting { page, items, .. } in by_page(&inboxes) {
         let ids: Vec<&str> = items.iter().take(most - rows.len()).map(|item| item.id()).collect();
         let (reviews, voice) =
-            (Reviews::ask(console, &page.page_id, &ids, &[]), Voice::of(console));
+            (proposals::reviews(console, &page.page_id, &ids, &[]), Voice::of(console));
         for (id, review) in ids.iter().filter_map(|id| Some((id, reviews.get(id)?))) {
             let title = html! { a href={ "inbox#p" (short(id)) } { (voice.sentence(review)) } };
             let outlook = review.votes.as_ref().map(|votes| voice.texts(&votes.outlook()));
@@ -98,7 +95,7 @@ pub fn waiting_rows(console: &mut Console<'_>, most: usize) -> Markup {
     html! { @if !rows.is_empty() { ul .rows .waiting { @for row in rows { (row) } } } }
 }
 
-pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> {
+pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     if !query.get("batch").is_empty() {
         return proposals::batch_view(console, query);
     }
@@ -111,7 +108,8 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
         return Ok(View::new("Votes", main));
     }
     let inboxes = all(console)?;
-    let requests = console.call(calls::own_petitions())?;
+    let requests: Vec<_> =
+        console.client.own_petitions()?.into_iter().map(|one| one.report).collect();
     let pages = by_page(&inboxes);
     let count: usize = pages.iter().map(|page| page.items.len() + page.more).sum();
     let shown: HashSet<&str> =
@@ -159,9 +157,9 @@ fn notices(console: &mut Console<'_>, inbox: &InboxReport) -> Markup {
     let own: Vec<OwnKey> =
         own_keys(console).iter().filter(|own| own.key == inbox.key).cloned().collect();
     let people = console.people;
-    let viewer = viewers(&own).pop().filter(|_| !inbox.unsealed.is_empty());
-    let unsealed: Vec<Advice> = match viewer.map(|key| console.call(calls::obstacles(key))) {
-        Some(Ok(obstacles)) => {
+    let viewer = PublicKey::parse(&inbox.key).ok().filter(|_| !inbox.unsealed.is_empty());
+    let unsealed: Vec<Advice> = match viewer.and_then(|key| console.client.obstacles(&key)) {
+        Some(obstacles) => {
             let reader = Reader { name: &|key| people.name(key), own: None };
             obstacles.iter().map(|data| standing::obstacle(data, reader)).collect()
         }
@@ -191,9 +189,8 @@ fn notices(console: &mut Console<'_>, inbox: &InboxReport) -> Markup {
 /// The proposals that the user has voted on, unless they are `shown` already: cards while the vote can be
 /// changed, and then rows.
 fn voted(console: &mut Console<'_>, shown: &HashSet<&str>) -> Markup {
-    let Ok(pages) = console.call(calls::voted(viewers(own_keys(console)))) else {
-        return html! {};
-    };
+    let keys = viewers(own_keys(console));
+    let pages = console.client.voted(keys);
     let (mut cards, mut rows) = (Vec::new(), Vec::new());
     for VotedPage { page, page_id, reviews, batches, operations } in pages {
         let mut items = Item::first(&batches, &operations, &[]);
@@ -205,7 +202,7 @@ fn voted(console: &mut Console<'_>, shown: &HashSet<&str>) -> Markup {
                 Item::Operation(operation) => operation.seconds_left.is_some(),
                 Item::Petition(_) => false,
             });
-        let (reviews, seats) = (Reviews::of(reviews), console.seats(&page_id));
+        let (reviews, seats) = (Reviews::from(reviews), console.seats(&page_id));
         let place = Place { page: &page, id: &page_id, back: "inbox", seats: &seats };
         cards.extend(
             (!open.is_empty()).then(|| proposals::reviewed_cards(console, place, &open, &reviews)),
@@ -245,7 +242,7 @@ fn own_requests(console: &mut Console<'_>, requests: &[PetitionReport]) -> Marku
 fn own_request(console: &mut Console<'_>, one: &PetitionReport) -> Markup {
     use OperationState::{Open, Passed, Ratified, Sealed};
     let (reviews, voice) =
-        (Reviews::ask(console, &one.page_id, &[&one.id], &[]), Voice::of(console));
+        (proposals::reviews(console, &one.page_id, &[&one.id], &[]), Voice::of(console));
     let proposal = one.operation_state.as_deref().and_then(OperationState::parse);
     let (tone, state) = match (PetitionState::parse(&one.state), proposal) {
         (Some(PetitionState::TakenUp), Some(Open)) => (Tone::Dim, "being voted on"),

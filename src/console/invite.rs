@@ -9,9 +9,9 @@ use super::{
     ui, welcome,
 };
 use crate::{
-    api::calls::{self, UnexpectedAnswer},
     beacon::{Beacon, Invitation},
-    control::{report::PageSummary, request::Failure},
+    client::{ClientError, Result, dht_entry},
+    control::report::PageSummary,
     id::Id,
     limits::DOORBELL_EAGER_TIME,
     page::name::Name,
@@ -27,19 +27,19 @@ const DHT_RENEWED_SECONDS: u64 = DOORBELL_EAGER_TIME.as_secs() / 3;
 ///
 /// # Errors
 /// When the page is too damaged to have a name.
-pub fn to(page: &PageSummary, beacon: Option<Beacon>) -> Result<String, Failure> {
+pub fn to(page: &PageSummary, beacon: Option<Beacon>) -> Result<String> {
     let invitation = Invitation {
-        name: Name::parse(&page.name).map_err(Failure::refused)?,
-        page: Id::from_hex(&page.page_id).ok_or(UnexpectedAnswer)?,
+        name: Name::parse(&page.name).map_err(ClientError::refused)?,
+        page: Id::from_hex(&page.page_id).ok_or(ClientError::UnexpectedResponse)?,
         beacon,
     };
     Ok(invitation.to_string())
 }
 
 /// The invitation, to be copied or scanned, and the people who have answered it.
-pub fn section(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup, Failure> {
+pub fn section(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup> {
     let notice = enter_dht(console, page)?;
-    let (line, has_address) = console.call(calls::invite(&page.page_id))?;
+    let (line, has_address) = console.client.invitation_line(&page.page_id)?;
     let daemon_runs = welcome::daemon_runs(console);
     let invitation = html! {
         // Each line is signed with the time, but a code must hold still for a camera. A line of another length has other addresses.
@@ -69,14 +69,14 @@ pub fn section(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup, 
 }
 
 /// Lets friends find this machine. Returns the daemon's notice about the public DHT, if it sends one.
-fn enter_dht(console: &mut Console<'_>, page: &PageSummary) -> Result<Option<String>, Failure> {
+fn enter_dht(console: &mut Console<'_>, page: &PageSummary) -> Result<Option<String>> {
     let now = console.now;
     let is_recent = console.dht_entered_at.is_some_and(|at| now.abs_diff(at) < DHT_RENEWED_SECONDS);
     // Only a console with the user's keys acts for the user. Any program can request the daemon's read-only console.
     if console.keys.is_none() || is_recent {
         return Ok(None);
     }
-    let (notice, _) = console.call(calls::enter_dht(Id::from_hex(&page.page_id), true))?;
+    let notice = dht_entry::announce(console.client, Id::from_hex(&page.page_id))?;
     console.dht_entered_at = Some(now);
     Ok(notice)
 }

@@ -10,13 +10,12 @@ use super::{
     welcome,
 };
 use crate::{
-    api::calls,
     beacon::Invitation,
+    client::{ClientError, Result, signing::drafted},
     control::{
         admissions,
         excerpt::{ExcerptOf, Subject},
         report::{PageReport, PetitionReport},
-        request::Failure,
         states::{OperationState, PetitionState},
     },
     key::PublicKey,
@@ -148,7 +147,7 @@ struct Joining {
 }
 
 impl Joining {
-    fn of(console: &mut Console<'_>, join: &PendingJoin) -> Result<Joining, Failure> {
+    fn of(console: &mut Console<'_>, join: &PendingJoin) -> Result<Joining> {
         let Some(page) = stored(console, &join.page) else {
             let words =
                 "Looking for your friend's machine, which has to be on. This can take a minute.";
@@ -158,15 +157,16 @@ impl Joining {
             };
             return Ok(Joining { page: None, progress });
         };
-        let author = PublicKey::parse(&join.key).map_err(Failure::refused)?.raw();
-        let draft = console.call(calls::draft(&join.page, author, Vec::new(), 0))?;
+        let author = PublicKey::parse(&join.key).map_err(ClientError::refused)?;
+        let draft = drafted(console.client, &join.page, &author, Vec::new(), 0)?;
         let progress = if let Some(name) = &join.taken_name {
             Progress::waits(
                 Step::Send,
                 format!("A member is called {name} too. Say whether that is you."),
             )
         } else if !draft.takes_part {
-            let own = console.call(calls::own_petitions())?;
+            let own: Vec<_> =
+                console.client.own_petitions()?.into_iter().map(|one| one.report).collect();
             let is_meant = |one: &&PetitionReport| {
                 one.page_id == join.page && one.author == join.key && one.joins_as.is_some()
             };
@@ -193,7 +193,7 @@ impl Joining {
 fn stored(console: &mut Console<'_>, page: &str) -> Option<PageReport> {
     let participants = founding::PARTICIPANTS_MAX;
     let of = ExcerptOf { participants, ..ExcerptOf::only(page, Subject::Overview) };
-    console.call(calls::excerpt(of)).ok()?.page
+    console.client.excerpt(of).ok()?.page
 }
 
 /// The request for a page. A completed request is no longer pending, and is found by the user's seat.
@@ -214,7 +214,7 @@ fn request_for(console: &mut Console<'_>, page: &str) -> Option<PendingJoin> {
 }
 
 /// The steps of one request.
-pub fn steps_view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> {
+pub fn steps_view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let Some(join) = request_for(console, query.get("id")) else {
         return Ok(form_view(console, query));
     };
@@ -310,7 +310,7 @@ fn next(
 }
 
 /// The pending requests, for the home view.
-pub fn card(console: &mut Console<'_>) -> Result<Markup, Failure> {
+pub fn card(console: &mut Console<'_>) -> Result<Markup> {
     let mut rows = Vec::new();
     for join in console.joins {
         let Progress { words, has_failed, .. } = Joining::of(console, join)?.progress;

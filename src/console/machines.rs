@@ -11,7 +11,6 @@ use super::{
     ui::{Icon, avatar, fold, progress, row, status, tile},
 };
 use crate::{
-    api::calls,
     control::{
         connections::{Connections, Route},
         machines::{Machines, MachinesOf, NextSeal},
@@ -37,11 +36,8 @@ pub struct Network {
 
 impl Network {
     pub fn ask(console: &mut Console<'_>, of: MachinesOf) -> Network {
-        let connections = console.call(calls::connections()).ok();
-        let connections = connections
-            .map(|found| found.named(|key| console.people.known(key).map(str::to_owned)));
-        let machines = console.call(calls::machines(of)).unwrap_or_default();
-        Network { machines, connections }
+        let connections = console.client.connections(console.people);
+        Network { machines: console.client.page_machines(of), connections }
     }
 
     /// "Direct connection", or "Relayed by ben".

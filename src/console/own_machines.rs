@@ -10,10 +10,8 @@ use super::{
     ui::{Icon, card, notice, row, tile},
 };
 use crate::{
-    api::{
-        calls,
-        machines::{MemberMachine, MemberMachines},
-    },
+    api::machines::{MemberMachine, MemberMachines},
+    client::signing::drafted,
     control::report::PageSummary,
     key::PublicKey,
     text::{capitalized, machines as text},
@@ -24,8 +22,7 @@ pub fn cards(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) ->
     let mut cards = Vec::new();
     for own in seats.iter().filter(|_| !page.demonstration) {
         let Ok(member) = PublicKey::parse(&own.key) else { continue };
-        let Ok(draft) = console.call(calls::draft(&page.page_id, member.raw(), Vec::new(), 0))
-        else {
+        let Ok(draft) = drafted(console.client, &page.page_id, &member, Vec::new(), 0) else {
             continue;
         };
         let title = if seats.len() == 1 {

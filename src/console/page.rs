@@ -18,11 +18,10 @@ use super::{
     ui::{self, Icon, icon},
 };
 use crate::{
-    api::calls,
+    client::{ClientError, Result},
     control::{
         excerpt::{Excerpt, ExcerptOf, Subject},
         report::PageReport,
-        request::Failure,
     },
     page::name::{Name, Owner},
 };
@@ -88,7 +87,7 @@ impl OpenPage {
     }
 }
 
-pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> {
+pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let show = query.get("show");
     let after = Owner::parse(query.get("after"), &Name::root()).ok();
     let of = ExcerptOf {
@@ -99,10 +98,11 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
         participants: PARTICIPANTS_SHOWN,
         subject: Subject::Overview,
     };
-    let excerpt = console.call(calls::excerpt(of))?;
+    let excerpt = console.client.excerpt(of)?;
     let Excerpt { page, names, more, sealed_by, sealed_by_count, .. } = *excerpt;
-    let report = page.ok_or_else(|| Failure::refused("the daemon sent no overview: restart it"))?;
-    let name = Name::parse(&report.summary.name).map_err(Failure::refused)?;
+    let report =
+        page.ok_or_else(|| ClientError::refused("the daemon sent no overview: restart it"))?;
+    let name = Name::parse(&report.summary.name).map_err(ClientError::refused)?;
     let seats = console.seats_on(&report.summary);
     let signers =
         if seats.is_empty() { console.keys.unwrap_or_default().to_vec() } else { seats.clone() };

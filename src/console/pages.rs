@@ -9,12 +9,11 @@ use super::{
     ui::{self, Icon, icon},
 };
 use crate::{
-    api::calls,
+    client::{Result, pages::lookup},
     control::{
         excerpt::{ExcerptOf, Subject},
         light::LightReport,
         report::{Kept, PageSummary},
-        request::Failure,
         sync_status,
     },
     key::PublicKey,
@@ -43,8 +42,7 @@ pub(super) fn replace_box(name: &str) -> Markup {
 fn offered(console: &mut Console<'_>) -> Markup {
     let keys = console.keys.unwrap_or_default().iter().take(KEYS_ASKED);
     let keys = keys.filter_map(|own| Some(PublicKey::parse(&own.key).ok()?.raw())).collect();
-    // The call fails if there are no peers, or the daemon has another version.
-    let offered = console.call(calls::offered_pages(keys)).unwrap_or_default();
+    let offered = console.client.offered_pages(keys);
     html! {
         // The list is left alone, because each update would query the peers again.
         section .offered .stack data-still {
@@ -112,7 +110,7 @@ fn names_in_use(console: &mut Console<'_>, page: &PageSummary) -> usize {
         return page.entries;
     }
     let of = ExcerptOf { names: 1, ..ExcerptOf::only(&page.page_id, Subject::Overview) };
-    console.call(calls::excerpt(of)).map_or(page.entries, |found| found.names.len() + found.more)
+    console.client.excerpt(of).map_or(page.entries, |found| found.names.len() + found.more)
 }
 
 /// The name of a page for people.
@@ -120,8 +118,8 @@ pub(super) fn title(page: &PageSummary) -> &str {
     if page.name == "." { "The root page" } else { bare(&page.name) }
 }
 
-pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> {
-    let pages = console.call(calls::pages())?;
+pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
+    let pages = lookup::all(console.client)?;
     let find = query.get("find").to_lowercase();
     let is_meant = |page: &&PageSummary| {
         page.name.to_lowercase().contains(&find) || page.page_id.starts_with(&find)
@@ -130,14 +128,14 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
         pages.iter().filter(is_meant).partition(|page| is_own(page));
     let (demonstration, fetched): (Vec<_>, Vec<_>) =
         rest.into_iter().partition(|page| page.demonstration);
-    // The call fails if the daemon has an earlier version.
-    let copies = console.call(calls::light_copies(None)).unwrap_or_default();
-    let light: Vec<&LightReport> = copies.iter().filter(|copy| is_meant(&&copy.summary)).collect();
+    let copies = console.client.light_copies().unwrap_or_default();
+    let light: Vec<&LightReport> =
+        copies.iter().map(|copy| &copy.report).filter(|copy| is_meant(&&copy.summary)).collect();
     let begin = html! {
         a .button href="found" { (icon(Icon::Plus)) "Found a club" }
         a .button .secondary href="join" { "Join a club" }
     };
-    let has_own = pages.iter().chain(copies.iter().map(|copy| &copy.summary)).any(is_own);
+    let has_own = pages.iter().chain(copies.iter().map(|copy| &copy.report.summary)).any(is_own);
     let lead = html! { "Each club has its own names, sites and services." };
     let main = html! {
         (ui::page_header("Clubs", lead, html! { @if has_own && console.keys.is_some() { (begin) } }))

@@ -10,12 +10,11 @@ use super::{
     ui::{Icon, card, copy_box, empty, field, fold, notice, page_header, row, status, tile},
 };
 use crate::{
-    api::calls,
+    client::Result,
     control::{
         connections::Reachability,
         machines::{MachinesOf, PageMachines},
         peers::{Peer, Peers},
-        request::Failure,
     },
     key::PublicKey,
     text::quorum::Advice,
@@ -25,17 +24,17 @@ use crate::{
 /// Connections that are listed (choice: a readable number).
 const ROWS_SHOWN: usize = 100;
 
-pub fn view(console: &mut Console<'_>) -> Result<View, Failure> {
+pub fn view(console: &mut Console<'_>) -> Result<View> {
     let header =
         html! { (page_header("Network", html! {}, html! {})) (super::charts::tabs(false)) };
-    let peers = match console.call(calls::peers()) {
-        Ok(peers) => peers,
+    let peers = match console.client.peers() {
+        Ok(peers) => peers.report,
         // Peers are off because the user wants that, or no daemon runs.
         Err(why) => {
             let main = html! {
                 (header)
                 @if super::welcome::daemon_runs(console) {
-                    (advice(Tone::Dim, console.people, &Advice::of_lines(&why.message)))
+                    (advice(Tone::Dim, console.people, &Advice::of_lines(&why.to_string())))
                 } @else {
                     (super::welcome::stopped(console))
                 }

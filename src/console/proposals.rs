@@ -6,13 +6,13 @@ mod forms;
 mod tally;
 mod words;
 
-use std::collections::HashMap;
-
 pub use card::state_badge;
 pub use contents::details;
 pub use forms::{hidden, signature};
 use maud::{Markup, html};
 pub use words::{Voice, advice};
+
+pub(super) use crate::client::review::Reviews;
 
 use super::{
     Console, Fields, OwnKey, View,
@@ -20,14 +20,10 @@ use super::{
     ui::{Icon, back_link, icon, page_header},
 };
 use crate::{
-    api::calls,
-    control::{
-        report::{BatchReport, OperationReport, PageSummary, PetitionReport},
-        request::Failure,
-    },
+    client::{ClientError, ProposalList, Result},
+    control::report::{BatchReport, OperationReport, PageSummary, PetitionReport},
     id::Id,
     key::{PublicKey, RawKey},
-    text::review::Review,
 };
 
 /// The most proposals, and the most requests, that are shown for one page (choice: each fills half a screen).
@@ -75,27 +71,10 @@ impl<'r> Item<'r> {
     }
 }
 
-/// Reviews by their id. A daemon of an older version sends none.
-#[derive(Default)]
-pub struct Reviews(HashMap<Id, Review>);
-
-impl Reviews {
-    pub fn of(reviews: Vec<Review>) -> Reviews {
-        Reviews(reviews.into_iter().map(|review| (review.id, review)).collect())
-    }
-
-    /// Requests the reviews of proposals, batches and requests of a page.
-    pub fn ask(console: &mut Console<'_>, page: &str, ids: &[&str], seats: &[OwnKey]) -> Reviews {
-        let ids: Vec<Id> = ids.iter().filter_map(|id| Id::from_hex(id)).collect();
-        if ids.is_empty() {
-            return Reviews::default();
-        }
-        Reviews::of(console.call(calls::reviews(page, ids, viewers(seats))).unwrap_or_default())
-    }
-
-    pub fn get(&self, id: &str) -> Option<&Review> {
-        self.0.get(&Id::from_hex(id)?)
-    }
+/// The reviews of proposals, batches and requests of a page.
+pub fn reviews(console: &mut Console<'_>, page: &str, ids: &[&str], seats: &[OwnKey]) -> Reviews {
+    let ids: Vec<Id> = ids.iter().filter_map(|id| Id::from_hex(id)).collect();
+    console.client.reviews_for(page, &ids, &viewers(seats))
 }
 
 /// Keys as requests have them.
@@ -111,7 +90,7 @@ pub fn cards(console: &mut Console<'_>, place: Place<'_>, items: &[Item<'_>]) ->
     });
     let ids: Vec<&str> =
         items.iter().map(|item| item.id()).chain(rivals.map(|rival| &*rival.id)).collect();
-    let reviews = Reviews::ask(console, place.id, &ids, place.seats);
+    let reviews = reviews(console, place.id, &ids, place.seats);
     reviewed_cards(console, place, items, &reviews)
 }
 
@@ -122,21 +101,19 @@ pub fn reviewed_cards(
     items: &[Item<'_>],
     reviews: &Reviews,
 ) -> Markup {
-    let has_music = reviews.0.values().any(|review| !review.albums.is_empty());
-    let media = if has_music { console.media() } else { None };
+    let media = if reviews.has_albums() { console.media() } else { None };
     let cards = card::Cards { console, place, reviews, media: media.as_deref() };
     html! { @for item in items { (cards.card(*item)) } }
 }
 
 /// The open proposals and requests of a page. Empty if there are none.
-pub fn section(
-    console: &mut Console<'_>,
-    page: &PageSummary,
-    seats: &[OwnKey],
-) -> Result<Markup, Failure> {
-    let calls::Proposals { batches, operations, more, .. } =
-        console.call(calls::proposals(&page.page_id, false, 0))?;
-    let (_, petitions) = console.call(calls::petitions(&page.page_id, false))?;
+pub fn section(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) -> Result<Markup> {
+    let ProposalList { batches, proposals, more, .. } =
+        console.client.proposals_after(&page.page_id, false, 0)?;
+    let batches: Vec<_> = batches.into_iter().map(|one| one.report).collect();
+    let operations: Vec<_> = proposals.into_iter().map(|one| one.report).collect();
+    let petitions = console.client.petitions(&page.page_id, false)?.petitions;
+    let petitions: Vec<_> = petitions.into_iter().map(|one| one.report).collect();
     let items = Item::first(&batches, &operations, &petitions);
     let unlisted = batches.len() + operations.len() + more + petitions.len() - items.len();
     let place = Place { page: &page.name, id: &page.page_id, back: "", seats };
@@ -155,11 +132,11 @@ pub fn section(
 }
 
 /// Every change of a batch as a sentence.
-pub fn batch_view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> {
+pub fn batch_view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let (page, id) = (query.get("page"), query.get("batch"));
-    let batch = Id::from_hex(id).ok_or_else(|| Failure::not_found("there is no such batch"))?;
+    let batch = Id::from_hex(id).ok_or_else(|| ClientError::not_found("there is no such batch"))?;
     let from: usize = query.get("from").parse().unwrap_or(0);
-    let (reviews, total) = console.call(calls::batch_members(page, batch, from, MEMBERS_SHOWN))?;
+    let (reviews, total) = console.client.batch_reviews(page, batch, from, MEMBERS_SHOWN)?;
     let (voice, next) = (Voice::of(console), from.saturating_add(MEMBERS_SHOWN));
     let starting =
         |from: usize| link("inbox", &[("page", page), ("batch", id), ("from", &from.to_string())]);

@@ -9,8 +9,8 @@ use super::{
     ui, welcome,
 };
 use crate::{
-    api::{calls, machines::MemberMachines},
-    control::{report::PageReport, request::Failure},
+    api::machines::MemberMachines,
+    client::{ClientError, Result, signing::drafted},
     governance::petition::is_namesake,
     key::PublicKey,
 };
@@ -125,13 +125,13 @@ pub fn code_view(console: &mut Console<'_>, query: &Fields) -> View {
 }
 
 /// Waits for the club of a member who has entered a recovery code, and asks which machines are gone.
-pub fn machines_view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> {
+pub fn machines_view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let id = query.get("id");
-    let body = if console.call(calls::page(id)).is_err() {
+    let body = if console.client.page_report(id).is_err() {
         html! { p data-live="1000" { (ui::spinner()) " Looking for the club. The machine of another member has to be on." } }
     } else if let Some(own) = console.seats(id).into_iter().next() {
-        let member = PublicKey::parse(&own.key).map_err(Failure::refused)?;
-        let draft = console.call(calls::draft(id, member.raw(), Vec::new(), 0))?;
+        let member = PublicKey::parse(&own.key).map_err(ClientError::refused)?;
+        let draft = drafted(console.client, id, &member, Vec::new(), 0)?;
         machines_form(console, &MemberMachines::of(&draft, member), own)
     } else {
         html! {
@@ -167,8 +167,8 @@ fn machines_form(console: &Console<'_>, list: &MemberMachines, own: OwnKey) -> M
 }
 
 /// Asks a person who joins under the name of a member whether that member is the person.
-pub fn namesake_view(console: &mut Console<'_>, page: &str, name: &str) -> Result<View, Failure> {
-    let page: PageReport = console.call(calls::page(page))?;
+pub fn namesake_view(console: &mut Console<'_>, page: &str, name: &str) -> Result<View> {
+    let page = console.client.page_report(page)?;
     let line = invite::to(&page.summary, None).unwrap_or_default();
     let members = page
         .roster

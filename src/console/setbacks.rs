@@ -5,11 +5,11 @@ use maud::{Markup, html};
 use super::{
     Console, OwnKey,
     markup::Tone,
-    proposals::{Voice, hidden, signature, viewers},
+    proposals::{Voice, hidden, signature},
     ui::notice,
 };
 use crate::{
-    api::people::{Setback, calls},
+    api::people::Setback,
     text::change::{key_text, own_proposal},
 };
 
@@ -19,7 +19,7 @@ pub fn notices(console: &mut Console<'_>) -> Markup {
     if keys.is_empty() {
         return html! {};
     }
-    let setbacks = console.call(calls::setbacks(viewers(keys))).unwrap_or_default();
+    let setbacks = console.client.setbacks(None).unwrap_or_default();
     let voice = Voice::of(console);
     html! {
         @for own in &setbacks {

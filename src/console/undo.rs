@@ -9,20 +9,19 @@ use super::{
     ui::{self, Icon, icon},
 };
 use crate::{
-    api::calls,
-    control::request::Failure,
+    client::Result,
     key::PublicKey,
     text::{review::Review, undo::NO_PROPOSAL},
 };
 
 const TITLE: &str = "Undo your latest proposal";
 
-pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> {
+pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let keys = console.keys.unwrap_or_default();
-    let page = Some(query.get("page").to_owned()).filter(|page| !page.is_empty());
+    let page = Some(query.get("page")).filter(|page| !page.is_empty());
     let header =
         html! { (ui::back_link("inbox", "Votes")) (ui::page_header(TITLE, html! {}, html! {})) };
-    let Some(undo) = console.call(calls::undo(page, viewers(keys)))? else {
+    let Some(undo) = console.client.latest_undo(page, viewers(keys))? else {
         let text = "Proposals that you have taken back do not count.";
         return Ok(View::new(
             TITLE,

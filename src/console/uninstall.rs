@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     api::uninstall::{Installation, Item, ItemKind},
-    control::request::Failure,
+    client::Result,
     text::{
         capitalized,
         uninstall::{DATA_WARNING, KEYS_WARNING, LEAVE_FIRST, ROOT_FIRST},
@@ -21,7 +21,7 @@ pub(crate) const PATH: &str = "uninstall";
 const TITLE: &str = "Remove djdns";
 
 /// The page for what the client has found.
-pub(crate) fn page(console: &mut Console<'_>, found: Result<Installation, Failure>) -> Page {
+pub(crate) fn page(console: &mut Console<'_>, found: Result<Installation>) -> Page {
     let is_done = console.report.as_ref().is_some_and(|report| report.succeeded);
     let view = found.map(|installation| {
         let header = ui::page_header(TITLE, html! {}, html! {});

@@ -8,7 +8,7 @@ use super::{
     proposals::hidden,
     ui::{self, Icon, icon},
 };
-use crate::{api::calls, control::request::Failure};
+use crate::client::{Result, pages::lookup};
 
 /// The demonstration's page with the most kinds of records, and one of its names.
 const DEMONSTRATION_PAGE: &str = "ff.ct.";
@@ -51,8 +51,8 @@ pub fn demonstration_card() -> Markup {
 }
 
 /// Suggestions to try in the demonstration.
-pub fn demonstration_view(console: &mut Console<'_>) -> Result<View, Failure> {
-    let pages = console.call(calls::pages())?;
+pub fn demonstration_view(console: &mut Console<'_>) -> Result<View> {
+    let pages = lookup::all(console.client)?;
     let page = pages.iter().find(|page| page.demonstration && page.name == DEMONSTRATION_PAGE);
     let lead = html! {
         "alice, bob, carol, dave and erin are a made-up club. Their keys are public, so you can act as each of them. "
@@ -90,9 +90,9 @@ pub fn demonstration_view(console: &mut Console<'_>) -> Result<View, Failure> {
     Ok(View::new("Demonstration", main))
 }
 
-/// Whether a daemon runs. Only a daemon counts queries.
+/// Whether a daemon runs and can be reached.
 pub fn daemon_runs(console: &mut Console<'_>) -> bool {
-    console.call(calls::stats()).is_ok()
+    console.client.daemon_runs().unwrap_or(false)
 }
 
 /// For a form that needs the daemon: says that the form starts it, if none runs.

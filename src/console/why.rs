@@ -9,13 +9,10 @@ use super::{
     ui::{Icon, card, empty, field, fold, notice, page_header, row, tile},
 };
 use crate::{
-    api::{
-        calls,
-        trace::{Trace, Web, WebKind},
-    },
+    api::trace::{Trace, Web, WebKind},
+    client::Result,
     control::{
         report::{Explanation, ForwardedStep, PageStep, Resolution},
-        request::Failure,
         states::NameStatus,
     },
     features,
@@ -27,7 +24,7 @@ use crate::{
 const TYPES: [&str; 12] =
     ["A", "AAAA", "CNAME", "MX", "TXT", "SRV", "HTTPS", "CAA", "NS", "PTR", "SOA", "ANY"];
 
-pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> {
+pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let typed = query.get("name");
     let chosen = query.get("type").to_uppercase();
     let chosen = if chosen.is_empty() { "A" } else { &chosen };
@@ -78,17 +75,13 @@ fn host(typed: &str) -> &str {
         .unwrap_or(typed)
 }
 
-fn explained(console: &mut Console<'_>, name: Name, rtype: RecordType) -> Result<Markup, Failure> {
+fn explained(console: &mut Console<'_>, name: Name, rtype: RecordType) -> Result<Markup> {
     // Other resolvers are not asked on behalf of a page that only shows: its visitors may be others.
     let offline = console.keys.is_none();
-    let resolved = console.call(calls::resolve(name.clone(), rtype, offline))?;
-    let explanation = console.call(calls::explain(name.clone()))?;
-    // An older daemon does not know these calls.
-    let trace = console.call(calls::trace(name.clone())).unwrap_or_default();
-    let had_site = trace.web.is_none()
-        && console
-            .call(features::console::site_versions(name.clone()))
-            .is_ok_and(|all| !all.is_empty());
+    let resolved = console.client.look_up(&name, rtype, offline)?.report;
+    let explanation = console.client.explain(&name)?.report;
+    let trace = console.client.trace(&name);
+    let had_site = trace.web.is_none() && console.client.site_versions(&name).is_ok();
     // A site or a service opens without an address.
     let is_answered = trace.web.is_some() && rtype == RecordType::A && resolved.answers.is_empty();
     let seats =

@@ -28,7 +28,6 @@ use crate::{
         uninstall,
     },
     console_server::limits::UPLOAD_REQUEST_BYTES_MAX,
-    control::request::Failure,
     features,
     http::{Site, host_of, plain, refusal},
     limits::HTTP_BODY_BYTES_MAX,
@@ -93,8 +92,8 @@ impl ConsoleSite {
         let people = People::new(Acquaintances::of(&mut client).rows()).shortened();
         let machine = if path.is_empty() { features::console::machine(&mut client) } else { None };
         let joins = self.joins.pending(&mut client);
-        let installation = (path == uninstall::PATH)
-            .then(|| client.installation(&SystemOptions::default()).map_err(Failure::refused));
+        let installation =
+            (path == uninstall::PATH).then(|| client.installation(&SystemOptions::default()));
         let unmerged = client.merge_machines_silently();
         // A live update must not take the outcome that the next view is about to show.
         let is_update = request.headers().get("x-djdns").is_some_and(|kind| kind == "update");
@@ -108,7 +107,7 @@ impl ConsoleSite {
             });
         let dht_entered_at = *lock(&self.dht_entered_at);
         let mut console = Console {
-            transport: &mut *client,
+            client: &mut client,
             people: &people,
             keys: Some(&keys),
             machine,

@@ -13,8 +13,7 @@ use http_body_util::Full;
 use hyper::{Response, body::Bytes};
 
 use super::{
-    api::{Api, keys, stats::stats},
-    console,
+    api::{Api, keys, session::NodeSession, stats::stats},
     handle::DaemonHandle,
     log_output,
 };
@@ -23,6 +22,7 @@ use crate::{
     control::{
         people,
         running::{Mirror, MirrorStats, PageStats, PeerStats, Stats, Times, UpstreamReport},
+        server::Session,
     },
     dns::{Access, port_owner},
     http::{
@@ -35,10 +35,17 @@ use crate::{
     text::problem::{details, summary},
 };
 
+/// Answers a request for the console with a session of the daemon, at a time. `None` if the console has no such path.
+///
+/// The console lies above the daemon, so the caller of `serve_with` passes this in.
+pub(crate) type ConsoleHook =
+    fn(Box<dyn Session>, &Asked<'_>, u64) -> Option<Response<Full<Bytes>>>;
+
 /// The node and the daemon that the HTTP server reports on.
 struct StatusSource {
     node: Arc<Node>,
     daemon: Arc<DaemonHandle>,
+    console: ConsoleHook,
 }
 
 /// Binds the HTTP socket, if one is configured. If that fails, returns a notice, and DNS is served
@@ -70,9 +77,10 @@ pub fn serve(
     daemon: &Arc<DaemonHandle>,
     http: Http,
     access: Arc<ArcSwap<Access>>,
+    console: ConsoleHook,
 ) -> io::Result<Serving> {
     let admits = move |client: IpAddr| access.load().allows(client);
-    let source = StatusSource { node: node.clone(), daemon: daemon.clone() };
+    let source = StatusSource { node: node.clone(), daemon: daemon.clone(), console };
     let serving = http.serve_status(daemon.runtime(), Arc::new(source), Arc::new(admits))?;
     daemon.set_http(Some(serving.address()));
     Ok(serving)
@@ -132,7 +140,8 @@ impl StatusProvider for StatusSource {
     }
 
     fn console(&self, request: &Asked<'_>) -> Option<Response<Full<Bytes>>> {
-        console::answer(&self.node, &self.daemon, request)
+        let session = NodeSession::new(self.node.clone(), Some(self.daemon.clone()));
+        (self.console)(Box::new(session), request, self.node.now())
     }
 }
 

@@ -38,8 +38,6 @@ fn is_raw(here: &[&str], path: &[&str]) -> bool {
         (["client", "session"], _) => false,
         (_, ["crate", "control", rest @ ..]) if rest.iter().any(is_message) => true,
         (["client", ..], _) => false,
-        // The daemon serves the views too, so they send their calls without a client of their own.
-        (["console", ..], ["crate", "api", "calls", ..]) => false,
         _ => matches!(path, ["crate", "api", "calls", ..] | ["crate", "control", "client", ..]),
     }
 }
@@ -104,6 +102,6 @@ mod tests {
         let counts =
             |text| ["client", "console", "mcp"].map(|top| count(&format!("src/{top}/a.rs"), text));
         assert_eq!(counts("use crate::control::sites::SiteRequest;"), [1, 1, 1]);
-        assert_eq!(counts("use crate::api::calls;"), [0, 0, 1]);
+        assert_eq!(counts("use crate::api::calls;"), [0, 1, 1]);
     }
 }

@@ -27,11 +27,21 @@ pub const LAYERS: [&[&str]; 9] = [
     &["store", "os", "runtime"],
     &["network", "discovery"],
     &["dns", "http", "control", "api", "text"],
-    &["config", "console", "demo", "system"],
+    &["config", "demo", "system"],
     &["node"],
     &["peers"],
     &["daemon"],
-    &["main", "cli", "client", "console_server", "mcp", "simulation", "fuzzing", "compat"],
+    &[
+        "main",
+        "cli",
+        "client",
+        "console",
+        "console_server",
+        "mcp",
+        "simulation",
+        "fuzzing",
+        "compat",
+    ],
 ];
 
 /// Tests from here on may import from higher layers: a test of the node looks at the answers for people.

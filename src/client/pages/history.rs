@@ -133,23 +133,23 @@ impl Parts {
 
     pub fn next(&mut self, client: &mut Client) -> Result<Vec<Event>> {
         let of = HistoryOf { count: self.next.count.min(self.left), ..self.next };
-        let call = calls::excerpt(ExcerptOf::only(&self.page, Subject::History(of)));
-        let HistoryPart { mut events, next } = match client.call(call)?.history {
-            Some(part) => part,
-            None => HistoryPart { events: self.whole(client)?, next: None },
-        };
+        let HistoryPart { mut events, next } = client.history_part(&self.page, of)?;
         events.truncate(self.left);
         self.left = if next.is_some() { self.left - events.len() } else { 0 };
         self.next = HistoryOf { from: next, count: of.count.saturating_mul(2), ..of };
         Ok(events)
     }
+}
 
-    /// All events, from an older daemon that does not send parts.
-    fn whole(&self, client: &mut Client) -> Result<Vec<Event>> {
-        if self.next.diff {
-            return with_diff(client, &self.page);
+impl Client {
+    /// Some events of a page, newest first. An older daemon does not send parts, so its part has all events.
+    pub(crate) fn history_part(&mut self, page: &str, of: HistoryOf) -> Result<HistoryPart> {
+        if let Some(part) = self.excerpt(ExcerptOf::only(page, Subject::History(of)))?.history {
+            return Ok(part);
         }
-        client.call(calls::history(&self.page))
+        let events =
+            if of.diff { with_diff(self, page)? } else { self.call(calls::history(page))? };
+        Ok(HistoryPart { events, next: None })
     }
 }
 

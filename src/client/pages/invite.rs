@@ -61,6 +61,11 @@ impl Client {
         }
         invitation(self, page)
     }
+
+    /// The line of an invitation, and whether it has an address of this node. Announces nothing.
+    pub(crate) fn invitation_line(&mut self, page: &str) -> Result<(String, bool)> {
+        self.call_or_explain(calls::invite(page), "made no invitation")
+    }
 }
 
 /// The invitation to a page, whether or not a node hosts it.
@@ -70,8 +75,7 @@ impl Client {
 pub fn invitation(client: &mut Client, page: &PageSummary) -> Result<Invitation> {
     let (name, id) = (field::name(&page.name)?, field::id(&page.page_id)?);
     dht_entry::permit(client, Some(id), true);
-    let (line, has_address) =
-        client.call_or_explain(calls::invite(&page.page_id), "made no invitation")?;
+    let (line, has_address) = client.invitation_line(&page.page_id)?;
     if !has_address {
         client.hint(
             "no address of this node is known, so your friends find the page only in the DHT or on this network",

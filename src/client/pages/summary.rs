@@ -3,7 +3,10 @@
 use crate::{
     api::calls,
     client::{Client, Result, report_fields as field},
-    control::report::{self, PageReport, PageSummary},
+    control::{
+        excerpt::{Excerpt, ExcerptOf},
+        report::{self, PageReport, PageSummary},
+    },
     id::Id,
     key::PublicKey,
     page::{genesis::Parameters, name::Name},
@@ -165,6 +168,11 @@ impl Client {
     /// If no page on this machine matches, or several do.
     pub fn page(&mut self, page: &str) -> Result<PageDetails> {
         PageDetails::of(self.page_report(page)?)
+    }
+
+    /// A part of a page, whose size does not depend on the size of the page.
+    pub(crate) fn excerpt(&mut self, of: ExcerptOf) -> Result<Box<Excerpt>> {
+        self.call(calls::excerpt(of))
     }
 
     /// The node's report, which spares the check of every participant's key.

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use super::OpenPage;
 use crate::{
-    api::calls::{self, UnexpectedAnswer},
+    client::{ClientError, Result, signing::drafted},
     console::{
         Console, Fields, View,
         form::{Form, Input},
@@ -13,7 +13,6 @@ use crate::{
         records::{self, Kind},
         ui::{self, Icon, icon},
     },
-    control::request::Failure,
     demo,
     features::console::{gateway_port, open_link, versions_link},
     page::{entry::RecordSet, name::Owner, record::RecordType, zonefile::TTL_DEFAULT},
@@ -209,13 +208,12 @@ pub(super) fn name_view(
     console: &mut Console<'_>,
     page: &OpenPage,
     query: &Fields,
-) -> Result<View, Failure> {
-    let owner = Owner::parse(query.get("name"), &page.name).map_err(Failure::refused)?;
+) -> Result<View> {
+    let owner = Owner::parse(query.get("name"), &page.name).map_err(ClientError::refused)?;
     // A draft has the whole entry, for any author.
-    let author = demo::key(demo::NAMES[0]).ok_or(UnexpectedAnswer)?;
-    let entries = console
-        .call(calls::draft(page.id(), author.public().raw(), vec![owner.clone()], 0))?
-        .entries;
+    let author = demo::key(demo::NAMES[0]).ok_or(ClientError::UnexpectedResponse)?;
+    let entries =
+        drafted(console.client, page.id(), &author.public(), vec![owner.clone()], 0)?.entries;
     let sets: Vec<RecordSet> = entries.into_iter().flat_map(|(_, sets)| sets).collect();
     let port = gateway_port(console);
     let (title, word) = (records::full_name(&owner, &page.name), owner.to_string());

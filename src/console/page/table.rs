@@ -6,7 +6,7 @@ use maud::{Markup, html};
 
 use super::OpenPage;
 use crate::{
-    api::calls,
+    client::ProposalState,
     console::{
         Console, Fields,
         markup::{Tone, badge, clean, command, counted, link, number, plain},
@@ -14,7 +14,7 @@ use crate::{
         records::{self, Description},
         ui::{self, Icon, icon},
     },
-    control::{excerpt::NameRow, states::OperationState},
+    control::excerpt::NameRow,
     features::console::{gateway_port, open_link},
     page::{name::Name, rdata, record::RecordType},
 };
@@ -115,15 +115,12 @@ fn proposed_names(console: &mut Console<'_>, page: &OpenPage) -> BTreeSet<String
     if page.report.summary.open_operations == 0 {
         return BTreeSet::new();
     }
-    let Ok(calls::Proposals { operations, .. }) =
-        console.call(calls::proposals(page.id(), false, 0))
-    else {
+    let Ok(list) = console.client.proposals_after(page.id(), false, 0) else {
         return BTreeSet::new();
     };
-    let open = operations.into_iter().filter(|one| {
-        one.track == 1 && OperationState::parse(&one.state) == Some(OperationState::Open)
-    });
-    open.map(|one| one.owner).collect()
+    let open =
+        list.proposals.into_iter().filter(|one| one.track == 1 && one.state == ProposalState::Open);
+    open.filter_map(|one| one.name).collect()
 }
 
 /// A full name, with the page's part dimmed. A name in another script also has its readable form.

@@ -2,9 +2,11 @@
 
 use std::net::SocketAddr;
 
-use super::{api::https::HttpsReport, host};
+use super::{
+    api::{WebLink, https::HttpsReport},
+    host,
+};
 use crate::{
-    api::{calls, trace::Web},
     client::{
         error::{ClientError, Result},
         session::Client,
@@ -40,9 +42,9 @@ impl Client {
         })
     }
 
-    /// The site or the service that a name leads to. `None` also if the daemon is too old to tell.
-    pub(crate) fn web_of(&mut self, name: &Name) -> Option<Web> {
-        self.call_optional(calls::trace(name.clone()))?.web
+    /// The sites and services of all pages. Empty if the daemon is too old to tell.
+    pub(crate) fn web_links(&mut self) -> Vec<WebLink> {
+        self.call_optional(super::calls::web_names()).unwrap_or_default()
     }
 
     /// The daemon's report on https, if it has one.

@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use super::{api::WebLink, calls, host};
+use super::{api::WebLink, host};
 use crate::{
     console::{
         Console,
@@ -18,7 +18,7 @@ pub(crate) fn gateway_port(console: &mut Console<'_>) -> Option<u16> {
     if !["127.0.0.1", "localhost", "[::1]"].contains(&console.host) {
         return None;
     }
-    Some(console.call(calls::gateway(None)).ok()?.address?.port())
+    Some(console.client.gateway_address()?.port())
 }
 
 /// The link that opens a site or an app in a new tab.

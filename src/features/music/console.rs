@@ -4,16 +4,17 @@ use maud::{Markup, html};
 
 use super::{
     api::{AlbumDetails, AlbumRow, TrackRow},
+    client::catalog,
     search::Query,
 };
 use crate::{
-    api::calls,
+    client::{Result, pages::lookup},
     console::{
         Console, Fields, View,
         markup::{Tone, bare, command, counted, link, plain},
         ui::{Icon, back_link, empty, fold, icon, notice, page_header},
     },
-    control::{request::Failure, review::ProposedAlbum},
+    control::review::ProposedAlbum,
 };
 use player::{Song, clock, cover};
 
@@ -22,7 +23,7 @@ pub(crate) mod player;
 /// Albums in one view (choice: some screens of covers).
 const ALBUMS_SHOWN: usize = 60;
 
-pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> {
+pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let albums = library(console)?;
     let base = console.media();
     let base = base.as_deref();
@@ -47,17 +48,14 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> 
     Ok(View::new("Music", main))
 }
 
-fn library(console: &mut Console<'_>) -> Result<Vec<(AlbumRow, AlbumDetails)>, Failure> {
-    // A daemon of an earlier version does not know the first call.
-    let (albums, details) = console
-        .call(super::calls::albums(None))
-        .or_else(|_| console.call(super::calls::albums_with_assumed_details(None)))?;
+fn library(console: &mut Console<'_>) -> Result<Vec<(AlbumRow, AlbumDetails)>> {
+    let (albums, details) = catalog::albums(console.client, None)?;
     Ok(albums.albums.into_iter().zip(details).collect())
 }
 
 /// Leads to the form of each page in which the user votes.
 fn add_button(console: &mut Console<'_>) -> Markup {
-    let (true, Ok(pages)) = (console.keys.is_some(), console.call(calls::pages())) else {
+    let (true, Ok(pages)) = (console.keys.is_some(), lookup::all(console.client)) else {
         return html! {};
     };
     let own = pages.iter().filter(|page| !page.demonstration).take(PAGES_ASKED);

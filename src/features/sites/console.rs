@@ -2,14 +2,13 @@
 
 use maud::{Markup, html};
 
-use super::calls;
 use crate::{
+    client::{ClientError, Result},
     console::{
         Console, Fields, View,
         markup::{Tone, clean, command, link, plain},
         ui::{self, Icon, icon},
     },
-    control::request::Failure,
     page::name::Name,
 };
 
@@ -25,9 +24,9 @@ pub(crate) fn versions_link(host: &str) -> Markup {
     }
 }
 
-pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View, Failure> {
-    let name = Name::parse(query.get("name")).map_err(Failure::refused)?;
-    let (host, versions) = (name.to_host(), console.call(calls::versions(name))?);
+pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
+    let name = Name::parse(query.get("name")).map_err(ClientError::refused)?;
+    let (host, versions) = (name.to_host(), console.client.kept_site_versions(&name)?);
     let title = format!("Files of {host}");
     let lead = html! { "A download is a ZIP archive. Double-click it to get the site's folder." };
     let main = html! {

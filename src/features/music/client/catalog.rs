@@ -221,7 +221,10 @@ pub(crate) fn minutes(seconds: u32) -> String {
     format!("{}:{:02}", seconds / 60, seconds % 60)
 }
 
-fn albums(client: &mut Client, page: Option<&str>) -> Result<(Albums, Vec<AlbumDetails>)> {
+pub(crate) fn albums(
+    client: &mut Client,
+    page: Option<&str>,
+) -> Result<(Albums, Vec<AlbumDetails>)> {
     match client.call(crate::features::music::calls::albums(page)) {
         // A daemon of an earlier version closes the connection.
         Err(error) if error.kind() == ErrorKind::Unreachable => {

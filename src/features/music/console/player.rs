@@ -23,8 +23,7 @@ pub struct Song<'a> {
 impl Console<'_> {
     /// The content server, as the browser reaches it. `None` if it is off, or listens only on another address.
     pub(crate) fn media(&mut self) -> Option<String> {
-        let player = self.call(crate::features::music::calls::player()).ok()?;
-        reached(self.host, player.address?.parse().ok()?)
+        reached(self.host, self.client.music_player().ok()?.address?)
     }
 }
 

@@ -57,8 +57,13 @@ impl SiteCopy {
 
 impl Client {
     /// The versions of a site that this machine or other machines keep. The served version comes first.
+    pub(crate) fn kept_site_versions(&mut self, name: &Name) -> Result<Vec<SiteVersion>> {
+        self.call_or_explain(calls::versions(name.clone()), UNSUPPORTED)
+    }
+
+    /// [`Client::kept_site_versions`], but it is an error if there is none.
     pub(crate) fn site_versions(&mut self, name: &Name) -> Result<Vec<SiteVersion>> {
-        let versions = self.call_or_explain(calls::versions(name.clone()), UNSUPPORTED)?;
+        let versions = self.kept_site_versions(name)?;
         if versions.is_empty() {
             return Err(ClientError::not_found(format!(
                 "{} has no site, and no earlier version is kept\n`djdns site list` shows all sites",

@@ -1,0 +1,25 @@
+//! The released way to start a daemon.
+
+use std::sync::Arc;
+
+use crate::{
+    config::public_address::{PublicAddress, PublicAddressSetting},
+    console_server::read_only,
+    daemon::{ServeOptions, Startup, serve_with, sockets::BoundSockets},
+    node::Node,
+};
+
+/// Serves the node until SIGINT or SIGTERM, on the sockets that [`crate::daemon::sockets::open`] bound.
+///
+/// # Errors
+/// When the sockets cannot be served, or the control socket cannot be made.
+pub fn serve(
+    node: &Arc<Node>,
+    bound: BoundSockets,
+    options: &ServeOptions,
+    startup: Startup,
+) -> anyhow::Result<()> {
+    let configured = PublicAddress::load(&options.config)?;
+    let public_address = PublicAddressSetting { argument: None, configured };
+    serve_with(node, bound, options, public_address, read_only::answer, startup)
+}

@@ -1,0 +1,26 @@
+//! The console at the daemon's own address: it shows, and signs nothing.
+
+use http_body_util::Full;
+use hyper::{Response, body::Bytes};
+
+use crate::{
+    client::{Client, signing::Acquaintances},
+    console::{Console, Fields, response},
+    control::server::Session,
+    http::Asked,
+};
+
+/// The page or file at a path, made with a session of the daemon. `None` if the console has none.
+pub(crate) fn answer(
+    session: Box<dyn Session>,
+    asked: &Asked<'_>,
+    now: u64,
+) -> Option<Response<Full<Bytes>>> {
+    if let Some(file) = response::of_asset(asked.path) {
+        return Some(file);
+    }
+    let mut client = Client::in_daemon(session);
+    let known = Acquaintances::of(&mut client);
+    let mut console = Console::read_only(&mut client, known.people(), asked.host, now);
+    console.show(asked.path, &Fields::read(asked.query.as_bytes())).map(response::of_page)
+}
