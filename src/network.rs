@@ -41,6 +41,7 @@ use crate::{
     },
     runtime,
     sync::introduction::is_relayed,
+    time::Clock,
 };
 
 mod bounds;
@@ -173,7 +174,7 @@ pub(crate) struct Shared {
     me: PublicKey,
     handler: Arc<dyn ConnectionHandler>,
     pub(crate) bounds: Bounds,
-    ticks: fn() -> u64,
+    clock: Clock,
     client: quinn::ClientConfig,
     sockets: Vec<Listening>,
     places: ConnectionLimits,
@@ -209,6 +210,7 @@ impl Network {
         handler: Arc<dyn ConnectionHandler>,
     ) -> Result<Network, NetworkError> {
         let Options { key, listen, mut sockets, ticks, bounds } = options;
+        let clock = Clock(ticks);
         sockets.extend(sockets::bind(&listen)?);
         if sockets.is_empty() {
             return Err(NetworkError::NoAddress);
@@ -220,12 +222,12 @@ impl Network {
         let shared = Arc::new(Shared {
             me: key.public(),
             handler: handler.clone(),
-            places: ConnectionLimits::new(&bounds, ticks()),
+            places: ConnectionLimits::new(&bounds, clock.now()),
             answers: Arc::new(Semaphore::new(bounds.answers_bytes)),
-            relaying: relay::Relaying::new(&key, &bounds, ticks)?,
+            relaying: relay::Relaying::new(&key, &bounds, clock)?,
             services: Services::new(&key)?,
             bounds,
-            ticks,
+            clock,
             client,
             sockets: sockets?,
             table,
@@ -297,7 +299,7 @@ impl Network {
 
     /// All peers, ordered by key.
     pub fn peers(&self) -> Vec<PeerLook> {
-        let ticks = (self.0.ticks)();
+        let ticks = self.0.clock.now();
         let mut peers: Vec<PeerLook> = self
             .0
             .table

@@ -379,7 +379,7 @@ impl Shared {
             }
             Event::GaveUp { page, why } => {
                 tracing::info!(page = %page.short(), "page cannot be fetched: {why}");
-                self.missing().failed(&page, system::ticks());
+                self.missing().failed(&page, system::tick());
                 self.subpage_failed(page);
                 self.update_facts(|facts| remember(&mut facts.given_up, page, why));
             }

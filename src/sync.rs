@@ -30,6 +30,7 @@ use crate::{
         name::Name,
         trie::{Fetched, Trie},
     },
+    time::Tick,
 };
 
 mod announce;
@@ -95,6 +96,12 @@ pub struct Moment {
     pub unix: u64,
     /// A monotonic clock, in milliseconds. All timeouts use it.
     pub ticks: u64,
+}
+
+impl Moment {
+    pub(crate) fn tick(self) -> Tick {
+        Tick(self.ticks)
+    }
 }
 
 /// Identifies a request that is under way.

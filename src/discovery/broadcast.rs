@@ -9,7 +9,6 @@ mod talk;
 use std::{
     io,
     net::{Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV6},
-    time::Duration,
 };
 
 use socket2::{Domain, Protocol, Socket, Type};
@@ -23,6 +22,7 @@ use crate::{
     os::{sockets, udp},
     runtime,
     sync::How,
+    time::{Clock, Tick, Timestamp, millis},
 };
 
 /// The link-local multicast group for IPv6 (RFC 4291 section 2.7, not a well-known one). It ends with the letters
@@ -43,9 +43,9 @@ struct Driver {
     /// The broadcast addresses and interface indices that were found last.
     broadcasts: Vec<Ipv4Addr>,
     indices: Vec<u32>,
-    looks_at: u64,
+    looks_at: Tick,
     now: fn() -> u64,
-    ticks: fn() -> u64,
+    clock: Clock,
     found: SightingCallback,
 }
 
@@ -61,17 +61,17 @@ impl Broadcast {
         let v6 = open(SocketAddr::from((Ipv6Addr::UNSPECIFIED, port))).inspect_err(|error| {
             tracing::debug!("discovery by broadcast works without IPv6: {error}");
         });
-        let (ticks, now) = (options.ticks, options.now);
+        let (clock, now) = (Clock(options.ticks), options.now);
         let driver = Driver {
-            talk: Talk::new(options.beacon.clone(), options.seed, ticks()),
+            talk: Talk::new(options.beacon.clone(), options.seed, clock.now()),
             v4: Some(v4),
             v6: v6.ok(),
             port,
             broadcasts: Vec::new(),
             indices: Vec::new(),
-            looks_at: 0,
+            looks_at: Tick::START,
             now,
-            ticks,
+            clock,
             found,
         };
         let (beacon, changed) = watch::channel(options.beacon.clone());
@@ -97,12 +97,12 @@ impl Driver {
         let network = NetworkChanges::subscribe();
         let mut network_changed = Box::pin(network.next());
         loop {
-            let ticks = (self.ticks)();
+            let ticks = self.clock.now();
             self.look(ticks);
             if let Some(packet) = self.talk.speak(ticks) {
                 self.send(&packet).await;
             }
-            let wake = self.talk.speaks_at().min(self.looks_at).saturating_sub(ticks);
+            let wake = self.talk.speaks_at().min(self.looks_at).since(ticks);
             tokio::select! {
                 heard = receive(self.v4.as_ref(), &mut four) => self.hear(&four, heard),
                 heard = receive(self.v6.as_ref(), &mut six) => self.hear(&six, heard),
@@ -113,20 +113,20 @@ impl Driver {
                 // It is not begun again for each datagram, because it takes a moment to settle.
                 () = &mut network_changed => {
                     network_changed.set(network.next());
-                    self.looks_at = 0;
+                    self.looks_at = Tick::START;
                 }
-                () = time::sleep(Duration::from_millis(wake)) => {}
+                () = time::sleep(wake) => {}
             }
         }
     }
 
     /// Lists the interfaces if that is due, and starts over in a new network.
-    fn look(&mut self, ticks: u64) {
+    fn look(&mut self, ticks: Tick) {
         if ticks < self.looks_at {
             return;
         }
         // Other periodic tasks wake at the same time.
-        self.looks_at = (ticks + 1).next_multiple_of(LAN_INTERFACES_INTERVAL.as_millis() as u64);
+        self.looks_at = Tick(ticks.next().0.next_multiple_of(millis(LAN_INTERFACES_INTERVAL)));
         let (broadcasts, indices) = (interfaces::broadcasts(), interfaces::multicast_indices());
         let new = |index: &&u32| !self.indices.contains(index);
         for index in indices.iter().filter(new) {
@@ -158,7 +158,7 @@ impl Driver {
 
     fn hear(&mut self, buffer: &[u8], heard: io::Result<(usize, SocketAddr)>) {
         let Ok((length, from)) = heard else { return };
-        let (now, ticks) = ((self.now)(), (self.ticks)());
+        let (now, ticks) = (Timestamp((self.now)()), self.clock.now());
         let bytes = buffer.get(..length).unwrap_or_default();
         if let Some(beacon) = self.talk.hear(bytes, from.ip(), now, ticks) {
             let mut hint = from;

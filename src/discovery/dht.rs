@@ -16,6 +16,7 @@ use crate::{
     id::Id,
     key::{PublicKey, SecretKey},
     limits::DOORBELL_NODES,
+    time::Clock,
     util::octets,
 };
 
@@ -71,7 +72,7 @@ impl Dht {
         let keys = RandomState::new();
         let seed = Id::hash(&[&keys.hash_one(0).to_le_bytes(), &keys.hash_one(1).to_le_bytes()]);
         let role = if options.serves { Role::Server } else { Role::Client };
-        let dht = Dht::bind(options.address.into(), role, seed, options.ticks)?;
+        let dht = Dht::bind(options.address.into(), role, seed, Clock(options.ticks))?;
         dht.set_entries(options.nodes.iter().copied().map(SocketAddr::V4).collect());
         dht.0.start_unobserved(|engine, now| {
             let own = engine.table().own_id();
@@ -81,14 +82,9 @@ impl Dht {
     }
 
     /// Binds the socket. Nothing is sent before the first lookup. IPv6 has a DHT of its own (BEP 32).
-    pub(crate) fn bind(
-        address: SocketAddr,
-        role: Role,
-        seed: Id,
-        ticks: fn() -> u64,
-    ) -> io::Result<Dht> {
-        let engine = Engine::new(role, seed, ticks());
-        Ok(Dht(Arc::new(Driver::start(UdpSocket::bind(address)?, engine, ticks)?)))
+    pub(crate) fn bind(address: SocketAddr, role: Role, seed: Id, clock: Clock) -> io::Result<Dht> {
+        let engine = Engine::new(role, seed, clock.now());
+        Ok(Dht(Arc::new(Driver::start(UdpSocket::bind(address)?, engine, clock)?)))
     }
 
     /// Replaces the nodes through which [`Dht::has_joined`] joins.

@@ -9,6 +9,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::*,
+    time::{Tick, Timestamp},
     util::rate_limiter::{Rate, RateLimiter},
 };
 
@@ -28,9 +29,9 @@ pub struct Intake {
 
 struct KnownBeacon {
     beacon: Beacon,
-    /// When it came last, and when it was last reported, in ticks.
-    at: u64,
-    reported_at: u64,
+    /// When it came last, and when it was last reported.
+    at: Tick,
+    reported_at: Tick,
 }
 
 /// The result of [`Intake::take`].
@@ -48,7 +49,7 @@ pub enum Taken {
 
 impl Intake {
     pub fn new(me: PublicKey) -> Intake {
-        let all_sources = RateLimiter::new(CHECKS, 0);
+        let all_sources = RateLimiter::new(CHECKS, Tick::START);
         Intake { me, heard: BTreeMap::new(), sources: BTreeMap::new(), all_sources }
     }
 
@@ -59,7 +60,13 @@ impl Intake {
 
     /// Takes the bytes of a beacon. `source` is the sender, if known. `now` is in seconds since 1970, `ticks` in
     /// milliseconds.
-    pub fn take(&mut self, bytes: &[u8], source: Option<IpAddr>, now: u64, ticks: u64) -> Taken {
+    pub fn take(
+        &mut self,
+        bytes: &[u8],
+        source: Option<IpAddr>,
+        now: Timestamp,
+        ticks: Tick,
+    ) -> Taken {
         if bytes.len() > BEACON_BYTES_MAX {
             return Taken::Refused;
         }
@@ -72,16 +79,16 @@ impl Intake {
         }
         match Beacon::admit(bytes) {
             Ok(beacon) if beacon.key() == self.me => Taken::Own(beacon),
-            Ok(beacon) if !beacon.is_expired(now) => self.learn(digest, beacon, now, ticks),
+            Ok(beacon) if !beacon.is_expired(now.0) => self.learn(digest, beacon, now, ticks),
             _ => Taken::Refused,
         }
     }
 
     /// Remembers a beacon in place of an older one of its node. If there are too many, the one that came longest ago is
     /// forgotten.
-    fn learn(&mut self, digest: Id, beacon: Beacon, now: u64, ticks: u64) -> Taken {
+    fn learn(&mut self, digest: Id, beacon: Beacon, now: Timestamp, ticks: Tick) -> Taken {
         // A beacon dated too far ahead, by a clock that was wrong once, does not outrank a valid one.
-        let rank = |beacon: &Beacon| (beacon.check_time(now).is_ok(), beacon.expires());
+        let rank = |beacon: &Beacon| (beacon.check_time(now.0).is_ok(), beacon.expires());
         let same = self.heard.iter().find(|(_, heard)| heard.beacon.key() == beacon.key());
         let same = same.map(|(digest, heard)| (*digest, rank(&heard.beacon)));
         if let Some((old, held)) = same {
@@ -102,7 +109,7 @@ impl Intake {
     }
 
     /// Whether the limits of this source and of all sources allow one more signature check.
-    fn may_check(&mut self, source: Option<IpAddr>, ticks: u64) -> bool {
+    fn may_check(&mut self, source: Option<IpAddr>, ticks: Tick) -> bool {
         let Some(source) = source else {
             return self.all_sources.take(ticks);
         };
@@ -118,12 +125,12 @@ impl Intake {
 }
 
 impl KnownBeacon {
-    fn again(&mut self, now: u64, ticks: u64) -> Taken {
-        if self.beacon.is_expired(now) {
+    fn again(&mut self, now: Timestamp, ticks: Tick) -> Taken {
+        if self.beacon.is_expired(now.0) {
             return Taken::Refused;
         }
         self.at = ticks;
-        let is_due = ticks >= self.reported_at.saturating_add(LAN_TOLD_AGAIN.as_millis() as u64);
+        let is_due = ticks >= self.reported_at + LAN_TOLD_AGAIN;
         if is_due {
             self.reported_at = ticks;
         }
@@ -159,20 +166,20 @@ mod tests {
         let mut check = |bytes: &[u8], now, ticks, expect| {
             assert_eq!(intake.take(bytes, None, now, ticks), expect);
         };
-        check(first.bytes(), 0, 0, Taken::New(first.clone()));
-        check(first.bytes(), 0, 1, Taken::Known(None));
+        check(first.bytes(), Timestamp(0), Tick(0), Taken::New(first.clone()));
+        check(first.bytes(), Timestamp(0), Tick(1), Taken::Known(None));
         let later = LAN_TOLD_AGAIN.as_millis() as u64;
-        check(first.bytes(), 0, later, Taken::Known(Some(first.clone())));
-        check(newer.bytes(), 0, later, Taken::New(newer.clone()));
-        check(first.bytes(), 0, later, Taken::Refused);
-        check(newer.bytes(), 2000, later, Taken::Refused);
-        check(beacon(2, 1000).bytes(), 2000, later, Taken::Refused);
-        check(beacon(0, 1000).bytes(), 0, later, Taken::Own(beacon(0, 1000)));
-        check(b"", 0, later, Taken::Refused);
-        check(&[0; BEACON_BYTES_MAX + 1], 0, later, Taken::Refused);
+        check(first.bytes(), Timestamp(0), Tick(later), Taken::Known(Some(first.clone())));
+        check(newer.bytes(), Timestamp(0), Tick(later), Taken::New(newer.clone()));
+        check(first.bytes(), Timestamp(0), Tick(later), Taken::Refused);
+        check(newer.bytes(), Timestamp(2000), Tick(later), Taken::Refused);
+        check(beacon(2, 1000).bytes(), Timestamp(2000), Tick(later), Taken::Refused);
+        check(beacon(0, 1000).bytes(), Timestamp(0), Tick(later), Taken::Own(beacon(0, 1000)));
+        check(b"", Timestamp(0), Tick(later), Taken::Refused);
+        check(&[0; BEACON_BYTES_MAX + 1], Timestamp(0), Tick(later), Taken::Refused);
         let mut forged = beacon(3, 1000).bytes().to_vec();
         *forged.last_mut().unwrap() ^= 1;
-        check(&forged, 0, later, Taken::Refused);
+        check(&forged, Timestamp(0), Tick(later), Taken::Refused);
     }
 
     #[test]
@@ -181,14 +188,17 @@ mod tests {
         let most = LAN_NEIGHBOURS_MAX as u32;
         for n in 1..=most + 1 {
             let (beacon, ticks) = (beacon(n, 1000), u64::from(n) * 1000);
-            assert_eq!(intake.take(beacon.bytes(), None, 0, ticks), Taken::New(beacon));
+            assert_eq!(
+                intake.take(beacon.bytes(), None, Timestamp(0), Tick(ticks)),
+                Taken::New(beacon)
+            );
             assert_eq!(intake.len(), LAN_NEIGHBOURS_MAX.min(n as usize));
         }
         let ticks = u64::from(most) * 2000;
-        assert_eq!(intake.take(beacon(2, 1000).bytes(), None, 0, ticks), {
+        assert_eq!(intake.take(beacon(2, 1000).bytes(), None, Timestamp(0), Tick(ticks)), {
             Taken::Known(Some(beacon(2, 1000)))
         });
-        assert_eq!(intake.take(beacon(1, 1000).bytes(), None, 0, ticks), {
+        assert_eq!(intake.take(beacon(1, 1000).bytes(), None, Timestamp(0), Tick(ticks)), {
             Taken::New(beacon(1, 1000))
         });
     }
@@ -199,29 +209,37 @@ mod tests {
         let (loud, quiet) = ("192.0.2.66".parse().ok(), "192.0.2.7".parse().ok());
         let share = LAN_CHECKED_PER_SOURCE_MAX;
         let taken = |intake: &mut Intake, n, source, ticks| {
-            intake.take(beacon(n, 1000).bytes(), source, 0, ticks) != Taken::Refused
+            intake.take(beacon(n, 1000).bytes(), source, Timestamp(0), ticks) != Taken::Refused
         };
-        let count = (1..1000).filter(|n| taken(&mut intake, *n, loud, 0)).count();
+        let count = (1..1000).filter(|n| taken(&mut intake, *n, loud, Tick(0))).count();
         assert_eq!(count as u64, share);
-        assert!(taken(&mut intake, 1001, quiet, 0));
+        assert!(taken(&mut intake, 1001, quiet, Tick(0)));
         // Malformed beacons count as well.
-        let mut garbage = |n: u8| intake.take(&[n; 100], quiet, 0, 0);
+        let mut garbage = |n: u8| intake.take(&[n; 100], quiet, Timestamp(0), Tick(0));
         assert!((0..200).all(|n| garbage(n) == Taken::Refused));
-        assert!(!taken(&mut intake, 1002, quiet, 0));
-        assert!(taken(&mut intake, 1002, quiet, 1000));
+        assert!(!taken(&mut intake, 1002, quiet, Tick(0)));
+        assert!(taken(&mut intake, 1002, quiet, Tick(1000)));
     }
 
     #[test]
     fn signature_checks_are_limited_in_total() {
         let mut intake = intake();
         let garbage = |intake: &mut Intake, n: u32| {
-            intake.take(&n.to_be_bytes(), Some(IpAddr::from(n.to_be_bytes())), 0, 0)
+            intake.take(
+                &n.to_be_bytes(),
+                Some(IpAddr::from(n.to_be_bytes())),
+                Timestamp(0),
+                Tick(0),
+            )
         };
         (0..10_000).for_each(|n| assert_eq!(garbage(&mut intake, n), Taken::Refused));
         assert_eq!(intake.sources.len(), LAN_SOURCES_MAX);
         let honest = beacon(1, 1000);
         let source = "192.0.2.7".parse().ok();
-        assert_eq!(intake.take(honest.bytes(), source, 0, 0), Taken::Refused);
-        assert_eq!(intake.take(honest.bytes(), source, 0, 1000), Taken::New(honest));
+        assert_eq!(intake.take(honest.bytes(), source, Timestamp(0), Tick(0)), Taken::Refused);
+        assert_eq!(
+            intake.take(honest.bytes(), source, Timestamp(0), Tick(1000)),
+            Taken::New(honest)
+        );
     }
 }

@@ -23,7 +23,15 @@ use super::{
     intake::{Intake, Taken},
     interfaces::lan_port,
 };
-use crate::{beacon::Beacon, limits::*, os::process, runtime, sync::How, util::mutex::lock};
+use crate::{
+    beacon::Beacon,
+    limits::*,
+    os::process,
+    runtime,
+    sync::How,
+    time::{Clock, Tick, Timestamp},
+    util::mutex::lock,
+};
 
 const SERVICE: &str = "_djdns._udp.local.";
 
@@ -45,15 +53,15 @@ struct Browser {
     state: Arc<Mutex<State>>,
     intake: Intake,
     now: fn() -> u64,
-    ticks: fn() -> u64,
+    clock: Clock,
     found: SightingCallback,
 }
 
-/// Decides when the responder's cache is measured. Times are in milliseconds.
+/// Decides when the responder's cache is measured.
 struct CacheSchedule {
-    looks_at: u64,
+    looks_at: Tick,
     /// When it is measured at the latest.
-    measures_at: u64,
+    measures_at: Tick,
     /// Its records at the last measurement.
     count: i64,
     /// The least resident memory of the process since then.
@@ -61,24 +69,24 @@ struct CacheSchedule {
 }
 
 impl CacheSchedule {
-    fn new(now: u64) -> CacheSchedule {
-        let first = now + LAN_LOOK_INTERVAL.as_millis() as u64;
+    fn new(now: Tick) -> CacheSchedule {
+        let first = now + LAN_LOOK_INTERVAL;
         CacheSchedule { looks_at: first, measures_at: first, count: 0, memory: 0 }
     }
 
     /// Whether to measure at this look. `memory`: the resident bytes of the process, if they are known.
-    fn is_due(&mut self, now: u64, memory: Option<u64>) -> bool {
+    fn is_due(&mut self, now: Tick, memory: Option<u64>) -> bool {
         let has_grown = memory.is_none_or(|bytes| bytes >= self.memory + LAN_MEMORY_GROWTH);
         let (is_due, memory) = (has_grown || now >= self.measures_at, memory.unwrap_or(0));
         self.memory = if is_due { memory } else { memory.min(self.memory) };
-        self.looks_at = now + LAN_CALM_LOOK_INTERVAL.as_millis() as u64;
+        self.looks_at = now + LAN_CALM_LOOK_INTERVAL;
         is_due
     }
 
-    fn measured(&mut self, now: u64, count: i64) {
+    fn measured(&mut self, now: Tick, count: i64) {
         let is_growing = count > std::mem::replace(&mut self.count, count);
         let pause = if is_growing { LAN_LOOK_INTERVAL } else { LAN_MEASURED_EVERY };
-        self.measures_at = now + pause.as_millis() as u64;
+        self.measures_at = now + pause;
         self.looks_at = self.looks_at.min(self.measures_at);
     }
 }
@@ -93,8 +101,8 @@ impl Lan {
         let intake = Intake::new(beacon.key());
         let (daemon, events) = open(&beacon)?;
         let state = Arc::new(Mutex::new(State { beacon, daemon: Some(daemon), stopped: false }));
-        let (now, ticks) = (options.now, options.ticks);
-        let browser = Browser { state: state.clone(), intake, now, ticks, found };
+        let (now, clock) = (options.now, Clock(options.ticks));
+        let browser = Browser { state: state.clone(), intake, now, clock, found };
         let following = follow_network(state.clone(), NetworkChanges::subscribe());
         let tasks = [runtime::spawn(browser.run(events)), runtime::spawn(following)];
         Ok(Lan { state, tasks: tasks.map(|task| task.abort_handle()) })
@@ -156,9 +164,9 @@ impl Browser {
 
     /// Handles events until discovery is stopped, or the network is flooded.
     async fn browse(&mut self, events: &Receiver<ServiceEvent>) {
-        let mut schedule = CacheSchedule::new((self.ticks)());
+        let mut schedule = CacheSchedule::new(self.clock.now());
         loop {
-            let rest = Duration::from_millis(schedule.looks_at.saturating_sub((self.ticks)()));
+            let rest = schedule.looks_at.since(self.clock.now());
             match timeout(rest, events.recv_async()).await {
                 Ok(Ok(ServiceEvent::ServiceResolved(service))) => self.hear(&service),
                 // The responder was stopped, or gave up because events were not handled in time.
@@ -169,19 +177,20 @@ impl Browser {
             if !events.is_empty() {
                 yield_now().await;
             }
-            let ticks = (self.ticks)();
+            let ticks = self.clock.now();
             if ticks >= schedule.looks_at && schedule.is_due(ticks, process::resident_bytes()) {
                 let Some(daemon) = lock(&self.state).daemon.clone() else { return };
                 let count = cached(&daemon).await.filter(|count| *count <= LAN_CACHED_RECORDS_MAX);
                 let Some(count) = count else { return };
-                schedule.measured((self.ticks)(), count);
+                schedule.measured(self.clock.now(), count);
             }
         }
     }
 
     fn hear(&mut self, service: &ResolvedService) {
         let Some(bytes) = beacon_bytes(service) else { return };
-        let beacon = match self.intake.take(&bytes, None, (self.now)(), (self.ticks)()) {
+        let beacon = match self.intake.take(&bytes, None, Timestamp((self.now)()), self.clock.now())
+        {
             Taken::New(beacon) | Taken::Known(Some(beacon)) => beacon,
             Taken::Own(beacon) if beacon != lock(&self.state).beacon => beacon,
             Taken::Known(None) | Taken::Own(_) | Taken::Refused => return,
@@ -289,14 +298,14 @@ mod tests {
 
     #[test]
     fn the_cache_is_measured_when_memory_grows() {
-        let mut schedule = CacheSchedule::new(0);
+        let mut schedule = CacheSchedule::new(Tick(0));
         let mut measure_until = |seconds: u64, memory: Option<u64>, count: i64| {
             let mut times = Vec::new();
-            while schedule.looks_at <= seconds * 1000 {
+            while schedule.looks_at <= Tick(seconds * 1000) {
                 let now = schedule.looks_at;
                 if schedule.is_due(now, memory) {
                     schedule.measured(now, count);
-                    times.push(now / 1000);
+                    times.push(now.0 / 1000);
                 }
             }
             times

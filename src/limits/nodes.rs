@@ -423,7 +423,7 @@ pub const BOOK_LASTED: Duration = Duration::from_secs(10);
 pub const BOOK_RETRY_MAX: Duration = Duration::from_secs(900);
 /// For a node that seals may wait for, the pause is at most this part of the outage so far, and at
 /// least this long (choice: 2 s after five minutes, 24 s after an hour, 10 min after a day).
-pub(crate) const NEEDED_RETRY_SHARE: u64 = 150;
+pub(crate) const NEEDED_RETRY_SHARE: u32 = 150;
 pub(crate) const NEEDED_RETRY_MIN: Duration = Duration::from_secs(1);
 /// Forgotten nodes whose failed attempts are remembered (choice: several times those that are known).
 pub const BOOK_GIVEN_UP_MAX: usize = 1024;

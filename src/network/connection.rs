@@ -36,6 +36,7 @@ use crate::{
         NETWORK_WORKED_ON_PER_PEER_MAX, RELAY_DRAIN,
     },
     runtime::{self, spawn_blocking},
+    time::Tick,
     util::{mutex::lock, rate_limiter::RateLimiter},
 };
 
@@ -44,7 +45,7 @@ pub(crate) struct Live {
     pub peer: Peer,
     pub connection: Connection,
     /// When it was accepted, in milliseconds of the network's clock.
-    pub since: u64,
+    pub since: Tick,
     /// When the last packet arrived, by the same clock.
     heard: AtomicU64,
     place: Mutex<Option<ConnectionPermit>>,
@@ -86,14 +87,14 @@ impl Live {
         place: ConnectionPermit,
         shared: &Shared,
     ) -> (Arc<Live>, mpsc::Receiver<Queued>) {
-        let ticks = (shared.ticks)();
+        let ticks = shared.clock.now();
         let (notices, queue) = mpsc::channel(NETWORK_NOTICES_QUEUED_MAX);
         let bytes = |bytes: usize| Arc::new(Semaphore::new(bytes));
         let live = Live {
             peer,
             connection,
             since: ticks,
-            heard: AtomicU64::new(ticks),
+            heard: AtomicU64::new(ticks.0),
             place: Mutex::new(Some(place)),
             reason: Mutex::default(),
             notices,
@@ -147,15 +148,15 @@ impl Live {
     }
 
     /// Notes that the peer is not silent.
-    pub(super) fn note_heard(&self, ticks: u64) {
-        self.heard.store(ticks, Ordering::Relaxed);
+    pub(super) fn note_heard(&self, ticks: Tick) {
+        self.heard.store(ticks.0, Ordering::Relaxed);
     }
 
     pub(super) fn take_place(&self) -> Option<ConnectionPermit> {
         lock(&self.place).take()
     }
 
-    pub(super) fn look(&self, address: SocketAddr, ticks: u64) -> PeerLook {
+    pub(super) fn look(&self, address: SocketAddr, ticks: Tick) -> PeerLook {
         let stats = self.connection.stats();
         PeerLook {
             key: self.peer.key,
@@ -165,8 +166,8 @@ impl Live {
             bytes_in: stats.udp_rx.bytes,
             bytes_out: stats.udp_tx.bytes,
             lost_packets: stats.path.lost_packets,
-            connected: Duration::from_millis(ticks.saturating_sub(self.since)),
-            silent: Duration::from_millis(ticks.saturating_sub(self.heard.load(Ordering::Relaxed))),
+            connected: ticks.since(self.since),
+            silent: ticks.since(Tick(self.heard.load(Ordering::Relaxed))),
         }
     }
 
@@ -222,15 +223,15 @@ impl Live {
 
     async fn wait_to_ask(&self, shared: &Shared) {
         loop {
-            let ticks = (shared.ticks)();
-            let wait_ms = {
+            let ticks = shared.clock.now();
+            let wait = {
                 let mut asks = lock(&self.asks);
                 if asks.take(ticks) {
                     return;
                 }
-                asks.wait_ms(1, ticks)
+                asks.wait(1, ticks)
             };
-            sleep(Duration::from_millis(wait_ms.max(1))).await;
+            sleep(wait.max(Duration::from_millis(1))).await;
         }
     }
 
@@ -261,9 +262,9 @@ impl Live {
         {
             shared.table.news(News::Misbehaved(self.peer.key, what));
         }
-        let lasted = (shared.ticks)().saturating_sub(self.since);
-        let is_pushed_off = fault::is_closed_for(&ended, Code::Duplicate)
-            && lasted > NETWORK_CROSSING.as_millis() as u64;
+        let lasted = shared.clock.now().since(self.since);
+        let is_pushed_off =
+            fault::is_closed_for(&ended, Code::Duplicate) && lasted > NETWORK_CROSSING;
         let why = match is_pushed_off {
             true => CloseReason::PushedOff,
             false => CloseReason::Other(self.why_ended()),
@@ -277,7 +278,7 @@ impl Live {
         loop {
             let datagrams = self.connection.stats().udp_rx.datagrams;
             if std::mem::replace(&mut heard, datagrams) != datagrams {
-                self.note_heard((shared.ticks)());
+                self.note_heard(shared.clock.now());
             }
             sleep(NETWORK_HEARD_EVERY).await;
         }
@@ -344,7 +345,7 @@ impl Live {
 
     async fn take_requests(self: Arc<Live>, shared: Arc<Shared>) {
         while let Ok((send, recv)) = self.connection.accept_bi().await {
-            let overdrawn = lock(&self.requests).overdraw((shared.ticks)());
+            let overdrawn = lock(&self.requests).overdraw(shared.clock.now());
             if overdrawn > NETWORK_REQUESTS_OVERDRAWN_MAX {
                 return self.accuse(&shared, Misbehaviour::TooManyRequests(overdrawn));
             }
@@ -478,13 +479,13 @@ struct Exchange {
 impl Exchange {
     /// Sends an answer. False: the peer does not read it.
     async fn answer(mut self, answer: Vec<u8>, shared: &Shared, reading: &Reading) -> bool {
-        let _sent = reading.begin((shared.ticks)());
+        let _sent = reading.begin(shared.clock.now());
         let head = AnswerHead { status: Status::Answer, bytes: answer.len() as u32 };
         let mut rest = Bytes::from(answer);
         let mut part = Bytes::copy_from_slice(&head.write());
         while !part.is_empty() {
             match timeout(shared.bounds.unread_time, self.send.write_chunk(part)).await {
-                Ok(Ok(())) => reading.read((shared.ticks)()),
+                Ok(Ok(())) => reading.read(shared.clock.now()),
                 Ok(Err(_)) => return true,
                 Err(_) => return false,
             }

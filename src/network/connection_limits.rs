@@ -19,6 +19,7 @@ use crate::{
         NETWORK_ADDRESSES_COUNTED_MAX, NETWORK_HANDSHAKE_BURST, NETWORK_HANDSHAKE_RATE,
         NETWORK_RESERVED_HALF_OPEN, NETWORK_RESERVED_PLACES,
     },
+    time::Tick,
     util::{
         mutex::lock,
         rate_limiter::{Rate, RateLimiter},
@@ -87,7 +88,7 @@ const HANDSHAKES_OF_ONE: Rate =
     Rate::per_second(NETWORK_ADDRESS_HANDSHAKE_BURST as u64, NETWORK_ADDRESS_HANDSHAKE_RATE as u64);
 
 impl ConnectionLimits {
-    pub(super) fn new(bounds: &Bounds, ticks: u64) -> ConnectionLimits {
+    pub(super) fn new(bounds: &Bounds, ticks: Tick) -> ConnectionLimits {
         let counted = NonZeroUsize::new(NETWORK_ADDRESSES_COUNTED_MAX).unwrap_or(NonZeroUsize::MIN);
         let taken = Taken {
             inbound: 0,
@@ -103,7 +104,7 @@ impl ConnectionLimits {
     }
 
     /// Judges an Initial packet from this address. `shown`: the address is validated.
-    pub(super) fn judge(&self, from: IpAddr, shown: bool, ticks: u64) -> Verdict {
+    pub(super) fn judge(&self, from: IpAddr, shown: bool, ticks: Tick) -> Verdict {
         let bounds = &self.0.bounds;
         let mut taken = self.taken();
         let from = neighbourhood(from);
@@ -125,7 +126,7 @@ impl ConnectionLimits {
 
     /// Judges an Initial packet from a validated address at which a preferred node is expected. Handshakes from other
     /// addresses cannot use up its limits.
-    pub(super) fn judge_expected(&self, from: IpAddr, ticks: u64) -> Verdict {
+    pub(super) fn judge_expected(&self, from: IpAddr, ticks: Tick) -> Verdict {
         let bounds = &self.0.bounds;
         let mut taken = self.taken();
         let is_allowed = taken.half_open < bounds.half_open + NETWORK_RESERVED_HALF_OPEN
@@ -203,7 +204,7 @@ impl Taken {
     }
 
     /// Counts a handshake of an address, unless it has `most` unfinished handshakes or exceeds its rate.
-    fn take_handshake_of(&mut self, from: Neighbourhood, most: usize, ticks: u64) -> bool {
+    fn take_handshake_of(&mut self, from: Neighbourhood, most: usize, ticks: Tick) -> bool {
         let Some(from) = from else { return true };
         let fresh = || RateLimiter::new(HANDSHAKES_OF_ONE, ticks);
         self.half_open_of.get(&from).is_none_or(|count| *count < most)
@@ -254,7 +255,7 @@ mod tests {
     }
 
     fn places(inbound: usize, per_address: usize) -> ConnectionLimits {
-        ConnectionLimits::new(&Bounds { inbound, per_address, ..Bounds::default() }, 0)
+        ConnectionLimits::new(&Bounds { inbound, per_address, ..Bounds::default() }, Tick(0))
     }
 
     #[test]
@@ -297,26 +298,26 @@ mod tests {
     #[test]
     fn addresses_are_validated_under_load() {
         let places = places(100, 100);
-        assert_eq!(places.judge(ip("192.0.2.1"), false, 0), Verdict::Welcome);
+        assert_eq!(places.judge(ip("192.0.2.1"), false, Tick(0)), Verdict::Welcome);
         let easy = Bounds::default().half_open_easy;
         let busy: Vec<HalfOpen> = (0..easy).map(|_| places.begin_handshake(None)).collect();
-        assert_eq!(places.judge(ip("192.0.2.1"), false, 0), Verdict::ShowAddress);
-        assert_eq!(places.judge(ip("192.0.2.1"), true, 0), Verdict::Welcome);
+        assert_eq!(places.judge(ip("192.0.2.1"), false, Tick(0)), Verdict::ShowAddress);
+        assert_eq!(places.judge(ip("192.0.2.1"), true, Tick(0)), Verdict::Welcome);
         let most = Bounds::default().half_open;
         let more: Vec<HalfOpen> = (easy..most).map(|_| places.begin_handshake(None)).collect();
-        assert_eq!(places.judge(ip("192.0.2.1"), true, 0), Verdict::Ignore);
+        assert_eq!(places.judge(ip("192.0.2.1"), true, Tick(0)), Verdict::Ignore);
         drop((busy, more));
-        assert_eq!(places.judge(ip("192.0.2.1"), false, 0), Verdict::Welcome);
+        assert_eq!(places.judge(ip("192.0.2.1"), false, Tick(0)), Verdict::Welcome);
     }
 
     #[test]
     fn handshakes_from_one_address_do_not_block_others() {
         let places = places(100, 100);
-        let knocks = (0..1000).map(|_| places.judge(ip("192.0.2.1"), true, 0));
+        let knocks = (0..1000).map(|_| places.judge(ip("192.0.2.1"), true, Tick(0)));
         let welcome = knocks.filter(|verdict| *verdict == Verdict::Welcome).count();
         assert_eq!(welcome, NETWORK_ADDRESS_HANDSHAKE_BURST as usize);
-        assert_eq!(places.judge(ip("192.0.2.2"), true, 0), Verdict::Welcome);
-        assert_eq!(places.judge(ip("192.0.2.1"), true, 1000), Verdict::Welcome);
+        assert_eq!(places.judge(ip("192.0.2.2"), true, Tick(0)), Verdict::Welcome);
+        assert_eq!(places.judge(ip("192.0.2.1"), true, Tick(1000)), Verdict::Welcome);
     }
 
     /// N7 accepts: a handshake from an expected address, during a flood from a thousand addresses.
@@ -327,14 +328,15 @@ mod tests {
         let mut stalled = Vec::new();
         for n in 0..1000u32 {
             let stranger = std::net::Ipv4Addr::from_bits(n + 0x0a00_0000).into();
-            if places.judge(stranger, true, 0) == Verdict::Welcome {
+            if places.judge(stranger, true, Tick(0)) == Verdict::Welcome {
                 stalled.push(places.begin_handshake(None));
             }
         }
         let friend = ip("192.0.2.1");
-        assert_eq!(places.judge(friend, false, 0), Verdict::ShowAddress);
-        assert_eq!(places.judge(friend, true, 0), Verdict::Ignore);
-        let calls = (0..1000).filter(|_| places.judge_expected(friend, 0) == Verdict::Welcome);
+        assert_eq!(places.judge(friend, false, Tick(0)), Verdict::ShowAddress);
+        assert_eq!(places.judge(friend, true, Tick(0)), Verdict::Ignore);
+        let calls =
+            (0..1000).filter(|_| places.judge_expected(friend, Tick(0)) == Verdict::Welcome);
         assert_eq!(calls.count(), NETWORK_ADDRESS_HANDSHAKE_BURST as usize);
     }
 
@@ -342,10 +344,10 @@ mod tests {
     fn unfinished_handshakes_are_limited_per_address() {
         let (places, from) = (places(100, 2), ip("192.0.2.1"));
         let stalled = [0; 2].map(|_| places.begin_handshake(Some(from)));
-        assert_eq!(places.judge(from, true, 0), Verdict::Ignore);
-        assert_eq!(places.judge_expected(from, 0), Verdict::Ignore);
+        assert_eq!(places.judge(from, true, Tick(0)), Verdict::Ignore);
+        assert_eq!(places.judge_expected(from, Tick(0)), Verdict::Ignore);
         drop(stalled);
-        assert_eq!(places.judge(from, true, 0), Verdict::Welcome);
+        assert_eq!(places.judge(from, true, Tick(0)), Verdict::Welcome);
         assert!(places.taken().half_open_of.is_empty());
     }
 
@@ -364,7 +366,11 @@ mod tests {
     fn counted_addresses_are_limited() {
         let places = places(100, 100);
         for n in 0..10_000u32 {
-            places.judge(std::net::Ipv4Addr::from_bits(n + 0x0a00_0000).into(), true, u64::from(n));
+            places.judge(
+                std::net::Ipv4Addr::from_bits(n + 0x0a00_0000).into(),
+                true,
+                Tick(u64::from(n)),
+            );
         }
         assert_eq!(places.taken().handshakes_of.len(), NETWORK_ADDRESSES_COUNTED_MAX);
     }

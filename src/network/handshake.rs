@@ -41,8 +41,8 @@ pub(super) async fn receive(shared: Arc<Shared>, endpoint: Endpoint) {
         let shown = incoming.remote_address_validated();
         let is_expected = shown && shared.handler.expects(from.ip());
         let verdict = match is_expected {
-            true => shared.places.judge_expected(from.ip(), (shared.ticks)()),
-            false => shared.places.judge(from.ip(), shown, (shared.ticks)()),
+            true => shared.places.judge_expected(from.ip(), shared.clock.now()),
+            false => shared.places.judge(from.ip(), shown, shared.clock.now()),
         };
         match verdict {
             Verdict::Ignore => incoming.ignore(),
@@ -83,7 +83,7 @@ pub(super) async fn welcome(
     half_open: HalfOpen,
     relayed: Option<Relayed>,
 ) {
-    let begun = (shared.ticks)();
+    let begun = shared.clock.now();
     let service_config = shared.services.config_for(&incoming, relayed.is_some());
     let is_for_services = service_config.is_some();
     let accepted = match service_config {
@@ -205,7 +205,7 @@ pub(super) async fn agree(
             return Ok(live.peer.clone());
         }
     };
-    let begun = (shared.ticks)();
+    let begun = shared.clock.now();
     let opening = async {
         let send = open(&connection).await?;
         Ok((send, opened(&connection).await?))

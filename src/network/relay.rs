@@ -18,6 +18,7 @@ use super::{Bounds, Network, NetworkError, quic, reset, transport};
 use crate::{
     key::{PublicKey, SecretKey},
     limits::{RELAY_IDLE, RELAY_KEEP_ALIVE},
+    time::Clock,
 };
 
 mod connect;
@@ -44,12 +45,12 @@ impl Relaying {
     pub(super) fn new(
         key: &SecretKey,
         bounds: &Bounds,
-        ticks: fn() -> u64,
+        clock: Clock,
     ) -> Result<Relaying, NetworkError> {
         let (mut client, mut server) = quic(key, bounds)?;
         client.transport_config(relayed_transport(bounds, true));
         server.transport_config(relayed_transport(bounds, false));
-        let switch = Arc::new(Switch::new(ticks));
+        let switch = Arc::new(Switch::new(clock));
         let (config, runtime) =
             (reset::endpoint_config(key, routes::LOCAL), Arc::new(TokioRuntime));
         let endpoint =

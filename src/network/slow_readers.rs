@@ -9,6 +9,7 @@ use std::{
         Arc,
         atomic::{AtomicU32, AtomicU64, Ordering},
     },
+    time::Duration,
 };
 
 use tokio::{
@@ -17,7 +18,10 @@ use tokio::{
 };
 
 use super::{Shared, fault::Code};
-use crate::limits::{NETWORK_UNREAD_LOOK, NETWORK_UNREAD_PRESSED};
+use crate::{
+    limits::{NETWORK_UNREAD_LOOK, NETWORK_UNREAD_PRESSED},
+    time::Tick,
+};
 
 /// Measures whether a peer reads its answers.
 #[derive(Default)]
@@ -32,21 +36,21 @@ pub(super) struct Reading {
 pub(super) struct Sent<'r>(&'r Reading);
 
 impl Reading {
-    pub(super) fn begin(&self, ticks: u64) -> Sent<'_> {
+    pub(super) fn begin(&self, ticks: Tick) -> Sent<'_> {
         if self.under_way.fetch_add(1, Ordering::Relaxed) == 0 {
-            self.read_at.store(ticks, Ordering::Relaxed);
+            self.read_at.store(ticks.0, Ordering::Relaxed);
         }
         Sent(self)
     }
 
-    pub(super) fn read(&self, ticks: u64) {
-        self.read_at.fetch_max(ticks, Ordering::Relaxed);
+    pub(super) fn read(&self, ticks: Tick) {
+        self.read_at.fetch_max(ticks.0, Ordering::Relaxed);
     }
 
-    /// Milliseconds since the peer last read part of an answer; none: no answer is being sent.
-    pub(super) fn unread(&self, ticks: u64) -> Option<u64> {
+    /// The time since the peer last read part of an answer; none: no answer is being sent.
+    pub(super) fn unread(&self, ticks: Tick) -> Option<Duration> {
         let is_sent = self.under_way.load(Ordering::Relaxed) > 0;
-        is_sent.then(|| ticks.saturating_sub(self.read_at.load(Ordering::Relaxed)))
+        is_sent.then(|| ticks.since(Tick(self.read_at.load(Ordering::Relaxed))))
     }
 }
 
@@ -75,17 +79,16 @@ impl Shared {
 
     /// Disconnects the slowest reader, at most one every [`NETWORK_UNREAD_LOOK`], however many requests wait.
     fn let_one_go(&self) {
-        let ticks = (self.ticks)();
+        let ticks = self.clock.now();
         let last = self.let_go_at.load(Ordering::Relaxed);
-        let is_early = ticks < last.saturating_add(NETWORK_UNREAD_LOOK.as_millis() as u64);
+        let is_early = ticks < Tick(last) + NETWORK_UNREAD_LOOK;
         let claim =
-            || self.let_go_at.compare_exchange(last, ticks, Ordering::Relaxed, Ordering::Relaxed);
+            || self.let_go_at.compare_exchange(last, ticks.0, Ordering::Relaxed, Ordering::Relaxed);
         if is_early || claim().is_err() {
             return;
         }
         let unread = |reading: &Reading| {
-            let long = NETWORK_UNREAD_PRESSED.as_millis() as u64;
-            reading.unread(ticks).filter(|unread| *unread >= long)
+            reading.unread(ticks).filter(|unread| *unread >= NETWORK_UNREAD_PRESSED)
         };
         let lives = self.table.all();
         let longest = lives.iter().filter_map(|live| Some((unread(&live.reading)?, live)));

@@ -16,7 +16,7 @@ use super::{
     connection_limits::ConnectionPermit,
     fault::{CloseReason, Code, DIRECT, Misbehaviour, REPLACED},
 };
-use crate::{key::PublicKey, runtime, util::mutex::lock};
+use crate::{key::PublicKey, runtime, time::Tick, util::mutex::lock};
 
 /// An event for the [`ConnectionHandler`].
 ///
@@ -102,11 +102,11 @@ impl Table {
         }
     }
 
-    /// Adds a connection, unless the existing one stays. `begun`: when its handshake began here, in ticks.
+    /// Adds a connection, unless the existing one stays. `begun`: when its handshake began here.
     ///
     /// # Errors
     /// The connection that stays; none: the network is closed.
-    pub(super) fn adopt(&self, new: &Arc<Live>, begun: u64) -> Result<(), Option<Arc<Live>>> {
+    pub(super) fn adopt(&self, new: &Arc<Live>, begun: Tick) -> Result<(), Option<Arc<Live>>> {
         let mut rows = self.rows();
         if rows.closed {
             return Err(None);

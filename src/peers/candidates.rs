@@ -8,19 +8,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Peers, Shared, lock};
 use crate::{
     control::peers::Joining, dns::Lacking, id::Id, limits::CANDIDATE_KEPT, node::Progress,
-    sync::Input, system,
+    sync::Input, system, time::Tick,
 };
 
 /// The candidates, each with the tick at which it expires.
 #[derive(Default)]
-pub(super) struct Candidates(BTreeMap<Id, u64>);
+pub(super) struct Candidates(BTreeMap<Id, Tick>);
 
 impl Candidates {
-    fn add(&mut self, page: Id, now: u64) {
-        self.0.insert(page, now + CANDIDATE_KEPT.as_millis() as u64);
+    fn add(&mut self, page: Id, now: Tick) {
+        self.0.insert(page, now + CANDIDATE_KEPT);
     }
 
-    fn take_expired(&mut self, now: u64) -> Vec<Id> {
+    fn take_expired(&mut self, now: Tick) -> Vec<Id> {
         self.0.extract_if(.., |_, until| *until <= now).map(|(page, _)| page).collect()
     }
 
@@ -35,7 +35,7 @@ impl Peers {
     /// # Errors
     /// Why the page cannot be fetched.
     pub fn fetch_candidate(&self, page: &Lacking, progress: Progress) -> Result<Joining, String> {
-        lock(&self.shared.candidates).add(page.page, system::ticks());
+        lock(&self.shared.candidates).add(page.page, system::tick());
         let joining = self.join(page, progress)?;
         // After a delay, `join` explains how to withdraw a trust that a candidate does not have.
         let delay = self.fetch_delay(&page.page).filter(|_| joining.state == "wanted");
@@ -51,7 +51,7 @@ impl Peers {
 impl Shared {
     /// Stops fetching expired candidates, and removes them unless they are used by now.
     pub(super) fn expire_candidates(&self) {
-        let expired = lock(&self.candidates).take_expired(system::ticks());
+        let expired = lock(&self.candidates).take_expired(system::tick());
         for page in expired.into_iter().filter(|page| self.node.is_unused(page)) {
             self.queue.push(Input::Unwant { page });
             self.update_facts(|facts| {
@@ -72,12 +72,12 @@ mod tests {
         let kept = CANDIDATE_KEPT.as_millis() as u64;
         let [early, renewed] = [b"a", b"b"].map(|name| Id::hash(&[name]));
         let mut candidates = Candidates::default();
-        candidates.add(early, 0);
-        candidates.add(renewed, 0);
-        candidates.add(renewed, 5);
-        assert_eq!(candidates.take_expired(kept - 1), []);
-        assert_eq!(candidates.take_expired(kept), [early]);
+        candidates.add(early, Tick(0));
+        candidates.add(renewed, Tick(0));
+        candidates.add(renewed, Tick(5));
+        assert_eq!(candidates.take_expired(Tick(kept - 1)), []);
+        assert_eq!(candidates.take_expired(Tick(kept)), [early]);
         assert_eq!(candidates.pages(), [renewed].into());
-        assert_eq!(candidates.take_expired(kept + 5), [renewed]);
+        assert_eq!(candidates.take_expired(Tick(kept + 5)), [renewed]);
     }
 }

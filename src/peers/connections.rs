@@ -45,7 +45,7 @@ impl ConnectionHandler for PeerConnections {
         self.0.dht.wake();
         // Only the first peer counts.
         let _ = discovery.compare_exchange(0, passed, Ordering::Relaxed, Ordering::Relaxed);
-        let warning = lock(&self.0.duplicates).connected(&peer, address, system::ticks());
+        let warning = lock(&self.0.duplicates).connected(&peer, address, system::tick());
         warning.into_iter().for_each(|warning| tracing::warn!("{warning}"));
         self.0.runtime.spawn(self.0.clone().ask_new_peer_last_heard(peer));
         let shared = self.0.clone();
@@ -65,7 +65,7 @@ impl ConnectionHandler for PeerConnections {
         lock(&self.0.partings).note(*key, self.0.node.now());
         lock(&self.0.duplicates).disconnected(key, *why == CloseReason::Replaced);
         if *why == CloseReason::PushedOff {
-            let warning = lock(&self.0.duplicates).replaced(system::ticks());
+            let warning = lock(&self.0.duplicates).replaced(system::tick());
             warning.into_iter().for_each(|warning| tracing::warn!("{warning}"));
         }
     }

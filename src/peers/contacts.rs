@@ -215,7 +215,7 @@ impl Shared {
                  Use the node's long beacon, which `djdns beacon --long` shows on that node, or its address"
             )));
         }
-        let begun = system::ticks();
+        let begun = system::tick();
         loop {
             let seen = lock(&self.sightings).meant_by(short);
             if !seen.is_empty() {
@@ -225,16 +225,16 @@ impl Shared {
                 };
                 return Ok(seen.iter().map(target).collect());
             }
-            let waited = system::ticks() - begun;
-            let left = (CONNECT_LOOKED_FOR.as_millis() as u64).saturating_sub(waited);
-            if left == 0 {
+            let waited = system::tick().since(begun);
+            let left = CONNECT_LOOKED_FOR.saturating_sub(waited);
+            if left.is_zero() {
                 return Err(Failure::unreachable(format!(
                     "no node with the beacon {short} was found\n\
                      A node on another network is found only if both nodes have joined the DHT (`djdns peers`)\n\
                      Use the long beacon, which `djdns beacon --long` shows on that node"
                 )));
             }
-            self.wait_for_change(std::time::Duration::from_millis(left));
+            self.wait_for_change(left);
         }
     }
 

@@ -36,6 +36,7 @@ use crate::{
     runtime::spawn_blocking,
     store::content::{Partial, Pin},
     system,
+    time::{Tick, millis},
 };
 
 /// Contents that are being fetched, and what is sent and received.
@@ -46,7 +47,7 @@ pub struct Transfers {
     /// Bytes per second that all fetches together may receive; 0 without a limit.
     download: AtomicU64,
     /// When the next piece may be requested, in milliseconds of the monotonic clock.
-    next_download: Mutex<u64>,
+    next_download: Mutex<Tick>,
     /// Wakes the task that looks whether enough copies exist.
     pub copies: Notify,
     pub counts: Counts,
@@ -111,16 +112,16 @@ impl Transfers {
         self.download.store(download.unwrap_or(0), Ordering::Relaxed);
     }
 
-    /// Milliseconds until this many more bytes may be requested.
-    pub(crate) fn download_wait(&self, bytes: u64, now: u64) -> u64 {
+    /// The time until this many more bytes may be requested.
+    pub(crate) fn download_wait(&self, bytes: u64, now: Tick) -> Duration {
         let Some(spacing) = (bytes * 1000).checked_div(self.download.load(Ordering::Relaxed))
         else {
-            return 0;
+            return Duration::ZERO;
         };
         let mut next = lock(&self.next_download);
         let at = (*next).max(now);
-        *next = at + spacing;
-        at - now
+        *next = at + Duration::from_millis(spacing);
+        at.since(now)
     }
 }
 
@@ -246,7 +247,7 @@ impl Shared {
 
     /// Fetches a content.
     async fn run(self: &Arc<Self>, transfer: &Arc<Transfer>) -> Result<(), String> {
-        let begun = system::ticks();
+        let begun = system::tick();
         let tree = self.find_tree(transfer).await?;
         let (shared, fetching) = (self.clone(), transfer.clone());
         let opened = spawn_blocking(move || {
@@ -260,19 +261,20 @@ impl Shared {
         let (mut asked_at, mut saved_at) = (None, begun);
         let mut tasks: JoinSet<()> = JoinSet::new();
         while !partial.pieces().is_whole() {
-            let now = system::ticks();
-            if asked_at.is_none_or(|at| now >= at + CONTENT_ASKED_EVERY.as_millis() as u64) {
+            let now = system::tick();
+            if asked_at.is_none_or(|at| now >= at + CONTENT_ASKED_EVERY) {
                 asked_at = Some(now);
                 self.ask_holdings(transfer, &mut tasks);
             }
-            if now >= saved_at + CONTENT_SAVED_EVERY.as_millis() as u64 {
+            if now >= saved_at + CONTENT_SAVED_EVERY {
                 saved_at = now;
                 let fetching = transfer.clone();
                 tasks.spawn(async move {
                     let _ = spawn_blocking(move || fetching.partial.get().map(Partial::save)).await;
                 });
             }
-            let asks = lock(&transfer.plan).as_mut().map(|plan| plan.next(now)).unwrap_or_default();
+            let asks =
+                lock(&transfer.plan).as_mut().map(|plan| plan.next(now.0)).unwrap_or_default();
             for ask in asks {
                 let (shared, fetching) = (self.clone(), transfer.clone());
                 tasks.spawn(async move { shared.fetch_piece(&fetching, ask, begun).await });
@@ -379,11 +381,11 @@ impl Shared {
         }
     }
 
-    async fn fetch_piece(self: Arc<Self>, transfer: &Arc<Transfer>, ask: Ask, begun: u64) {
-        let wait = self.transfers.download_wait(CONTENT_PIECE_BYTES as u64, system::ticks());
+    async fn fetch_piece(self: Arc<Self>, transfer: &Arc<Transfer>, ask: Ask, begun: Tick) {
+        let wait = self.transfers.download_wait(CONTENT_PIECE_BYTES as u64, system::tick());
         // Even a sleep without length lasts until the timer's next millisecond.
-        if wait > 0 {
-            sleep(Duration::from_millis(wait)).await;
+        if !wait.is_zero() {
+            sleep(wait).await;
         }
         let request = Request::Piece(PieceOf {
             root: transfer.track.root,
@@ -428,14 +430,14 @@ impl Shared {
                 }
             }
         };
-        let now = system::ticks();
+        let now = system::tick();
         let held = lock(&transfer.plan).as_mut().map(|plan| {
-            plan.ended(ask, outcome, now);
+            plan.ended(ask, outcome, now.0);
             plan.have().held()
         });
         if let Outcome::Stored(stored) | Outcome::False(stored) = outcome {
             if held == Some(stored) {
-                self.transfers.counts.retrieval.store(now - begun, Ordering::Relaxed);
+                self.transfers.counts.retrieval.store(millis(now.since(begun)), Ordering::Relaxed);
             }
             transfer.set(Progress::Fetching(held.unwrap_or_default()));
         }

@@ -26,6 +26,7 @@ use crate::{
     runtime::spawn_blocking,
     store::content::Pin,
     system,
+    time::Tick,
 };
 
 /// The content of a page that the peers had when they were asked last.
@@ -36,7 +37,7 @@ struct Known {
 
 struct Had {
     /// In milliseconds of the monotonic clock.
-    at: u64,
+    at: Tick,
     keeps: bool,
     roots: BTreeSet<Id>,
 }
@@ -102,8 +103,8 @@ impl Shared {
                 known.peers.insert(peer, had);
             }
         }
-        let now = system::ticks();
-        known.peers.retain(|_, had| now < had.at + CONTENT_GONE.as_millis() as u64);
+        let now = system::tick();
+        known.peers.retain(|_, had| now < had.at + CONTENT_GONE);
         let keepers =
             known.peers.iter().filter(|(_, had)| had.keeps).map(|(key, _)| *key).collect();
         let Ok(store) = self.node.content() else { return };
@@ -128,7 +129,7 @@ impl Shared {
 
     /// Asks a peer which of these contents it has.
     async fn ask_inventory(&self, peer: &PublicKey, page: Id, tracks: &[Track]) -> Option<Had> {
-        let mut had = Had { at: system::ticks(), keeps: false, roots: BTreeSet::new() };
+        let mut had = Had { at: system::tick(), keeps: false, roots: BTreeSet::new() };
         for part in tracks.chunks(CONTENT_INVENTORY_MAX) {
             let roots = part.iter().flat_map(|track| track.root.as_bytes()[..8].to_vec()).collect();
             let request = Request::Inventory(InventoryOf { page, roots: Rdata(roots) });

@@ -39,6 +39,7 @@ use crate::{
     runtime::spawn_blocking,
     system,
     text::bare,
+    time::{Clock, Tick},
     util::plural::counted,
 };
 
@@ -82,8 +83,8 @@ pub struct DhtService {
     hurried: Mutex<BTreeSet<Id>>,
     /// Whether all announcements and searches are to be repeated now.
     must_restart: AtomicBool,
-    /// Addresses from slots that answered no probe, and until when they are skipped, in ticks.
-    silent: Mutex<LruCache<SocketAddr, u64>>,
+    /// Addresses from slots that answered no probe, and until when they are skipped.
+    silent: Mutex<LruCache<SocketAddr, Tick>>,
     state: Mutex<State>,
 }
 
@@ -99,8 +100,8 @@ struct State {
     inviters: VecDeque<(Id, PublicKey)>,
     /// The port at which this node answers queries, if it does.
     serves_at: Option<u16>,
-    /// When the first attempt to join began, in ticks. `None` without permission.
-    entering_since: Option<u64>,
+    /// When the first attempt to join began. `None` without permission.
+    entering_since: Option<Tick>,
     /// Why it is not joined, as a clause.
     trouble: Option<String>,
     /// Pages that are announced, and pages that are looked for, by name.
@@ -184,7 +185,7 @@ impl DhtService {
     /// Whether the first attempt to join began less than `span` ago, and has not failed.
     pub(super) fn is_entering(&self, span: Duration) -> bool {
         let state = lock(&self.state);
-        let is_recent = |since| system::ticks() < since + span.as_millis() as u64;
+        let is_recent = |since| system::tick() < since + span;
         self.settings.is_some()
             && state.trouble.is_none()
             && state.entering_since.is_some_and(is_recent)
@@ -238,7 +239,7 @@ impl Shared {
     pub(super) fn start_dht(self: &Arc<Self>) {
         let Some(settings) = &self.dht.settings else { return };
         if self.may_use_dht(settings) {
-            lock(&self.dht.state).entering_since = Some(system::ticks());
+            lock(&self.dht.state).entering_since = Some(system::tick());
             self.recall_address();
         }
         let shared = self.clone();
@@ -262,7 +263,7 @@ impl Shared {
                 bound = self.bind_dht(settings, role).await.map(|dht| (dht, role));
             }
             if let Some((dht, _)) = bound.as_ref().filter(|_| may_use) {
-                lock(&self.dht.state).entering_since.get_or_insert_with(system::ticks);
+                lock(&self.dht.state).entering_since.get_or_insert_with(system::tick);
                 if self.join_by_known_nodes(settings, dht).await
                     || self.join_by_public_entries(settings, dht).await
                 {
@@ -282,7 +283,7 @@ impl Shared {
     /// Binds the DHT's socket. If the default port is taken, it gets another port.
     async fn bind_dht(&self, settings: &DhtSettings, role: Role) -> Option<Dht> {
         let bind = |address: SocketAddrV4| {
-            Dht::bind(address.into(), role, Id::from_bytes(system::random()), system::ticks)
+            Dht::bind(address.into(), role, Id::from_bytes(system::random()), Clock(system::ticks))
         };
         let bound = match bind(settings.address) {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse && !settings.is_chosen => {
@@ -371,14 +372,14 @@ impl Shared {
 
     /// Remembers nodes of the DHT. While it seems to be a private DHT, looks for the way into the public DHT.
     async fn maintain_dht_nodes(&self, settings: &DhtSettings, dht: &Dht) {
-        let (mut saves_at, mut searches_at) = (0, 0);
+        let (mut saves_at, mut searches_at) = (Tick::START, Tick::START);
         let mut permission = self.node.dht_memory().permission;
         loop {
-            let (now, nodes) = (system::ticks(), dht.nodes().await);
+            let (now, nodes) = (system::tick(), dht.nodes().await);
             let (count, is_small) = (nodes.len(), is_private(&nodes));
             let before = std::mem::replace(&mut permission, self.node.dht_memory().permission);
             if is_small && (now >= searches_at || before != permission) {
-                searches_at = now + DHT_REJOIN_EVERY.as_millis() as u64;
+                searches_at = now + DHT_REJOIN_EVERY;
                 self.join_by_known_nodes(settings, dht).await;
                 if is_private(&dht.nodes().await) {
                     self.join_by_public_entries(settings, dht).await;
@@ -393,7 +394,7 @@ impl Shared {
             let mut nodes = dht.nodes().await;
             lock(&self.dht.state).nodes.clone_from(&nodes);
             if now >= saves_at && !nodes.is_empty() {
-                saves_at = now + DHT_SAVED_EVERY.as_millis() as u64;
+                saves_at = now + DHT_SAVED_EVERY;
                 nodes.truncate(DHT_REMEMBERED_MAX);
                 self.remember_dht(|memory| memory.nodes = nodes);
             }

@@ -30,6 +30,7 @@ use crate::{
     runtime::spawn_blocking,
     sync::introduction::Limits,
     system,
+    time::Tick,
 };
 
 /// The salt of the item that names a node's introducers (BEP 44).
@@ -46,21 +47,21 @@ pub(super) struct Callee {
 pub(super) struct Doorbell {
     /// Meetings that are under way or have failed, by the callee's public address.
     meetings: Mutex<BTreeMap<SocketAddrV4, Meeting>>,
-    /// Until when the doorbell is polled more often, in ticks.
-    eager_until: Mutex<u64>,
+    /// Until when the doorbell is polled more often.
+    eager_until: Mutex<Tick>,
     wake: Notify,
     /// The limits on calls back, and on calls to introducers (N9).
     calls_back: Mutex<Limits>,
     calls_to_introducers: Mutex<Limits>,
     /// The calls back of the last hour that have not led to a connection, with their ticks.
-    unanswered: Mutex<VecDeque<(SocketAddrV4, u64)>>,
+    unanswered: Mutex<VecDeque<(SocketAddrV4, Tick)>>,
 }
 
 /// Times are ticks.
 #[derive(Clone, Copy)]
 struct Meeting {
-    first_at: u64,
-    last_at: u64,
+    first_at: Tick,
+    last_at: Tick,
     is_running: bool,
     is_urgent: bool,
     has_key: bool,
@@ -88,7 +89,7 @@ impl Callee {
 impl Doorbell {
     /// Polls more often for a while.
     pub fn expect_callers(&self) {
-        *lock(&self.eager_until) = system::ticks() + DOORBELL_EAGER_TIME.as_millis() as u64;
+        *lock(&self.eager_until) = system::tick() + DOORBELL_EAGER_TIME;
         self.wake.notify_one();
     }
 
@@ -98,8 +99,8 @@ impl Doorbell {
         address: SocketAddrV4,
         has_key: bool,
         is_urgent: bool,
-        now: u64,
-    ) -> Option<u64> {
+        now: Tick,
+    ) -> Option<Tick> {
         if !is_urgent && self.rests(address, now) {
             return None;
         }
@@ -116,7 +117,7 @@ impl Doorbell {
             let oldest = ended.min_by_key(|(_, one)| one.last_at).map(|(address, _)| *address);
             oldest.and_then(|oldest| meetings.remove(&oldest));
         }
-        let is_recent = |before: &Meeting| now < before.last_at + 2 * DHT_SLOT.as_millis() as u64;
+        let is_recent = |before: &Meeting| now < before.last_at + 2 * DHT_SLOT;
         let first_at = before.filter(is_recent).map_or(now, |before| before.first_at);
         meetings.insert(
             address,
@@ -126,25 +127,25 @@ impl Doorbell {
     }
 
     /// Whether an address has failed for longer than the announcements of a stopped node last, and was tried in this slot.
-    pub fn rests(&self, address: SocketAddrV4, now: u64) -> bool {
+    pub fn rests(&self, address: SocketAddrV4, now: Tick) -> bool {
         lock(&self.meetings).get(&address).is_some_and(|meeting| {
-            meeting.last_at >= meeting.first_at + MEETING_BACKOFF_AFTER.as_millis() as u64
-                && now < meeting.last_at + DHT_SLOT.as_millis() as u64
+            meeting.last_at >= meeting.first_at + MEETING_BACKOFF_AFTER
+                && now < meeting.last_at + DHT_SLOT
         })
     }
 
     /// Counts a call back, and returns whether it is the first to this address. `None`: no call is made now.
     ///
     /// Addresses that keep ringing without answering are called less often, and leave half of the limit to new callers.
-    fn take_call_back(&self, caller: SocketAddrV4, own: &PublicKey, now: u64) -> Option<bool> {
+    fn take_call_back(&self, caller: SocketAddrV4, own: &PublicKey, now: Tick) -> Option<bool> {
         let mut calls = lock(&self.unanswered);
-        calls.retain(|(_, at)| now < at + MEETING_BACKOFF_AFTER.as_millis() as u64);
-        let earlier: Vec<u64> =
+        calls.retain(|(_, at)| now < *at + MEETING_BACKOFF_AFTER);
+        let earlier: Vec<Tick> =
             calls.iter().filter(|(to, _)| *to == caller).map(|(_, at)| *at).collect();
         let pause =
             if earlier.len() < CALLS_BACK_QUICK { NETWORK_HANDSHAKE_TIME } else { DHT_SLOT };
         let kept = if earlier.is_empty() { 0 } else { INTRODUCTIONS_KEPT };
-        let is_due = earlier.last().is_none_or(|at| now >= at + pause.as_millis() as u64);
+        let is_due = earlier.last().is_none_or(|at| now >= *at + pause);
         (is_due && lock(&self.calls_back).take(own, kept, now)).then(|| {
             calls.push_back((caller, now));
             earlier.is_empty()
@@ -152,8 +153,8 @@ impl Doorbell {
     }
 
     /// The address of the latest meeting that has failed recently.
-    fn last_failed(&self, now: u64) -> Option<SocketAddrV4> {
-        let since = now.saturating_sub(2 * DHT_SLOT.as_millis() as u64);
+    fn last_failed(&self, now: Tick) -> Option<SocketAddrV4> {
+        let since = now - 2 * DHT_SLOT;
         let has_failed = |one: &Meeting| !one.is_running || one.first_at < one.last_at;
         let meetings = lock(&self.meetings);
         let failed = meetings.iter().filter(|(_, one)| has_failed(one) && one.last_at >= since);
@@ -181,12 +182,12 @@ impl Shared {
         if is_own || address.port() < INTRODUCTION_PORT_MIN || self.has_met(&callee) {
             return;
         }
-        let now = system::ticks();
+        let now = system::tick();
         let Some(first_at) = self.doorbell.begin(address, callee.key.is_some(), is_urgent, now)
         else {
             return;
         };
-        let may_call = is_urgent || now >= first_at + MEETING_CALL_UNREACHED.as_millis() as u64;
+        let may_call = is_urgent || now >= first_at + MEETING_CALL_UNREACHED;
         self.runtime.spawn(async move {
             let has_met = tokio::select! {
                 () = shared.keep_calling(&callee, is_urgent) => true,
@@ -276,7 +277,7 @@ impl Shared {
             let is_connected =
                 || self.wait_for_peer(|peer| peer.address == address, Duration::ZERO);
             let limits = &self.doorbell.calls_to_introducers;
-            let may_call = || lock(limits).take(&self.node.key(), 0, system::ticks());
+            let may_call = || lock(limits).take(&self.node.key(), 0, system::tick());
             if is_callable && is_connected().await.is_none() && may_call() {
                 self.try_address(address);
                 let _ = self.reach(&[address], None, INTRODUCTIONS_PER_PEER).await;
@@ -309,9 +310,9 @@ impl Shared {
     pub(super) async fn answer_doorbell(self: &Arc<Self>, dht: &Dht) {
         self.doorbell.expect_callers();
         // The key of the last lookup, and when the lookup is repeated.
-        let mut looked_up: Option<(Key, u64)> = None;
+        let mut looked_up: Option<(Key, Tick)> = None;
         for turn in 0.. {
-            let is_eager = system::ticks() < *lock(&self.doorbell.eager_until);
+            let is_eager = system::tick() < *lock(&self.doorbell.eager_until);
             let pause = if is_eager { DOORBELL_POLL_EAGER } else { DOORBELL_POLL };
             let _ = timeout(pause, self.doorbell.wake.notified()).await;
             let reachability = self.reachability();
@@ -322,12 +323,12 @@ impl Shared {
             {
                 continue;
             }
-            let (key, now) = (doorbell::key(*own.ip(), system::now()), system::ticks());
+            let (key, now) = (doorbell::key(*own.ip(), system::now()), system::tick());
             let is_known =
                 looked_up.is_some_and(|(last, until)| last[..19] == key[..19] && now < until);
             let call_back = |caller| self.call_back(caller, own);
             if !is_known || !dht.poll(key, turn, call_back).await {
-                looked_up = Some((key, now + DHT_SLOT.as_millis() as u64));
+                looked_up = Some((key, now + DHT_SLOT));
                 let _ = timeout(DHT_TASK_TIME, dht.find_at(key, Priority::Urgent, call_back)).await;
             }
         }
@@ -339,7 +340,7 @@ impl Shared {
         if caller.port() < INTRODUCTION_PORT_MIN || caller == own || self.has_peer_at(&address) {
             return;
         }
-        let taken = self.doorbell.take_call_back(caller, &self.node.key(), system::ticks());
+        let taken = self.doorbell.take_call_back(caller, &self.node.key(), system::tick());
         let Some(is_first) = taken else { return };
         tracing::debug!(%caller, "calling back");
         if is_first {
@@ -356,7 +357,7 @@ impl Shared {
 
     /// Advice about nodes that were found and not reached, while a page has no peer.
     pub(super) fn unreached(&self) -> Vec<String> {
-        let failed = self.doorbell.last_failed(system::ticks()).filter(|_| self.dht.is_isolated());
+        let failed = self.doorbell.last_failed(system::tick()).filter(|_| self.dht.is_isolated());
         failed.map(|address| advice(address, &self.reachability())).into_iter().collect()
     }
 }
@@ -391,14 +392,14 @@ mod tests {
     fn announced_addresses_leave_capacity_for_friends() {
         let doorbell = Doorbell::default();
         let at = |n: u32| SocketAddrV4::new((0xc000_0200 + n).into(), 31415);
-        let begun = (0..1000).filter(|n| doorbell.begin(at(*n), false, false, 0).is_some());
+        let begun = (0..1000).filter(|n| doorbell.begin(at(*n), false, false, Tick(0)).is_some());
         assert_eq!(begun.count(), MEETINGS_MAX);
-        assert_eq!(doorbell.begin(at(5000), true, false, 7), Some(7));
-        assert_eq!(doorbell.begin(at(5000), true, false, 8), None);
+        assert_eq!(doorbell.begin(at(5000), true, false, Tick(7)), Some(Tick(7)));
+        assert_eq!(doorbell.begin(at(5000), true, false, Tick(8)), None);
         doorbell.end(at(5000), false);
-        assert_eq!(doorbell.begin(at(5000), true, false, 9), Some(7));
+        assert_eq!(doorbell.begin(at(5000), true, false, Tick(9)), Some(Tick(7)));
         for n in 6000..7000 {
-            doorbell.begin(at(n), true, false, 10);
+            doorbell.begin(at(n), true, false, Tick(10));
             doorbell.end(at(n), false);
         }
         assert_eq!(lock(&doorbell.meetings).len(), MEETINGS_REMEMBERED_MAX);
@@ -407,15 +408,15 @@ mod tests {
     #[test]
     fn advice_follows_a_failed_meeting() {
         let (doorbell, at) = (Doorbell::default(), "192.0.2.7:31415".parse().unwrap());
-        doorbell.begin(at, true, true, 0);
-        assert_eq!(doorbell.last_failed(1), None, "the first attempt is under way");
+        doorbell.begin(at, true, true, Tick(0));
+        assert_eq!(doorbell.last_failed(Tick(1)), None, "the first attempt is under way");
         doorbell.end(at, false);
-        assert_eq!(doorbell.last_failed(2), Some(at));
-        assert_eq!(doorbell.last_failed(3 * DHT_SLOT.as_millis() as u64), None);
-        doorbell.begin(at, true, true, 3);
-        assert_eq!(doorbell.last_failed(4), Some(at), "a retry keeps the advice");
+        assert_eq!(doorbell.last_failed(Tick(2)), Some(at));
+        assert_eq!(doorbell.last_failed(Tick(3 * DHT_SLOT.as_millis() as u64)), None);
+        doorbell.begin(at, true, true, Tick(3));
+        assert_eq!(doorbell.last_failed(Tick(4)), Some(at), "a retry keeps the advice");
         doorbell.end(at, true);
-        assert_eq!(doorbell.last_failed(5), None);
+        assert_eq!(doorbell.last_failed(Tick(5)), None);
 
         let said = |is_reachable, router_kind| {
             advice(at, &Reachability { address: None, is_reachable, router_kind, port: 4242 })
@@ -439,15 +440,17 @@ mod tests {
         let at = |n: u32| SocketAddrV4::new((0xc000_0200 + n).into(), 31415);
         let (mut calls, mut meetings) = (0, 0);
         for now in (0..6 * 3_600_000).step_by(15_000) {
-            calls += usize::from(doorbell.take_call_back(at(0), &own, now).is_some());
-            meetings +=
-                usize::from(doorbell.begin(at(0), true, false, now).is_some() && now > 3_600_000);
+            calls += usize::from(doorbell.take_call_back(at(0), &own, Tick(now)).is_some());
+            meetings += usize::from(
+                doorbell.begin(at(0), true, false, Tick(now)).is_some() && now > 3_600_000,
+            );
             doorbell.end(at(0), false);
         }
         assert!(calls <= 6 * (CALLS_BACK_QUICK + 4) && meetings <= 20, "{calls} {meetings}");
         let now = 6 * 3_600_000;
-        assert!(doorbell.begin(at(0), true, true, now).is_some(), "a person does not wait");
-        let flood = (1..1000).filter(|n| doorbell.take_call_back(at(*n), &own, now).is_some());
+        assert!(doorbell.begin(at(0), true, true, Tick(now)).is_some(), "a person does not wait");
+        let flood =
+            (1..1000).filter(|n| doorbell.take_call_back(at(*n), &own, Tick(now)).is_some());
         assert!((1..=INTRODUCTIONS_PER_PEER).contains(&(flood.count() as u64)));
     }
 }

@@ -20,6 +20,7 @@ use crate::{
     runtime::panic_message,
     sync::{AskFailed, Book, Input, Output, SyncEngine, Want},
     system,
+    time::Tick,
 };
 
 /// Starts the thread. The receiver disconnects when the thread has ended.
@@ -39,8 +40,8 @@ pub fn start(
 struct Driver {
     shared: Arc<Shared>,
     engine: SyncEngine,
-    /// When the known peers were saved last, in ticks.
-    saved: u64,
+    /// When the known peers were saved last.
+    saved: Tick,
     /// Whether the engine has done nothing since.
     is_saved: bool,
     /// The hash of what was saved.
@@ -54,7 +55,7 @@ impl Driver {
         Driver {
             engine,
             shared: shared.clone(),
-            saved: system::ticks(),
+            saved: system::tick(),
             is_saved: false,
             written: None,
         }
@@ -79,12 +80,12 @@ impl Driver {
 
     /// The time until the next timer is due.
     fn patience(&self) -> Duration {
-        let now = system::ticks();
+        let now = system::tick();
         let missing = self.shared.missing().next();
-        let due = [self.engine.wake_at(), missing].into_iter().flatten().min();
+        let due = [self.engine.wake_at().map(Tick), missing].into_iter().flatten().min();
         let is_idle = self.is_saved && self.shared.is_alone();
         let rest = if is_idle { IDLE_LOOK_INTERVAL } else { MACHINE_REST };
-        due.map_or(rest, |due| Duration::from_millis(due.saturating_sub(now))).min(rest)
+        due.map_or(rest, |due| due.since(now)).min(rest)
     }
 
     fn work(&mut self, job: Option<Job>) {
@@ -111,8 +112,8 @@ impl Driver {
             }
             Some(Job::Stop) | None => {}
         }
-        let now = system::ticks();
-        if self.engine.wake_at().is_some_and(|at| at <= now) {
+        let now = system::tick();
+        if self.engine.wake_at().map(Tick).is_some_and(|at| at <= now) {
             self.handle(Input::Wake);
         }
         // A search that took too long is given up, unless the page is a trust anchor or a kept subpage.
@@ -126,7 +127,7 @@ impl Driver {
             }
         }
         self.note_synced();
-        if now.saturating_sub(self.saved) >= BOOK_SAVED_EVERY.as_millis() as u64 {
+        if now.since(self.saved) >= BOOK_SAVED_EVERY {
             self.save();
         }
     }
@@ -163,7 +164,7 @@ impl Driver {
     }
 
     fn save(&mut self) {
-        (self.saved, self.is_saved) = (system::ticks(), true);
+        (self.saved, self.is_saved) = (system::tick(), true);
         self.written = self.shared.save_book(&self.engine, self.written);
     }
 

@@ -13,7 +13,12 @@ use std::{
     net::SocketAddr,
 };
 
-use crate::{beacon::Beacon, key::PublicKey, limits::*};
+use crate::{
+    beacon::Beacon,
+    key::PublicKey,
+    limits::*,
+    time::{Tick, Timestamp},
+};
 
 /// Evidence of duplicate keys.
 #[derive(Debug, Default)]
@@ -23,8 +28,8 @@ pub struct DuplicateKeys {
     latest: u64,
     addresses: BTreeSet<SocketAddr>,
     own: Option<Duplicate>,
-    /// When peers replaced this node's connection by another with its key, in ticks.
-    replacements: VecDeque<u64>,
+    /// When peers replaced this node's connection by another with its key.
+    replacements: VecDeque<Tick>,
     others: BTreeMap<PublicKey, Origins>,
 }
 
@@ -32,8 +37,8 @@ pub struct DuplicateKeys {
 #[derive(Debug)]
 struct Duplicate {
     at: Option<SocketAddr>,
-    /// When it was noticed last, in ticks.
-    received: u64,
+    /// When it was noticed last.
+    received: Tick,
 }
 
 /// The addresses from which a key connected, the newest last.
@@ -42,10 +47,10 @@ struct Origins {
     addresses: VecDeque<SocketAddr>,
     /// Whether its last connection was replaced by another.
     is_replaced: bool,
-    /// When a connection from an earlier address replaced one from another address, in ticks.
-    returns: VecDeque<u64>,
-    /// When it connected last, in ticks.
-    connected: u64,
+    /// When a connection from an earlier address replaced one from another address.
+    returns: VecDeque<Tick>,
+    /// When it connected last.
+    connected: Tick,
 }
 
 impl DuplicateKeys {
@@ -60,11 +65,11 @@ impl DuplicateKeys {
 
     /// Checks a received beacon with this node's key. Returns a warning at the first sign of a
     /// duplicate. `now` is in seconds since 1970.
-    pub fn received(&mut self, beacon: &Beacon, now: u64, ticks: u64) -> Option<String> {
+    pub fn received(&mut self, beacon: &Beacon, now: Timestamp, ticks: Tick) -> Option<String> {
         let elsewhere = *beacon.addresses().iter().find(|at| !self.addresses.contains(at))?;
         let is_known = self.own_duplicate(ticks).is_some();
         // Both nodes may have started within the same second.
-        let is_newer = beacon.expires() >= self.latest && beacon.check_time(now).is_ok();
+        let is_newer = beacon.expires() >= self.latest && beacon.check_time(now.0).is_ok();
         if !is_newer && !is_known {
             return None;
         }
@@ -74,7 +79,7 @@ impl DuplicateKeys {
 
     /// Records that a peer replaced this node's connection by another with the same key. Returns a
     /// warning at the first sign of a duplicate.
-    pub fn replaced(&mut self, ticks: u64) -> Option<String> {
+    pub fn replaced(&mut self, ticks: Tick) -> Option<String> {
         let is_known = self.own_duplicate(ticks).is_some();
         count(&mut self.replacements, DOUBLE_PUSHES, ticks);
         if self.replacements.len() < DOUBLE_PUSHES {
@@ -93,7 +98,7 @@ impl DuplicateKeys {
     }
 
     /// Records a connection. Returns a warning at the first sign that two nodes have the key.
-    pub fn connected(&mut self, key: &PublicKey, at: SocketAddr, ticks: u64) -> Option<String> {
+    pub fn connected(&mut self, key: &PublicKey, at: SocketAddr, ticks: Tick) -> Option<String> {
         if !self.others.contains_key(key) && self.others.len() >= DOUBLES_WATCHED_MAX {
             let oldest = self.others.iter().min_by_key(|(_, origins)| origins.connected);
             let oldest = oldest.map(|(key, _)| *key);
@@ -106,16 +111,16 @@ impl DuplicateKeys {
     }
 
     /// All current warnings.
-    pub fn warnings(&self, ticks: u64) -> Vec<String> {
+    pub fn warnings(&self, ticks: Tick) -> Vec<String> {
         let others = self.others.iter().filter_map(|(key, origins)| origins.warnings(key, ticks));
         self.own_warning(ticks).into_iter().chain(others.take(DOUBLES_TOLD)).collect()
     }
 
-    fn own_duplicate(&self, ticks: u64) -> Option<&Duplicate> {
+    fn own_duplicate(&self, ticks: Tick) -> Option<&Duplicate> {
         self.own.as_ref().filter(|duplicate| is_recent(duplicate.received, ticks))
     }
 
-    fn own_warning(&self, ticks: u64) -> Option<String> {
+    fn own_warning(&self, ticks: Tick) -> Option<String> {
         let duplicate = self.own_duplicate(ticks)?;
         let at = duplicate.at.map_or(String::new(), |at| format!(" (at {at})"));
         Some(format!(
@@ -126,7 +131,7 @@ impl DuplicateKeys {
 }
 
 impl Origins {
-    fn record(&mut self, at: SocketAddr, ticks: u64) {
+    fn record(&mut self, at: SocketAddr, ticks: Tick) {
         self.connected = ticks;
         let is_replacing = std::mem::take(&mut self.is_replaced);
         if self.addresses.back() == Some(&at) {
@@ -142,12 +147,12 @@ impl Origins {
         }
     }
 
-    fn are_several(&self, ticks: u64) -> bool {
+    fn are_several(&self, ticks: Tick) -> bool {
         self.returns.len() >= DOUBLE_RETURNS
             && self.returns.back().is_some_and(|last| is_recent(*last, ticks))
     }
 
-    fn warnings(&self, key: &PublicKey, ticks: u64) -> Option<String> {
+    fn warnings(&self, key: &PublicKey, ticks: Tick) -> Option<String> {
         let mut newest = self.addresses.iter().rev();
         let (one, other) = (newest.next()?, newest.next()?);
         self.are_several(ticks).then(|| {
@@ -164,7 +169,7 @@ const OWN_KEY: &str = "remove `node.key` from its data directory while it is sto
                        --reset node.key`. `djdns serve` then makes a new key";
 
 /// Adds a time, and keeps at most `most` recent ones.
-fn count(times: &mut VecDeque<u64>, most: usize, ticks: u64) {
+fn count(times: &mut VecDeque<Tick>, most: usize, ticks: Tick) {
     times.push_back(ticks);
     times.retain(|time| is_recent(*time, ticks));
     while times.len() > most {
@@ -172,8 +177,8 @@ fn count(times: &mut VecDeque<u64>, most: usize, ticks: u64) {
     }
 }
 
-fn is_recent(time: u64, ticks: u64) -> bool {
-    ticks.saturating_sub(time) <= DOUBLE_REMEMBERED.as_millis() as u64
+fn is_recent(time: Tick, ticks: Tick) -> bool {
+    ticks.since(time) <= DOUBLE_REMEMBERED
 }
 
 #[cfg(test)]
@@ -200,9 +205,9 @@ mod tests {
         let check = |n, expires, expect: bool| {
             let mut keys = DuplicateKeys::default();
             keys.signed(&beacon(1, NOW + 1000));
-            let warning = keys.received(&beacon(n, expires), NOW, 0);
+            let warning = keys.received(&beacon(n, expires), Timestamp(NOW), Tick(0));
             assert_eq!(warning.is_some(), expect, "{n} {expires}");
-            assert_eq!(keys.warnings(0).len(), usize::from(expect));
+            assert_eq!(keys.warnings(Tick(0)).len(), usize::from(expect));
         };
         check(2, NOW + 1001, true);
         check(2, NOW + 1000, true);
@@ -217,7 +222,7 @@ mod tests {
     fn a_duplicate_is_logged_once_and_shown_until_gone() {
         let mut keys = DuplicateKeys::default();
         keys.signed(&beacon(1, NOW));
-        let warning = keys.received(&beacon(2, NOW + 1), NOW, 0).unwrap();
+        let warning = keys.received(&beacon(2, NOW + 1), Timestamp(NOW), Tick(0)).unwrap();
         assert!(
             warning.contains("(at 192.0.2.2:31415)") && warning.contains("`node.key`"),
             "{warning}"
@@ -225,19 +230,22 @@ mod tests {
         // The duplicate is still noticed after this node has signed a newer beacon.
         keys.signed(&beacon(1, NOW + 2));
         let almost = later() - 1;
-        assert_eq!(keys.received(&beacon(2, NOW + 1), NOW, almost), None);
-        assert_eq!(keys.warnings(almost + almost).len(), 1);
-        assert!(keys.warnings(almost + later()).is_empty(), "it was stopped");
-        assert_eq!(keys.received(&beacon(2, NOW + 1), NOW, almost + later()), None);
+        assert_eq!(keys.received(&beacon(2, NOW + 1), Timestamp(NOW), Tick(almost)), None);
+        assert_eq!(keys.warnings(Tick(almost + almost)).len(), 1);
+        assert!(keys.warnings(Tick(almost + later())).is_empty(), "it was stopped");
+        assert_eq!(
+            keys.received(&beacon(2, NOW + 1), Timestamp(NOW), Tick(almost + later())),
+            None
+        );
     }
 
     #[test]
     fn repeatedly_replaced_connections_are_a_duplicate() {
         let mut keys = DuplicateKeys::default();
-        let warnings = (0..4).filter_map(|n| keys.replaced(n * 30_000)).collect::<Vec<_>>();
+        let warnings = (0..4).filter_map(|n| keys.replaced(Tick(n * 30_000))).collect::<Vec<_>>();
         assert_eq!(warnings.len(), 1, "{warnings:?}");
         let mut rarely = DuplicateKeys::default();
-        assert!((0..4).all(|n| rarely.replaced(n * later()).is_none()));
+        assert!((0..4).all(|n| rarely.replaced(Tick(n * later())).is_none()));
     }
 
     #[test]
@@ -247,11 +255,11 @@ mod tests {
             let mut keys = DuplicateKeys::default();
             let mut warnings = Vec::new();
             for (n, address) in addresses.iter().enumerate() {
-                warnings.extend(keys.connected(&key, at(*address), n as u64 * step));
+                warnings.extend(keys.connected(&key, at(*address), Tick(n as u64 * step)));
                 keys.disconnected(&key, is_replaced);
             }
             assert_eq!(warnings.len(), expect, "{addresses:?} {warnings:?}");
-            assert_eq!(keys.warnings(addresses.len() as u64 * step).len(), expect);
+            assert_eq!(keys.warnings(Tick(addresses.len() as u64 * step)).len(), expect);
         };
         check(&[1, 2, 1, 2, 1, 2], true, 30_000, 1);
         // These are one node: it returns after hours, loses its connection often, or changes its
@@ -268,7 +276,7 @@ mod tests {
         let mut keys = DuplicateKeys::default();
         for n in 0..=DOUBLES_WATCHED_MAX {
             let key = SecretKey::from_seed(&[n as u8; 32]).public();
-            keys.connected(&key, at(1), n as u64);
+            keys.connected(&key, at(1), Tick(n as u64));
             assert!(keys.others.len() <= DOUBLES_WATCHED_MAX);
         }
     }

@@ -11,6 +11,7 @@ use crate::{
     node::Progress,
     sync::{self, Input, Want},
     system,
+    time::Tick,
 };
 
 impl Fetch for Peers {
@@ -22,7 +23,7 @@ impl Fetch for Peers {
         if self.shared.view.load().page(&lacking.page).is_some() {
             return false;
         }
-        let wanted = self.shared.missing().want(lacking.page, system::ticks());
+        let wanted = self.shared.missing().want(lacking.page, system::tick());
         if wanted.is_new {
             self.shared.queue.want(lacking.clone(), Want::Resolve);
         }
@@ -33,7 +34,7 @@ impl Fetch for Peers {
         if self.shared.view.load().is_light(&lacking.page) {
             return Box::pin(async move { self.shared.wait_for_bucket(&lacking).await });
         }
-        let entered = self.shared.missing().enter(&lacking.page, system::ticks());
+        let entered = self.shared.missing().enter(&lacking.page, system::tick());
         Box::pin(async move {
             let Some(mut outcome) = entered else { return false };
             let _guard = WaitGuard(&self.shared, lacking.page);
@@ -73,8 +74,8 @@ impl Peers {
             facts.stuck.remove(&lacking.page);
         });
         shared.queue.want(lacking.clone(), Want::Anchor);
-        let begun = system::ticks();
-        while system::ticks() - begun < JOIN_PATIENCE.as_millis() as u64 {
+        let begun = system::tick();
+        while system::tick().since(begun) < JOIN_PATIENCE {
             if shared.node.page(&lacking.page).is_some() {
                 return Ok(self.finish_join(lacking, begun));
             }
@@ -115,12 +116,11 @@ impl Peers {
 
     /// Waits for the open proposals of a page, which arrive a moment after it. Commands that follow
     /// need them.
-    fn finish_join(&self, lacking: &Lacking, begun: u64) -> Joining {
-        let patience = JOIN_PATIENCE.as_millis() as u64;
+    fn finish_join(&self, lacking: &Lacking, begun: Tick) -> Joining {
         let is_in_step =
             || self.progress(&lacking.page).is_some_and(|progress| progress.is_in_step);
         while !is_in_step() {
-            if system::ticks() - begun >= patience {
+            if system::tick().since(begun) >= JOIN_PATIENCE {
                 let words = "the page is here. Its open proposals are still being fetched";
                 return joining("fetched", words.to_owned());
             }

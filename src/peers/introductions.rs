@@ -124,7 +124,7 @@ impl Shared {
 
     /// Counts an introduction that this node asks for.
     fn may_ask_to_meet(&self, kept: u64) -> bool {
-        lock(&self.introductions.wanted).take(&self.node.key(), kept, system::ticks())
+        lock(&self.introductions.wanted).take(&self.node.key(), kept, system::tick())
     }
 
     /// The peers that may make introductions. A relayed peer does not see the address of this node.
@@ -199,13 +199,13 @@ impl Shared {
         }
         let mut joined = self.introductions.joined.subscribe();
         let mut has_called = false;
-        let mut calls = lock(&self.introductions.wanted).begin(&key, system::ticks());
+        let mut calls = lock(&self.introductions.wanted).begin(&key, system::tick());
         loop {
             joined.borrow_and_update();
             if let Some(peer) = self.connected(&Who::Key(key)) {
                 return Some(peer);
             }
-            match calls.next(system::ticks()) {
+            match calls.next(system::tick()) {
                 // A relayed peer is in no hurry, and QUIC repeats the first call's packets.
                 Step::Call if has_called && self.connected_any_way(&Who::Key(key)).is_some() => {}
                 Step::Call => {
@@ -218,7 +218,7 @@ impl Shared {
                     });
                 }
                 Step::Wait(wait) => {
-                    let _ = timeout(Duration::from_millis(wait), joined.changed()).await;
+                    let _ = timeout(wait, joined.changed()).await;
                 }
                 Step::GiveUp => return None,
             }
@@ -248,7 +248,7 @@ impl Shared {
 
     /// Introduces two connected peers to each other.
     fn make_introduction(&self, asking: &PublicKey, who: &Who) -> Option<Introduced> {
-        if !lock(&self.introductions.made).take(asking, 0, system::ticks()) {
+        if !lock(&self.introductions.made).take(asking, 0, system::tick()) {
             return None;
         }
         let able = self.able_peers(Family::Meeting);
@@ -280,7 +280,7 @@ impl Shared {
     fn receive_introduction(&self, neighbour: &PublicKey, node: Introduced) {
         let Some(neighbour) = self.look(|look| look.key == *neighbour) else { return };
         let may_take =
-            || lock(&self.introductions.received).take(&neighbour.key, 0, system::ticks());
+            || lock(&self.introductions.received).take(&neighbour.key, 0, system::tick());
         if let Some(shared) = self.me.upgrade()
             && self.may_call(&neighbour, &node)
             && may_take()

@@ -12,7 +12,7 @@ use crate::{
     page::entry_key,
     sync::Pace,
     system,
-    time::millis,
+    time::Tick,
 };
 
 /// The buckets that queries need.
@@ -22,10 +22,10 @@ pub(super) struct WantedBuckets {
     waiting: Semaphore,
 }
 
-/// When a bucket was first requested from the engine, and when a query requests it again, in ticks.
+/// When a bucket was first requested from the engine, and when a query requests it again.
 struct Requested {
-    first: u64,
-    again_at: u64,
+    first: Tick,
+    again_at: Tick,
 }
 
 impl Default for WantedBuckets {
@@ -48,7 +48,7 @@ fn is_missing(view: &View, page: &Id, key: &Id) -> bool {
 impl Shared {
     /// Requests the bucket of a name. Returns whether it can be expected soon.
     pub(super) fn want_bucket(&self, lacking: &Lacking) -> bool {
-        let (view, now, page) = (self.view.load(), system::ticks(), lacking.page);
+        let (view, now, page) = (self.view.load(), system::tick(), lacking.page);
         let Some(key) = missing_key(&view, lacking) else {
             // The bucket may have arrived since the query was looked up.
             let meta = view.page(&page).filter(|page| page.is_light()).map(PageView::meta);
@@ -57,7 +57,7 @@ impl Shared {
         if self.node.wishes.of(&page).pace == Pace::Paused {
             return false;
         }
-        let is_within = |since: u64, span: Duration| now < since + millis(span);
+        let is_within = |since: Tick, span: Duration| now < since + span;
         let mut requested = lock(&self.buckets.requested);
         if !requested.get(&(page, key)).is_some_and(|it| is_within(it.first, MISS_SOUGHT)) {
             requested.retain(|(page, key), it| {
@@ -67,16 +67,17 @@ impl Shared {
                 return false;
             }
         }
-        let request = requested.entry((page, key)).or_insert(Requested { first: now, again_at: 0 });
+        let request =
+            requested.entry((page, key)).or_insert(Requested { first: now, again_at: Tick::START });
         // The engine forgets the request if the copy is deleted and fetched again.
         if request.again_at <= now {
-            request.again_at = now + millis(MISS_PATIENCE);
+            request.again_at = now + MISS_PATIENCE;
             self.queue.want_bucket(page, key);
         }
         let is_young = is_within(request.first, MISS_HOPE);
         drop(requested);
         let has_peers = self.network().is_some_and(|network| !network.peers().is_empty());
-        is_young && (has_peers || is_within(self.node.opened_at, MISS_HOPE))
+        is_young && (has_peers || is_within(Tick(self.node.opened_at), MISS_HOPE))
     }
 
     /// Waits until the bucket of a name is no longer missing. False if that takes too long, or too many queries wait.

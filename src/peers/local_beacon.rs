@@ -22,6 +22,7 @@ use crate::{
     store::files,
     sync::Input,
     system,
+    time::Timestamp,
 };
 
 /// Notices that this machine is in another network.
@@ -90,7 +91,7 @@ impl Shared {
     /// beacon, once, so that the other node notices the duplicate too.
     fn check_duplicate(&self, beacon: &Beacon) {
         let now = system::now();
-        let warning = lock(&self.duplicates).received(beacon, now, system::ticks());
+        let warning = lock(&self.duplicates).received(beacon, Timestamp(now), system::tick());
         let Some(warning) = warning else { return };
         tracing::warn!("{warning}");
         let expires = (now + BEACON_LIFE.as_secs()).max(beacon.expires() + 1);
@@ -225,7 +226,7 @@ impl Shared {
 
     /// Warnings about duplicate keys.
     pub(crate) fn duplicate_warnings(&self) -> Vec<String> {
-        lock(&self.duplicates).warnings(system::ticks())
+        lock(&self.duplicates).warnings(system::tick())
     }
 
     fn set_beacon(&self, beacon: Beacon) {

@@ -115,7 +115,7 @@ impl Shared {
     /// Answers a question. `None` if it is malformed.
     pub(super) fn serve_membership(&self, peer: &PublicKey, question: &[u8]) -> Option<Vec<u8>> {
         let question = Question::decode(question)?;
-        if !lock(&self.memberships.0).take(peer, 0, system::ticks()) {
+        if !lock(&self.memberships.0).take(peer, 0, system::tick()) {
             return Some(membership::write_answer(&[]));
         }
         let pages = self.node.pages();

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tokio::sync::watch;
 
-use crate::{id::Id, limits::*};
+use crate::{id::Id, limits::*, time::Tick};
 
 /// All searches, running and failed.
 #[derive(Debug, Default)]
@@ -23,13 +23,13 @@ struct Search {
     /// Receives true when the page is stored, and false when the search has failed.
     outcome: watch::Sender<Option<bool>>,
     waiting: usize,
-    /// When the search started, in ticks.
-    started: u64,
+    /// When the search started.
+    started: Tick,
     /// Whether the search is running.
     is_running: bool,
     /// The number of failures in a row, and the tick before which no new search starts.
     failures: u32,
-    not_before: u64,
+    not_before: Tick,
 }
 
 /// The result of requesting a page.
@@ -43,7 +43,7 @@ pub struct Wanted {
 
 impl MissingPages {
     /// Requests a page that is not stored here.
-    pub fn want(&mut self, page: Id, now: u64) -> Wanted {
+    pub fn want(&mut self, page: Id, now: Tick) -> Wanted {
         let is_new = self.may_start(&page, now);
         if is_new {
             self.begin(page, now);
@@ -54,7 +54,7 @@ impl MissingPages {
 
     /// Registers a waiting query. Returns `None` if waiting makes no sense or there is no room.
     /// Every successful call needs a call of [`MissingPages::leave`].
-    pub fn enter(&mut self, page: &Id, now: u64) -> Option<watch::Receiver<Option<bool>>> {
+    pub fn enter(&mut self, page: &Id, now: Tick) -> Option<watch::Receiver<Option<bool>>> {
         let has_capacity = self.waiting < MISS_WAITING_MAX;
         let search =
             self.pages.get_mut(page).filter(|search| has_capacity && search.may_wait(now))?;
@@ -79,14 +79,13 @@ impl MissingPages {
     }
 
     /// Records that the search has failed. The pause before the next one doubles.
-    pub fn failed(&mut self, page: &Id, now: u64) {
+    pub fn failed(&mut self, page: &Id, now: Tick) {
         let Some(search) = self.pages.get_mut(page).filter(|search| search.is_running) else {
             return;
         };
         search.is_running = false;
-        let first = MISS_RETRY_FIRST.as_millis() as u64;
-        let pause = first << search.failures.min(16);
-        search.not_before = now + pause.min(MISS_RETRY_MAX.as_millis() as u64);
+        let pause = MISS_RETRY_FIRST * (1 << search.failures.min(16));
+        search.not_before = now + pause.min(MISS_RETRY_MAX);
         search.failures = search.failures.saturating_add(1);
         search.outcome.send_replace(Some(false));
     }
@@ -97,22 +96,21 @@ impl MissingPages {
     }
 
     /// Ends searches that took too long, and returns their pages.
-    pub fn overdue(&mut self, now: u64) -> Vec<Id> {
-        let patience = MISS_SOUGHT.as_millis() as u64;
-        let is_over = |search: &Search| search.is_running && now >= search.started + patience;
+    pub fn overdue(&mut self, now: Tick) -> Vec<Id> {
+        let is_over = |search: &Search| search.is_running && now >= search.started + MISS_SOUGHT;
         let over = self.pages.iter().filter(|(_, search)| is_over(search));
         let over: Vec<Id> = over.map(|(page, _)| *page).collect();
         over.iter().for_each(|page| self.failed(page, now));
         over
     }
 
-    /// When [`MissingPages::overdue`] next has a result, in ticks.
-    pub fn next(&self) -> Option<u64> {
+    /// When [`MissingPages::overdue`] next has a result.
+    pub fn next(&self) -> Option<Tick> {
         let running = self.pages.values().filter(|search| search.is_running);
-        running.map(|search| search.started + MISS_SOUGHT.as_millis() as u64).min()
+        running.map(|search| search.started + MISS_SOUGHT).min()
     }
 
-    fn may_start(&self, page: &Id, now: u64) -> bool {
+    fn may_start(&self, page: &Id, now: Tick) -> bool {
         let running = || self.pages.values().filter(|search| search.is_running).count();
         match self.pages.get(page) {
             Some(search) if search.is_running || now < search.not_before => false,
@@ -120,7 +118,7 @@ impl MissingPages {
         }
     }
 
-    fn begin(&mut self, page: Id, now: u64) {
+    fn begin(&mut self, page: Id, now: Tick) {
         let outcome = watch::Sender::new(None);
         let search = self.pages.entry(page).or_insert(Search {
             outcome,
@@ -128,7 +126,7 @@ impl MissingPages {
             started: now,
             is_running: true,
             failures: 0,
-            not_before: 0,
+            not_before: Tick::START,
         });
         (search.started, search.is_running) = (now, true);
         search.outcome.send_replace(None);
@@ -150,14 +148,16 @@ impl MissingPages {
 }
 
 impl Search {
-    fn may_wait(&self, now: u64) -> bool {
-        let is_young = now < self.started + MISS_HOPE.as_millis() as u64;
+    fn may_wait(&self, now: Tick) -> bool {
+        let is_young = now < self.started + MISS_HOPE;
         self.is_running && is_young && self.waiting < MISS_WAITING_PER_PAGE_MAX
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
 
     fn page(n: usize) -> Id {
@@ -171,14 +171,14 @@ mod tests {
     #[test]
     fn queries_for_one_page_share_a_search() {
         let mut missing = MissingPages::default();
-        assert_eq!(missing.want(page(1), 0), wanted(true, true));
-        assert_eq!(missing.want(page(1), 1), wanted(false, true));
+        assert_eq!(missing.want(page(1), Tick(0)), wanted(true, true));
+        assert_eq!(missing.want(page(1), Tick(1)), wanted(false, true));
         let heard: Vec<_> = (0..MISS_WAITING_PER_PAGE_MAX)
-            .map(|_| missing.enter(&page(1), 1).expect("there is room"))
+            .map(|_| missing.enter(&page(1), Tick(1)).expect("there is room"))
             .collect();
-        assert!(missing.enter(&page(1), 1).is_none());
-        assert_eq!(missing.want(page(1), 1), wanted(false, false));
-        assert_eq!(missing.want(page(2), 1), wanted(true, true), "another page has room");
+        assert!(missing.enter(&page(1), Tick(1)).is_none());
+        assert_eq!(missing.want(page(1), Tick(1)), wanted(false, false));
+        assert_eq!(missing.want(page(2), Tick(1)), wanted(true, true), "another page has room");
         missing.found(&page(1));
         assert!(heard.iter().all(|heard| *heard.borrow() == Some(true)));
         heard.iter().for_each(|_| missing.leave(&page(1)));
@@ -191,12 +191,14 @@ mod tests {
         let pages = MISS_WAITING_MAX / MISS_WAITING_PER_PAGE_MAX + 1;
         let mut held = Vec::new();
         for n in 0..pages {
-            missing.want(page(n), 0);
-            held.extend((0..MISS_WAITING_PER_PAGE_MAX).map_while(|_| missing.enter(&page(n), 0)));
+            missing.want(page(n), Tick(0));
+            held.extend(
+                (0..MISS_WAITING_PER_PAGE_MAX).map_while(|_| missing.enter(&page(n), Tick(0))),
+            );
         }
         assert_eq!(held.len(), MISS_WAITING_MAX);
         // The search starts all the same.
-        assert_eq!(missing.want(page(99), 0), wanted(true, false));
+        assert_eq!(missing.want(page(99), Tick(0)), wanted(true, false));
     }
 
     #[test]
@@ -206,13 +208,16 @@ mod tests {
         let mut now = 0;
         let mut pauses = Vec::new();
         for _ in 0..12 {
-            assert_eq!(missing.want(page(1), now), wanted(true, true));
-            missing.failed(&page(1), now);
-            assert_eq!(missing.want(page(1), now), wanted(false, false));
+            assert_eq!(missing.want(page(1), Tick(now)), wanted(true, true));
+            missing.failed(&page(1), Tick(now));
+            assert_eq!(missing.want(page(1), Tick(now)), wanted(false, false));
             let until = missing.pages[&page(1)].not_before;
-            assert_eq!(missing.want(page(1), until - 1), wanted(false, false));
-            pauses.push(u128::from(until - now));
-            now = until;
+            assert_eq!(
+                missing.want(page(1), until - Duration::from_millis(1)),
+                wanted(false, false)
+            );
+            pauses.push(until.since(Tick(now)).as_millis());
+            now = until.0;
         }
         assert_eq!((pauses[0], pauses[1], pauses[11]), (first, 2 * first, most));
     }
@@ -220,12 +225,15 @@ mod tests {
     #[test]
     fn a_search_outlasts_the_waiting_queries() {
         let mut missing = MissingPages::default();
-        missing.want(page(1), 0);
+        missing.want(page(1), Tick(0));
         let hope = MISS_HOPE.as_millis() as u64;
-        assert_eq!(missing.want(page(1), hope - 1), wanted(false, true));
-        assert_eq!(missing.want(page(1), hope), wanted(false, false));
+        assert_eq!(missing.want(page(1), Tick(hope - 1)), wanted(false, true));
+        assert_eq!(missing.want(page(1), Tick(hope)), wanted(false, false));
         let end = missing.next().unwrap();
-        assert!(missing.overdue(end - 1).is_empty() && missing.pages[&page(1)].is_running);
+        assert!(
+            missing.overdue(end - Duration::from_millis(1)).is_empty()
+                && missing.pages[&page(1)].is_running
+        );
         assert_eq!(missing.overdue(end), [page(1)]);
         assert!(!missing.pages[&page(1)].is_running && missing.next().is_none());
     }
@@ -233,11 +241,12 @@ mod tests {
     #[test]
     fn searches_and_remembered_failures_are_limited() {
         let mut missing = MissingPages::default();
-        let begun = (0..MISS_SOUGHT_MAX + 5).filter(|n| missing.want(page(*n), 0).is_new).count();
+        let begun =
+            (0..MISS_SOUGHT_MAX + 5).filter(|n| missing.want(page(*n), Tick(0)).is_new).count();
         assert_eq!(begun, MISS_SOUGHT_MAX);
         for n in 0..MISS_REMEMBERED_MAX + 100 {
-            missing.want(page(n), 0);
-            missing.failed(&page(n), 0);
+            missing.want(page(n), Tick(0));
+            missing.failed(&page(n), Tick(0));
         }
         assert!(missing.pages.len() <= MISS_REMEMBERED_MAX);
     }

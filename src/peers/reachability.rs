@@ -29,6 +29,7 @@ use crate::{
     runtime::spawn_blocking,
     sync::{Group, introduction::Limits},
     system,
+    time::Tick,
 };
 
 tagged! {
@@ -55,8 +56,8 @@ struct State {
     confirmed: Option<Ipv4Addr>,
     /// The address that peers probed last, and whether they reached it.
     tested: Option<(SocketAddr, bool)>,
-    /// When that test is repeated, in ticks.
-    tests_at: u64,
+    /// When that test is repeated.
+    tests_at: Tick,
     /// The TTL that passes this node's routers, once it is measured.
     hops: Arc<OnceLock<u8>>,
     /// Connected peers that were probed, with their address if they answered.
@@ -369,7 +370,7 @@ impl Shared {
         let Reachability { address: Some(address), is_reachable, .. } = self.reachability() else {
             return;
         };
-        if is_reachable.is_some() && system::ticks() < lock(&self.outside.state).tests_at {
+        if is_reachable.is_some() && system::tick() < lock(&self.outside.state).tests_at {
             return;
         }
         // Peers probe the IP address of the connection, which says nothing about another address.
@@ -390,7 +391,7 @@ impl Shared {
         {
             let mut state = lock(&self.outside.state);
             state.tested = Some((address, result));
-            state.tests_at = system::ticks() + REACHABILITY_CHECK_EVERY.as_millis() as u64;
+            state.tests_at = system::tick() + REACHABILITY_CHECK_EVERY;
         }
         self.remember_address();
         self.dht.wake();
@@ -410,7 +411,7 @@ impl Shared {
         let Request::Probe(port) = codec::decode(request, request.len()).ok()?;
         let asking = self.public_peers().into_iter().find(|known| known.key == *peer);
         let may_probe = port >= INTRODUCTION_PORT_MIN
-            && lock(&self.outside.probes).take(peer, 0, system::ticks());
+            && lock(&self.outside.probes).take(peer, 0, system::tick());
         let probe = |(network, asking): (&Network, Peer)| {
             let address = SocketAddr::new(asking.address.ip(), port);
             u8::from(self.runtime.block_on(network.probe(address, system::random())))

@@ -24,6 +24,7 @@ use crate::{
     runtime::spawn_blocking,
     sync::{Input, SyncEngine},
     system,
+    time::Tick,
 };
 
 impl Peers {
@@ -45,23 +46,23 @@ impl Peers {
 struct Retry {
     /// The addresses of both nodes at the last attempt.
     addresses: BTreeSet<SocketAddr>,
-    tried_at: u64,
+    tried_at: Tick,
     pause: Duration,
 }
 
 impl Retry {
-    fn new(addresses: BTreeSet<SocketAddr>, now: u64) -> Retry {
+    fn new(addresses: BTreeSet<SocketAddr>, now: Tick) -> Retry {
         Retry { addresses, tried_at: now, pause: RELAY_DIRECT_FIRST }
     }
 
     /// A new address shortens the pause.
-    fn is_due(&self, addresses: &BTreeSet<SocketAddr>, now: u64) -> bool {
+    fn is_due(&self, addresses: &BTreeSet<SocketAddr>, now: Tick) -> bool {
         let pause =
             if addresses.is_subset(&self.addresses) { self.pause } else { RELAY_DIRECT_FIRST };
-        now >= self.tried_at + pause.as_millis() as u64
+        now >= self.tried_at + pause
     }
 
-    fn tried(&mut self, addresses: BTreeSet<SocketAddr>, now: u64) {
+    fn tried(&mut self, addresses: BTreeSet<SocketAddr>, now: Tick) {
         let is_known = addresses.is_subset(&self.addresses);
         let pause = if is_known { self.pause } else { RELAY_DIRECT_FIRST };
         *self = Retry { addresses, tried_at: now, pause: (pause * 2).min(RELAY_DIRECT_MAX) };
@@ -131,7 +132,7 @@ impl Shared {
             return;
         };
         let report = |key: &PublicKey| reports.iter().find(|report| report.key == *key);
-        let now = system::ticks();
+        let now = system::tick();
         for (key, relay) in &relayed {
             if network.is_own_node(key) {
                 let relay = *relay;
@@ -161,11 +162,11 @@ mod tests {
     #[test]
     fn direct_attempts_back_off_until_a_new_address() {
         let at = |port| BTreeSet::from([SocketAddr::from(([192, 0, 2, 1], port))]);
-        let mut retry = Retry::new(at(1), 0);
+        let mut retry = Retry::new(at(1), Tick(0));
         let mut attempts = |seconds: std::ops::Range<u64>, port| {
             let is_tried = |second: &u64| {
-                let is_due = retry.is_due(&at(port), second * 1000);
-                is_due.then(|| retry.tried(at(port), second * 1000)).is_some()
+                let is_due = retry.is_due(&at(port), Tick(second * 1000));
+                is_due.then(|| retry.tried(at(port), Tick(second * 1000))).is_some()
             };
             seconds.filter(is_tried).collect::<Vec<u64>>()
         };

@@ -16,7 +16,7 @@ use crate::{
     runtime::spawn_blocking,
     sync::{Input, Want},
     system,
-    time::millis,
+    time::Tick,
 };
 
 /// The state of the task that fetches subpages.
@@ -24,8 +24,8 @@ use crate::{
 pub(super) struct SubpageFetcher {
     /// Notified when a page has changed, or a search has ended.
     pub due: Notify,
-    /// Subpages that were too large or invalid, and when each is requested again, in ticks.
-    refused: Mutex<BTreeMap<Id, u64>>,
+    /// Subpages that were too large or invalid, and when each is requested again.
+    refused: Mutex<BTreeMap<Id, Tick>>,
 }
 
 impl Shared {
@@ -51,7 +51,7 @@ impl Shared {
         let mut refused = lock(&self.subpages.refused);
         // Beyond the limit, the page keeps its place until the next change.
         if refused.len() < SUBPAGE_LINKS_MAX {
-            refused.insert(page, system::ticks() + millis(SUBPAGE_RETRY));
+            refused.insert(page, system::tick() + SUBPAGE_RETRY);
             self.subpages.due.notify_one();
         }
     }
@@ -59,7 +59,7 @@ impl Shared {
     fn request_subpages(&self) {
         let refused: BTreeSet<Id> = {
             let mut refused = lock(&self.subpages.refused);
-            refused.retain(|_, retry_at| *retry_at > system::ticks());
+            refused.retain(|_, retry_at| *retry_at > system::tick());
             refused.keys().copied().collect()
         };
         let missing = self.node.choose_subpages(&refused);

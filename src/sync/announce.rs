@@ -14,12 +14,12 @@ use super::{
     message::{News, Notice},
     peer_manager::PeerManager,
 };
-use crate::{id::Id, key::PublicKey, limits::*, page::trie::Trie};
+use crate::{id::Id, key::PublicKey, limits::*, page::trie::Trie, time::Tick};
 
 /// An announcement that waits.
 pub struct Waiting {
-    /// When it is sent, in ticks.
-    at: u64,
+    /// When it is sent.
+    at: Tick,
     /// The seal and the open set of this node at the last announcement.
     seal: Id,
     open: Arc<Trie>,
@@ -71,7 +71,7 @@ pub fn announce(
 
 /// Sends the announcements whose time has come.
 pub fn run(held: &LocalPage, page: &mut PageContext, manager: &mut PeerManager) {
-    let (now, Some(standing)) = (manager.now.ticks, page.standing()) else { return };
+    let (now, Some(standing)) = (manager.now.tick(), page.standing()) else { return };
     let mut next = None;
     for (peer, state) in &mut page.peers {
         match state.news.take_if(|news| news.at <= now || state.standing == standing) {

@@ -16,10 +16,17 @@ mod tests;
 use std::{
     collections::{BTreeMap, BTreeSet},
     net::SocketAddr,
+    time::Duration,
 };
 
 use super::{How, Moment};
-use crate::{beacon::Beacon, id::Id, key::PublicKey, limits::*};
+use crate::{
+    beacon::Beacon,
+    id::Id,
+    key::PublicKey,
+    limits::*,
+    time::{Tick, millis},
+};
 
 pub use file::BookRefusal;
 pub use group::Group;
@@ -72,10 +79,10 @@ pub struct Source {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 struct Tries {
     failures: u32,
-    /// The earliest time for the next attempt, in ticks.
-    next: u64,
-    /// When the first of these attempts failed, in ticks.
-    since: u64,
+    /// The earliest time for the next attempt.
+    next: Tick,
+    /// When the first of these attempts failed.
+    since: Tick,
     /// Whether seals may wait for the node, so that the pauses grow more slowly.
     is_needed: bool,
 }
@@ -231,7 +238,7 @@ impl Book {
         let source = Source { how: How::Told, teller: None };
         let place = self.places.get_mut(&address);
         let how = place.map_or(source.how, |place| {
-            (place.key, place.tries.next) = (Some(key), 0);
+            (place.key, place.tries.next) = (Some(key), Tick::START);
             place.how
         });
         let known = self.met.remove(&key).or_else(|| self.heard.remove(&key));
@@ -239,7 +246,7 @@ impl Book {
         if !super::introduction::is_relayed(address) {
             known.note(address);
         }
-        (known.met, known.tries.next) = (now.unix, 0);
+        (known.met, known.tries.next) = (now.unix, Tick::START);
         self.met.insert(key, known);
         self.thin_met(&key);
     }
@@ -248,7 +255,7 @@ impl Book {
     /// because the node refused this one.
     pub fn parted(&mut self, key: &PublicKey, lasted: u64, now: Moment) {
         let seed = self.seed;
-        let has_lasted = lasted >= BOOK_LASTED.as_millis() as u64;
+        let has_lasted = Duration::from_millis(lasted) >= BOOK_LASTED;
         let settle = |tries: &mut Tries, salt: &[u8]| match has_lasted {
             true => tries.reset(),
             false => tries.fail(seed, salt, now),
@@ -320,7 +327,7 @@ impl Book {
     pub fn rests(&self, key: Option<&PublicKey>, address: &SocketAddr, now: Moment) -> bool {
         let known = key.and_then(|key| self.get(key)).map(|known| known.tries);
         let tries = known.or_else(|| self.places.get(address).map(|place| place.tries));
-        tries.is_some_and(|tries| tries.next > now.ticks)
+        tries.is_some_and(|tries| tries.next > now.tick())
     }
 
     /// Records false data from a peer, which is never tried again.
@@ -367,7 +374,7 @@ impl Book {
 
     /// When the next node may be tried again, in ticks; `None`: no node has to wait.
     pub fn next_try(&self, links: &[Link], now: Moment) -> Option<u64> {
-        self.next_try_among(links, now, |_, _| true)
+        self.next_try_among(links, now, |_, _| true).map(|at| at.0)
     }
 
     /// [`Book::next_try`] among the nodes that are wanted, by their key and an address.
@@ -376,7 +383,7 @@ impl Book {
         links: &[Link],
         now: Moment,
         is_wanted: impl Fn(Option<&PublicKey>, &SocketAddr) -> bool,
-    ) -> Option<u64> {
+    ) -> Option<Tick> {
         let linked = |key: &PublicKey| links.iter().any(|link| link.key == Some(*key));
         let nodes = self.nodes().filter(|(key, known)| {
             known.any_address().is_some_and(|at| is_wanted(Some(key), at)) && !linked(key)
@@ -386,7 +393,7 @@ impl Book {
             !place.key.is_some_and(|key| linked(&key)) && links.iter().all(|l| l.address != **at)
         });
         let tries = nodes.map(|(_, known)| known.tries).chain(places.map(|(_, place)| place.tries));
-        tries.map(|tries| tries.next).filter(|next| *next > now.ticks).min()
+        tries.map(|tries| tries.next).filter(|next| *next > now.tick()).min()
     }
 
     /// Beacons to pass on to a peer (D5): valid ones of nodes that were reached, the latest first.
@@ -418,7 +425,7 @@ impl Book {
         let mut rows = Vec::new();
         for (key, known) in self.nodes() {
             if !linked.contains(key)
-                && known.tries.next <= now.ticks
+                && known.tries.next <= now.tick()
                 && known.any_address().is_some_and(|at| is_wanted(Some(key), at))
             {
                 let expired = known.beacon.as_ref().is_none_or(|one| one.is_expired(now.unix));
@@ -441,16 +448,18 @@ impl Book {
             let is_shut = |key: PublicKey| linked.contains(&key) || self.liars.contains_key(&key);
             let is_linked =
                 place.key.is_some_and(is_shut) || links.iter().any(|link| link.address == *address);
-            (!is_linked && place.tries.next <= now.ticks && is_wanted(None, address)).then(|| Row {
-                key: None,
-                how: place.how,
-                group: Some(Group::of(address)),
-                introducer: None,
-                expired: false,
-                later: false,
-                failures: place.tries.failures,
-                chance: 0,
-                addresses: vec![*address],
+            (!is_linked && place.tries.next <= now.tick() && is_wanted(None, address)).then(|| {
+                Row {
+                    key: None,
+                    how: place.how,
+                    group: Some(Group::of(address)),
+                    introducer: None,
+                    expired: false,
+                    later: false,
+                    failures: place.tries.failures,
+                    chance: 0,
+                    addresses: vec![*address],
+                }
             })
         }));
         rows
@@ -587,29 +596,28 @@ impl Tries {
     /// outage.
     fn fail(&mut self, seed: u64, salt: &[u8], now: Moment) {
         if self.failures == 0 {
-            self.since = now.ticks;
+            self.since = now.tick();
         }
         let doublings = self.failures.min(20);
         self.failures = self.failures.saturating_add(1);
-        let first = BOOK_RETRY_FIRST.as_millis() as u64;
-        let mut pause = (first << doublings).min(BOOK_RETRY_MAX.as_millis() as u64);
+        let mut pause = (BOOK_RETRY_FIRST * (1 << doublings)).min(BOOK_RETRY_MAX);
         if self.is_needed {
-            let share = now.ticks.saturating_sub(self.since) / NEEDED_RETRY_SHARE;
-            pause = pause.min(share.max(NEEDED_RETRY_MIN.as_millis() as u64));
+            let share = now.tick().since(self.since) / NEEDED_RETRY_SHARE;
+            pause = pause.min(share.max(NEEDED_RETRY_MIN));
         }
-        let jitter = chance(seed ^ u64::from(self.failures), salt) % (pause / 2);
-        self.next = now.ticks + pause - pause / 4 + jitter;
+        let jitter = chance(seed ^ u64::from(self.failures), salt) % millis(pause / 2);
+        self.next = now.tick() + pause - pause / 4 + Duration::from_millis(jitter);
     }
 
     /// Moves the end of a long pause to a moment that follows from the clock and both keys. Two nodes behind routers meet
     /// only if they call at the same time (N9). The periods are powers of two, so a longer period's moments are shared.
     fn align(&mut self, me: &PublicKey, peer: &PublicKey, now: Moment) {
-        let pause = self.next.saturating_sub(now.ticks) / 1000;
+        let pause = self.next.since(now.tick()).as_secs();
         if pause >= SHARED_MOMENTS_FROM.as_secs() {
             let period = 1 << pause.ilog2();
             let pair = [me.min(peer).as_bytes().as_slice(), me.max(peer).as_bytes()].concat();
             let passed = now.unix.wrapping_add(chance(0, &pair)) % period;
-            self.next = now.ticks + (period - passed) * 1000;
+            self.next = now.tick() + Duration::from_secs(period - passed);
         }
     }
 }

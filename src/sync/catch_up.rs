@@ -3,7 +3,10 @@
 //! A seal's certificate is checked before any statement that it lists is requested. So an invented seal causes no
 //! requests for statements that do not exist.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    time::Duration,
+};
 
 use super::{
     LocalPage, Replica, Sealed,
@@ -24,6 +27,7 @@ use crate::{
     key::{KnownKeys, PublicKey},
     limits::*,
     page::entry::Rdata,
+    time::Tick,
 };
 
 /// The catch-up of one page.
@@ -51,12 +55,12 @@ struct Batch {
     above: u64,
     /// Whether the answer is still under way, and when it is late.
     is_asked: bool,
-    late_at: u64,
+    late_at: Tick,
     records: VecDeque<SealRecord>,
     /// The seal whose certificate was checked. The fields below are about its statements.
     checked: Option<Id>,
     /// The missing statements, each with the peer that was asked for it and when its answer is late.
-    lacking: BTreeMap<Id, Option<(PublicKey, u64)>>,
+    lacking: BTreeMap<Id, Option<(PublicKey, Tick)>>,
     /// The received statements, each with its sender.
     came: BTreeMap<Id, (Statement, PublicKey)>,
     /// Statements that came along with the seals.
@@ -66,7 +70,7 @@ struct Batch {
 }
 
 impl Batch {
-    fn new(peer: PublicKey, above: u64, late_at: u64) -> Batch {
+    fn new(peer: PublicKey, above: u64, late_at: Tick) -> Batch {
         Batch {
             peer,
             above,
@@ -162,7 +166,7 @@ impl CatchUp {
             }
             batch => batch.as_ref().map(|batch| batch.late_at),
         };
-        let now = manager.now.ticks;
+        let now = manager.now.tick();
         if let Some(at) = late_at.filter(|at| *at > now) {
             page.wake(at);
             return Step::Wait;
@@ -179,7 +183,7 @@ impl CatchUp {
         manager: &mut PeerManager,
     ) -> Step {
         let Some(ours) = page.standing() else { return Step::Wait };
-        let (now, unix) = (manager.now.ticks, manager.now.unix);
+        let (now, unix) = (manager.now.tick(), manager.now.unix);
         let is_ahead = |state: &PeerState| {
             state.standing.height > ours.height
                 && !state.is_early(unix)
@@ -276,7 +280,7 @@ impl CatchUp {
         }
         let Some(record) = batch.records.front().cloned() else {
             self.batch = None;
-            page.wake(manager.now.ticks);
+            page.wake(manager.now.tick());
             return Step::Wait;
         };
         let (peer, seal) = (batch.peer, record.seal.id());
@@ -293,7 +297,7 @@ impl CatchUp {
             let why = fork_search::decided_against(record.seal.height);
             fork_search::avoid(&peer, &why, page, manager);
             // Another peer may have the seal that was chosen.
-            page.wake(manager.now.ticks);
+            page.wake(manager.now.tick());
             return Step::Wait;
         }
         if batch.checked != Some(seal) {
@@ -358,13 +362,13 @@ impl CatchUp {
         // A peer may have the operations of a batch only without their signatures.
         let for_seal: &[Id] = if record.contents.batches.is_empty() { &[] } else { &[Id::ZERO] };
         loop {
-            let now = manager.now.ticks;
+            let now = manager.now.tick();
             if let Some(at) = page.blocked_until(now) {
                 return page.wake(at);
             }
             let most = page.rows_max(STATEMENT_BYTES_LIKELY, STATEMENTS_IDS_MAX - for_seal.len());
             let Some(batch) = &mut self.batch else { return };
-            let is_open = |asked: &Option<(PublicKey, u64)>| asked.is_none_or(|(_, at)| at <= now);
+            let is_open = |asked: &Option<(PublicKey, Tick)>| asked.is_none_or(|(_, at)| at <= now);
             let unasked = batch.lacking.iter().filter(|(_, asked)| is_open(asked));
             let ids: Vec<Id> = unasked.map(|(id, _)| *id).take(most).collect();
             if ids.is_empty() {
@@ -389,14 +393,14 @@ impl CatchUp {
                     }
                     page.back_off(&giver, manager);
                 }
-                return page.wake(now + 1000);
+                return page.wake(now + Duration::from_secs(1));
             };
             let request = Request::Statements(StatementsRequest {
                 page: page.id,
                 ids: [for_seal, &ids].concat(),
             });
             if !page.ask(&peer, request, manager) {
-                return page.wake(now + 1000);
+                return page.wake(now + Duration::from_secs(1));
             }
             let late_at = manager.late_at(&peer);
             batch.lacking.extend(ids.into_iter().map(|id| (id, Some((peer, late_at)))));

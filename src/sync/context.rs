@@ -13,10 +13,7 @@ use super::{
     peer_manager::{Asked, PeerManager},
     peer_state::{FutureSeal, LocalState, PeerState, is_due},
 };
-use crate::{id::Id, key::PublicKey, limits::*};
-
-/// A time that never comes, in ticks.
-pub const NEVER: u64 = u64::MAX;
+use crate::{id::Id, key::PublicKey, limits::*, time::Tick};
 
 /// The shared state of one page.
 pub struct PageContext {
@@ -30,8 +27,8 @@ pub struct PageContext {
     pub lookup: Option<PageLookup>,
     /// Connected peers that hold the page.
     pub peers: BTreeMap<PublicKey, PeerState>,
-    /// When the page is looked at again without any event, in ticks.
-    pub look_at: u64,
+    /// When the page is looked at again without any event.
+    pub look_at: Tick,
     /// None: the rate is not limited (N8).
     rate_limiter: Option<PageRate>,
 }
@@ -45,7 +42,7 @@ impl PageContext {
             local: None,
             lookup: None,
             peers: BTreeMap::new(),
-            look_at: 0,
+            look_at: Tick::START,
             rate_limiter: None,
         }
     }
@@ -56,7 +53,7 @@ impl PageContext {
     }
 
     /// Looks at the page again at this time at the latest.
-    pub fn wake(&mut self, at: u64) {
+    pub fn wake(&mut self, at: Tick) {
         self.look_at = self.look_at.min(at);
     }
 
@@ -92,7 +89,7 @@ impl PageContext {
     pub fn ask(&mut self, peer: &PublicKey, request: Request, manager: &mut PeerManager) -> bool {
         let limit = self.bytes_max().map_or(usize::MAX, |max| max.try_into().unwrap_or(usize::MAX));
         let bytes_max = request.answer_bytes_max().min(limit.max(ANSWER_BYTES_MAX));
-        if let Some(at) = self.blocked_until(manager.now.ticks) {
+        if let Some(at) = self.blocked_until(manager.now.tick()) {
             self.wake(at);
             return false;
         }
@@ -104,7 +101,7 @@ impl PageContext {
     }
 
     /// When the rate limit allows the next request; none: now.
-    pub fn blocked_until(&mut self, now: u64) -> Option<u64> {
+    pub fn blocked_until(&mut self, now: Tick) -> Option<Tick> {
         let rate = self.policy.bytes_per_second_max;
         if self.rate_limiter.map(|limiter| limiter.rate()) != rate.map(|rate| rate.max(1)) {
             self.rate_limiter = rate.map(|rate| PageRate::new(rate, now));
@@ -159,9 +156,9 @@ impl PageContext {
     }
 
     /// Peers that fit and can be asked now. Peers that fit and are left alone wake the page when that ends.
-    pub fn available(&mut self, now: u64, fits: impl Fn(&PeerState) -> bool) -> Vec<PublicKey> {
+    pub fn available(&mut self, now: Tick, fits: impl Fn(&PeerState) -> bool) -> Vec<PublicKey> {
         let mut available = Vec::new();
-        let mut next = NEVER;
+        let mut next = Tick::NEVER;
         for (peer, state) in self.peers.iter().filter(|(_, state)| fits(state)) {
             match state.not_before > now {
                 true => next = next.min(state.not_before),
@@ -178,7 +175,7 @@ impl PageContext {
             Refused::Fault(what) => manager.lied(peer, what),
             Refused::NotNow(_) => {
                 self.back_off(peer, manager);
-                self.wake(manager.now.ticks);
+                self.wake(manager.now.tick());
             }
             Refused::Here(why) => self.stall(why, manager),
         }
@@ -231,14 +228,14 @@ impl PageContext {
             return state.is_early(now.unix);
         }
         let is_held = !is_due(local.time, now.unix);
-        state.is_below(local, &self.id) && (is_held || now.ticks >= state.behind_at())
+        state.is_below(local, &self.id) && (is_held || now.tick() >= state.behind_at())
     }
 
     /// When statements begin to pass with the next peer that is behind, if it stays there.
-    pub fn next_exchange(&self, now: Moment) -> Option<u64> {
+    pub fn next_exchange(&self, now: Moment) -> Option<Tick> {
         let local = self.local.as_ref().filter(|local| !local.is_forked)?;
         let below = self.peers.values().filter(|state| state.is_below(local, &self.id));
-        below.map(PeerState::behind_at).filter(|at| *at > now.ticks).min()
+        below.map(PeerState::behind_at).filter(|at| *at > now.tick()).min()
     }
 
     /// The seal that keeps the page out of sync, because it is not due (T7): a peer's next seal, or the newest

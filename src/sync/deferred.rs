@@ -10,20 +10,20 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use super::peer_manager::PeerManager;
-use crate::{id::Id, limits::*};
+use crate::{id::Id, limits::*, time::Tick};
 
 /// The deferred statements of one page.
 #[derive(Default)]
 pub struct Deferred {
     /// At most [`LATER_MAX`].
     ids: BTreeSet<Id>,
-    /// The timeout after which they are requested again, in ticks; none: there are none.
-    at: Option<u64>,
+    /// The timeout after which they are requested again; none: there are none.
+    at: Option<Tick>,
     pauses: u32,
     /// Whether a new statement was admitted since.
     is_changed: bool,
     /// The earliest time for a retry after new statements, in ticks, and the number of such retries.
-    soon_at: u64,
+    soon_at: Tick,
     soons: u32,
 }
 
@@ -54,8 +54,8 @@ impl Deferred {
 
     /// Returns when to request the statements again, and forgets them if that is now. None: there are none.
     /// `is_settled`: all announced statements have arrived.
-    pub fn take(&mut self, is_settled: bool, manager: &mut PeerManager) -> Option<u64> {
-        let now = manager.now.ticks;
+    pub fn take(&mut self, is_settled: bool, manager: &mut PeerManager) -> Option<Tick> {
+        let now = manager.now.tick();
         let at = self.at?;
         let soon_at = self.soon_at.max(now);
         if self.is_changed && is_settled && soon_at < at {

@@ -10,7 +10,7 @@ use super::{
     AskFailed, AskId, Event, How, Input, Moment, Output, Pace, PeerReport, Progress, Replica, Want,
     Wish,
     book::{BeaconOutcome, Book, Source},
-    context::{NEVER, PageContext},
+    context::PageContext,
     delta_codec::Common,
     light::light_store,
     light_copy::{CopyPolicy, LightStore},
@@ -29,6 +29,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     page::{entry::Rdata, name::Name},
+    time::{Tick, millis},
     util::rate_limiter::{Rate, RateLimiter},
 };
 
@@ -43,8 +44,8 @@ pub struct SyncEngine {
     pub(super) timers: Timers,
     pub(super) handed: Handed,
     /// Connection attempts, by their first address, with their timeouts.
-    pub(super) connecting: BTreeMap<SocketAddr, (Option<PublicKey>, u64)>,
-    pub(super) connect_at: u64,
+    pub(super) connecting: BTreeMap<SocketAddr, (Option<PublicKey>, Tick)>,
+    pub(super) connect_at: Tick,
     /// Limits the attempts to connect to nodes that were never reached.
     pub(super) trials: RateLimiter,
     /// Limits the calls of nodes with seats and of the nodes that they recommend.
@@ -55,11 +56,11 @@ pub struct SyncEngine {
     pub(super) clock_off: [Option<i64>; 2],
     /// This machine's clock at the last comparison.
     pub(super) clock: i64,
-    /// When this machine's clock is checked next, in ticks.
-    pub(super) clock_at: u64,
+    /// When this machine's clock is checked next.
+    pub(super) clock_at: Tick,
     has_begun: bool,
     /// When an outbound peer is replaced next, in ticks, and the replacement under way.
-    pub(super) turnover_at: u64,
+    pub(super) turnover_at: Tick,
     pub(super) replacement: Option<Replacement>,
 }
 
@@ -85,15 +86,18 @@ impl SyncEngine {
             timers: Timers::default(),
             handed,
             connecting: BTreeMap::new(),
-            connect_at: 0,
-            trials: RateLimiter::new(Rate::one_per(TRIALS_AT_ONCE, TRIAL_EVERY), 0),
-            seat_tokens: RateLimiter::new(Rate::one_per(SEAT_CALLS_BURST, SEAT_CALLS_EVERY), 0),
+            connect_at: Tick::START,
+            trials: RateLimiter::new(Rate::one_per(TRIALS_AT_ONCE, TRIAL_EVERY), Tick::START),
+            seat_tokens: RateLimiter::new(
+                Rate::one_per(SEAT_CALLS_BURST, SEAT_CALLS_EVERY),
+                Tick::START,
+            ),
             has_called: false,
             clock_off: [None; 2],
             clock: 0,
-            clock_at: 0,
+            clock_at: Tick::START,
             has_begun: false,
-            turnover_at: 0,
+            turnover_at: Tick::START,
             replacement: None,
         }
     }
@@ -117,7 +121,7 @@ impl SyncEngine {
         self.manager.now = Moment { unix: now.unix, ticks };
     }
 
-    /// When the driver is to send [`Input::Wake`], in ticks.
+    /// When the driver is to send [`Input::Wake`].
     pub fn wake_at(&self) -> Option<u64> {
         let pages = self.timers.next().into_iter();
         let peers =
@@ -125,7 +129,7 @@ impl SyncEngine {
         let clock = (!self.manager.peers.is_empty()).then_some(self.clock_at);
         let next = pages.chain(peers).chain(clock).chain([self.connect_at]);
         let next = next.chain(self.manager.next_deadline());
-        next.min().filter(|at| *at != NEVER)
+        next.min().filter(|at| *at != Tick::NEVER).map(|at| at.0)
     }
 
     /// Sets the beacon for new connections.
@@ -195,7 +199,7 @@ impl SyncEngine {
                 key.iter().for_each(|key| self.wake_seat_calls(key));
                 let now = self.manager.now;
                 self.manager.book.failed(key.as_ref(), &addresses, now);
-                self.connect_at = self.connect_at.min(now.ticks + 1);
+                self.connect_at = self.connect_at.min(now.tick().next());
             }
             Input::Wake => {}
         }
@@ -242,10 +246,10 @@ impl SyncEngine {
     pub(super) fn parted(&mut self, key: &PublicKey) {
         let now = self.manager.now;
         if let Some(peer) = self.manager.peers.get(key) {
-            let lasted = now.ticks.saturating_sub(peer.since.ticks);
+            let lasted = now.tick().since(peer.since.tick());
             match peer.outbound {
                 true if self.backs_off(key, lasted) => self.manager.book.parted(key, 0, now),
-                true => self.manager.book.parted(key, lasted, now),
+                true => self.manager.book.parted(key, millis(lasted), now),
                 false => self.manager.book.parted_inbound(key),
             }
         }
@@ -438,7 +442,7 @@ impl SyncEngine {
     /// Requests the bucket of a key in a light copy (N12). The next [`Input::Wake`] sends the requests.
     pub(crate) fn want_bucket(&mut self, id: Id, key: Id) {
         if let Some(page) = self.pages.get_mut(&id) {
-            page.light.want(key, self.manager.now.ticks);
+            page.light.want(key, self.manager.now.tick());
             self.dirty.insert(id);
         }
     }
@@ -490,7 +494,7 @@ impl SyncEngine {
     }
 
     fn run_due(&mut self, replica: &dyn Replica) {
-        let now = self.manager.now.ticks;
+        let now = self.manager.now.tick();
         for ask in self.manager.overdue() {
             self.answered(ask, Err(AskFailed::TimedOut), replica);
         }
@@ -522,7 +526,7 @@ impl SyncEngine {
                     self.pages.get_mut(&id).into_iter().for_each(|page| page.on_left(&gone));
                     self.dirty.insert(id);
                 }
-                self.connect_at = self.connect_at.min(self.manager.now.ticks + 1);
+                self.connect_at = self.connect_at.min(self.manager.now.tick().next());
                 self.wake_seat_calls(&gone);
                 self.compare_clocks();
             }
@@ -539,9 +543,9 @@ impl SyncEngine {
                 self.schedule(id);
             }
         }
-        let now = self.manager.now.ticks;
+        let now = self.manager.now.tick();
         for id in std::mem::take(&mut self.dirty) {
-            self.pages.get_mut(&id).into_iter().for_each(|page| page.context.look_at = now + 1);
+            self.pages.get_mut(&id).into_iter().for_each(|page| page.context.look_at = now.next());
             self.schedule(id);
         }
     }
@@ -565,7 +569,7 @@ impl SyncEngine {
         let beacons = beacons.filter(|beacon| !beacon.is_expired(unix));
         let beacons = beacons.take(PEERS_ANSWER_MAX).cloned().collect();
         self.handed.set(*id, beacons);
-        if page.look_at <= self.manager.now.ticks {
+        if page.look_at <= self.manager.now.tick() {
             self.dirty.insert(*id);
         }
         if page.local.is_none() && page.lookup.is_none() && !is_kept {
@@ -577,7 +581,7 @@ impl SyncEngine {
 
     /// Repeats the greeting to long-lived connections, for the comparison of clocks.
     fn greet_again(&mut self) {
-        let now = self.manager.now.ticks;
+        let now = self.manager.now.tick();
         let due = self.manager.peers.iter().filter(|(_, peer)| peer.greet_again <= now);
         let due: Vec<(PublicKey, SocketAddr)> =
             due.map(|(key, peer)| (*key, peer.address)).collect();
@@ -648,7 +652,7 @@ impl SyncEngine {
         if how == How::Told {
             self.manager.name_by_user(None, &[address]);
         }
-        self.connect_at = self.connect_at.min(self.manager.now.ticks + 1);
+        self.connect_at = self.connect_at.min(self.manager.now.tick().next());
         let is_there = self.manager.peers.values().any(|peer| peer.address == address);
         if self.is_sought(how, None, &[address]) && !is_there {
             self.try_connect(None, vec![address]);
@@ -662,13 +666,13 @@ impl SyncEngine {
         if matches!(heard, BeaconOutcome::New | BeaconOutcome::Newer) {
             self.wake_seat_calls(&beacon.key());
         }
-        self.connect_at = self.connect_at.min(now.ticks + 1);
+        self.connect_at = self.connect_at.min(now.tick().next());
     }
 
     /// The connected peers, ordered by key.
     pub fn peers(&self) -> Vec<PeerReport> {
         let late = self.manager.late();
-        let owes = |key| late.get(key).map(|at| self.manager.now.ticks.saturating_sub(*at));
+        let owes = |key| late.get(key).map(|at| millis(self.manager.now.tick().since(*at)));
         let peers = self.manager.peers.iter();
         peers.map(|(key, peer)| PeerReport { owes: owes(key), ..self.report(key, peer) }).collect()
     }

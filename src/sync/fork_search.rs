@@ -35,7 +35,7 @@ pub fn search(
             && is_remembered(theirs.height)
             && state.evidence != Some(theirs.seal)
     };
-    let now = manager.now.ticks;
+    let now = manager.now.tick();
     let peers: Vec<(PublicKey, u64, Id)> = page
         .peers
         .iter()

@@ -3,10 +3,10 @@
 //! The statements that such a seal lists are still open at the height of this node, so they are requested as if they had
 //! been announced as news. Those that do not count at this height are refused as "not now" (N3).
 
-use std::collections::VecDeque;
+use std::{collections::VecDeque, time::Duration};
 
 use super::{
-    Moment, Replica,
+    Replica,
     context::PageContext,
     message::{CertificatesRequest, Request},
     peer_manager::PeerManager,
@@ -14,7 +14,9 @@ use super::{
     seals::{listed, read_seals},
     want_list::WantList,
 };
-use crate::{governance::seal::SealRecord, id::Id, key::PublicKey, limits::*, page::entry::Rdata};
+use crate::{
+    governance::seal::SealRecord, id::Id, key::PublicKey, limits::*, page::entry::Rdata, time::Tick,
+};
 
 /// Notes that the next seal of a peer is not due.
 pub fn postpone(
@@ -27,8 +29,8 @@ pub fn postpone(
     let Some(state) = page.peers.get_mut(peer) else { return };
     let again_at = manager.after(EARLY_AGAIN);
     state.future_seal = Some(FutureSeal { height, time, looked: None, is_asked: false, again_at });
-    state.compare_at = manager.now.ticks;
-    page.wake(manager.now.ticks + 1);
+    state.compare_at = manager.now.tick();
+    page.wake(manager.now.tick().next());
 }
 
 /// Holds back the next seals of a peer, and wants what they list.
@@ -77,7 +79,7 @@ fn future_seal<'a>(peer: &PublicKey, page: &'a mut PageContext) -> Option<&'a mu
 
 /// Releases the seals that are due by now, and asks for those that peers sealed on top of the others.
 pub fn look(page: &mut PageContext, manager: &mut PeerManager) {
-    let Moment { unix, ticks } = manager.now;
+    let (unix, ticks) = (manager.now.unix, manager.now.tick());
     let local = page.local.as_ref().map(|local| (local.standing.height, local.time));
     let mut due_at = local.filter(|(_, time)| !is_due(*time, unix)).map(|(_, time)| time);
     let mut asks: Vec<(PublicKey, u64)> = Vec::new();
@@ -95,7 +97,7 @@ pub fn look(page: &mut PageContext, manager: &mut PeerManager) {
             continue;
         }
         match seal.again_at.max(state.not_before) {
-            at if at > ticks => again = Some(again.map_or(at, |next: u64| next.min(at))),
+            at if at > ticks => again = Some(again.map_or(at, |next: Tick| next.min(at))),
             _ => asks.push((*peer, above)),
         }
     }
@@ -103,7 +105,7 @@ pub fn look(page: &mut PageContext, manager: &mut PeerManager) {
     if let Some(time) = due_at {
         let left = time.saturating_sub(unix).saturating_sub(SEAL_AHEAD.as_secs());
         // The upper limit is for a clock that is set in the meantime.
-        let left = left.saturating_mul(1000).clamp(1000, PAUSE_MAX.as_millis() as u64);
+        let left = Duration::from_secs(left.max(1)).min(PAUSE_MAX);
         page.wake(ticks + left);
     }
     for (peer, height) in asks {

@@ -3,11 +3,14 @@
 //! Late parts are requested from a second peer as well. A peer that answers steadily is not late, however slow its line
 //! is.
 
+use std::time::Duration;
+
 use super::message::{Part, Parts};
 use crate::{
     key::PublicKey,
     limits::*,
     page::trie::{Fetch, Path},
+    time::{Tick, millis},
 };
 
 /// Requests for parts that are under way.
@@ -24,10 +27,10 @@ pub struct InFlight {
 struct Pending {
     peer: PublicKey,
     parts: Parts,
-    /// When an answer of its peer is late at the earliest, in ticks.
-    peer_late_at: u64,
+    /// When an answer of its peer is late at the earliest.
+    peer_late_at: Tick,
     /// When it was sent, or when its peer last answered another one.
-    since: u64,
+    since: Tick,
     /// Whether it repeats a late request, and whether another request repeats it.
     is_hedge: bool,
     is_hedged: bool,
@@ -41,14 +44,14 @@ impl InFlight {
 
     /// When a request is late: after twice the expected time for its parts, and not before any answer of its peer would
     /// be. The expected time follows the newest averages.
-    fn late_at(&self, row: &Pending) -> u64 {
-        let (most, parts) = (LATE_MAX.as_millis() as u64, row.parts.parts.len() as u64);
+    fn late_at(&self, row: &Pending) -> Tick {
+        let (most, parts) = (millis(LATE_MAX), row.parts.parts.len() as u64);
         let span = (2 * 16 * parts * self.took).checked_div(self.given).unwrap_or(most).min(most);
-        row.peer_late_at.max(row.since.saturating_add(span))
+        row.peer_late_at.max(row.since + Duration::from_millis(span))
     }
 
     /// Adds a request. An answer of the peer is late at `peer_late_at` at the earliest.
-    pub fn sent(&mut self, peer: &PublicKey, parts: Parts, peer_late_at: u64, now: u64) {
+    pub fn sent(&mut self, peer: &PublicKey, parts: Parts, peer_late_at: Tick, now: Tick) {
         let (is_hedge, is_hedged) = (false, false);
         let peer = *peer;
         self.rows.push(Pending { peer, parts, peer_late_at, since: now, is_hedge, is_hedged });
@@ -60,8 +63,8 @@ impl InFlight {
         owing: &PublicKey,
         peer: &PublicKey,
         parts: Parts,
-        peer_late_at: u64,
-        now: u64,
+        peer_late_at: Tick,
+        now: Tick,
     ) {
         let covers = |row: &Pending| {
             let mut paths = row.parts.parts.iter().map(|part| &part.path);
@@ -73,7 +76,7 @@ impl InFlight {
     }
 
     /// The next late request whose parts are still lacking, with its peer. None while there are enough hedges.
-    pub fn late(&self, now: u64, fetch: &Fetch) -> Option<(PublicKey, Vec<Part>)> {
+    pub fn late(&self, now: Tick, fetch: &Fetch) -> Option<(PublicKey, Vec<Part>)> {
         if self.rows.iter().filter(|row| row.is_hedge).count() >= FAR_HEDGES_MAX {
             return None;
         }
@@ -88,23 +91,23 @@ impl InFlight {
     }
 
     /// When the next request is late.
-    pub fn next_late(&self, now: u64) -> Option<u64> {
+    pub fn next_late(&self, now: Tick) -> Option<Tick> {
         let open = self.rows.iter().filter(|row| !row.is_hedged);
         open.map(|row| self.late_at(row)).filter(|at| *at > now).min()
     }
 
     /// Removes a request that has ended, with an answer or without.
-    pub fn completed(&mut self, peer: &PublicKey, asked: &Parts, is_answer: bool, now: u64) {
+    pub fn completed(&mut self, peer: &PublicKey, asked: &Parts, is_answer: bool, now: Tick) {
         let is_it = |row: &Pending| row.peer == *peer && row.parts == *asked;
         let Some(at) = self.rows.iter().position(is_it) else { return };
         let row = self.rows.swap_remove(at);
         if !is_answer {
             return;
         }
-        self.took = self.took * 3 / 4 + now.saturating_sub(row.since);
+        self.took = self.took * 3 / 4 + millis(now.since(row.since));
         self.given = self.given * 3 / 4 + 16 * row.parts.parts.len() as u64;
         for other in self.rows.iter_mut().filter(|row| row.peer == *peer) {
-            other.peer_late_at += now.saturating_sub(other.since);
+            other.peer_late_at += now.since(other.since);
             other.since = now;
         }
     }

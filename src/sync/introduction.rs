@@ -23,6 +23,7 @@ use crate::{
         codec::{self, tagged},
         entry::Rdata,
     },
+    time::Tick,
     util::rate_limiter::Rate,
 };
 
@@ -200,7 +201,7 @@ fn reach(ip: IpAddr) -> Option<u8> {
 pub struct Limits {
     rates: PeerRates,
     /// Introduced nodes that are being called, and when that began.
-    called: BTreeMap<PublicKey, u64>,
+    called: BTreeMap<PublicKey, Tick>,
 }
 
 impl Default for Limits {
@@ -213,13 +214,13 @@ impl Default for Limits {
 
 impl Limits {
     /// Counts an introduction for this peer. False: there were too many, or fewer than `kept` would be left for it.
-    pub fn take(&mut self, peer: &PublicKey, kept: u64, now: u64) -> bool {
+    pub fn take(&mut self, peer: &PublicKey, kept: u64, now: Tick) -> bool {
         self.rates.take(peer, kept, now)
     }
 
     /// The calls to an introduced node. There are none while it is called because of another introduction.
-    pub fn begin(&mut self, node: &PublicKey, now: u64) -> Calls {
-        let [.., last] = INTRODUCTION_CALLS.map(|after| after.as_millis() as u64);
+    pub fn begin(&mut self, node: &PublicKey, now: Tick) -> Calls {
+        let [.., last] = INTRODUCTION_CALLS;
         self.called.retain(|_, since| now < *since + last);
         let is_called = self.called.contains_key(node);
         self.called.entry(*node).or_insert(now);
@@ -230,7 +231,7 @@ impl Limits {
 /// The calls to an introduced node: now, and twice again after short pauses.
 #[derive(Clone, Copy, Debug)]
 pub struct Calls {
-    since: u64,
+    since: Tick,
     made: usize,
 }
 
@@ -238,22 +239,22 @@ pub struct Calls {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
     Call,
-    /// Wait so many milliseconds, or until it is connected.
-    Wait(u64),
+    /// Wait so long, or until it is connected.
+    Wait(Duration),
     GiveUp,
 }
 
 impl Calls {
     /// The next step, while the node is not connected.
-    pub fn next(&mut self, now: u64) -> Step {
-        let due = |after: Duration| (self.since + after.as_millis() as u64).saturating_sub(now);
+    pub fn next(&mut self, now: Tick) -> Step {
+        let due = |after: Duration| (self.since + after).since(now);
         match INTRODUCTION_CALLS.get(self.made).map(|after| due(*after)) {
-            Some(0) => {
+            Some(Duration::ZERO) => {
                 self.made += 1;
                 Step::Call
             }
             Some(wait) => Step::Wait(wait),
-            None if due(INTRODUCTION_TIME) == 0 => Step::GiveUp,
+            None if due(INTRODUCTION_TIME).is_zero() => Step::GiveUp,
             None => Step::Wait(due(INTRODUCTION_TIME)),
         }
     }
@@ -353,36 +354,36 @@ mod tests {
         let taken = |limits: &mut Limits, n: u8, kept, now| {
             (0..100).filter(|_| limits.take(&secret(n).public(), kept, now)).count() as u64
         };
-        assert_eq!(taken(&mut limits, 0, INTRODUCTIONS_KEPT, 0), INTRODUCTIONS_PER_PEER / 2);
-        assert_eq!(taken(&mut limits, 0, 0, 0), INTRODUCTIONS_PER_PEER / 2);
+        assert_eq!(taken(&mut limits, 0, INTRODUCTIONS_KEPT, Tick(0)), INTRODUCTIONS_PER_PEER / 2);
+        assert_eq!(taken(&mut limits, 0, 0, Tick(0)), INTRODUCTIONS_PER_PEER / 2);
         let every = INTRODUCTIONS_PER_PEER_EVERY.as_millis() as u64;
-        assert_eq!(taken(&mut limits, 0, 0, every - 1), 0);
-        assert_eq!(taken(&mut limits, 0, 0, every), 1);
+        assert_eq!(taken(&mut limits, 0, 0, Tick(every - 1)), 0);
+        assert_eq!(taken(&mut limits, 0, 0, Tick(every)), 1);
         let mut others = Limits::default();
-        let all: u64 = (0..100).map(|n| taken(&mut others, n, 0, 0)).sum();
+        let all: u64 = (0..100).map(|n| taken(&mut others, n, 0, Tick(0))).sum();
         assert_eq!(all, INTRODUCTIONS_ALL);
         let later = 1000 * every;
-        assert_eq!(taken(&mut limits, 0, 0, later), INTRODUCTIONS_PER_PEER);
+        assert_eq!(taken(&mut limits, 0, 0, Tick(later)), INTRODUCTIONS_PER_PEER);
     }
 
     #[test]
     fn an_introduced_node_is_called_three_times() {
         let (mut limits, node) = (Limits::default(), secret(1).public());
-        let mut calls = limits.begin(&node, 1000);
+        let mut calls = limits.begin(&node, Tick(1000));
         let (mut now, mut made) = (1000, Vec::new());
         loop {
-            match calls.next(now) {
+            match calls.next(Tick(now)) {
                 Step::Call => made.push(now - 1000),
-                Step::Wait(wait) => now += wait,
+                Step::Wait(wait) => now += wait.as_millis() as u64,
                 Step::GiveUp => break,
             }
         }
         assert_eq!(made, INTRODUCTION_CALLS.map(|after| after.as_millis() as u64));
         assert_eq!(now, 1000 + INTRODUCTION_TIME.as_millis() as u64);
         assert!(
-            matches!(limits.begin(&node, 1001).next(1001), Step::Wait(_)),
+            matches!(limits.begin(&node, Tick(1001)).next(Tick(1001)), Step::Wait(_)),
             "it is called already"
         );
-        assert_eq!(limits.begin(&node, now).next(now), Step::Call);
+        assert_eq!(limits.begin(&node, Tick(now)).next(Tick(now)), Step::Call);
     }
 }

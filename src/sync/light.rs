@@ -11,6 +11,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
+    time::Duration,
 };
 
 use super::{
@@ -41,7 +42,7 @@ use crate::{
         },
         trie_codec,
     },
-    time::millis,
+    time::Tick,
 };
 
 mod participants;
@@ -93,20 +94,20 @@ pub struct LightSync {
     /// Whether the next request for subtrees goes together with a request for a newer seal.
     checks_seal: bool,
     /// In ticks: until when the seal counts as checked, and when standings and attestations are requested next.
-    checked_until: u64,
-    poll_at: u64,
-    attest_at: u64,
+    checked_until: Tick,
+    poll_at: Tick,
+    attest_at: Tick,
     /// The leaves of participants under the newest seal, while they are being fetched. None for an absent leaf.
     seats: Option<BTreeMap<Id, Option<Vec<u8>>>>,
     /// The number of the user's keys that were looked up since the last poll.
     own_keys_checked: usize,
-    /// When the whole page may be fetched for a participant, in ticks.
-    whole_at: u64,
+    /// When the whole page may be fetched for a participant.
+    whole_at: Tick,
 }
 
 struct Wanted {
     /// In ticks.
-    until: u64,
+    until: Tick,
     /// Chosen once, so that a better estimate of the page's size does not restart the fetch.
     prefix: Option<Prefix>,
 }
@@ -115,8 +116,8 @@ struct Wanted {
 struct Pending {
     peer: PublicKey,
     request: Request,
-    /// When another peer may be asked for the same data, in ticks.
-    late_at: u64,
+    /// When another peer may be asked for the same data.
+    late_at: Tick,
 }
 
 impl LightSync {
@@ -126,9 +127,9 @@ impl LightSync {
     }
 
     /// Requests the bucket of a key.
-    pub fn want(&mut self, key: Id, now: u64) {
+    pub fn want(&mut self, key: Id, now: Tick) {
         if self.wanted.len() <= LIGHT_WANTED_MAX {
-            let until = now + millis(MISS_SOUGHT);
+            let until = now + MISS_SOUGHT;
             self.wanted.entry(key).or_insert(Wanted { until, prefix: None }).until = until;
             self.checks_seal |= self.checked_until <= now;
         }
@@ -181,9 +182,9 @@ impl LightSync {
             Ok(copy) => {
                 if store.add_light_copy(copy) {
                     (page.lookup, self.approved, self.is_held) = (None, None, true);
-                    self.checked_until = now.ticks + millis(LIGHT_SEAL_RECENT);
+                    self.checked_until = now.tick() + LIGHT_SEAL_RECENT;
                     self.poll_at = manager.after(LIGHT_POLL);
-                    self.want(owner_key(WILDCARD), now.ticks);
+                    self.want(owner_key(WILDCARD), now.tick());
                     manager.event(Event::Ready { page: page.id });
                 }
             }
@@ -245,7 +246,7 @@ impl LightSync {
         if page.policy.pace != Pace::Paused {
             self.poll(&copy, page, manager);
             let (mut wants, mut is_changed) =
-                self.update_buckets(&mut copy, pulls, now.ticks, now.unix);
+                self.update_buckets(&mut copy, pulls, now.tick(), now.unix);
             let follows = pulls && copy.forked.is_none();
             // Queries come first.
             if follows && wants.is_empty() {
@@ -271,13 +272,13 @@ impl LightSync {
         store.show_light_freshness();
         let fresh_seconds = copy.stale_at().0.saturating_sub(now.unix);
         if fresh_seconds > 0 {
-            page.wake(now.ticks + 1000 * fresh_seconds.min(ATTESTATION_LIFE.as_secs()));
+            page.wake(now.tick() + Duration::from_secs(fresh_seconds).min(ATTESTATION_LIFE));
         }
     }
 
     /// Asks some peers for their standing, on a page that is followed live.
     fn poll(&mut self, copy: &LightCopy, page: &mut PageContext, manager: &mut PeerManager) {
-        let (now, is_live) = (manager.now.ticks, page.policy.pace == Pace::Live);
+        let (now, is_live) = (manager.now.tick(), page.policy.pace == Pace::Live);
         if self.poll_at <= now {
             self.poll_at = manager.after(LIGHT_POLL);
             self.own_keys_checked = 0;
@@ -307,7 +308,7 @@ impl LightSync {
         &mut self,
         copy: &mut LightCopy,
         pulls: bool,
-        ticks: u64,
+        ticks: Tick,
         unix: u64,
     ) -> (Vec<Want>, bool) {
         self.trie_of(copy.seal.newest.state_root);
@@ -328,7 +329,7 @@ impl LightSync {
         // Each pass finishes a bucket or is the last one. A finished bucket lets the next bucket begin.
         loop {
             let (mut wants, mut is_finished) = (Vec::new(), false);
-            let mut keys: Vec<(u64, Id)> =
+            let mut keys: Vec<(Tick, Id)> =
                 wanted.iter().map(|(key, it)| (it.until, *key)).collect();
             keys.sort_unstable();
             for (_, key) in keys.into_iter().take(LIGHT_FETCHED_MAX) {
@@ -386,7 +387,7 @@ impl LightSync {
         page: &mut PageContext,
         manager: &mut PeerManager,
     ) {
-        let (now, held) = (manager.now.ticks, copy.seal.newest.height);
+        let (now, held) = (manager.now.tick(), copy.seal.newest.height);
         for (peer, state) in page.peers.iter_mut().filter(|_| pulls) {
             let seal = state.standing.seal;
             if copy.seal.contradicts(state.standing.height, &seal)
@@ -414,7 +415,7 @@ impl LightSync {
         let Some(peer) = manager.best(peers.iter().copied()) else {
             // Busy peers may become free by responses for other pages, which do not wake this page.
             if !peers.is_empty() {
-                page.wake(now + millis(LIGHT_RETRY));
+                page.wake(now + LIGHT_RETRY);
             }
             return;
         };
@@ -432,7 +433,7 @@ impl LightSync {
     /// The requests that are not late. The page wakes when the next one is late.
     fn in_time(
         &self,
-        now: u64,
+        now: Tick,
         page: &mut PageContext,
     ) -> impl Iterator<Item = &Pending> + use<'_> {
         let in_time = self.pending.iter().filter(move |one| one.late_at > now);
@@ -452,7 +453,7 @@ impl LightSync {
         if is_sent {
             self.pending.push(Pending { peer, request, late_at });
         }
-        page.wake(if is_sent { late_at } else { manager.now.ticks + millis(LIGHT_RETRY) });
+        page.wake(if is_sent { late_at } else { manager.now.tick() + LIGHT_RETRY });
         is_sent
     }
 
@@ -465,7 +466,7 @@ impl LightSync {
         page: &mut PageContext,
         manager: &mut PeerManager,
     ) {
-        let now = manager.now.ticks;
+        let now = manager.now.tick();
         let mut parts: BTreeMap<Path, Part> = BTreeMap::new();
         for Want { path, hash, bytes_max } in wants {
             let part = parts.entry(path.clone()).or_insert(Part { path, hash, bytes_max });
@@ -521,10 +522,10 @@ impl LightSync {
     ) {
         let now = manager.now;
         let is_due = copy.attested_until < now.unix.saturating_add(LIGHT_ATTEST_AHEAD.as_secs());
-        if !is_due || self.attest_at > now.ticks {
+        if !is_due || self.attest_at > now.tick() {
             return;
         }
-        let peers = page.available(now.ticks, |state| state.standing.seal == copy.seal.newest.id);
+        let peers = page.available(now.tick(), |state| state.standing.seal == copy.seal.newest.id);
         let Some(peer) = manager.best(peers) else { return };
         let Some(hash) = page.peers.get(&peer).map(|state| state.standing.open) else { return };
         let root = Part { path: Path::ROOT, hash, bytes_max: OPEN_PIECE_BYTES as u32 };
@@ -681,8 +682,8 @@ impl LightSync {
                 copy.move_to(seal, &proofs, now.unix);
                 store.replace_light_copy(copy);
                 self.missed.clear();
-                (self.attest_at, self.seats) = (0, None);
-                self.checked_until = now.ticks + millis(LIGHT_SEAL_RECENT);
+                (self.attest_at, self.seats) = (Tick::START, None);
+                self.checked_until = now.tick() + LIGHT_SEAL_RECENT;
                 page.reward(peer, manager);
                 manager.gave_news(peer);
                 return manager.event(Event::InStep { page: page.id });
@@ -698,7 +699,7 @@ impl LightSync {
         }
         match has_missed || has_withheld || trouble.is_some() {
             true => page.back_off(peer, manager),
-            false => self.checked_until = now.ticks + millis(LIGHT_SEAL_RECENT),
+            false => self.checked_until = now.tick() + LIGHT_SEAL_RECENT,
         }
         if let Some(why) = trouble {
             manager.event(Event::Stuck { page: page.id, why });

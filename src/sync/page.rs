@@ -7,7 +7,7 @@
 use super::{
     Beside, Event, LocalPage, Pace, Progress, Replica, Verdict, announce,
     catch_up::{CatchUp, Step},
-    context::{NEVER, PageContext},
+    context::PageContext,
     deferred::Deferred,
     fork_search, future_seals,
     light::{LightSync, NextStep, light_store},
@@ -29,6 +29,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     page::{entry::Rdata, trie::Trie},
+    time::Tick,
 };
 
 /// One page.
@@ -41,14 +42,14 @@ pub struct Page {
     want_list: WantList,
     is_in_step: bool,
     /// With [`Pace::Every`]: until when changes are fetched, and when they are the next time.
-    pull_until: u64,
-    pull_at: u64,
+    pull_until: Tick,
+    pull_at: Tick,
     /// Bytes of the state at a seal, counted only if they are limited (N8).
     size: Option<(Id, u64)>,
     /// The seal and the limit for which "too large" was reported.
     too_large: Option<(Id, u64)>,
     /// When more peers that hold the page are looked for, in ticks, and how often that was done in a row.
-    pub meet_at: u64,
+    pub meet_at: Tick,
     pub meetings: u32,
     pub seat_calls: SeatCalls,
 }
@@ -63,18 +64,18 @@ impl Page {
             reconciliation: Reconciliation::default(),
             want_list: WantList::default(),
             is_in_step: false,
-            pull_until: 0,
-            pull_at: 0,
+            pull_until: Tick::START,
+            pull_at: Tick::START,
             size: None,
             too_large: None,
-            meet_at: 0,
+            meet_at: Tick::START,
             meetings: 0,
             seat_calls: SeatCalls::new(),
         }
     }
 
-    /// When the next timer of the page is due, in ticks.
-    pub fn wake_at(&self) -> u64 {
+    /// When the next timer of the page is due.
+    pub fn wake_at(&self) -> Tick {
         self.context.look_at.min(self.meet_at).min(self.seat_calls.at)
     }
 
@@ -85,7 +86,7 @@ impl Page {
 
     /// Updates this node's standing, tells peers about it, and requests what is missing.
     pub fn look(&mut self, manager: &mut PeerManager, replica: &dyn Replica) {
-        self.context.look_at = NEVER;
+        self.context.look_at = Tick::NEVER;
         rounds::run(&mut self.context, &mut self.want_list, manager, replica);
         let held = replica.held(&self.context.id);
         self.refresh(held.as_ref(), manager, None);
@@ -118,7 +119,7 @@ impl Page {
 
     /// Whether changes are to be fetched now (N8).
     fn pulls(&mut self, manager: &mut PeerManager) -> bool {
-        let now = manager.now.ticks;
+        let now = manager.now.tick();
         match self.context.policy.pace {
             Pace::Paused => false,
             Pace::Live => true,
@@ -128,7 +129,7 @@ impl Page {
             }
             Pace::Every(span) if now >= self.pull_at => {
                 self.pull_at = manager.after(span);
-                self.pull_until = now + PULL_TIME.as_millis() as u64;
+                self.pull_until = now + PULL_TIME;
                 self.context.ask_standings(manager);
                 self.context.wake(self.pull_until.min(self.pull_at));
                 true
@@ -184,7 +185,7 @@ impl Page {
 
     /// Looks for a page that is wanted and not held, and fetches it from the peers that have it.
     fn look_up(&mut self, manager: &mut PeerManager, replica: &dyn Replica) {
-        let now = manager.now.ticks;
+        let now = manager.now.tick();
         let page = &mut self.context;
         let Some(lookup) = &mut page.lookup else { return };
         if lookup.is_over(now) && !self.snapshot.has_genesis() {
@@ -258,7 +259,7 @@ impl Page {
         let installed = self.snapshot.run(held, &mut self.context, manager, replica);
         if let Some(giver) = installed {
             self.refresh(replica.held(&self.context.id).as_ref(), manager, Some(&giver));
-            self.context.wake(manager.now.ticks);
+            self.context.wake(manager.now.tick());
         }
     }
 
@@ -331,7 +332,7 @@ impl Page {
             page.peers.values_mut().for_each(PeerState::reset);
         }
         if giver.is_none() {
-            self.seat_calls.hurry(manager.now.ticks);
+            self.seat_calls.hurry(manager.now.tick());
         }
         announce::announce((was.seal, &before.open), held, giver, page, manager);
     }
@@ -345,7 +346,7 @@ impl Page {
         manager: &mut PeerManager,
     ) {
         let Some(state) = self.context.peers.get_mut(peer) else {
-            let state = PeerState::new(standing, live, manager.now.ticks);
+            let state = PeerState::new(standing, live, manager.now.tick());
             self.context.peers.insert(*peer, state);
             (self.meetings, self.meet_at) = (0, self.meet_at.min(manager.after(MEET_FIRST)));
             return;
@@ -416,10 +417,10 @@ impl Page {
         let is_settled = self.want_list.is_empty() && !self.reconciliation.is_active();
         let Some(at) = self.want_list.deferred.take(is_settled, manager) else { return };
         let page = &mut self.context;
-        if at <= manager.now.ticks {
+        if at <= manager.now.tick() {
             future_seals::look_again(page);
             page.peers.values_mut().for_each(|state| state.compared = None);
-            page.wake(manager.now.ticks + 1);
+            page.wake(manager.now.tick().next());
         } else {
             page.wake(at);
         }
@@ -484,8 +485,7 @@ impl Page {
         }
         self.is_in_step = is_in_step;
         if is_in_step && matches!(page.policy.pace, Pace::Every(_)) {
-            self.pull_until =
-                self.pull_until.min(manager.now.ticks + SETTLE_TIME.as_millis() as u64);
+            self.pull_until = self.pull_until.min(manager.now.tick() + SETTLE_TIME);
         }
     }
 

@@ -6,6 +6,7 @@ use crate::{
     id::Id,
     limits::*,
     page::{genesis::Genesis, name::Name},
+    time::Tick,
 };
 
 /// Why a page is wanted, and how long it is looked for.
@@ -18,13 +19,13 @@ pub struct PageLookup {
     linked_bytes_max: Option<u64>,
     /// Nodes that may have it, named by the pages that link to it.
     pub beacons: Vec<Beacon>,
-    /// When the search ends, in ticks; none: never.
-    until: Option<u64>,
-    /// When all peers are asked again, in ticks.
-    ask_at: u64,
+    /// When the search ends; none: never.
+    until: Option<Tick>,
+    /// When all peers are asked again.
+    ask_at: Tick,
     rounds: u32,
     /// No download begins before this, in ticks, because the last ones could not be stored.
-    rests_until: u64,
+    rests_until: Tick,
     rests: u32,
 }
 
@@ -35,8 +36,7 @@ impl PageLookup {
         beacons: Vec<Beacon>,
         manager: &mut PeerManager,
     ) -> PageLookup {
-        let until = (why == Want::Resolve)
-            .then(|| manager.now.ticks + WANT_RESOLVE_TIME.as_millis() as u64);
+        let until = (why == Want::Resolve).then(|| manager.now.tick() + WANT_RESOLVE_TIME);
         let is_queried = why == Want::Resolve;
         PageLookup {
             name,
@@ -45,9 +45,9 @@ impl PageLookup {
             linked_bytes_max: manager.linked_bytes_max,
             beacons,
             until,
-            ask_at: 0,
+            ask_at: Tick::START,
             rounds: 0,
-            rests_until: 0,
+            rests_until: Tick::START,
             rests: 0,
         }
     }
@@ -61,7 +61,7 @@ impl PageLookup {
         }
         // A person wants it now, whether there was room for it or not.
         if why == Want::Anchor {
-            (self.rests_until, self.rests) = (0, 0);
+            (self.rests_until, self.rests) = (Tick::START, 0);
         }
     }
 
@@ -81,13 +81,13 @@ impl PageLookup {
     }
 
     /// Whether the time for a search is over.
-    pub fn is_over(&self, now: u64) -> bool {
+    pub fn is_over(&self, now: Tick) -> bool {
         self.until.is_some_and(|until| until <= now)
     }
 
     /// Whether it is time to ask all peers for their standing. The next time is later each time.
     pub fn asks_now(&mut self, manager: &mut PeerManager) -> bool {
-        if self.ask_at > manager.now.ticks {
+        if self.ask_at > manager.now.tick() {
             return false;
         }
         let span = WANT_ASK_FIRST.saturating_mul(1 << self.rounds.min(16)).min(PAUSE_MAX);
@@ -96,20 +96,20 @@ impl PageLookup {
         true
     }
 
-    /// When the search goes on without any event, in ticks.
-    pub fn wake_at(&self, now: u64) -> Option<u64> {
+    /// When the search goes on without any event.
+    pub fn wake_at(&self, now: Tick) -> Option<Tick> {
         let times = self.until.into_iter().chain([self.ask_at]);
         times.filter(|at| *at > now).min()
     }
 
     /// Until when no download may begin; none: one may begin now.
-    pub fn rests_until(&self, now: u64) -> Option<u64> {
+    pub fn rests_until(&self, now: Tick) -> Option<Tick> {
         Some(self.rests_until).filter(|until| *until > now)
     }
 
     /// Puts off the next download, for longer each time, because there was no room for the last one. Returns
     /// the end of the pause.
-    pub fn rest(&mut self, manager: &mut PeerManager) -> u64 {
+    pub fn rest(&mut self, manager: &mut PeerManager) -> Tick {
         let span = ROOM_WAIT.saturating_mul(1 << self.rests.min(16)).min(ROOM_WAIT_MAX);
         self.rests += 1;
         self.rests_until = manager.after(span);

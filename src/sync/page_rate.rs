@@ -6,6 +6,7 @@
 use super::message::{Part, Parts, Request};
 use crate::{
     limits::*,
+    time::Tick,
     util::rate_limiter::{Rate, RateLimiter},
 };
 
@@ -21,7 +22,7 @@ pub struct PageRate {
 }
 
 impl PageRate {
-    pub fn new(rate: u64, now: u64) -> PageRate {
+    pub fn new(rate: u64, now: Tick) -> PageRate {
         let rate = rate.max(1);
         let bytes = RateLimiter::empty(Rate::per_second(step(rate) / 2, rate), now);
         PageRate { rate, bytes, compression: WHOLE }
@@ -31,10 +32,10 @@ impl PageRate {
         self.rate
     }
 
-    /// When the next request may be sent, in ticks; none: now.
-    pub fn opens_at(&mut self, now: u64) -> Option<u64> {
-        let wait = self.bytes.wait_ms(0, now);
-        (wait > 0).then(|| now.saturating_add(wait))
+    /// When the next request may be sent; none: now.
+    pub fn opens_at(&mut self, now: Tick) -> Option<Tick> {
+        let wait = self.bytes.wait(0, now);
+        (!wait.is_zero()).then(|| now + wait)
     }
 
     /// The number of rows of this size in one request.
@@ -110,33 +111,36 @@ mod tests {
     #[test]
     fn expected_bytes_are_corrected_by_answers() {
         let other = Request::Genesis(Id::ZERO);
-        let mut pace = PageRate::new(20_000, 5);
-        assert_eq!(pace.opens_at(5), None);
+        let mut pace = PageRate::new(20_000, Tick(5));
+        assert_eq!(pace.opens_at(Tick(5)), None);
         pace.take(3000);
-        assert_eq!((pace.opens_at(5), pace.opens_at(105)), (Some(155), Some(155)));
+        assert_eq!(
+            (pace.opens_at(Tick(5)), pace.opens_at(Tick(105))),
+            (Some(Tick(155)), Some(Tick(155)))
+        );
         assert_eq!(on_the_wire(&other, 1500), 36 + 1500 + 3 * PACKET_BESIDE_BYTES);
         pace.settle(&other, 3000, 1500);
-        assert_eq!(pace.opens_at(105), None);
+        assert_eq!(pace.opens_at(Tick(105)), None);
         // The bucket holds half a step at most.
-        assert_eq!(pace.opens_at(1_000_000), None);
+        assert_eq!(pace.opens_at(Tick(1_000_000)), None);
         pace.take(1000);
-        assert_eq!(pace.opens_at(1_000_000), None);
+        assert_eq!(pace.opens_at(Tick(1_000_000)), None);
         pace.settle(&other, 0, 10_000);
         let waits = on_the_wire(&other, 10_000).div_ceil(20);
-        assert_eq!(pace.opens_at(1_000_000), Some(1_000_000 + waits));
+        assert_eq!(pace.opens_at(Tick(1_000_000)), Some(Tick(1_000_000 + waits)));
         // Clocks that go back, and extreme numbers.
-        assert_eq!(pace.opens_at(0), Some(waits));
-        let mut pace = PageRate::new(0, 0);
+        assert_eq!(pace.opens_at(Tick(0)), Some(Tick(waits)));
+        let mut pace = PageRate::new(0, Tick(0));
         pace.take(u64::MAX);
-        assert_eq!((pace.rate(), pace.opens_at(u64::MAX)), (1, Some(u64::MAX)));
-        let mut pace = PageRate::new(u64::MAX, 0);
+        assert_eq!((pace.rate(), pace.opens_at(Tick(u64::MAX))), (1, Some(Tick::NEVER)));
+        let mut pace = PageRate::new(u64::MAX, Tick(0));
         pace.take(u64::MAX);
-        assert_eq!((pace.opens_at(1), pace.opens_at(1000)), (Some(1000), None));
+        assert_eq!((pace.opens_at(Tick(1)), pace.opens_at(Tick(1000))), (Some(Tick(1000)), None));
     }
 
     #[test]
     fn compression_ratio_is_measured() {
-        let mut pace = PageRate::new(100_000, 0);
+        let mut pace = PageRate::new(100_000, Tick(0));
         let part = Part {
             path: crate::page::trie::Path::of(&Id::ZERO, 8),
             hash: Id::ZERO,

@@ -5,7 +5,6 @@ use std::net::SocketAddr;
 use super::{
     Event, How, Output, Replica,
     book::{Candidate, Link},
-    context::NEVER,
     engine::SyncEngine,
     message::{Hello, Request},
 };
@@ -14,6 +13,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::*,
+    time::Tick,
 };
 
 impl SyncEngine {
@@ -54,9 +54,9 @@ impl SyncEngine {
     /// relative to ticks. After a suspend, in which ticks may stop, this clock seems to be ahead until the old
     /// connections have timed out.
     pub(super) fn check_clock(&mut self, replica: &dyn Replica) {
-        let now = self.manager.now.ticks;
+        let now = self.manager.now.tick();
         if self.clock_at <= now {
-            self.clock_at = now + CLOCK_LOOK.as_millis() as u64;
+            self.clock_at = now + CLOCK_LOOK;
         }
         let clock = self.manager.clock();
         if clock.abs_diff(self.clock) >= CLOCK_STEP.as_secs() {
@@ -123,7 +123,7 @@ impl SyncEngine {
     /// Opens more connections while there are too few.
     pub(super) fn connect(&mut self) {
         let now = self.manager.now;
-        self.connecting.retain(|_, (_, until)| *until > now.ticks);
+        self.connecting.retain(|_, (_, until)| *until > now.tick());
         let links = self.links();
         let outbound = links.iter().filter(|link| link.outbound).count();
         // At the start many nodes are tried in parallel, because the pages may be outdated.
@@ -135,16 +135,17 @@ impl SyncEngine {
             return self.call_user_nodes();
         }
         let chosen = self.candidates(&links, lacking);
-        let waits = self.manager.book.next_try(&links, now).unwrap_or(NEVER);
+        let waits = self.manager.book.next_try(&links, now).map_or(Tick::NEVER, Tick);
         let rest = self.manager.after(CONNECT_REST);
         let soon = self.manager.after(CONNECT_PAUSE);
-        self.connect_at = if chosen.is_empty() { rest.min(waits.max(now.ticks + 1)) } else { soon };
+        self.connect_at =
+            if chosen.is_empty() { rest.min(waits.max(now.tick().next())) } else { soon };
         self.has_called |= !chosen.is_empty();
         for candidate in chosen {
             let known = candidate.key.and_then(|key| self.manager.book.get(&key));
             let is_trial =
                 known.is_some_and(|known| known.met == 0 && known.source.how != How::Told);
-            if !is_trial || self.trials.take(now.ticks) {
+            if !is_trial || self.trials.take(now.tick()) {
                 self.try_connect(candidate.key, candidate.addresses);
             }
         }
@@ -175,7 +176,7 @@ impl SyncEngine {
             self.try_connect(candidate.key, candidate.addresses);
         }
         let next = self.manager.book.next_try_among(&links, now, is_wanted);
-        self.connect_at = self.connect_at.min(next.unwrap_or(NEVER));
+        self.connect_at = self.connect_at.min(next.unwrap_or(Tick::NEVER));
     }
 
     /// The existing connections, and the attempts.
@@ -197,7 +198,7 @@ impl SyncEngine {
         let Some(first) = addresses.first().copied() else { return };
         let is_reserved = self.is_reserved(key.as_ref(), &first);
         // Any beacon can claim the address of a named node, so an attempt for a stranger does not block it.
-        let blocks = |(other, _): &(Option<PublicKey>, u64)| {
+        let blocks = |(other, _): &(Option<PublicKey>, Tick)| {
             !is_reserved || self.is_reserved(other.as_ref(), &first)
         };
         let is_tried = self.connecting.get(&first).is_some_and(blocks)
@@ -207,7 +208,7 @@ impl SyncEngine {
         if is_tried || self.connecting.len() >= most {
             return;
         }
-        let until = self.manager.now.ticks + CONNECT_PATIENCE.as_millis() as u64;
+        let until = self.manager.now.tick() + CONNECT_PATIENCE;
         self.connecting.insert(first, (key, until));
         self.manager.push(Output::Connect { addresses, key });
     }
@@ -236,7 +237,7 @@ impl SyncEngine {
     /// Looks for more peers that hold a page. If there are few, they are asked for more peers. If there are none, the
     /// nodes that the page itself names are tried (D6).
     pub(super) fn meet(&mut self, replica: &dyn Replica) {
-        let now = self.manager.now.ticks;
+        let now = self.manager.now.tick();
         for id in self.timers.due(now) {
             self.call_seats(&id, replica);
             let Some(page) = self.pages.get_mut(&id).filter(|page| page.meet_at <= now) else {

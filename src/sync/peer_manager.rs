@@ -19,6 +19,7 @@ use crate::{
     beacon::Beacon,
     key::PublicKey,
     limits::*,
+    time::{Tick, millis},
     util::rate_limiter::{Rate, RateLimiter},
 };
 
@@ -47,25 +48,25 @@ pub struct Peer {
     /// Its faults, with their counts.
     pub faults: BTreeMap<&'static str, u32>,
     pub in_flight: usize,
-    /// When it last gave something new, in ticks.
-    pub gave_news_at: Option<u64>,
+    /// When it last gave something new.
+    pub gave_news_at: Option<Tick>,
     /// Whether it does not know the votes on seals: its version predates them. It is not asked again.
     is_without_rounds: bool,
     /// The maximum of concurrent requests: halved after each timeout, one more after each answer.
     share: usize,
     /// Consecutive timeouts.
     silences: u32,
-    /// The average time of its answers, in milliseconds; none before the first.
-    round_trip: Option<u64>,
-    /// The last timeout, in ticks. Requests from before do not count again.
-    silent_at: u64,
+    /// The average time of its answers; none before the first.
+    round_trip: Option<Duration>,
+    /// The last timeout. Requests from before do not count again.
+    silent_at: Tick,
     /// Bytes of notices that it may still send.
     notice_bytes: RateLimiter,
     /// The same limit for the notices that it gets from this node.
     sent_notice_bytes: RateLimiter,
     /// When it gets the standings and the greeting of this node again.
-    pub standings_again: u64,
-    pub greet_again: u64,
+    pub standings_again: Tick,
+    pub greet_again: Tick,
 }
 
 /// A request under way.
@@ -75,17 +76,17 @@ pub struct Asked {
     pub bytes_max: usize,
     /// Expected bytes of the answer, which the rate limit has counted (N8).
     pub counted: u64,
-    /// When it was sent, and when its answer is late, in ticks.
-    at: u64,
-    late_at: u64,
-    deadline: u64,
+    /// When it was sent, and when its answer is late.
+    at: Tick,
+    late_at: Tick,
+    deadline: Tick,
 }
 
 /// The credit of a peer that broke a rule, kept so that reconnecting does not restore it.
 struct Record {
     credit: u32,
-    /// Until when, in ticks.
-    until: u64,
+    /// Until when.
+    until: Tick,
 }
 
 /// A fault that costs credit. Honest peers commit some of them from time to time.
@@ -116,7 +117,7 @@ pub struct PeerManager {
     pub named: NamedNodes,
     chance: u64,
     asks: BTreeMap<AskId, Asked>,
-    deadlines: BTreeSet<(u64, AskId)>,
+    deadlines: BTreeSet<(Tick, AskId)>,
     next_ask: AskId,
     /// The credit of peers that broke a rule, for when they reconnect.
     records: BTreeMap<PublicKey, Record>,
@@ -159,12 +160,11 @@ impl Charge {
 }
 
 impl Peer {
-    /// Milliseconds after which an answer of it is late.
-    fn late_after(&self) -> u64 {
-        let [least, most, first] =
-            [LATE_MIN, LATE_MAX, LATE_FIRST].map(|span| span.as_millis() as u64);
-        self.round_trip
-            .map_or(first, |round_trip| (round_trip * LATE_USUAL_TIMES).clamp(least, most))
+    /// The time after which an answer of it is late.
+    fn late_after(&self) -> Duration {
+        self.round_trip.map_or(LATE_FIRST, |round_trip| {
+            (round_trip * LATE_USUAL_TIMES as u32).clamp(LATE_MIN, LATE_MAX)
+        })
     }
 
     /// Records an answer.
@@ -174,16 +174,16 @@ impl Peer {
     }
 
     /// Records a timeout (additive increase, multiplicative decrease: Chiu, Jain 1989).
-    fn fell_silent(&mut self, now: u64) {
+    fn fell_silent(&mut self, now: Tick) {
         self.silent_at = now;
         self.silences = self.silences.saturating_add(1);
         self.share = (self.share / 2).max(ASKS_PER_PEER_MIN);
     }
 
     /// Consecutive timeouts, or 0 if the last one is long ago.
-    fn silent_of_late(&self, now: u64) -> u32 {
+    fn silent_of_late(&self, now: Tick) -> u32 {
         let span = ASK_PATIENCE.saturating_mul(1 << self.silences.min(16)).min(PAUSE_MAX);
-        let is_past = now >= self.silent_at.saturating_add(span.as_millis() as u64);
+        let is_past = now >= self.silent_at + span;
         if is_past { 0 } else { self.silences }
     }
 
@@ -191,9 +191,9 @@ impl Peer {
         self.in_flight < self.share
     }
 
-    /// Records the milliseconds until an answer or a timeout.
-    fn took(&mut self, span: u64) {
-        let span = span.min(LATE_MAX.as_millis() as u64);
+    /// Records the time until an answer or a timeout.
+    fn took(&mut self, span: Duration) {
+        let span = span.min(LATE_MAX);
         self.round_trip =
             Some(self.round_trip.map_or(span, |round_trip| (round_trip * 3 + span) / 4));
     }
@@ -236,10 +236,9 @@ impl PeerManager {
     }
 
     /// A time after this span, with a random jitter of a quarter, so that nodes do not act at the same time.
-    pub fn after(&mut self, span: Duration) -> u64 {
-        let span = span.as_millis() as u64;
-        let jitter = self.chance() % (span / 2 + 1);
-        self.now.ticks + span - span / 4 + jitter
+    pub fn after(&mut self, span: Duration) -> Tick {
+        let jitter = Duration::from_millis(self.chance() % (millis(span) / 2 + 1));
+        self.now.tick() + span - span / 4 + jitter
     }
 
     /// This machine's clock at tick 0, in seconds since 1970. It changes when the clock is set.
@@ -262,7 +261,7 @@ impl PeerManager {
     pub fn notify(&mut self, peer: &PublicKey, notice: &Notice) {
         let Some(found) = self.peers.get_mut(peer) else { return };
         let notice = notice.encode();
-        if found.sent_notice_bytes.has(notice.len() as u64, self.now.ticks) {
+        if found.sent_notice_bytes.has(notice.len() as u64, self.now.tick()) {
             found.sent_notice_bytes.spend(notice.len() as u64);
         }
         self.push(Output::Tell { peer: *peer, notice });
@@ -270,7 +269,7 @@ impl PeerManager {
 
     /// Whether this node has used half of the bytes of notices that a peer accepts.
     pub fn has_sent_many_notices(&mut self, peer: &PublicKey) -> bool {
-        let now = self.now.ticks;
+        let now = self.now.tick();
         self.peers.get_mut(peer).is_some_and(|peer| !peer.sent_notice_bytes.is_over_half_full(now))
     }
 
@@ -296,13 +295,13 @@ impl PeerManager {
     ) -> Option<AskId> {
         let found = self.peers.get_mut(peer).filter(|peer| peer.has_capacity())?;
         found.in_flight += 1;
-        let at = self.now.ticks;
+        let at = self.now.tick();
         let late_at = at + found.late_after();
         let ask = self.next_ask;
         self.next_ask += 1;
         let patience = patience(answer_bytes_max);
         // The driver enforces the timeout. This is a second line of defence.
-        let deadline = self.now.ticks + (patience + ASK_GRACE).as_millis() as u64;
+        let deadline = self.now.tick() + (patience + ASK_GRACE);
         self.deadlines.insert((deadline, ask));
         let bytes = request.encode();
         let (peer, bytes_max) = (*peer, answer_bytes_max);
@@ -323,21 +322,21 @@ impl PeerManager {
         self.deadlines.remove(&(asked.deadline, ask));
         if let Some(peer) = self.peers.get_mut(&asked.peer) {
             peer.in_flight -= 1;
-            peer.took(self.now.ticks.saturating_sub(asked.at));
+            peer.took(self.now.tick().since(asked.at));
         }
         Some(asked)
     }
 
     /// When the answer to a request sent now would be late.
-    pub fn late_at(&self, peer: &PublicKey) -> u64 {
-        let after = self.peers.get(peer).map_or(0, Peer::late_after);
-        self.now.ticks + after
+    pub fn late_at(&self, peer: &PublicKey) -> Tick {
+        let after = self.peers.get(peer).map_or(Duration::ZERO, Peer::late_after);
+        self.now.tick() + after
     }
 
-    /// Peers with late answers, and when the oldest of these requests was sent, in ticks.
-    pub fn late(&self) -> BTreeMap<PublicKey, u64> {
-        let mut late: BTreeMap<PublicKey, u64> = BTreeMap::new();
-        for asked in self.asks.values().filter(|asked| asked.late_at <= self.now.ticks) {
+    /// Peers with late answers, and when the oldest of these requests was sent.
+    pub fn late(&self) -> BTreeMap<PublicKey, Tick> {
+        let mut late: BTreeMap<PublicKey, Tick> = BTreeMap::new();
+        for asked in self.asks.values().filter(|asked| asked.late_at <= self.now.tick()) {
             let since = late.entry(asked.peer).or_insert(asked.at);
             *since = asked.at.min(*since);
         }
@@ -346,20 +345,22 @@ impl PeerManager {
 
     /// Peers that have owed an answer for long, or whose last request timed out.
     pub fn silent(&self) -> BTreeSet<PublicKey> {
-        let long = NETWORK_SILENT.as_millis() as u64;
-        let owing = self.late().into_iter().filter(|(_, since)| self.now.ticks - since >= long);
-        let failed = self.peers.iter().filter(|(_, one)| one.silent_of_late(self.now.ticks) > 0);
+        let owing = self
+            .late()
+            .into_iter()
+            .filter(|(_, since)| self.now.tick().since(*since) >= NETWORK_SILENT);
+        let failed = self.peers.iter().filter(|(_, one)| one.silent_of_late(self.now.tick()) > 0);
         owing.map(|(key, _)| key).chain(failed.map(|(key, _)| *key)).collect()
     }
 
     /// Requests whose timeout the driver has not reported.
     pub fn overdue(&mut self) -> Vec<AskId> {
-        let due = self.deadlines.iter().take_while(|(at, _)| *at <= self.now.ticks);
+        let due = self.deadlines.iter().take_while(|(at, _)| *at <= self.now.tick());
         due.map(|(_, ask)| *ask).collect()
     }
 
-    /// When the next request is overdue, in ticks.
-    pub fn next_deadline(&self) -> Option<u64> {
+    /// When the next request is overdue.
+    pub fn next_deadline(&self) -> Option<Tick> {
         self.deadlines.first().map(|(at, _)| *at)
     }
 
@@ -393,9 +394,9 @@ impl PeerManager {
             share: ASKS_PER_PEER_MAX,
             silences: 0,
             round_trip: None,
-            silent_at: 0,
-            notice_bytes: RateLimiter::new(NOTICE_RATE, now.ticks),
-            sent_notice_bytes: RateLimiter::new(NOTICE_RATE, now.ticks),
+            silent_at: Tick::START,
+            notice_bytes: RateLimiter::new(NOTICE_RATE, now.tick()),
+            sent_notice_bytes: RateLimiter::new(NOTICE_RATE, now.tick()),
             standings_again,
             greet_again,
         };
@@ -447,7 +448,7 @@ impl PeerManager {
 
     /// The initial credit of a peer.
     fn credit_of(&self, key: &PublicKey) -> u32 {
-        let record = self.records.get(key).filter(|record| record.until > self.now.ticks);
+        let record = self.records.get(key).filter(|record| record.until > self.now.tick());
         record.map_or(CREDIT_FIRST, |record| record.credit)
     }
 
@@ -499,8 +500,8 @@ impl PeerManager {
 
     /// Remembers the credit of a peer. If there are too many, the record that expires first is dropped.
     fn remember(&mut self, key: &PublicKey, credit: u32) {
-        self.records.retain(|_, record| record.until > self.now.ticks);
-        let until = self.now.ticks + SHUNNED_TIME.as_millis() as u64;
+        self.records.retain(|_, record| record.until > self.now.tick());
+        let until = self.now.tick() + SHUNNED_TIME;
         self.records.insert(*key, Record { credit, until });
         if self.records.len() > SHUNNED_MAX {
             let oldest = self.records.iter().min_by_key(|(_, record)| record.until);
@@ -533,7 +534,7 @@ impl PeerManager {
             AskFailed::TimedOut => {
                 let Some(peer) = self.peers.get_mut(&asked.peer) else { return };
                 if asked.at >= peer.silent_at {
-                    peer.fell_silent(self.now.ticks);
+                    peer.fell_silent(self.now.tick());
                     self.charge(&asked.peer, Charge::Silent);
                     self.leave_silent(&asked.peer);
                 }
@@ -565,7 +566,7 @@ impl PeerManager {
     /// Whether a notice of this length is within the rate limit of the peer.
     pub fn listens(&mut self, key: &PublicKey, bytes: usize) -> bool {
         let Some(peer) = self.peers.get_mut(key) else { return false };
-        let is_allowed = peer.notice_bytes.has(bytes as u64, self.now.ticks);
+        let is_allowed = peer.notice_bytes.has(bytes as u64, self.now.tick());
         if is_allowed {
             peer.notice_bytes.spend(bytes as u64);
         } else {
@@ -581,7 +582,7 @@ impl PeerManager {
         for key in of {
             let Some(peer) = self.peers.get(&key) else { continue };
             if peer.has_capacity() {
-                let silences = peer.silent_of_late(self.now.ticks);
+                let silences = peer.silent_of_late(self.now.tick());
                 let credit = Reverse(peer.credit / 10);
                 rows.push((key, (late.contains_key(&key), silences, credit, peer.in_flight)));
             }

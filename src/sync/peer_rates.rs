@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use crate::{
     key::PublicKey,
+    time::Tick,
     util::rate_limiter::{Rate, RateLimiter},
 };
 
@@ -20,12 +21,12 @@ pub struct PeerRates {
 
 impl PeerRates {
     pub fn new(per_peer: Rate, all: Rate) -> PeerRates {
-        PeerRates { per_peer, all: RateLimiter::new(all, 0), peers: BTreeMap::new() }
+        PeerRates { per_peer, all: RateLimiter::new(all, Tick::START), peers: BTreeMap::new() }
     }
 
     /// Counts a request for this peer. Returns false if a limit is reached, or if the peer would have fewer than
     /// `reserved` tokens left.
-    pub fn take(&mut self, peer: &PublicKey, reserved: u64, now: u64) -> bool {
+    pub fn take(&mut self, peer: &PublicKey, reserved: u64, now: Tick) -> bool {
         self.peers.retain(|_, bucket| !bucket.is_full(now));
         let mut bucket =
             self.peers.get(peer).copied().unwrap_or(RateLimiter::new(self.per_peer, now));
@@ -51,10 +52,10 @@ mod tests {
         let [ann, ben] = [1, 2].map(|n| SecretKey::from_seed(&[n; 32]).public());
         let taken =
             |rates: &mut PeerRates, peer, now| (0..9).filter(|_| rates.take(peer, 0, now)).count();
-        assert_eq!(taken(&mut rates, &ann, 0), 2);
-        assert_eq!(taken(&mut rates, &ben, 0), 1, "all peers together have a limit");
+        assert_eq!(taken(&mut rates, &ann, Tick(0)), 2);
+        assert_eq!(taken(&mut rates, &ben, Tick(0)), 1, "all peers together have a limit");
         assert_eq!(rates.peers.len(), 2);
-        assert_eq!(taken(&mut rates, &ann, 60_000), 2);
+        assert_eq!(taken(&mut rates, &ann, Tick(60_000)), 2);
         assert_eq!(rates.peers.len(), 1, "Ben's bucket is full again");
     }
 }

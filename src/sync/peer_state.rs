@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use super::{LocalPage, announce::Waiting, message::Standing, peer_manager::PeerManager};
-use crate::{governance::forks::Forks, id::Id, limits::*, page::trie::Trie};
+use crate::{governance::forks::Forks, id::Id, limits::*, page::trie::Trie, time::Tick};
 
 /// One peer on one page. Times are in ticks.
 #[derive(Default)]
@@ -14,12 +14,12 @@ pub struct PeerState {
     /// Whether it sent a `follow` for the page, and got this node's standing in return.
     pub follows: bool,
     /// Nothing about this page is requested from it before this.
-    pub not_before: u64,
+    pub not_before: Tick,
     /// Consecutive useless answers, and consecutive requests without any answer.
     failures: u32,
     timeouts: u32,
     /// When its open set is compared, if it still differs then.
-    pub compare_at: u64,
+    pub compare_at: Tick,
     /// The root of its open set that was last compared in full.
     pub compared: Option<Id>,
     /// The height above which it had no seals to give.
@@ -29,12 +29,12 @@ pub struct PeerState {
     /// Why the evidence so far proves nothing, while more is requested.
     pub unproved: Option<String>,
     /// It showed another history: no seals or certificates are requested from it before this.
-    pub avoided_until: u64,
+    pub avoided_until: Tick,
     avoided: u32,
     /// Its seal, if that is an ancestor of the newest one here.
     pub below: Option<Id>,
     /// Since when it stands at its seal.
-    since: u64,
+    since: Tick,
     /// Its next seals, if the first of them is not due yet.
     pub future_seal: Option<FutureSeal>,
     /// The exchange of votes on the next seal.
@@ -58,8 +58,8 @@ pub struct FutureSeal {
     pub looked: Option<(u64, Id)>,
     /// Whether a request for those above is under way.
     pub is_asked: bool,
-    /// The next request is sent no earlier than this, in ticks.
-    pub again_at: u64,
+    /// The next request is sent no earlier than this.
+    pub again_at: Tick,
 }
 
 /// The exchange of votes on the next seal with one peer on one page. Times are in ticks.
@@ -67,7 +67,7 @@ pub struct FutureSeal {
 pub struct RoundsExchange {
     pub is_asked: bool,
     /// When the last request was sent.
-    pub asked_at: u64,
+    pub asked_at: Tick,
     /// The newest seal at that time, and the version of the messages about the next one.
     pub version: Option<(Id, u64)>,
     /// Requests since that changed.
@@ -112,7 +112,7 @@ pub fn is_due(time: u64, unix: u64) -> bool {
 }
 
 impl PeerState {
-    pub fn new(standing: Standing, live: bool, now: u64) -> PeerState {
+    pub fn new(standing: Standing, live: bool, now: Tick) -> PeerState {
         PeerState { standing, live, compare_at: now, since: now, ..PeerState::default() }
     }
 
@@ -122,7 +122,7 @@ impl PeerState {
         if before == standing {
             return false;
         }
-        let now = manager.now.ticks;
+        let now = manager.now.tick();
         if (before.seal, before.height) != (standing.seal, standing.height) {
             (self.no_seals, self.compared, self.since) = (None, None, now);
             self.denied.clear();
@@ -148,12 +148,12 @@ impl PeerState {
     pub fn reset(&mut self) {
         self.rewarded();
         (self.compared, self.no_seals, self.evidence, self.below) = (None, None, None, None);
-        (self.avoided, self.avoided_until) = (0, 0);
+        (self.avoided, self.avoided_until) = (0, Tick::START);
     }
 
     /// Gave a useful answer.
     pub fn rewarded(&mut self) {
-        (self.failures, self.not_before) = (0, 0);
+        (self.failures, self.not_before) = (0, Tick::START);
     }
 
     /// Gave some answer.
@@ -162,7 +162,7 @@ impl PeerState {
     }
 
     /// Pauses requests after a useless answer, twice as long each time. Returns the end of the pause.
-    pub fn back_off(&mut self, manager: &mut PeerManager) -> u64 {
+    pub fn back_off(&mut self, manager: &mut PeerManager) -> Tick {
         let span = PAUSE_FIRST.saturating_mul(1 << self.failures.min(16)).min(PAUSE_MAX);
         self.failures += 1;
         self.not_before = manager.after(span);
@@ -171,7 +171,7 @@ impl PeerState {
 
     /// Pauses requests after a timeout. The limit is lower than after useless answers, because the answer may
     /// have been lost on the way. Returns the end of the pause.
-    pub fn timed_out(&mut self, manager: &mut PeerManager) -> u64 {
+    pub fn timed_out(&mut self, manager: &mut PeerManager) -> Tick {
         let span = PAUSE_FIRST.saturating_mul(1 << self.timeouts.min(16)).min(PAUSE_SILENT_MAX);
         self.timeouts += 1;
         self.not_before = self.not_before.max(manager.after(span));
@@ -180,7 +180,7 @@ impl PeerState {
 
     /// Pauses requests for seals and certificates, because the peer follows another history. Returns the end
     /// of the pause.
-    pub fn avoid(&mut self, manager: &mut PeerManager) -> u64 {
+    pub fn avoid(&mut self, manager: &mut PeerManager) -> Tick {
         let span = PAUSE_FIRST.saturating_mul(1 << self.avoided.min(16)).min(PAUSE_MAX);
         self.avoided += 1;
         self.avoided_until = manager.after(span);
@@ -188,8 +188,8 @@ impl PeerState {
     }
 
     /// When the peer counts as behind for long, if it does not move (N3).
-    pub fn behind_at(&self) -> u64 {
-        self.since.saturating_add(BEHIND_TIME.as_millis() as u64)
+    pub fn behind_at(&self) -> Tick {
+        self.since + BEHIND_TIME
     }
 
     /// Whether its next seal is held back here, because it is not due (T7).

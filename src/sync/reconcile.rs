@@ -3,7 +3,10 @@
 //! The open set is a trie of ids. Parts of the peer's trie are requested from the root down, only where their hashes
 //! differ from those here, until every id that is lacking here is found.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use imbl::ordmap::DiffItem;
 
@@ -23,6 +26,7 @@ use crate::{
         trie::{Fetch, Piece, Trie},
         trie_codec,
     },
+    time::Tick,
 };
 
 /// The comparisons of one page's open set that are under way, by peer.
@@ -36,7 +40,7 @@ struct Comparison {
     root: Id,
     fetch: Fetch,
     /// When the answer is late; none: no request is under way.
-    late_at: Option<u64>,
+    late_at: Option<Tick>,
     /// Whether the want list had room for all ids that were found so far.
     is_whole: bool,
 }
@@ -64,7 +68,7 @@ impl Reconciliation {
     ) {
         let under_way: Vec<PublicKey> = self.comparisons.keys().copied().collect();
         under_way.iter().for_each(|peer| self.ask(peer, page, manager));
-        let now = manager.now.ticks;
+        let now = manager.now.tick();
         let late_at = self.comparisons.values().filter_map(|comparison| comparison.late_at).max();
         if self.comparisons.len() >= COMPARES_MAX || !may_begin {
             return;
@@ -78,7 +82,7 @@ impl Reconciliation {
     /// Begins a comparison with the best of the peers whose open set differs.
     fn begin(&mut self, page: &mut PageContext, want_list: &WantList, manager: &mut PeerManager) {
         let Some(ours) = page.standing() else { return };
-        let now = manager.now.ticks;
+        let now = manager.now.tick();
         page.next_exchange(manager.now).into_iter().for_each(|at| page.wake(at));
         let differs = |state: &PeerState| {
             page.exchanges(state, manager.now)
@@ -86,7 +90,7 @@ impl Reconciliation {
                 && state.compared != Some(state.standing.open)
         };
         let differing = page.peers.iter().filter(|(_, state)| differs(state));
-        let differing: Vec<(PublicKey, u64)> = differing
+        let differing: Vec<(PublicKey, Tick)> = differing
             .map(|(peer, state)| (*peer, state.compare_at.max(state.not_before)))
             .collect();
         let next = differing.iter().map(|(_, at)| *at).filter(|at| *at > now).min();
@@ -109,7 +113,7 @@ impl Reconciliation {
         if comparison.late_at.is_some() {
             return;
         }
-        if let Some(at) = page.blocked_until(manager.now.ticks) {
+        if let Some(at) = page.blocked_until(manager.now.tick()) {
             return page.wake(at);
         }
         let rows = page.rows_max(PART_BYTES_LEAST.into(), SUBTREES_ROWS_MAX);
@@ -132,7 +136,7 @@ impl Reconciliation {
             true => page.wake(late_at),
             false => {
                 self.comparisons.remove(peer);
-                page.wake(manager.now.ticks + 1000);
+                page.wake(manager.now.tick() + Duration::from_secs(1));
             }
         }
     }
@@ -145,7 +149,7 @@ impl Reconciliation {
                 state.compared = Some(comparison.root);
             }
         } else {
-            page.wake(manager.now.ticks + 1000);
+            page.wake(manager.now.tick() + Duration::from_secs(1));
         }
     }
 

@@ -11,6 +11,7 @@ use crate::{
     governance::{height::News, rounds::messages::RoundMessages},
     key::PublicKey,
     limits::{ROUNDS_ASKED_AGAIN, ROUNDS_ASKED_EVERY, ROUNDS_PAUSE, ROUNDS_RELAYED_AFTER},
+    time::Tick,
 };
 
 /// Runs the timers of the page's next seal, and tells peers what they lack.
@@ -23,8 +24,8 @@ pub fn run(
     let peers = page.peers.keys().filter(|peer| manager.has_rounds(peer));
     replica.note_page_peers(&page.id, &peers.copied().collect::<Vec<PublicKey>>());
     let Some(open) = replica.run_rounds(&page.id) else { return };
-    page.wake(open.wake_at);
-    let (now, Some(local)) = (manager.now.ticks, &page.local) else { return };
+    page.wake(Tick(open.wake_at));
+    let (now, Some(local)) = (manager.now.tick(), &page.local) else { return };
     let seal = local.standing.seal;
     let beside = page.peers.iter().filter(|(_, state)| state.standing.seal == seal);
     let beside: Vec<PublicKey> = beside.map(|(peer, _)| *peer).collect();
@@ -52,7 +53,7 @@ pub fn run(
                 ROUNDS_ASKED_AGAIN.saturating_mul(1 << exchange.idle.min(8)).min(ROUNDS_ASKED_EVERY)
             }
         };
-        let at = exchange.asked_at.saturating_add(pause.as_millis() as u64);
+        let at = exchange.asked_at + pause;
         if at > now {
             page.wake(at);
             continue;
@@ -78,12 +79,12 @@ pub fn on_answer(
     manager: &mut PeerManager,
     replica: &dyn Replica,
 ) {
-    let now = manager.now.ticks;
+    let now = manager.now.tick();
     if let Some(state) = page.peers.get_mut(peer) {
         state.rounds.is_asked = false;
         if answer.is_none() {
             // Others may wait for what was lost. A peer that fails at once is not asked without a pause.
-            let again_at = now + ROUNDS_ASKED_AGAIN.as_millis() as u64;
+            let again_at = now + ROUNDS_ASKED_AGAIN;
             state.rounds = RoundsExchange { asked_at: again_at, ..RoundsExchange::default() };
         }
     }

@@ -4,23 +4,25 @@
 //! no invention of an attacker. They stay connected to each other. They cannot hold all followers of a large page, so a
 //! follower visits one from time to time, and keeps a few of the peers that it recommends.
 
+use std::time::Duration;
+
 use super::{
-    How, Pace, Replica, book::Known, context::NEVER, engine::SyncEngine, message::Request,
-    named_nodes::NamedBy, peer_manager::Peer,
+    How, Pace, Replica, book::Known, engine::SyncEngine, message::Request, named_nodes::NamedBy,
+    peer_manager::Peer,
 };
-use crate::{beacon::Beacon, id::Id, key::PublicKey, limits::*, time::millis};
+use crate::{beacon::Beacon, id::Id, key::PublicKey, limits::*, time::Tick};
 
 impl SyncEngine {
     /// Updates the named nodes of a page that has changed.
     pub(super) fn note_seats(&mut self, id: &Id, replica: &dyn Replica) {
-        let now = self.manager.now.ticks;
+        let now = self.manager.now.tick();
         let Some(page) = self.pages.get_mut(id) else { return };
         let (standing, calls) = (page.context.standing(), &mut page.seat_calls);
         if calls.standing == standing {
             return;
         }
         let is_new = std::mem::replace(&mut calls.standing, standing).is_none();
-        let wait = if is_new { 1 } else { millis(BEACONS_READ_AFTER) };
+        let wait = if is_new { Duration::from_millis(1) } else { BEACONS_READ_AFTER };
         calls.read_at = calls.read_at.min(now + wait);
         calls.at = calls.at.min(now + wait);
         match replica.held(id) {
@@ -32,7 +34,7 @@ impl SyncEngine {
 
     /// Wakes the pages that have a seat or a recommendation for a node that connected, left, failed or moved.
     pub(super) fn wake_seat_calls(&mut self, key: &PublicKey) {
-        let soon = self.manager.now.ticks + 1;
+        let soon = self.manager.now.tick().next();
         for (id, page) in &mut self.pages {
             let calls = &mut page.seat_calls;
             if calls.recommended.contains(key) || self.manager.named.has_seat(id, key) {
@@ -44,11 +46,11 @@ impl SyncEngine {
 
     /// Makes the calls and requests of a page that are due.
     pub(super) fn call_seats(&mut self, id: &Id, replica: &dyn Replica) {
-        let now = self.manager.now.ticks;
+        let now = self.manager.now.tick();
         let Some(page) = self.pages.get(id).filter(|page| page.seat_calls.at <= now) else {
             return;
         };
-        let mut next = NEVER;
+        let mut next = Tick::NEVER;
         if page.context.local.is_some() {
             self.connecting.retain(|_, (_, until)| *until > now);
             let read_at = self.read_beacons(id, replica);
@@ -58,17 +60,17 @@ impl SyncEngine {
             });
         }
         if let Some(page) = self.pages.get_mut(id) {
-            page.seat_calls.at = next.max(now + 1);
+            page.seat_calls.at = next.max(now.next());
             self.timers.set(*id, Some(page.wake_at()));
         }
     }
 
     /// Adds the beacons of a page to the address book, if that is due. Returns when it is due next.
-    fn read_beacons(&mut self, id: &Id, replica: &dyn Replica) -> u64 {
+    fn read_beacons(&mut self, id: &Id, replica: &dyn Replica) -> Tick {
         let Some(calls) = self.pages.get_mut(id).map(|page| &mut page.seat_calls) else {
-            return NEVER;
+            return Tick::NEVER;
         };
-        if calls.read_at > self.manager.now.ticks {
+        if calls.read_at > self.manager.now.tick() {
             return calls.read_at;
         }
         let read_at = self.manager.after(VISIT_PAUSE_MAX);
@@ -83,14 +85,14 @@ impl SyncEngine {
     /// Calls other nodes with seats while too few are connected. Returns when to try again.
     ///
     /// A page that the user did not choose shares the places and the calls of visits (N2).
-    fn call_other_seats(&mut self, id: &Id, is_chosen: bool) -> u64 {
+    fn call_other_seats(&mut self, id: &Id, is_chosen: bool) -> Tick {
         let (now, named) = (self.manager.now, self.manager.named.clone());
         let has_seat = |key: &PublicKey| named.has_seat(id, key);
         let links = self.links();
         let outbound = links.iter().filter(|link| link.outbound).filter_map(|link| link.key);
         let missing = SEAT_PEERS_WANTED.saturating_sub(outbound.filter(has_seat).count());
         if missing == 0 {
-            return NEVER;
+            return Tick::NEVER;
         }
         let free = VISITED_MAX.saturating_sub(self.visited() + self.connecting.len());
         let (missing, reserved) =
@@ -101,7 +103,7 @@ impl SyncEngine {
         let is_wanted = |key: Option<&PublicKey>, _: &_| key.is_some_and(has_seat);
         let chosen = self.manager.book.candidates_among(&links, missing, now, is_wanted);
         if chosen.is_empty() {
-            return self.manager.book.next_try_among(&links, now, is_wanted).unwrap_or(NEVER);
+            return self.manager.book.next_try_among(&links, now, is_wanted).unwrap_or(Tick::NEVER);
         }
         for candidate in chosen {
             let known = candidate.key.and_then(|key| self.manager.book.get(&key));
@@ -120,7 +122,7 @@ impl SyncEngine {
     }
 
     /// Calls a node with a seat if none is connected, and asks a connected one for peers. Returns when to continue.
-    fn visit(&mut self, id: &Id) -> u64 {
+    fn visit(&mut self, id: &Id) -> Tick {
         let (now, named) = (self.manager.now, self.manager.named.clone());
         let has_seat = |key: &PublicKey| named.has_seat(id, key);
         let peers = self.manager.peers.iter().filter(|(_, peer)| peer.named_by.is_some());
@@ -128,13 +130,13 @@ impl SyncEngine {
         if !connected.is_empty() {
             return self.ask_for_peers(id, connected);
         }
-        let Some(page) = self.pages.get_mut(id) else { return NEVER };
+        let Some(page) = self.pages.get_mut(id) else { return Tick::NEVER };
         let (is_paused, calls) = (page.context.policy.pace == Pace::Paused, &mut page.seat_calls);
         let since = calls.connected_at.take();
-        if since.is_some_and(|since| now.ticks - since >= millis(VISIT_PAUSE_MAX)) {
+        if since.is_some_and(|since| now.tick().since(since) >= VISIT_PAUSE_MAX) {
             calls.visits = 0;
         }
-        if calls.visit_at > now.ticks {
+        if calls.visit_at > now.tick() {
             return calls.visit_at;
         }
         let pause = VISIT_PAUSE_FIRST.saturating_mul(1 << calls.visits.min(16));
@@ -156,12 +158,12 @@ impl SyncEngine {
     }
 
     /// Asks one of these nodes with seats for peers, if that is due. Returns when it is due next.
-    fn ask_for_peers(&mut self, id: &Id, connected: Vec<PublicKey>) -> u64 {
-        let now = self.manager.now.ticks;
-        let Some(page) = self.pages.get_mut(id) else { return NEVER };
+    fn ask_for_peers(&mut self, id: &Id, connected: Vec<PublicKey>) -> Tick {
+        let now = self.manager.now.tick();
+        let Some(page) = self.pages.get_mut(id) else { return Tick::NEVER };
         let (is_live, calls) = (page.context.policy.pace == Pace::Live, &mut page.seat_calls);
         if calls.connected_at.is_none() {
-            (calls.connected_at, calls.ask_at) = (Some(now), now + millis(VISIT_ASK_AFTER));
+            (calls.connected_at, calls.ask_at) = (Some(now), now + VISIT_ASK_AFTER);
         }
         if calls.ask_at > now {
             return calls.ask_at;
@@ -217,12 +219,12 @@ impl SyncEngine {
             calls.recommended.retain(|key| Some(*key) != worst);
         }
         calls.spare = beacons;
-        calls.at = calls.at.min(self.manager.now.ticks + 1);
+        calls.at = calls.at.min(self.manager.now.tick().next());
         self.timers.set(*id, Some(page.wake_at()));
     }
 
     /// Calls recommended nodes while too few are connected. Returns when to try again.
-    fn call_recommended(&mut self, id: &Id) -> u64 {
+    fn call_recommended(&mut self, id: &Id) -> Tick {
         let links = self.links();
         let is_linked = |key: &PublicKey| links.iter().any(|link| link.key == Some(*key));
         if let Some(page) = self.pages.get_mut(id) {
@@ -247,7 +249,7 @@ impl SyncEngine {
                 self.try_connect(Some(key), beacon.addresses().to_vec());
             }
         }
-        NEVER
+        Tick::NEVER
     }
 
     /// The recommended nodes of all pages.
@@ -257,6 +259,6 @@ impl SyncEngine {
 
     /// Takes a token for a call or a request, if more than `reserved` are left.
     fn may_call(&mut self, reserved: u64) -> bool {
-        self.seat_tokens.take_above(reserved, self.manager.now.ticks)
+        self.seat_tokens.take_above(reserved, self.manager.now.tick())
     }
 }

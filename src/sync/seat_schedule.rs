@@ -2,23 +2,23 @@
 
 use std::collections::VecDeque;
 
-use super::{context::NEVER, message::Standing};
-use crate::{beacon::Beacon, key::PublicKey};
+use super::message::Standing;
+use crate::{beacon::Beacon, key::PublicKey, time::Tick};
 
 /// The calls of one page. Times are ticks.
 pub struct SeatCalls {
     /// When the engine looks at these calls next.
-    pub at: u64,
+    pub at: Tick,
     /// This node's standing when the seats were read.
     pub standing: Option<Standing>,
     /// When the beacons in the page are read again.
-    pub read_at: u64,
+    pub read_at: Tick,
     /// When the next visit may begin, and the number of visits since a connection has lasted.
-    pub visit_at: u64,
+    pub visit_at: Tick,
     pub visits: u32,
     /// Since when a node with a seat is connected, and when it is asked for peers.
-    pub connected_at: Option<u64>,
-    pub ask_at: u64,
+    pub connected_at: Option<Tick>,
+    pub ask_at: Tick,
     /// Recommended nodes that are connected or being called, oldest first.
     pub recommended: VecDeque<PublicKey>,
     /// The rest of the last recommendation.
@@ -28,20 +28,20 @@ pub struct SeatCalls {
 impl SeatCalls {
     pub fn new() -> SeatCalls {
         SeatCalls {
-            at: NEVER,
+            at: Tick::NEVER,
             standing: None,
-            read_at: 0,
-            visit_at: 0,
+            read_at: Tick::START,
+            visit_at: Tick::START,
             visits: 0,
             connected_at: None,
-            ask_at: NEVER,
+            ask_at: Tick::NEVER,
             recommended: VecDeque::new(),
             spare: Vec::new(),
         }
     }
 
     /// Allows a visit now, because a local change has to reach the nodes with seats.
-    pub fn hurry(&mut self, now: u64) {
-        (self.visit_at, self.visits, self.at) = (now, 0, self.at.min(now + 1));
+    pub fn hurry(&mut self, now: Tick) {
+        (self.visit_at, self.visits, self.at) = (now, 0, self.at.min(now.next()));
     }
 }

@@ -5,7 +5,7 @@
 //! all parts are here. Each part is requested by its hash, so that any peer that has the part can send it, even one
 //! at another seal. The replica stores the parts, so that a download continues after a restart.
 
-use std::{collections::BTreeSet, iter::repeat_with};
+use std::{collections::BTreeSet, iter::repeat_with, time::Duration};
 
 use super::{
     FetchedParts, LocalPage, Refused, Replica, Stashed,
@@ -37,6 +37,7 @@ use crate::{
         trie::{Fetch, Trie, WHOLE, Want},
         trie_codec::PartReader,
     },
+    time::Tick,
 };
 
 /// The state transfer of one page.
@@ -79,14 +80,14 @@ struct Target {
 struct Hedged {
     /// Requests without an answer so far.
     asked: u8,
-    /// When the last of them is late, in ticks.
-    late_at: u64,
+    /// When the last of them is late.
+    late_at: Tick,
 }
 
 impl Hedged {
     /// Whether a peer is to be asked now. If not, the page wakes when the first one is late.
     fn is_open(self, page: &mut PageContext, manager: &PeerManager) -> bool {
-        let now = manager.now.ticks;
+        let now = manager.now.tick();
         let is_open = self.asked == 0 || self.asked == 1 && self.late_at <= now;
         if !is_open && self.late_at > now {
             page.wake(self.late_at);
@@ -94,7 +95,7 @@ impl Hedged {
         is_open
     }
 
-    fn ask(&mut self, late_at: u64, page: &mut PageContext) {
+    fn ask(&mut self, late_at: Tick, page: &mut PageContext) {
         (self.asked, self.late_at) = (self.asked + 1, late_at);
         page.wake(late_at);
     }
@@ -166,7 +167,7 @@ impl SnapshotSync {
         let download = self.download.as_mut()?;
         if height.is_some_and(|height| height != download.from) {
             self.download = None;
-            page.wake(manager.now.ticks);
+            page.wake(manager.now.tick());
             return None;
         }
         if let Some(held) = held {
@@ -234,7 +235,7 @@ impl SnapshotSync {
         if !hedged.is_open(page, manager) {
             return;
         }
-        let (now, unix) = (manager.now.ticks, manager.now.unix);
+        let (now, unix) = (manager.now.tick(), manager.now.unix);
         let leads = |state: &PeerState| {
             (state.standing.height > from || !is_held)
                 && !state.is_early(unix)
@@ -329,7 +330,7 @@ impl SnapshotSync {
                 page.back_off(peer, manager);
                 // Other peers may have the next seals, which then are replayed.
                 self.download = None;
-                page.wake(manager.now.ticks);
+                page.wake(manager.now.tick());
             }
             Err(why) => manager.lied(peer, format!("invalid certificates: {why}")),
         }
@@ -396,7 +397,7 @@ impl SnapshotSync {
     ) {
         let Some(download) = &mut self.download else { return };
         let is_answer = items.is_some();
-        download.in_flight.completed(peer, asked, is_answer, manager.now.ticks);
+        download.in_flight.completed(peer, asked, is_answer, manager.now.tick());
         let Some(fetch) = &mut download.fetch else { return };
         // What is missing at the end of an answer is as good as empty.
         let items =
@@ -544,7 +545,7 @@ impl Download {
         if !self.genesis_asked.is_open(page, manager) {
             return;
         }
-        let peers = page.available(manager.now.ticks, |_| true);
+        let peers = page.available(manager.now.tick(), |_| true);
         let Some(peer) = manager.best(self.genesis_asked.others(peers, manager)) else { return };
         let late_at = manager.late_at(&peer);
         if page.ask(&peer, Request::Genesis(page.id), manager) {
@@ -557,7 +558,7 @@ impl Download {
         let Some(genesis) = &self.genesis else { return };
         let known = Known::genesis(genesis);
         self.target = Some(Target { known, proofs: Vec::new(), giver: *giver });
-        page.wake(manager.now.ticks);
+        page.wake(manager.now.tick());
     }
 
     /// Aims at another seal. Parts that came for the last one are kept.
@@ -591,19 +592,19 @@ impl Download {
             if fetch.waiting() == 0 || self.in_flight.count() >= FAR_ASKS_MAX {
                 return self.hedge_parts(page, manager);
             }
-            if let Some(at) = page.blocked_until(manager.now.ticks) {
+            if let Some(at) = page.blocked_until(manager.now.tick()) {
                 return page.wake(at);
             }
             let from = self.from;
             let mut peers =
-                page.available(manager.now.ticks, |state| state.standing.height >= from);
+                page.available(manager.now.tick(), |state| state.standing.height >= from);
             peers.retain(|peer| !self.missed.contains(peer));
             let Some(peer) = manager.best(peers.iter().copied()) else {
                 // No peer has this state any more: another seal is the newest.
                 if peers.is_empty() && self.in_flight.count() == 0 {
                     self.target = None;
                     self.missed.clear();
-                    page.wake(manager.now.ticks + 1000);
+                    page.wake(manager.now.tick() + Duration::from_secs(1));
                 }
                 return self.hedge_parts(page, manager);
             };
@@ -625,15 +626,15 @@ impl Download {
             let parts = Parts { page: page.id, parts };
             if !page.ask(&peer, Request::Subtrees(parts.clone()), manager) {
                 paths.iter().for_each(|path| fetch.failed(path));
-                return page.wake(manager.now.ticks + 1000);
+                return page.wake(manager.now.tick() + Duration::from_secs(1));
             }
-            self.in_flight.sent(&peer, parts, late_at, manager.now.ticks);
+            self.in_flight.sent(&peer, parts, late_at, manager.now.tick());
         }
     }
 
     /// Requests late parts from a second peer.
     fn hedge_parts(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
-        let now = manager.now.ticks;
+        let now = manager.now.tick();
         loop {
             let blocked_until = page.blocked_until(now);
             let Some(fetch) = &self.fetch else { return };
@@ -651,7 +652,7 @@ impl Download {
             let parts = Parts { page: page.id, parts };
             let late_at = manager.late_at(&peer);
             if !page.ask(&peer, Request::Subtrees(parts.clone()), manager) {
-                return page.wake(now + 1000);
+                return page.wake(now + Duration::from_secs(1));
             }
             self.in_flight.hedge(&owing, &peer, parts, late_at, now);
         }
@@ -680,7 +681,7 @@ impl Download {
             return;
         }
         let mut peers =
-            page.available(manager.now.ticks, |state| state.standing.height >= head.height);
+            page.available(manager.now.tick(), |state| state.standing.height >= head.height);
         let is_late = manager.late().contains_key(&giver);
         if self.window_asked.asked == 0 && peers.contains(&giver) && !is_late {
             peers = vec![giver];

@@ -2,18 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::id::Id;
+use crate::{id::Id, time::Tick};
 
-/// At most one time for each page, in ticks.
+/// At most one time for each page.
 #[derive(Default)]
 pub struct Timers {
-    by_page: BTreeMap<Id, u64>,
-    by_time: BTreeSet<(u64, Id)>,
+    by_page: BTreeMap<Id, Tick>,
+    by_time: BTreeSet<(Tick, Id)>,
 }
 
 impl Timers {
     /// Replaces the timer of a page. `None` removes it.
-    pub fn set(&mut self, page: Id, at: Option<u64>) {
+    pub fn set(&mut self, page: Id, at: Option<Tick>) {
         let before = match at {
             Some(at) => self.by_page.insert(page, at),
             None => self.by_page.remove(&page),
@@ -25,12 +25,12 @@ impl Timers {
     }
 
     /// The earliest time.
-    pub fn next(&self) -> Option<u64> {
+    pub fn next(&self) -> Option<Tick> {
         self.by_time.first().map(|(at, _)| *at)
     }
 
     /// The pages whose time has come, in the order of their ids.
-    pub fn due(&self, now: u64) -> BTreeSet<Id> {
+    pub fn due(&self, now: Tick) -> BTreeSet<Id> {
         self.by_time.iter().take_while(|(at, _)| *at <= now).map(|(_, page)| *page).collect()
     }
 }
@@ -43,12 +43,12 @@ mod tests {
     fn a_page_has_only_its_last_timer() {
         let [one, two] = [1, 2].map(|n| Id::from_bytes([n; 32]));
         let mut timers = Timers::default();
-        timers.set(one, Some(5));
-        timers.set(two, Some(7));
-        timers.set(one, Some(9));
-        assert_eq!(timers.next(), Some(7));
-        assert_eq!([6, 7, 9].map(|now| timers.due(now).len()), [0, 1, 2]);
+        timers.set(one, Some(Tick(5)));
+        timers.set(two, Some(Tick(7)));
+        timers.set(one, Some(Tick(9)));
+        assert_eq!(timers.next(), Some(Tick(7)));
+        assert_eq!([6, 7, 9].map(|now| timers.due(Tick(now)).len()), [0, 1, 2]);
         timers.set(two, None);
-        assert_eq!((timers.next(), timers.due(9)), (Some(9), BTreeSet::from([one])));
+        assert_eq!((timers.next(), timers.due(Tick(9))), (Some(Tick(9)), BTreeSet::from([one])));
     }
 }

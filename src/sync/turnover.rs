@@ -19,7 +19,7 @@ use super::{
     page::Page,
     peer_manager::{Peer, PeerManager},
 };
-use crate::{beacon::scope::is_global, id::Id, key::PublicKey, limits::*};
+use crate::{beacon::scope::is_global, id::Id, key::PublicKey, limits::*, time::Tick};
 
 /// Why a peer is disconnected for a new peer.
 const REPLACED: &str = "this node connected to another peer instead";
@@ -38,7 +38,7 @@ impl PeerManager {
 
     /// Notes that a peer was the first to give this node something new.
     pub fn gave_news(&mut self, key: &PublicKey) {
-        let now = self.now.ticks;
+        let now = self.now.tick();
         self.peers.get_mut(key).into_iter().for_each(|peer| peer.gave_news_at = Some(now));
     }
 
@@ -98,7 +98,7 @@ impl PeerManager {
         let strangers =
             self.peers.iter().filter(|(_, one)| !one.outbound && one.named_by.is_none());
         let mut newcomers: Vec<(&PublicKey, &Peer)> = strangers.collect();
-        newcomers.sort_by_key(|(_, peer)| Reverse(peer.since.ticks));
+        newcomers.sort_by_key(|(_, peer)| Reverse(peer.since.tick()));
         newcomers.truncate(NEWCOMER_PLACES);
         let has_place = newcomers.iter().any(|(_, peer)| Group::of(&peer.address) == network);
         let (key, oldest) = newcomers.last()?;
@@ -121,7 +121,7 @@ impl PeerManager {
     }
 
     fn has_lasted(&self, peer: &Peer, span: Duration) -> bool {
-        self.now.ticks.saturating_sub(peer.since.ticks) >= span.as_millis() as u64
+        self.now.tick().since(peer.since.tick()) >= span
     }
 
     fn outbound_strangers(&self) -> impl Iterator<Item = (&PublicKey, &Peer)> + Clone {
@@ -134,7 +134,7 @@ impl PeerManager {
         let silent = self.silent();
         let mut strangers: Vec<(&PublicKey, &Peer)> = self.outbound_strangers().collect();
         strangers.retain(|(key, peer)| is_global(peer.address.ip()) && !silent.contains(key));
-        strangers.sort_by_key(|(_, peer)| (peer.gave_news_at.is_none(), peer.since.ticks));
+        strangers.sort_by_key(|(_, peer)| (peer.gave_news_at.is_none(), peer.since.tick()));
         let mut helpers = BTreeMap::new();
         for (key, peer) in strangers {
             if helpers.len() < HELPERS_KEPT {
@@ -217,7 +217,7 @@ impl SyncEngine {
         let is_spare =
             |key: &PublicKey| !needed.contains(key) && self.pages_of(key).next().is_some();
         let spare = self.manager.outbound_strangers().filter(|(key, _)| is_spare(key));
-        let worst = spare.min_by_key(|(_, peer)| (peer.gave_news_at, peer.since.ticks));
+        let worst = spare.min_by_key(|(_, peer)| (peer.gave_news_at, peer.since.tick()));
         if let Some(old) = worst.map(|(key, _)| *key) {
             self.close(old, REPLACED);
         }
@@ -233,7 +233,7 @@ impl SyncEngine {
         let others = self.manager.outbound_strangers().filter(|(key, _)| *key != newest);
         let worst = others.min_by_key(|(key, peer)| {
             let has_page = self.pages_of(key).next().is_some();
-            (needed.contains(key), has_page, peer.gave_news_at, peer.since.ticks)
+            (needed.contains(key), has_page, peer.gave_news_at, peer.since.tick())
         });
         if let Some(old) = worst.map(|(key, _)| *key) {
             self.close(old, "this node has enough other peers");
@@ -242,8 +242,8 @@ impl SyncEngine {
 
     /// Whether the end of an outbound connection after `lasted` milliseconds counts as a failed attempt. A full node has
     /// probably given the place to the next newcomer, and this node does not need it.
-    pub(super) fn backs_off(&self, key: &PublicKey, lasted: u64) -> bool {
-        lasted < STRANGER_LASTED.as_millis() as u64
+    pub(super) fn backs_off(&self, key: &PublicKey, lasted: Duration) -> bool {
+        lasted < STRANGER_LASTED
             && self.manager.outbound() > OUTBOUND_WANTED / 2
             && self.manager.peers.get(key).is_some_and(|peer| peer.named_by.is_none())
             && !self.few_sources().any(|source| source == key)
@@ -259,10 +259,10 @@ impl SyncEngine {
             }
             return;
         }
-        if self.turnover_at > now.ticks {
+        if self.turnover_at > now.tick() {
             return;
         }
-        let is_first = self.turnover_at == 0;
+        let is_first = self.turnover_at == Tick::START;
         self.turnover_at = self.manager.after(TURNOVER_EVERY);
         self.replacement = None;
         if is_first {

@@ -13,7 +13,7 @@ use super::{
     peer_manager::{Charge, PeerManager},
     seals::operations_of,
 };
-use crate::{id::Id, key::PublicKey, limits::*, page::entry::Rdata};
+use crate::{id::Id, key::PublicKey, limits::*, page::entry::Rdata, time::Tick};
 
 /// The statements that one page lacks, and the peers that have them.
 #[derive(Default)]
@@ -29,7 +29,7 @@ struct Row {
     /// Peers that announced it, at most [`ANNOUNCERS_MAX`].
     from: Vec<PublicKey>,
     /// The peer that was asked, and when its answer is late.
-    asked: Option<(PublicKey, u64)>,
+    asked: Option<(PublicKey, Tick)>,
     /// Whether a second peer was asked, because the first one was late.
     is_hedged: bool,
     /// Whether its announcers may have dropped it: a seal lists it, or they moved to a higher one (N5).
@@ -202,7 +202,7 @@ impl WantList {
     }
 
     /// The statements that can be requested now, by peer: new ones, and those whose answer is late.
-    fn requestable(&self, now: u64) -> BTreeMap<PublicKey, Vec<Id>> {
+    fn requestable(&self, now: Tick) -> BTreeMap<PublicKey, Vec<Id>> {
         let mut by_peer: BTreeMap<PublicKey, Vec<Id>> = BTreeMap::new();
         for (id, row) in &self.rows {
             let asked = match row.asked {
@@ -216,7 +216,7 @@ impl WantList {
     }
 
     /// When the next answer is late that another peer could give as well.
-    fn late_at(&self) -> Option<u64> {
+    fn late_at(&self) -> Option<Tick> {
         let waits = self.rows.values().filter(|row| !row.is_hedged && row.from.len() > 1);
         waits.filter_map(|row| row.asked.map(|(_, late_at)| late_at)).min()
     }
@@ -224,7 +224,7 @@ impl WantList {
     /// Requests what is lacking, each from the best of its announcers.
     pub fn fetch(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
         loop {
-            let now = manager.now.ticks;
+            let now = manager.now.tick();
             let requestable = self.requestable(now);
             let not_before = |peer| page.peers.get(peer).map(|state| state.not_before);
             let ready =

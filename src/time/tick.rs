@@ -17,9 +17,24 @@ impl Tick {
     /// A deadline that never comes.
     pub const NEVER: Tick = Tick(u64::MAX);
 
+    /// The earliest later point. A deadline with this value is not due yet, so it cannot cause a busy loop.
+    pub fn next(self) -> Tick {
+        Tick(self.0.saturating_add(1))
+    }
+
     /// The time that has passed since `earlier`. Zero if `earlier` is later.
     pub fn since(self, earlier: Tick) -> Duration {
         Duration::from_millis(self.0.saturating_sub(earlier.0))
+    }
+}
+
+/// The source of [`Tick`]s that a driver was given: a function that returns milliseconds.
+#[derive(Clone, Copy, Debug)]
+pub struct Clock(pub fn() -> u64);
+
+impl Clock {
+    pub fn now(self) -> Tick {
+        Tick((self.0)())
     }
 }
 

@@ -1,9 +1,11 @@
 //! The token bucket behind every rate limit.
 //!
-//! Times are arguments, in milliseconds of a monotonic clock. The arithmetic is exact: frequent calls lose no fraction
+//! Times are arguments. The arithmetic is exact: frequent calls lose no fraction
 //! of a token.
 
 use std::time::Duration;
+
+use crate::time::Tick;
 
 /// A burst size and an average rate.
 #[derive(Clone, Copy, Debug)]
@@ -33,18 +35,18 @@ pub(crate) struct RateLimiter {
     rate: Rate,
     /// Tokens multiplied by the period, so that each millisecond adds a whole number. Negative: a debt.
     level: i128,
-    refilled_at: u64,
+    refilled_at: Tick,
 }
 
 impl RateLimiter {
     /// A full bucket.
-    pub(crate) fn new(rate: Rate, now: u64) -> RateLimiter {
+    pub(crate) fn new(rate: Rate, now: Tick) -> RateLimiter {
         let empty = RateLimiter::empty(rate, now);
         RateLimiter { level: empty.scaled(rate.burst), ..empty }
     }
 
     /// An empty bucket.
-    pub(crate) fn empty(rate: Rate, now: u64) -> RateLimiter {
+    pub(crate) fn empty(rate: Rate, now: Tick) -> RateLimiter {
         RateLimiter { rate, level: 0, refilled_at: now }
     }
 
@@ -54,34 +56,34 @@ impl RateLimiter {
     }
 
     /// The latest time at which the bucket was checked.
-    pub(crate) fn last_used(&self) -> u64 {
+    pub(crate) fn last_used(&self) -> Tick {
         self.refilled_at
     }
 
     /// Takes a token. Returns false if the bucket has none.
-    pub(crate) fn take(&mut self, now: u64) -> bool {
+    pub(crate) fn take(&mut self, now: Tick) -> bool {
         self.take_above(0, now)
     }
 
     /// Takes a token if `reserved` tokens remain afterwards.
-    pub(crate) fn take_above(&mut self, reserved: u64, now: u64) -> bool {
+    pub(crate) fn take_above(&mut self, reserved: u64, now: Tick) -> bool {
         let is_allowed = self.has(reserved.saturating_add(1), now);
         self.spend(is_allowed.into());
         is_allowed
     }
 
     /// Whether the bucket holds at least this many tokens.
-    pub(crate) fn has(&mut self, tokens: u64, now: u64) -> bool {
+    pub(crate) fn has(&mut self, tokens: u64, now: Tick) -> bool {
         self.refill(now) >= self.scaled(tokens)
     }
 
     /// Whether the bucket is full, and so equal to a new one.
-    pub(crate) fn is_full(&mut self, now: u64) -> bool {
+    pub(crate) fn is_full(&mut self, now: Tick) -> bool {
         self.has(self.rate.burst, now)
     }
 
     /// Whether the bucket is more than half full.
-    pub(crate) fn is_over_half_full(&mut self, now: u64) -> bool {
+    pub(crate) fn is_over_half_full(&mut self, now: Tick) -> bool {
         self.refill(now) > self.scaled(self.rate.burst) / 2
     }
 
@@ -96,22 +98,23 @@ impl RateLimiter {
     }
 
     /// Takes a token even from an empty bucket. Returns the debt in whole tokens.
-    pub(crate) fn overdraw(&mut self, now: u64) -> u64 {
+    pub(crate) fn overdraw(&mut self, now: Tick) -> u64 {
         self.refill(now);
         self.spend(1);
         u64::try_from(self.level.min(0).unsigned_abs() / u128::from(self.rate.period_ms))
             .unwrap_or(u64::MAX)
     }
 
-    /// Milliseconds until the bucket holds this many tokens. For 0 tokens: until the debt is paid.
-    pub(crate) fn wait_ms(&mut self, tokens: u64, now: u64) -> u64 {
+    /// The time until the bucket holds this many tokens. For 0 tokens: until the debt is paid.
+    pub(crate) fn wait(&mut self, tokens: u64, now: Tick) -> Duration {
         let missing = self.scaled(tokens).saturating_sub(self.refill(now)).max(0).unsigned_abs();
-        u64::try_from(missing.div_ceil(self.rate.tokens.max(1).into())).unwrap_or(u64::MAX)
+        let millis = missing.div_ceil(self.rate.tokens.max(1).into());
+        Duration::from_millis(u64::try_from(millis).unwrap_or(u64::MAX))
     }
 
     /// Adds the tokens since the last refill. Returns the new level.
-    fn refill(&mut self, now: u64) -> i128 {
-        let elapsed = i128::from(now.saturating_sub(self.refilled_at));
+    fn refill(&mut self, now: Tick) -> i128 {
+        let elapsed = i128::from(now.0.saturating_sub(self.refilled_at.0));
         let added = elapsed.saturating_mul(self.rate.tokens.into());
         self.level = self.level.saturating_add(added).min(self.scaled(self.rate.burst));
         self.refilled_at = self.refilled_at.max(now);
@@ -131,56 +134,56 @@ mod tests {
     const RATE: Rate = Rate::per_second(3, 2);
 
     fn drain(limiter: &mut RateLimiter, now: u64) -> usize {
-        (0..10).filter(|_| limiter.take(now)).count()
+        (0..10).filter(|_| limiter.take(Tick(now))).count()
     }
 
     #[test]
     fn the_rate_applies_after_a_burst() {
         for rate in [RATE, Rate::one_per(3, Duration::from_millis(500))] {
-            let mut limiter = RateLimiter::new(rate, 1000);
+            let mut limiter = RateLimiter::new(rate, Tick(1000));
             assert_eq!(drain(&mut limiter, 1000), 3);
             assert_eq!(drain(&mut limiter, 1499), 0);
             assert_eq!(drain(&mut limiter, 1500), 1);
             assert_eq!(drain(&mut limiter, 1_000_000), 3, "a bucket holds one burst at most");
             assert_eq!(drain(&mut limiter, 0), 0, "a clock that goes back refills nothing");
-            assert_eq!(limiter.last_used(), 1_000_000);
+            assert_eq!(limiter.last_used(), Tick(1_000_000));
         }
     }
 
     #[test]
     fn frequent_calls_lose_no_tokens() {
-        let mut limiter = RateLimiter::empty(Rate::per_second(2, 7), 0);
-        assert_eq!((0..=10_000).filter(|now| limiter.take(*now)).count(), 70);
+        let mut limiter = RateLimiter::empty(Rate::per_second(2, 7), Tick(0));
+        assert_eq!((0..=10_000).filter(|now| limiter.take(Tick(*now))).count(), 70);
     }
 
     #[test]
     fn reserved_tokens_stay_in_the_bucket() {
-        let mut limiter = RateLimiter::new(RATE, 0);
-        assert_eq!((0..10).filter(|_| limiter.take_above(2, 0)).count(), 1);
-        assert!(!limiter.is_full(499));
+        let mut limiter = RateLimiter::new(RATE, Tick(0));
+        assert_eq!((0..10).filter(|_| limiter.take_above(2, Tick(0))).count(), 1);
+        assert!(!limiter.is_full(Tick(499)));
         assert_eq!(drain(&mut limiter, 499), 2);
-        assert!(limiter.is_full(1500));
+        assert!(limiter.is_full(Tick(1500)));
     }
 
     #[test]
     fn wait_and_debt_are_reported() {
-        let mut limiter = RateLimiter::new(RATE, 0);
-        assert!(limiter.is_over_half_full(0));
-        assert_eq!(limiter.wait_ms(1, 0), 0);
-        let debts: Vec<u64> = (0..5).map(|_| limiter.overdraw(0)).collect();
+        let mut limiter = RateLimiter::new(RATE, Tick(0));
+        assert!(limiter.is_over_half_full(Tick(0)));
+        assert_eq!(limiter.wait(1, Tick(0)), Duration::ZERO);
+        let debts: Vec<u64> = (0..5).map(|_| limiter.overdraw(Tick(0))).collect();
         assert_eq!(debts, [0, 0, 0, 1, 2]);
-        assert!(!limiter.is_over_half_full(0));
-        assert_eq!((limiter.wait_ms(0, 0), limiter.wait_ms(1, 0)), (1000, 1500));
+        assert!(!limiter.is_over_half_full(Tick(0)));
+        assert_eq!([0, 1].map(|tokens| limiter.wait(tokens, Tick(0)).as_millis()), [1000, 1500]);
         limiter.refund(1);
-        assert!(!limiter.take(999) && limiter.take(1000));
+        assert!(!limiter.take(Tick(999)) && limiter.take(Tick(1000)));
     }
 
     #[test]
     fn extreme_numbers_do_not_overflow() {
-        let mut limiter = RateLimiter::new(Rate::per_second(u64::MAX, u64::MAX), 0);
+        let mut limiter = RateLimiter::new(Rate::per_second(u64::MAX, u64::MAX), Tick(0));
         limiter.spend(u64::MAX);
-        assert!(!limiter.take(0) && limiter.is_full(u64::MAX));
-        let mut stopped = RateLimiter::new(Rate::per_second(1, 0), 0);
+        assert!(!limiter.take(Tick(0)) && limiter.is_full(Tick(u64::MAX)));
+        let mut stopped = RateLimiter::new(Rate::per_second(1, 0), Tick(0));
         assert_eq!((drain(&mut stopped, 0), drain(&mut stopped, u64::MAX)), (1, 0));
     }
 }

@@ -4,13 +4,14 @@
 //! unknown node, sends its own beacon soon. After that each node repeats its beacon from time to time. So two nodes
 //! find each other at once, whichever started first. Times are arguments.
 
-use std::net::IpAddr;
+use std::{net::IpAddr, time::Duration};
 
 use super::packet::Packet;
 use crate::{
     beacon::Beacon,
     discovery::intake::{Intake, Taken},
     limits::*,
+    time::{Tick, Timestamp, millis},
 };
 
 /// The state of one node. Times are ticks, in milliseconds.
@@ -20,25 +21,25 @@ pub struct Talk {
     seed: u64,
     /// How many questions it still sends.
     asks_left: usize,
-    speaks_at: u64,
-    spoke_at: Option<u64>,
+    speaks_at: Tick,
+    spoke_at: Option<Tick>,
 }
 
 impl Talk {
     /// A node that has just started, and sends at once.
-    pub fn new(beacon: Beacon, seed: u64, ticks: u64) -> Talk {
+    pub fn new(beacon: Beacon, seed: u64, ticks: Tick) -> Talk {
         let intake = Intake::new(beacon.key());
         let asks_left = LAN_ASKS.len();
         Talk { beacon, intake, seed, asks_left, speaks_at: ticks, spoke_at: None }
     }
 
     /// When it sends next.
-    pub fn speaks_at(&self) -> u64 {
+    pub fn speaks_at(&self) -> Tick {
         self.speaks_at
     }
 
     /// The datagram to broadcast now; `None` if it is not time.
-    pub fn speak(&mut self, ticks: u64) -> Option<Vec<u8>> {
+    pub fn speak(&mut self, ticks: Tick) -> Option<Vec<u8>> {
         if ticks < self.speaks_at {
             return None;
         }
@@ -48,21 +49,26 @@ impl Talk {
             None => LAN_TELL_INTERVAL,
         };
         self.asks_left = self.asks_left.saturating_sub(1);
-        let pause = pause.as_millis() as u64;
         self.speaks_at = ticks + pause - pause / 4 + self.chance(pause / 2);
         self.spoke_at = Some(ticks);
         Some(Packet { asks, beacon: self.beacon.bytes() }.write())
     }
 
     /// Starts over, with a new beacon or in a new network.
-    pub fn restart(&mut self, beacon: Option<Beacon>, ticks: u64) {
+    pub fn restart(&mut self, beacon: Option<Beacon>, ticks: Tick) {
         self.beacon = beacon.unwrap_or_else(|| self.beacon.clone());
         self.asks_left = LAN_ASKS.len();
-        self.speak_soon(0, ticks);
+        self.speak_soon(Duration::ZERO, ticks);
     }
 
-    /// Takes a datagram. `now` is in seconds since 1970. Returns a beacon to report.
-    pub fn hear(&mut self, bytes: &[u8], from: IpAddr, now: u64, ticks: u64) -> Option<Beacon> {
+    /// Takes a datagram. Returns a beacon to report.
+    pub fn hear(
+        &mut self,
+        bytes: &[u8],
+        from: IpAddr,
+        now: Timestamp,
+        ticks: Tick,
+    ) -> Option<Beacon> {
         let packet = Packet::read(bytes).ok()?;
         if packet.beacon == self.beacon.bytes() {
             return None;
@@ -85,32 +91,31 @@ impl Talk {
     }
 
     /// Sends soon, after a random delay that grows with the number of nodes, so that answers do not collide.
-    fn answer(&mut self, ticks: u64) {
-        let crowd = (self.intake.len() as u64).saturating_mul(LAN_ANSWER_SPREAD.as_millis() as u64);
-        let spread = crowd.min(LAN_ANSWER_SPREAD_MAX.as_millis() as u64);
+    fn answer(&mut self, ticks: Tick) {
+        let crowd = LAN_ANSWER_SPREAD.saturating_mul(self.intake.len() as u32);
+        let spread = crowd.min(LAN_ANSWER_SPREAD_MAX);
         let later = self.chance(spread);
         self.speak_soon(later, ticks);
     }
 
-    fn speak_soon(&mut self, later: u64, ticks: u64) {
-        let gap = LAN_SPEAK_GAP.as_millis() as u64;
-        let earliest = self.spoke_at.map_or(0, |spoke| spoke.saturating_add(gap));
-        self.speaks_at = self.speaks_at.min(earliest.max(ticks.saturating_add(later)));
+    fn speak_soon(&mut self, later: Duration, ticks: Tick) {
+        let earliest = self.spoke_at.map_or(Tick::START, |spoke| spoke + LAN_SPEAK_GAP);
+        self.speaks_at = self.speaks_at.min(earliest.max(ticks + later));
     }
 
-    /// A number below `most`, or 0, from the seed (xorshift64*, Vigna 2016).
-    fn chance(&mut self, most: u64) -> u64 {
+    /// A span below `most`, or zero, from the seed (xorshift64*, Vigna 2016).
+    fn chance(&mut self, most: Duration) -> Duration {
         self.seed ^= self.seed >> 12;
         self.seed ^= self.seed << 25;
         self.seed ^= self.seed >> 27;
         self.seed = self.seed.max(1);
-        self.seed.wrapping_mul(0x2545_f491_4f6c_dd1d).checked_rem(most).unwrap_or(0)
+        let random = self.seed.wrapping_mul(0x2545_f491_4f6c_dd1d);
+        Duration::from_millis(random.checked_rem(millis(most)).unwrap_or(0))
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
 
     use super::*;
     use crate::key::SecretKey;
@@ -128,13 +133,13 @@ mod tests {
     /// Datagrams are dropped whenever `lost` returns true.
     fn meet(first_at: u64, second_at: u64, mut lost: impl FnMut() -> bool) -> Option<u64> {
         let mut nodes = [(1, first_at), (2, second_at)]
-            .map(|(n, at)| (Talk::new(beacon(n), u64::from(n), at), false));
+            .map(|(n, at)| (Talk::new(beacon(n), u64::from(n), Tick(at)), false));
         for ticks in 0..second_at + 60_000 {
             for at in 0..2 {
-                let Some(packet) = nodes[at].0.speak(ticks) else { continue };
+                let Some(packet) = nodes[at].0.speak(Tick(ticks)) else { continue };
                 let (other, met) = &mut nodes[1 - at];
                 if ticks >= [second_at, first_at][at] && !lost() {
-                    *met |= other.hear(&packet, ip(at as u8), 0, ticks).is_some();
+                    *met |= other.hear(&packet, ip(at as u8), Timestamp(0), Tick(ticks)).is_some();
                 }
             }
             if nodes.iter().all(|(_, met)| *met) {
@@ -169,12 +174,12 @@ mod tests {
 
     #[test]
     fn answers_to_endless_questions_are_limited() {
-        let mut talk = Talk::new(beacon(1), 1, 0);
+        let mut talk = Talk::new(beacon(1), 1, Tick(0));
         let question = Packet { asks: true, beacon: beacon(2).bytes() }.write();
         let seconds = 600;
         let spoken = (0..seconds * 1000).filter(|ticks| {
-            talk.hear(&question, ip(2), 0, *ticks);
-            talk.speak(*ticks).is_some()
+            talk.hear(&question, ip(2), Timestamp(0), Tick(*ticks));
+            talk.speak(Tick(*ticks)).is_some()
         });
         let gap = LAN_SPEAK_GAP.as_millis() as u64;
         let most = seconds * 1000 / gap + 1;
@@ -184,13 +189,13 @@ mod tests {
 
     #[test]
     fn idle_nodes_rarely_send() {
-        let mut talk = Talk::new(beacon(1), 1, 0);
+        let mut talk = Talk::new(beacon(1), 1, Tick(0));
         let hour = 3600 * 1000;
-        let spoken = (0..hour).filter(|ticks| talk.speak(*ticks).is_some()).count() as u128;
+        let spoken = (0..hour).filter(|ticks| talk.speak(Tick(*ticks)).is_some()).count() as u128;
         let expected = u128::from(hour) / LAN_TELL_INTERVAL.as_millis();
         assert!(spoken > expected / 2 && spoken < expected * 2, "{spoken}");
-        talk.restart(Some(beacon(3)), hour);
-        assert!(Duration::from_millis(talk.speaks_at() - hour) <= LAN_SPEAK_GAP);
+        talk.restart(Some(beacon(3)), Tick(hour));
+        assert!(talk.speaks_at().since(Tick(hour)) <= LAN_SPEAK_GAP);
         let said = talk.speak(talk.speaks_at()).unwrap();
         let packet = Packet::read(&said).unwrap();
         assert!(packet.asks);
@@ -200,12 +205,12 @@ mod tests {
     /// D2 refuses: malformed datagrams, and this node's own.
     #[test]
     fn malformed_and_own_datagrams_get_no_answer() {
-        let mut talk = Talk::new(beacon(1), 1, 0);
-        let own = talk.speak(0).unwrap();
+        let mut talk = Talk::new(beacon(1), 1, Tick(0));
+        let own = talk.speak(Tick(0)).unwrap();
         let next = talk.speaks_at();
         let forged = Packet { asks: true, beacon: &[0x94; 200] }.write();
         for bytes in [&own[..], b"", b"djdns/1", &forged] {
-            assert_eq!(talk.hear(bytes, ip(2), 0, 1), None);
+            assert_eq!(talk.hear(bytes, ip(2), Timestamp(0), Tick(1)), None);
         }
         assert_eq!(talk.speaks_at(), next);
     }

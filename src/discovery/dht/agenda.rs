@@ -6,7 +6,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use super::topic::Topic;
-use crate::{beacon::Short, id::Id, key::PublicKey, limits::*, sync::Moment};
+use crate::{beacon::Short, id::Id, key::PublicKey, limits::*, sync::Moment, time::Tick};
 
 /// The facts on which an [`Agenda`] decides.
 #[derive(Clone, Debug, Default)]
@@ -49,8 +49,8 @@ pub struct Agenda {
     id: [u8; 4],
     /// Seconds from the beginning of a slot to this node's phase.
     phase: u64,
-    /// When this node appears in its first slot, in ticks.
-    appears_at: u64,
+    /// When this node appears in its first slot.
+    appears_at: Tick,
     /// The round in which each topic was announced last, and the port.
     announced: BTreeMap<Topic, (u64, u16)>,
     /// The round in which the beacon was published last, and its expiry.
@@ -58,8 +58,8 @@ pub struct Agenda {
     searches: BTreeMap<Sought, Search>,
     /// Whether this node appears in slots, which is of use only if other nodes can reach it.
     is_reachable: bool,
-    /// Announcements that failed, and when each is repeated, in ticks.
-    retries: Vec<(Task, u64)>,
+    /// Announcements that failed, and when each is repeated.
+    retries: Vec<(Task, Tick)>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -72,10 +72,10 @@ enum Sought {
 #[derive(Clone, Copy, Debug, Default)]
 struct Search {
     rounds: u32,
-    /// When it is repeated, in ticks.
-    next: u64,
+    /// When it is repeated.
+    next: Tick,
     /// When only the page's own key is looked up again, if that is earlier.
-    checks_at: u64,
+    checks_at: Tick,
 }
 
 impl Agenda {
@@ -84,14 +84,14 @@ impl Agenda {
         let phase = u64::from(short.phase()) * DHT_SLOT.as_secs() / u64::from(BEACON_PHASES);
         let (announced, published, searches) = Default::default();
         // Nodes that start together do not all announce themselves at once.
-        let appears_at = now.ticks + phase * 1000 / DHT_START_SHARE;
+        let appears_at = now.tick() + Duration::from_millis(phase * 1000 / DHT_START_SHARE);
         let (id, is_reachable, retries) = (short.id(), true, Vec::new());
         Agenda { id, phase, appears_at, announced, published, searches, is_reachable, retries }
     }
 
     /// The work that is due now: about `capacity` tasks at most. They count as done.
     pub fn next(&mut self, now: Moment, facts: &Facts, capacity: usize) -> Vec<Task> {
-        for (task, _) in self.retries.extract_if(.., |(_, at)| *at <= now.ticks) {
+        for (task, _) in self.retries.extract_if(.., |(_, at)| *at <= now.tick()) {
             match task {
                 Task::Announce(topic, _) => _ = self.announced.remove(&topic),
                 _ => self.published = None,
@@ -113,7 +113,9 @@ impl Agenda {
                 tasks.push(Task::Announce(topic, facts.port));
                 if let Topic::Slot(_) = topic {
                     // Others that are there before find this node now, and it finds them.
-                    self.searches.entry(Sought::Peers).and_modify(|search| search.next = 0);
+                    self.searches
+                        .entry(Sought::Peers)
+                        .and_modify(|search| search.next = Tick::START);
                 }
             }
         }
@@ -125,7 +127,7 @@ impl Agenda {
     /// Schedules the retry of an announcement that no node has stored.
     pub(crate) fn failed(&mut self, task: Task, now: Moment) {
         self.retries.retain(|(known, _)| *known != task);
-        self.retries.push((task, now.ticks + DHT_RETRY.as_millis() as u64));
+        self.retries.push((task, now.tick() + DHT_RETRY));
     }
 
     /// Repeats all announcements and searches now, because this node has moved or was offline.
@@ -150,10 +152,9 @@ impl Agenda {
         let slot = DHT_SLOT.as_secs();
         let to_phase = Duration::from_secs(slot - (now.unix + slot - self.phase) % slot);
         let searches = self.searches.values().map(|search| search.next.min(search.checks_at));
-        let appears = Some(self.appears_at).filter(|at| *at > now.ticks);
+        let appears = Some(self.appears_at).filter(|at| *at > now.tick());
         let next = searches.chain(self.retries.iter().map(|(_, at)| *at)).chain(appears).min();
-        let until = |at: u64| Duration::from_millis(at.saturating_sub(now.ticks));
-        next.map_or(to_phase, |at| to_phase.min(until(at)))
+        next.map_or(to_phase, |at| to_phase.min(at.since(now.tick())))
     }
 
     /// Lets the next search for a page begin at once, because a person wants it now.
@@ -169,7 +170,7 @@ impl Agenda {
     fn topics(&self, now: Moment, facts: &Facts) -> Vec<Topic> {
         let slot = Topic::slot(now.unix);
         // A node appears in a slot at its phase, and in its first one earlier (D4).
-        let is_there = slot == Topic::Slot(self.round(now.unix)) || now.ticks >= self.appears_at;
+        let is_there = slot == Topic::Slot(self.round(now.unix)) || now.tick() >= self.appears_at;
         let pages = facts.pages.iter().filter(|page| page.is_announced).take(DHT_PAGES_MAX);
         let pages = pages.map(|page| Topic::Page(page.page));
         let slot = (is_there && self.is_reachable).then_some(slot);
@@ -191,14 +192,14 @@ impl Agenda {
         let mut tasks = Vec::new();
         for (sought, nodes) in wanted {
             let search = self.searches.entry(sought).or_default();
-            if search.next.min(search.checks_at) > now.ticks || tasks.len() >= capacity {
+            if search.next.min(search.checks_at) > now.tick() || tasks.len() >= capacity {
                 continue;
             }
             search.checks_at = match watched.contains(&sought) {
-                true => now.ticks + DHT_WATCH_EVERY.as_millis() as u64,
-                false => u64::MAX,
+                true => now.tick() + DHT_WATCH_EVERY,
+                false => Tick::NEVER,
             };
-            if let (true, Sought::Page(page)) = (search.next > now.ticks, sought) {
+            if let (true, Sought::Page(page)) = (search.next > now.tick(), sought) {
                 tasks.push(Task::Find(Topic::Page(page)));
                 continue;
             }
@@ -215,7 +216,7 @@ impl Agenda {
             let nodes = nodes.iter().cycle().skip(first).take(DHT_NODES_SOUGHT.min(nodes.len()));
             tasks.extend(nodes.map(|key| Task::FindBeacon(*key)));
             let pause = DHT_SEARCH_PAUSE.saturating_mul(1 << search.rounds.min(16));
-            search.next = now.ticks + pause.min(DHT_SEARCH_PAUSE_MAX).as_millis() as u64;
+            search.next = now.tick() + pause.min(DHT_SEARCH_PAUSE_MAX);
             search.rounds += 1;
         }
         tasks

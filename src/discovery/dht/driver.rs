@@ -6,7 +6,6 @@ use std::{
     net::UdpSocket,
     sync::{Arc, Mutex},
     thread,
-    time::Duration,
 };
 
 use tokio::sync::mpsc;
@@ -21,6 +20,7 @@ use crate::{
         udp,
         waker::{self, Waiter, Waker},
     },
+    time::{Clock, Tick},
     util::mutex::lock,
 };
 
@@ -33,7 +33,7 @@ const DATAGRAMS_PER_TURN: usize = 64;
 pub(super) struct Driver {
     state: Arc<Mutex<State>>,
     waker: Waker,
-    ticks: fn() -> u64,
+    clock: Clock,
     pub port: u16,
 }
 
@@ -51,7 +51,7 @@ pub(super) struct Job<'d> {
 }
 
 impl Driver {
-    pub fn start(socket: UdpSocket, engine: Engine, ticks: fn() -> u64) -> io::Result<Driver> {
+    pub fn start(socket: UdpSocket, engine: Engine, clock: Clock) -> io::Result<Driver> {
         socket.set_nonblocking(true)?;
         udp::report_local_addresses(&socket)?;
         let port = socket.local_addr()?.port();
@@ -59,8 +59,8 @@ impl Driver {
         let state = Arc::new(Mutex::new(State { engine, jobs: HashMap::new() }));
         let shared = state.clone();
         let thread = thread::Builder::new().name("dht".to_owned());
-        thread.spawn(move || run(&socket, waiter, &shared, ticks))?;
-        Ok(Driver { state, waker, ticks, port })
+        thread.spawn(move || run(&socket, waiter, &shared, clock))?;
+        Ok(Driver { state, waker, clock, port })
     }
 
     pub fn with_engine<T>(&self, work: impl FnOnce(&mut Engine) -> T) -> T {
@@ -68,18 +68,18 @@ impl Driver {
     }
 
     /// Starts a job. `start` gets the engine and the time.
-    pub fn job(&self, start: impl FnOnce(&mut Engine, u64) -> JobId) -> Job<'_> {
+    pub fn job(&self, start: impl FnOnce(&mut Engine, Tick) -> JobId) -> Job<'_> {
         let (sender, outputs) = mpsc::unbounded_channel();
         let mut state = lock(&self.state);
-        let id = start(&mut state.engine, (self.ticks)());
+        let id = start(&mut state.engine, self.clock.now());
         state.jobs.insert(id, sender);
         self.waker.wake();
         Job { driver: self, id, outputs }
     }
 
     /// Starts a job whose result is not needed.
-    pub fn start_unobserved(&self, start: impl FnOnce(&mut Engine, u64)) {
-        self.with_engine(|engine| start(engine, (self.ticks)()));
+    pub fn start_unobserved(&self, start: impl FnOnce(&mut Engine, Tick)) {
+        self.with_engine(|engine| start(engine, self.clock.now()));
         self.waker.wake();
     }
 }
@@ -105,10 +105,10 @@ impl Drop for Job<'_> {
     }
 }
 
-fn run(socket: &UdpSocket, mut waiter: Waiter, state: &Mutex<State>, ticks: fn() -> u64) {
+fn run(socket: &UdpSocket, mut waiter: Waiter, state: &Mutex<State>, clock: Clock) {
     let mut buffer = [0; DATAGRAM_BYTES_MAX];
     loop {
-        let timeout = lock(state).engine.patience().map(Duration::from_millis);
+        let timeout = lock(state).engine.patience();
         if !waiter.wait(socket, timeout) {
             return;
         }
@@ -118,9 +118,9 @@ fn run(socket: &UdpSocket, mut waiter: Waiter, state: &Mutex<State>, ticks: fn()
         for _ in 0..DATAGRAMS_PER_TURN {
             let Some((length, from, local)) = udp::receive(socket, &mut buffer) else { break };
             local_addresses.extend(local.map(|local| (from, local)));
-            state.engine.receive(&buffer[..length], from, ticks());
+            state.engine.receive(&buffer[..length], from, clock.now());
         }
-        for output in state.engine.advance(ticks()) {
+        for output in state.engine.advance(clock.now()) {
             match &output {
                 Output::Send(to, datagram) => {
                     udp::send(socket, datagram, *to, local_addresses.get(to));

@@ -7,6 +7,7 @@ use std::{
     collections::{BTreeMap, VecDeque},
     net::{IpAddr, Ipv4Addr, SocketAddr},
     num::NonZeroUsize,
+    time::Duration,
 };
 
 use lru::LruCache;
@@ -21,6 +22,7 @@ use super::{
 use crate::{
     id::Id,
     limits::*,
+    time::Tick,
     util::rate_limiter::{Rate, RateLimiter},
 };
 
@@ -74,10 +76,10 @@ pub(crate) struct Engine {
     /// The rate limit of queries to each node.
     query_rates: LruCache<SocketAddr, RateLimiter>,
     /// The smoothed round-trip time in milliseconds.
-    round_trip: u64,
+    round_trip: Duration,
     /// The latest responders, and the address that each saw.
     seen_as: VecDeque<(IpAddr, Ipv4Addr)>,
-    maintains_at: u64,
+    maintains_at: Tick,
     outputs: Vec<Output>,
 }
 
@@ -90,12 +92,12 @@ enum Job {
 struct Pending {
     job: Option<JobId>,
     to: SocketAddr,
-    sent_at: u64,
+    sent_at: Tick,
 }
 
 impl Engine {
     /// `seed` must be secret and random. Times are milliseconds of a monotonic clock.
-    pub fn new(role: Role, seed: Id, now: u64) -> Engine {
+    pub fn new(role: Role, seed: Id, now: Tick) -> Engine {
         let derive = |label: &[u8]| Id::hash(&[seed.as_bytes(), label]);
         let own = derive(b"id");
         let capacity = NonZeroUsize::new(DHT_CACHED_MAX).unwrap_or(NonZeroUsize::MIN);
@@ -111,7 +113,7 @@ impl Engine {
             jobs: BTreeMap::new(),
             pending: BTreeMap::new(),
             query_rates: LruCache::new(capacity),
-            round_trip: 0,
+            round_trip: Duration::ZERO,
             seen_as: VecDeque::new(),
             maintains_at: now,
             outputs: Vec::new(),
@@ -148,7 +150,7 @@ impl Engine {
     }
 
     /// Starts a lookup that sends `query` to ever closer nodes.
-    pub fn look_up(&mut self, key: Key, query: Query, priority: Priority, now: u64) -> JobId {
+    pub fn look_up(&mut self, key: Key, query: Query, priority: Priority, now: Tick) -> JobId {
         let mut lookup = Lookup::new(key);
         for contact in self.recent(&key).into_iter().chain(self.table.closest(&key, true)) {
             lookup.add(Some(contact.id), contact.address);
@@ -175,7 +177,7 @@ impl Engine {
     }
 
     /// Handles a datagram.
-    pub fn receive(&mut self, datagram: &[u8], from: SocketAddr, now: u64) {
+    pub fn receive(&mut self, datagram: &[u8], from: SocketAddr, now: Tick) {
         let Some(message) = Message::decode(datagram) else { return };
         if message.y == "q" {
             return self.serve(message, from, now);
@@ -185,7 +187,7 @@ impl Engine {
             return;
         }
         let Some(Pending { job, sent_at, .. }) = self.pending.remove(&transaction) else { return };
-        self.round_trip = (self.round_trip * 7 + now.saturating_sub(sent_at)) / 8;
+        self.round_trip = (self.round_trip * 7 + now.since(sent_at)) / 8;
         let seen_as = message.seen_as();
         let Some((id, mut body)) = message.r.and_then(|body| Some((*body.id?, body))) else {
             return self.fail(job, from);
@@ -216,9 +218,9 @@ impl Engine {
     }
 
     /// Handles timeouts, sends what is due, and returns all outputs since the last call.
-    pub fn advance(&mut self, now: u64) -> Vec<Output> {
-        let timeout = DHT_QUERY_TIMEOUT.as_millis() as u64;
-        let expired = self.pending.extract_if(.., |_, pending| now >= pending.sent_at + timeout);
+    pub fn advance(&mut self, now: Tick) -> Vec<Output> {
+        let expired =
+            self.pending.extract_if(.., |_, pending| now >= pending.sent_at + DHT_QUERY_TIMEOUT);
         for (_, Pending { job, to, .. }) in expired.collect::<Vec<_>>() {
             self.table.failed(to);
             self.fail(job, to);
@@ -232,8 +234,8 @@ impl Engine {
             }
         }
         if self.serves() && now >= self.maintains_at {
-            self.maintains_at = now + DHT_CHECK_EVERY.as_millis() as u64;
-            let before = now.saturating_sub(DHT_SLOT.as_millis() as u64);
+            self.maintains_at = now + DHT_CHECK_EVERY;
+            let before = now - DHT_SLOT;
             if let Some(stale) = self.table.take_stale(before, now) {
                 self.send(None, stale, &Query::Ping, now);
             }
@@ -242,10 +244,10 @@ impl Engine {
     }
 
     /// Milliseconds until [`Engine::advance`] has to be called, if no datagram arrives. `None`: never.
-    pub fn patience(&self) -> Option<u64> {
+    pub fn patience(&self) -> Option<Duration> {
         let is_busy = !self.jobs.is_empty() || !self.pending.is_empty();
         let idle = self.serves().then_some(DHT_CHECK_EVERY);
-        is_busy.then_some(DHT_TICK).or(idle).map(|span| span.as_millis() as u64)
+        is_busy.then_some(DHT_TICK).or(idle)
     }
 
     fn add(&mut self, job: Job, priority: Priority) -> JobId {
@@ -260,11 +262,11 @@ impl Engine {
         id: JobId,
         job: &mut Job,
         priority: Priority,
-        now: u64,
+        now: Tick,
     ) -> Option<Vec<Responder>> {
         match job {
             Job::Lookup(lookup, query) => {
-                let overdue_at = now + (3 * self.round_trip).max(DHT_OVERDUE.as_millis() as u64);
+                let overdue_at = now + (3 * self.round_trip).max(DHT_OVERDUE);
                 for to in lookup.next(now, overdue_at, |to| self.take_permit(to, priority, now)) {
                     self.send(Some(id), to, query, now);
                 }
@@ -290,7 +292,7 @@ impl Engine {
     }
 
     /// Counts a query to a node. False: it has to wait. libtorrent bans an address after 50 packets in 10 s.
-    fn take_permit(&mut self, to: SocketAddr, priority: Priority, now: u64) -> bool {
+    fn take_permit(&mut self, to: SocketAddr, priority: Priority, now: Tick) -> bool {
         let reserved = match priority {
             Priority::Urgent => 0,
             Priority::Routine => DHT_QUERY_BURST / 2,
@@ -299,7 +301,7 @@ impl Engine {
         self.query_rates.get_or_insert_mut(to, full).take_above(reserved, now)
     }
 
-    fn send(&mut self, job: Option<JobId>, to: SocketAddr, query: &Query, now: u64) {
+    fn send(&mut self, job: Option<JobId>, to: SocketAddr, query: &Query, now: Tick) {
         let random = self.random();
         // Earlier djdns nodes accept transaction ids of 4 octets only.
         let transaction = std::array::from_fn(|n| random.as_bytes()[n]);
@@ -319,7 +321,7 @@ impl Engine {
         }
     }
 
-    fn serve(&mut self, message: Message, from: SocketAddr, now: u64) {
+    fn serve(&mut self, message: Message, from: SocketAddr, now: Tick) {
         let (Some(server), Some(name), Some(query)) = (&mut self.server, &message.q, &message.a)
         else {
             return;
@@ -340,7 +342,7 @@ impl Engine {
     }
 
     /// Takes the id that BEP 42 requires, once several nodes agree on the public address.
-    fn note_own_address(&mut self, responder: IpAddr, own: Ipv4Addr, now: u64) {
+    fn note_own_address(&mut self, responder: IpAddr, own: Ipv4Addr, now: Tick) {
         if self.role != Role::Server || !is_public(own) {
             return;
         }

@@ -6,7 +6,7 @@ use super::{
     engine::{Engine, Output, Priority, Role},
     krpc::{Item, Message, Query},
 };
-use crate::id::Id;
+use crate::{id::Id, time::Tick};
 
 /// A datagram is ignored, or is handled as a query and as the response to a lookup. A node sends only valid messages.
 pub(crate) fn run(bytes: &[u8]) {
@@ -18,23 +18,23 @@ pub(crate) fn run(bytes: &[u8]) {
         });
         datagrams.map(|datagram| Message::decode(&datagram).expect("it is valid")).collect()
     };
-    let mut engine = Engine::new(Role::Server, Id::ZERO, 0);
+    let mut engine = Engine::new(Role::Server, Id::ZERO, Tick(0));
     engine.set_entries(vec![from]);
-    engine.look_up([7; 20], Query::Get([7; 20]), Priority::Urgent, 0);
-    let queries = sent(&mut engine, 0);
-    engine.receive(bytes, from, 1);
+    engine.look_up([7; 20], Query::Get([7; 20]), Priority::Urgent, Tick(0));
+    let queries = sent(&mut engine, Tick(0));
+    engine.receive(bytes, from, Tick(1));
     // No fuzzer guesses a transaction id or a token, so they are filled in.
     if let Some(mut message) = Message::decode(bytes) {
         for body in message.a.iter().chain(&message.r) {
             let _ = (body.contacts().count(), body.peers().count(), Item::read(body, b"salt"));
         }
-        engine.receive(&Query::Get([7; 20]).encode(b"aa", [1; 20], false), from, 1);
-        let token = sent(&mut engine, 1).into_iter().find_map(|response| response.r?.token);
+        engine.receive(&Query::Get([7; 20]).encode(b"aa", [1; 20], false), from, Tick(1));
+        let token = sent(&mut engine, Tick(1)).into_iter().find_map(|response| response.r?.token);
         message.a.iter_mut().for_each(|arguments| arguments.token.clone_from(&token));
         message.t = queries.first().map(|query| query.t.clone()).unwrap_or_default();
-        engine.receive(&message.encode(), from, 2);
+        engine.receive(&message.encode(), from, Tick(2));
     }
-    sent(&mut engine, 3);
+    sent(&mut engine, Tick(3));
 }
 
 #[cfg(test)]

@@ -3,9 +3,12 @@
 use std::net::SocketAddr;
 
 use super::routing::{Contact, Key, distance};
-use crate::limits::{
-    DHT_BUCKET, DHT_LOOKUP_CANDIDATES_MAX, DHT_LOOKUP_PARALLEL, DHT_LOOKUP_QUERIES_MAX,
-    DHT_NODES_PER_IP,
+use crate::{
+    limits::{
+        DHT_BUCKET, DHT_LOOKUP_CANDIDATES_MAX, DHT_LOOKUP_PARALLEL, DHT_LOOKUP_QUERIES_MAX,
+        DHT_NODES_PER_IP,
+    },
+    time::Tick,
 };
 
 /// A lookup in progress.
@@ -25,8 +28,8 @@ struct Candidate {
 #[derive(Clone, PartialEq, Eq)]
 enum State {
     New,
-    /// The response is overdue from this time on, in ticks.
-    Queried(u64),
+    /// The response is overdue from this time on.
+    Queried(Tick),
     /// With the token that permits storing there.
     Responded(Option<Vec<u8>>),
     Failed,
@@ -63,8 +66,8 @@ impl Lookup {
     /// The nodes to query now, as far as `may_send` permits. Their responses are overdue at `overdue_at`.
     pub fn next(
         &mut self,
-        now: u64,
-        overdue_at: u64,
+        now: Tick,
+        overdue_at: Tick,
         mut may_send: impl FnMut(SocketAddr) -> bool,
     ) -> Vec<SocketAddr> {
         let is_awaited = |state: &State| matches!(state, State::Queried(at) if *at > now);
@@ -96,7 +99,7 @@ impl Lookup {
     }
 
     /// Whether the closest nodes have responded. Overdue responses are awaited only while few nodes have.
-    pub fn is_done(&self, now: u64) -> bool {
+    pub fn is_done(&self, now: Tick) -> bool {
         let front = || self.candidates.iter().filter(|known| known.counts(now)).take(DHT_BUCKET);
         let has_responded = |known: &Candidate| matches!(known.state, State::Responded(_));
         let responded = front().filter(|known| has_responded(known)).count();
@@ -131,7 +134,7 @@ impl Lookup {
 
 impl Candidate {
     /// Whether it has responded, or is still expected to.
-    fn counts(&self, now: u64) -> bool {
+    fn counts(&self, now: Tick) -> bool {
         match self.state {
             State::New | State::Responded(_) => true,
             State::Queried(overdue_at) => overdue_at > now,
@@ -160,8 +163,8 @@ mod tests {
         let mut lookup = Lookup::new([0; 20]);
         (1..=20).for_each(|n| lookup.add(Some(contact(n).id), contact(n).address));
         let mut now = 0;
-        while !lookup.is_done(now) {
-            let queried = lookup.next(now, now + 500, |_| true).into_iter().map(number);
+        while !lookup.is_done(Tick(now)) {
+            let queried = lookup.next(Tick(now), Tick(now + 500), |_| true).into_iter().map(number);
             queried.filter(|n| n % 2 == 0).for_each(|n| lookup.responded(contact(n), None));
             now += 100;
         }
@@ -175,8 +178,8 @@ mod tests {
         let mut lookup = Lookup::new([0; 20]);
         let (mut invented, mut queries) = (100_000, 0);
         lookup.add(None, contact(invented).address);
-        while !lookup.is_done(0) {
-            for address in lookup.next(0, 1, |_| true) {
+        while !lookup.is_done(Tick(0)) {
+            for address in lookup.next(Tick(0), Tick(1), |_| true) {
                 queries += 1;
                 lookup.responded(contact(number(address)), None);
                 for _ in 0..8 {

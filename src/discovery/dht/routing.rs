@@ -2,7 +2,10 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
-use crate::limits::{DHT_BUCKET, DHT_NODES_PER_IP};
+use crate::{
+    limits::{DHT_BUCKET, DHT_NODES_PER_IP},
+    time::Tick,
+};
 
 /// A node id, or a key under which something is stored.
 pub(crate) type Key = [u8; 20];
@@ -22,8 +25,8 @@ pub(crate) struct RoutingTable {
 
 struct Row {
     contact: Contact,
-    /// The last response or check, in ticks.
-    checked_at: u64,
+    /// The last response or check.
+    checked_at: Tick,
     /// Whether the last query timed out. The node stays until it is replaced, since this machine may be offline.
     has_failed: bool,
 }
@@ -73,7 +76,7 @@ impl RoutingTable {
     }
 
     /// Records a response.
-    pub fn responded(&mut self, contact: Contact, now: u64) {
+    pub fn responded(&mut self, contact: Contact, now: Tick) {
         self.rows.retain(|row| row.contact.address != contact.address);
         if !self.wants(&contact) {
             return;
@@ -108,7 +111,7 @@ impl RoutingTable {
     }
 
     /// A working node that was last checked before this time. It counts as checked now.
-    pub fn take_stale(&mut self, before: u64, now: u64) -> Option<SocketAddr> {
+    pub fn take_stale(&mut self, before: Tick, now: Tick) -> Option<SocketAddr> {
         let row = self.rows.iter_mut().find(|row| !row.has_failed && row.checked_at < before)?;
         row.checked_at = now;
         Some(row.contact.address)
@@ -144,11 +147,11 @@ mod tests {
     #[test]
     fn a_full_bucket_replaces_only_failed_nodes() {
         let mut table = RoutingTable::new([0; 20]);
-        (128..140).for_each(|n| table.responded(contact(n), 0));
+        (128..140).for_each(|n| table.responded(contact(n), Tick(0)));
         assert_eq!(table.working().count(), DHT_BUCKET);
         table.failed(contact(128).address);
         assert_eq!(table.closest(&[128; 20], true).last(), Some(&contact(128)));
-        table.responded(contact(200), 0);
+        table.responded(contact(200), Tick(0));
         assert!(!table.closest(&[128; 20], true).contains(&contact(128)));
         assert!(table.working().any(|known| *known == contact(200)));
     }
@@ -156,7 +159,7 @@ mod tests {
     #[test]
     fn a_new_id_keeps_the_known_nodes() {
         let mut table = RoutingTable::new([0; 20]);
-        (1..=6).for_each(|n| table.responded(contact(n * 40), 0));
+        (1..=6).for_each(|n| table.responded(contact(n * 40), Tick(0)));
         table.set_own_id([255; 20]);
         assert_eq!(table.working().count(), 6);
     }

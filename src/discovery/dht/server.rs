@@ -11,6 +11,7 @@ use super::{
 use crate::{
     id::Id,
     limits::*,
+    time::{Tick, millis},
     util::{
         octets,
         rate_limiter::{Rate, RateLimiter},
@@ -28,12 +29,12 @@ pub(crate) struct Server {
     secret: Id,
     queries: RateLimiter,
     /// Addresses with the time of their announcement, oldest first.
-    announced: LruCache<Key, Vec<(SocketAddr, u64)>>,
-    items: LruCache<Key, (Item, u64)>,
+    announced: LruCache<Key, Vec<(SocketAddr, Tick)>>,
+    items: LruCache<Key, (Item, Tick)>,
 }
 
 impl Server {
-    pub fn new(secret: Id, now: u64) -> Server {
+    pub fn new(secret: Id, now: Tick) -> Server {
         let capacity = |count| NonZeroUsize::new(count).unwrap_or(NonZeroUsize::MIN);
         Server {
             secret,
@@ -49,13 +50,13 @@ impl Server {
         (name, query): (&str, &Body),
         from: SocketAddr,
         table: &RoutingTable,
-        now: u64,
+        now: Tick,
     ) -> Option<Result<Body, Refusal>> {
         if !self.queries.take(now) {
             return None;
         }
         let own = Body { id: Some(table.own_id().into()), ..Body::default() };
-        let period = now / DHT_TOKEN_PERIOD.as_millis() as u64;
+        let period = now.0 / millis(DHT_TOKEN_PERIOD);
         let tokens = [period, period.wrapping_sub(1)].map(|period| self.token(from, period));
         let has_token = query.token.as_ref().is_some_and(|token| tokens.contains(token));
         let key = query.info_hash.or(query.target).map(|key| *key);
@@ -87,13 +88,12 @@ impl Server {
     }
 
     /// Adds what is stored under a key, and has not expired, to a response.
-    pub fn add_stored(&self, key: &Key, body: Body, now: u64) -> Body {
+    pub fn add_stored(&self, key: &Key, body: Body, now: Tick) -> Body {
         if let Some(item) = self.item(key, now) {
             return item.write(body);
         }
-        let life = DHT_ANNOUNCEMENT_LIFE.as_millis() as u64;
         let rows = self.announced.peek(key).into_iter().flatten();
-        let fresh = rows.filter(|(_, at)| now < at + life);
+        let fresh = rows.filter(|(_, at)| now < *at + DHT_ANNOUNCEMENT_LIFE);
         let values: Vec<_> = fresh.map(|(address, _)| octets::of_socket(*address).into()).collect();
         Body { values: (!values.is_empty()).then_some(values), ..body }
     }
@@ -104,15 +104,15 @@ impl Server {
         Id::hash(&parts).as_bytes()[..8].to_vec()
     }
 
-    fn item(&self, key: &Key, now: u64) -> Option<&Item> {
+    fn item(&self, key: &Key, now: Tick) -> Option<&Item> {
         let (item, at) = self.items.peek(key)?;
-        (now < at + DHT_ITEM_LIFE.as_millis() as u64).then_some(item)
+        (now < *at + DHT_ITEM_LIFE).then_some(item)
     }
 
-    fn announce(&mut self, key: Key, address: SocketAddr, now: u64) {
+    fn announce(&mut self, key: Key, address: SocketAddr, now: Tick) {
         let rows = self.announced.get_or_insert_mut(key, Vec::new);
         rows.retain(|(known, _)| *known != address);
-        let has_ip = |(known, _): &(SocketAddr, u64)| known.ip() == address.ip();
+        let has_ip = |(known, _): &(SocketAddr, Tick)| known.ip() == address.ip();
         if rows.iter().filter(|row| has_ip(row)).count() >= DHT_SERVED_PORTS_MAX {
             let oldest = rows.iter().position(has_ip).unwrap_or(0);
             rows.remove(oldest);
@@ -122,7 +122,7 @@ impl Server {
         rows.push((address, now));
     }
 
-    fn put(&mut self, query: &Body, now: u64) -> Result<(), Refusal> {
+    fn put(&mut self, query: &Body, now: Tick) -> Result<(), Refusal> {
         let salt = query.salt.as_ref().map_or(&[][..], |salt| salt);
         if query.v.as_ref().is_some_and(|value| value.len() > DHT_ITEM_BYTES_MAX) {
             return Err((205, "value too big"));

@@ -52,9 +52,9 @@ impl Peers {
 
 impl Shared {
     async fn fetch_part(self: Arc<Self>, site: Id, part: Part) -> Result<Vec<u8>, String> {
-        let wait = self.transfers.download_wait(part.size.into(), system::ticks());
-        if wait > 0 {
-            sleep(Duration::from_millis(wait)).await;
+        let wait = self.transfers.download_wait(part.size.into(), system::tick());
+        if !wait.is_zero() {
+            sleep(wait).await;
         }
         let last =
             lock(&self.features.part_sources.last).filter(|(_, at)| since(*at) < SITE_SOURCE_FRESH);

@@ -26,6 +26,7 @@ use crate::{
     id::Id,
     limits::REFUSAL_SAID_EVERY,
     page::{change::Change, credential::Credential, name::Name, record::RecordType},
+    time::Clock,
     util::{
         mutex::lock,
         plural::joined,
@@ -67,7 +68,7 @@ pub(crate) struct Dyndns {
     updates: Arc<dyn Updates>,
     logged: Mutex<RateLimiter>,
     /// Milliseconds of a monotonic clock.
-    ticks: fn() -> u64,
+    clock: Clock,
 }
 
 impl Endpoint for Dyndns {
@@ -84,7 +85,7 @@ impl Endpoint for Dyndns {
             };
             // Some clients send their password only after a challenge.
             let is_challenge = matches!(refusal, Refusal::NoPassword);
-            if !is_challenge && lock(&self.logged).take((self.ticks)()) {
+            if !is_challenge && lock(&self.logged).take(self.clock.now()) {
                 tracing::warn!(%client, "a dyndns2 update was refused: {refusal}");
             }
             refusal.response()
@@ -94,7 +95,8 @@ impl Endpoint for Dyndns {
 
 impl Dyndns {
     pub(crate) fn new(updates: Arc<dyn Updates>, ticks: fn() -> u64) -> Dyndns {
-        Dyndns { updates, logged: Mutex::new(RateLimiter::new(LOG_RATE, ticks())), ticks }
+        let clock = Clock(ticks);
+        Dyndns { updates, logged: Mutex::new(RateLimiter::new(LOG_RATE, clock.now())), clock }
     }
 
     /// Sets the addresses of all hosts, or of none. Returns a line for each host.

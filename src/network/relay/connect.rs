@@ -32,6 +32,7 @@ use crate::{
         tls,
     },
     runtime,
+    time::Tick,
     util::mutex::lock,
 };
 
@@ -129,12 +130,12 @@ impl Network {
             Some(live) => live.close(Code::Enough, NO_RELAY),
             None => close(connection, Code::Enough, NO_RELAY),
         };
-        let (mut health, mut down_at, mut poor_at) = (Health::default(), 0, 0);
+        let (mut health, mut down_at, mut poor_at) = (Health::default(), Tick::START, Tick::START);
         while timeout(RELAY_CHECKED_EVERY, connection.closed()).await.is_err() {
             let Some(path) = shared.relaying.switch.path(connection.remote_address()) else {
                 return give_up();
             };
-            let now = (shared.ticks)();
+            let now = shared.clock.now();
             let mut condition = health.check(shared.sample(connection, &path), now);
             // Only the sender sees losses. So the callee complains, with a datagram.
             while let Some(Ok(_)) = connection.read_datagram().now_or_never() {
@@ -161,7 +162,7 @@ impl Network {
             } else if !path.is_broken {
                 let _ = connection.send_datagram(Bytes::new());
             }
-            *due = (shared.ticks)() + pause.as_millis() as u64;
+            *due = shared.clock.now() + pause;
         }
     }
 
@@ -173,11 +174,11 @@ impl Network {
         old: &Path,
         condition: Condition,
     ) -> bool {
-        let (switch, now) = (&self.0.relaying.switch, (self.0.ticks)());
+        let (switch, now) = (&self.0.relaying.switch, self.0.clock.now());
         if !old.is_broken {
             switch.note_failure(&old.relay);
         }
-        let has_failed = |at: u64| now < at + RELAY_AVOIDED.as_millis() as u64;
+        let has_failed = |at: Tick| now < at + RELAY_AVOIDED;
         let mut candidates = switch.candidates(&key);
         candidates
             .retain(|one| condition == Condition::Down || !one.failed_at.is_some_and(has_failed));
@@ -231,8 +232,8 @@ impl Shared {
             };
             // The caller's key is not proved yet, so a stranger must not get the reserve by naming an own node.
             let verdict = match path.is_own && self.relaying.switch.is_own(&path.relay) {
-                true => self.places.judge_expected(path.ip, (self.ticks)()),
-                false => self.places.judge(path.ip, true, (self.ticks)()),
+                true => self.places.judge_expected(path.ip, self.clock.now()),
+                false => self.places.judge(path.ip, true, self.clock.now()),
             };
             if verdict != Verdict::Welcome {
                 incoming.ignore();

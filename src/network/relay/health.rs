@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use crate::limits::*;
+use crate::{limits::*, time::Tick};
 
 /// The counters of a relayed connection at one moment.
 #[derive(Clone, Copy, Debug, Default)]
@@ -39,18 +39,18 @@ pub(super) enum Condition {
 pub(super) struct Health {
     last: Sample,
     /// Since when an acknowledgement is missing, and since when the relay is down.
-    waiting_since: Option<u64>,
-    down_since: Option<u64>,
+    waiting_since: Option<Tick>,
+    down_since: Option<Tick>,
     /// Consecutive checks with a long round trip.
     slow: u32,
     /// When the count of losses began, and the counters then.
-    window: Option<(u64, Sample)>,
+    window: Option<(Tick, Sample)>,
 }
 
 impl Health {
-    pub(super) fn check(&mut self, sample: Sample, now: u64) -> Condition {
+    pub(super) fn check(&mut self, sample: Sample, now: Tick) -> Condition {
         let last = std::mem::replace(&mut self.last, sample);
-        let has_lasted = |since: u64, time: Duration| now - since >= time.as_millis() as u64;
+        let has_lasted = |since: Tick, time: Duration| now.since(since) >= time;
         if sample.acks > last.acks {
             self.waiting_since = None;
             // The round trip is an average, which falls slowly after a change to a faster relay.
@@ -95,7 +95,8 @@ mod tests {
     /// The first condition that is not good within a minute, and its second.
     fn first_trouble(sample: impl Fn(u64) -> Sample) -> Option<(Condition, u64)> {
         let mut health = Health::default();
-        let mut all = (1..60).map(|second| (health.check(sample(second), second * 1000), second));
+        let mut all =
+            (1..60).map(|second| (health.check(sample(second), Tick(second * 1000)), second));
         all.find(|(condition, _)| *condition != Condition::Good)
     }
 
@@ -125,7 +126,7 @@ mod tests {
         let slow = |at| Sample { round_trip: Duration::from_secs(2), ..busy(at) };
         assert_eq!(first_trouble(slow), Some((Condition::Poor, 3)));
         let (mut health, left) = (Health::default(), Sample { is_broken: true, ..busy(1) });
-        assert_eq!(health.check(left, 0), Condition::Down);
-        assert_eq!(health.check(left, RELAY_GRACE.as_millis() as u64), Condition::Lost);
+        assert_eq!(health.check(left, Tick(0)), Condition::Down);
+        assert_eq!(health.check(left, Tick(RELAY_GRACE.as_millis() as u64)), Condition::Lost);
     }
 }

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use super::wire::KeyBytes;
 use crate::{
     limits::*,
+    time::Tick,
     util::rate_limiter::{Rate, RateLimiter},
 };
 
@@ -58,29 +59,29 @@ struct Pair {
     is_own: bool,
     rate: Option<RateLimiter>,
     light: RateLimiter,
-    used_at: u64,
+    used_at: Tick,
 }
 
 const DAY_SECONDS: u64 = 86_400;
 
-fn per_second(rate: u64, now: u64) -> Option<RateLimiter> {
+fn per_second(rate: u64, now: Tick) -> Option<RateLimiter> {
     (rate > 0).then(|| RateLimiter::new(Rate::per_second(rate.max(RELAY_BURST_MIN), rate), now))
 }
 
 impl RelayLimits {
-    fn of_pair(&self, is_own: bool, now: u64) -> Option<RateLimiter> {
+    fn of_pair(&self, is_own: bool, now: Tick) -> Option<RateLimiter> {
         per_second(if is_own { self.pair_rate } else { self.stranger_pair_rate }, now)
     }
 }
 
 impl Pair {
-    fn is_forgotten(&self, now: u64) -> bool {
-        now.saturating_sub(self.used_at) >= RELAY_FORGOTTEN.as_millis() as u64
+    fn is_forgotten(&self, now: Tick) -> bool {
+        now.since(self.used_at) >= RELAY_FORGOTTEN
     }
 }
 
 impl Quota {
-    pub(super) fn new(limits: RelayLimits, now: u64) -> Quota {
+    pub(super) fn new(limits: RelayLimits, now: Tick) -> Quota {
         let daily = limits.stranger_daily;
         let daily = (daily > 0)
             .then(|| RateLimiter::new(Rate::per_second(daily, daily.div_ceil(DAY_SECONDS)), now));
@@ -102,7 +103,7 @@ impl Quota {
 
     /// Adds a pair at the request of `from`. False: that node has too many. A pair counts only for the node that asked, so
     /// that strangers cannot use up the pairs of another node.
-    pub(super) fn open(&mut self, from: KeyBytes, to: KeyBytes, is_own: bool, now: u64) -> bool {
+    pub(super) fn open(&mut self, from: KeyBytes, to: KeyBytes, is_own: bool, now: Tick) -> bool {
         if let Some(pair) = find(&mut self.pairs, from, to) {
             pair.used_at = now;
             return true;
@@ -124,7 +125,7 @@ impl Quota {
         [from, to]: [KeyBytes; 2],
         bytes: u64,
         stats: &mut RelayStats,
-        now: u64,
+        now: Tick,
     ) -> Verdict {
         let Some(pair) = find(&mut self.pairs, from, to) else { return Verdict::NoPair };
         pair.used_at = now;
@@ -154,7 +155,7 @@ impl Quota {
     }
 
     /// Forgets unused pairs, and decides again which pairs are of own nodes.
-    pub(super) fn refresh(&mut self, is_own: impl Fn(&KeyBytes) -> bool, now: u64) {
+    pub(super) fn refresh(&mut self, is_own: impl Fn(&KeyBytes) -> bool, now: Tick) {
         self.pairs.retain(|_, pair| !pair.is_forgotten(now));
         for ((from, to), pair) in &mut self.pairs {
             let is_own = is_own(from) && is_own(to);
@@ -195,17 +196,17 @@ mod tests {
     /// Sends packets until one is dropped. Returns the forwarded bytes.
     fn flood(quota: &mut Quota, pair: [u16; 2], now: u64) -> u64 {
         let mut stats = RelayStats::default();
-        while quota.pass(pair.map(node), 1024, &mut stats, now) == Verdict::Forward {}
+        while quota.pass(pair.map(node), 1024, &mut stats, Tick(now)) == Verdict::Forward {}
         stats.own_bytes + stats.stranger_bytes
     }
 
     /// N11 accepts: a pair of own nodes at its full rate, while a thousand strangers send all that they can.
     #[test]
     fn strangers_take_nothing_from_own_nodes() {
-        let mut quota = Quota::new(LIMITS, 0);
+        let mut quota = Quota::new(LIMITS, Tick(0));
         let strangers = 10..1010;
-        assert!(strangers.clone().all(|n| quota.open(node(n), node(1), false, 0)));
-        assert!(quota.open(node(1), node(2), true, 0));
+        assert!(strangers.clone().all(|n| quota.open(node(n), node(1), false, Tick(0))));
+        assert!(quota.open(node(1), node(2), true, Tick(0)));
         for now in [0, 1000, 2000] {
             let taken: u64 = strangers.clone().map(|n| flood(&mut quota, [n, 1], now)).sum();
             assert_eq!(taken, RELAY_STRANGER_RATE);
@@ -217,8 +218,8 @@ mod tests {
     #[test]
     fn downloads_leave_capacity_for_votes() {
         let daily = 64 << 20;
-        let mut quota = Quota::new(RelayLimits { stranger_daily: daily, ..LIMITS }, 0);
-        assert!([1, 3].iter().all(|n| quota.open(node(*n), node(n + 1), false, 0)));
+        let mut quota = Quota::new(RelayLimits { stranger_daily: daily, ..LIMITS }, Tick(0));
+        assert!([1, 3].iter().all(|n| quota.open(node(*n), node(n + 1), false, Tick(0))));
         assert_eq!(flood(&mut quota, [1, 2], 0), RELAY_STRANGER_PAIR_RATE);
         let taken: u64 = (1..1000).map(|second| flood(&mut quota, [1, 2], second * 1000)).sum();
         assert!((daily * 3 / 4..daily).contains(&taken), "{taken}");
@@ -228,18 +229,18 @@ mod tests {
     /// N11 refuses: packets of a pair that was not requested, has left or was unused, and too many pairs of one node.
     #[test]
     fn pairs_are_limited_and_forgotten() {
-        let (mut quota, mut stats) = (Quota::new(LIMITS, 0), RelayStats::default());
-        assert_eq!(quota.pass([1, 2].map(node), 1, &mut stats, 0), Verdict::NoPair);
+        let (mut quota, mut stats) = (Quota::new(LIMITS, Tick(0)), RelayStats::default());
+        assert_eq!(quota.pass([1, 2].map(node), 1, &mut stats, Tick(0)), Verdict::NoPair);
         let mut open = |is_own, to: std::ops::Range<u16>| {
-            to.filter(|n| quota.open(node(1), node(*n), is_own, 0)).count()
+            to.filter(|n| quota.open(node(1), node(*n), is_own, Tick(0))).count()
         };
         assert_eq!(open(false, 2..100), RELAY_STRANGER_PAIRS_MAX);
         assert_eq!(open(true, 100..200), RELAY_PAIRS_MAX - RELAY_STRANGER_PAIRS_MAX);
         assert_eq!(quota.leave(&node(2)), [node(1)]);
-        assert_eq!(quota.pass([1, 2].map(node), 1, &mut stats, 0), Verdict::NoPair);
+        assert_eq!(quota.pass([1, 2].map(node), 1, &mut stats, Tick(0)), Verdict::NoPair);
         assert_eq!(flood(&mut quota, [3, 1], 1), RELAY_STRANGER_PAIR_RATE);
         let later = RELAY_FORGOTTEN.as_millis() as u64;
-        quota.refresh(|_| true, later);
+        quota.refresh(|_| true, Tick(later));
         assert_eq!(quota.pairs(), 1);
         assert_eq!(flood(&mut quota, [3, 1], later), RELAY_PAIR_RATE, "it has joined a page");
     }

@@ -15,6 +15,7 @@ use super::wire::{End, KeyBytes};
 use crate::{
     key::PublicKey,
     limits::{RELAY_CALLERS_MAX, RELAY_FORGOTTEN, RELAY_STRANGER_CALLERS_MAX},
+    time::Tick,
 };
 
 /// The address of the endpoint. All addresses are of the discard prefix (RFC 6666), which leads to no machine.
@@ -42,7 +43,7 @@ pub(super) struct Path {
 pub(super) struct Route {
     pub path: Path,
     /// When the last packet was sent, and that packet.
-    pub sent_at: u64,
+    pub sent_at: Tick,
     pub last: Bytes,
 }
 
@@ -62,7 +63,7 @@ impl Routes {
     }
 
     /// Sets the way to a peer that this node calls. Returns the address of the peer.
-    pub(super) fn set_callee(&mut self, path: Path, now: u64) -> SocketAddr {
+    pub(super) fn set_callee(&mut self, path: Path, now: Tick) -> SocketAddr {
         let known = self.callee(&path.peer);
         if let Some((address, route)) = known.and_then(|at| Some((at, self.all.get_mut(&at)?))) {
             (route.path, route.sent_at) = (path, now);
@@ -85,7 +86,7 @@ impl Routes {
     }
 
     /// Adds a caller. `None`: there are too many of its kind behind the relay.
-    pub(super) fn add_caller(&mut self, path: Path, now: u64) -> Option<SocketAddr> {
+    pub(super) fn add_caller(&mut self, path: Path, now: Tick) -> Option<SocketAddr> {
         let relay = *path.relay.as_bytes();
         let behind = self.callers.range((relay, [0; 32])..=(relay, [u8::MAX; 32]));
         let behind = behind.filter_map(|(_, address)| self.all.get(address));
@@ -116,14 +117,13 @@ impl Routes {
     }
 
     /// Forgets the routes that no connection uses.
-    pub(super) fn sweep(&mut self, now: u64) {
-        let time = RELAY_FORGOTTEN.as_millis() as u64;
-        self.all.retain(|_, route| now.saturating_sub(route.sent_at) < time);
+    pub(super) fn sweep(&mut self, now: Tick) {
+        self.all.retain(|_, route| now.since(route.sent_at) < RELAY_FORGOTTEN);
         self.callees.retain(|_, address| self.all.contains_key(address));
         self.callers.retain(|_, address| self.all.contains_key(address));
     }
 
-    fn add(&mut self, path: Path, now: u64) -> SocketAddr {
+    fn add(&mut self, path: Path, now: Tick) -> SocketAddr {
         self.issued += 1;
         let address = address(self.issued);
         self.all.insert(address, Route { path, sent_at: now, last: Bytes::new() });
@@ -146,12 +146,12 @@ mod tests {
     fn callers_are_limited_for_each_relay() {
         let mut routes = Routes::default();
         let mut add = |relay, is_own, peers: std::ops::Range<u8>| {
-            peers.filter_map(|peer| routes.add_caller(path(relay, peer, is_own), 0)).count()
+            peers.filter_map(|peer| routes.add_caller(path(relay, peer, is_own), Tick(0))).count()
         };
         assert_eq!(add(1, false, 0..100), RELAY_STRANGER_CALLERS_MAX);
         assert_eq!(add(1, true, 100..200), RELAY_CALLERS_MAX - RELAY_STRANGER_CALLERS_MAX);
         assert_eq!(add(2, false, 0..1), 1);
-        routes.sweep(RELAY_FORGOTTEN.as_millis() as u64);
+        routes.sweep(Tick(RELAY_FORGOTTEN.as_millis() as u64));
         assert!(routes.all.is_empty() && routes.callers.is_empty());
     }
 
@@ -160,8 +160,8 @@ mod tests {
     fn only_its_relay_breaks_a_route() {
         let mut routes = Routes::default();
         let (old, new) = (path(1, 9, false), path(2, 9, false));
-        let address = routes.set_callee(old, 0);
-        assert_eq!(routes.set_callee(new, 0), address);
+        let address = routes.set_callee(old, Tick(0));
+        assert_eq!(routes.set_callee(new, Tick(0)), address);
         routes.gone(&old.relay, &old.peer);
         routes.relay_left(&old.relay);
         assert!(!routes.get(&address).unwrap().path.is_broken);

@@ -30,11 +30,12 @@ use crate::{
     key::{PublicKey, RawKey},
     limits::{RELAY_CHECKED_EVERY, RELAY_INBOX_PACKETS},
     runtime,
+    time::{Clock, Tick},
     util::mutex::lock,
 };
 
 pub(super) struct Switch {
-    ticks: fn() -> u64,
+    clock: Clock,
     state: Mutex<State>,
     /// Packets for the endpoint, with their senders.
     arriving: mpsc::Sender<(SocketAddr, Bytes)>,
@@ -48,7 +49,7 @@ struct State {
     quota: Option<Quota>,
     stats: RelayStats,
     own: OwnNodes,
-    swept_at: u64,
+    swept_at: Tick,
 }
 
 /// A direct connection with a peer that accepts datagrams. Released nodes accept none, and so get nothing.
@@ -58,8 +59,8 @@ struct Carrier {
     is_own: bool,
     /// Messages sent, modulo 256.
     sent: u8,
-    /// When it last failed as a relay, in ticks.
-    failed_at: Option<u64>,
+    /// When it last failed as a relay.
+    failed_at: Option<Tick>,
 }
 
 /// A peer that may be asked to relay.
@@ -67,7 +68,7 @@ struct Carrier {
 pub(super) struct Candidate {
     pub key: PublicKey,
     pub is_own: bool,
-    pub failed_at: Option<u64>,
+    pub failed_at: Option<Tick>,
 }
 
 impl Carrier {
@@ -86,7 +87,7 @@ impl Carrier {
 }
 
 impl Switch {
-    pub(super) fn new(ticks: fn() -> u64) -> Switch {
+    pub(super) fn new(clock: Clock) -> Switch {
         let (arriving, inbox) = mpsc::channel(RELAY_INBOX_PACKETS);
         let state = State {
             carriers: HashMap::new(),
@@ -94,9 +95,9 @@ impl Switch {
             quota: None,
             stats: RelayStats::default(),
             own: Arc::new(|_| false),
-            swept_at: 0,
+            swept_at: Tick::START,
         };
-        Switch { ticks, state: Mutex::new(state), arriving, inbox: Mutex::new(inbox) }
+        Switch { clock, state: Mutex::new(state), arriving, inbox: Mutex::new(inbox) }
     }
 
     /// Handles the datagrams of a direct connection until it ends.
@@ -128,7 +129,7 @@ impl Switch {
     }
 
     fn take(&self, from: &PublicKey, message: Message) {
-        let (mut state, now) = (self.state(), (self.ticks)());
+        let (mut state, now) = (self.state(), self.clock.now());
         let address = match message.kind {
             Kind::Forward(end) => return state.forward(from, end, message, now),
             Kind::Gone => return state.routes.gone(from, &message.key),
@@ -141,7 +142,7 @@ impl Switch {
 
     /// Decides on the request of a peer to relay between it and another node. Both must be directly connected.
     pub(super) fn open(&self, from: &PublicKey, to: KeyBytes) -> bool {
-        let (mut state, now, from) = (self.state(), (self.ticks)(), *from.as_bytes());
+        let (mut state, now, from) = (self.state(), self.clock.now(), *from.as_bytes());
         state.sweep(now);
         let is_own = |key| state.carriers.get(key).map(|carrier| carrier.is_own);
         let (Some(first), Some(second)) = (is_own(&from), is_own(&to)) else { return false };
@@ -161,7 +162,7 @@ impl Switch {
 
     pub(super) fn note_failure(&self, relay: &PublicKey) {
         if let Some(carrier) = self.state().carriers.get_mut(relay.as_bytes()) {
-            carrier.failed_at = Some((self.ticks)());
+            carrier.failed_at = Some(self.clock.now());
         }
     }
 
@@ -172,7 +173,7 @@ impl Switch {
 
     /// Sends the packets for a callee through this relay from now on. `None`: the relay has left.
     pub(super) fn route(&self, relay: PublicKey, to: &PublicKey) -> Option<(SocketAddr, Path)> {
-        let (mut state, now) = (self.state(), (self.ticks)());
+        let (mut state, now) = (self.state(), self.clock.now());
         state.sweep(now);
         let (ip, is_own) = (state.carriers.get(relay.as_bytes())?.ip(), (state.own)(to));
         let (peer, end) = (*to.as_bytes(), End::Callee);
@@ -184,7 +185,7 @@ impl Switch {
     pub(super) fn repeat(&self, address: SocketAddr) {
         let mut state = self.state();
         if let Some(last) = state.routes.get(&address).map(|route| route.last.clone()) {
-            state.send(address, last, (self.ticks)());
+            state.send(address, last, self.clock.now());
         }
     }
 
@@ -196,7 +197,7 @@ impl Switch {
     pub(super) fn set_limits(&self, limits: Option<RelayLimits>) {
         let mut state = self.state();
         if state.quota.as_ref().map(Quota::limits) != limits {
-            state.quota = limits.map(|limits| Quota::new(limits, (self.ticks)()));
+            state.quota = limits.map(|limits| Quota::new(limits, self.clock.now()));
         }
     }
 
@@ -204,7 +205,7 @@ impl Switch {
         let mut state = self.state();
         state.carriers.values_mut().for_each(|carrier| carrier.is_own = own(&carrier.key));
         state.own = own;
-        state.refresh((self.ticks)());
+        state.refresh(self.clock.now());
     }
 
     pub(super) fn is_own(&self, key: &PublicKey) -> bool {
@@ -222,7 +223,7 @@ impl Switch {
 }
 
 impl State {
-    fn forward(&mut self, from: &PublicKey, end: End, message: Message, now: u64) {
+    fn forward(&mut self, from: &PublicKey, end: End, message: Message, now: Tick) {
         let (from, to, bytes) = (*from.as_bytes(), message.key, message.packet.len());
         // The key counts too, so that empty packets are not free.
         let bytes = (bytes + to.len()) as u64;
@@ -235,7 +236,7 @@ impl State {
     }
 
     /// The address of a caller behind a relay. `None`: its packets are not accepted.
-    fn caller(&mut self, relay: &PublicKey, peer: KeyBytes, now: u64) -> Option<SocketAddr> {
+    fn caller(&mut self, relay: &PublicKey, peer: KeyBytes, now: Tick) -> Option<SocketAddr> {
         if let Some(address) = self.routes.caller(relay.as_bytes(), &peer) {
             return Some(address);
         }
@@ -247,7 +248,7 @@ impl State {
     }
 
     /// Sends a packet of this node.
-    fn send(&mut self, address: SocketAddr, packet: Bytes, now: u64) {
+    fn send(&mut self, address: SocketAddr, packet: Bytes, now: Tick) {
         let Some(route) = self.routes.get(&address) else { return };
         (route.sent_at, route.last) = (now, packet.clone());
         let Path { relay, peer, end, .. } = route.path;
@@ -273,13 +274,13 @@ impl State {
     }
 
     /// [`State::refresh`], unless it has just run.
-    fn sweep(&mut self, now: u64) {
-        if now.saturating_sub(self.swept_at) >= RELAY_CHECKED_EVERY.as_millis() as u64 {
+    fn sweep(&mut self, now: Tick) {
+        if now.since(self.swept_at) >= RELAY_CHECKED_EVERY {
             self.refresh(now);
         }
     }
 
-    fn refresh(&mut self, now: u64) {
+    fn refresh(&mut self, now: Tick) {
         self.swept_at = now;
         self.routes.sweep(now);
         let is_own = |key: &KeyBytes| self.carriers.get(key).is_some_and(|one| one.is_own);
@@ -294,7 +295,7 @@ impl AsyncUdpSocket for Switch {
 
     fn try_send(&self, transmit: &Transmit<'_>) -> io::Result<()> {
         let packet = Bytes::copy_from_slice(transmit.contents);
-        self.state().send(transmit.destination, packet, (self.ticks)());
+        self.state().send(transmit.destination, packet, self.clock.now());
         Ok(())
     }
 

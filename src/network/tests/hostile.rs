@@ -17,6 +17,7 @@ use crate::{
         NETWORK_NOT_UNDERSTOOD_MAX,
     },
     network::wire::{AnswerHead, Fault, NOTICES, NoticeHead, RequestHead, Status},
+    time::Clock,
 };
 
 /// A QUIC server with another ALPN protocol.
@@ -299,7 +300,8 @@ async fn the_slowest_reader_is_disconnected() {
         let live = bob.network.0.table.get(&secret(n).public()).unwrap();
         let is_stuck = || {
             let under_way = live.reading.under_way.load(Ordering::Relaxed);
-            under_way == 2 && live.reading.unread(ticks()) > Some(100)
+            under_way == 2
+                && live.reading.unread(Clock(ticks).now()) > Some(Duration::from_millis(100))
         };
         while held() < NETWORK_ANSWERS_BYTES_PER_PEER || !is_stuck() {
             tokio::time::sleep(Duration::from_millis(5)).await;

@@ -6,6 +6,7 @@ use std::{
     collections::VecDeque,
     io,
     net::{IpAddr, Ipv4Addr, SocketAddr},
+    time::Duration,
 };
 
 use socket2::{Domain, Socket, Type};
@@ -19,6 +20,7 @@ use crate::{
         ANNOUNCEMENTS_KEPT_MAX,
     },
     os::{platform::Platform, sockets, udp},
+    time::{Clock, Tick},
     util::rate_limiter::{Rate, RateLimiter},
 };
 
@@ -33,14 +35,14 @@ const RENEWALS: Rate = Rate::one_per(ANNOUNCED_RESTARTS, ANNOUNCED_RESTARTS_EVER
 pub(super) async fn listen(
     own: Ipv4Addr,
     router: Option<IpAddr>,
-    ticks: fn() -> u64,
+    clock: Clock,
     restarted: impl Fn() + Sync,
 ) {
-    let mut history = History::new(ticks());
-    let by_ssdp = |datagram: &[u8], _| history.is_restart(datagram, ticks());
-    let mut renewals = RateLimiter::new(RENEWALS, 0);
+    let mut history = History::new(clock.now());
+    let by_ssdp = |datagram: &[u8], _| history.is_restart(datagram, clock.now());
+    let mut renewals = RateLimiter::new(RENEWALS, Tick::START);
     let by_pcp = |datagram: &[u8], from| {
-        Some(from) == router && pcp::is_announcement(datagram) && renewals.take(ticks())
+        Some(from) == router && pcp::is_announcement(datagram) && renewals.take(clock.now())
     };
     tokio::join!(
         listen_at(SSDP, SSDP_PORT, own, by_ssdp, &restarted),
@@ -90,22 +92,22 @@ struct History {
     /// Hashes of the location and boot id of recent announcements.
     known: VecDeque<Id>,
     /// When the last burst of announcements began, and how long after the burst before it.
-    burst: u64,
-    interval: u64,
+    burst: Tick,
+    interval: Duration,
     renewals: RateLimiter,
 }
 
 impl History {
-    fn new(ticks: u64) -> History {
+    fn new(ticks: Tick) -> History {
         History {
             known: VecDeque::new(),
             burst: ticks,
-            interval: 0,
-            renewals: RateLimiter::new(RENEWALS, 0),
+            interval: Duration::ZERO,
+            renewals: RateLimiter::new(RENEWALS, Tick::START),
         }
     }
 
-    fn is_restart(&mut self, datagram: &[u8], ticks: u64) -> bool {
+    fn is_restart(&mut self, datagram: &[u8], ticks: Tick) -> bool {
         let text = String::from_utf8_lossy(datagram);
         let header = |wanted: &str| {
             let mut headers = text.lines().filter_map(|line| line.split_once(':'));
@@ -131,8 +133,8 @@ impl History {
         true
     }
 
-    fn is_irregular(&mut self, ticks: u64) -> bool {
-        let (interval, burst) = (ticks - self.burst, ANNOUNCEMENT_BURST.as_millis() as u64);
+    fn is_irregular(&mut self, ticks: Tick) -> bool {
+        let (interval, burst) = (ticks.since(self.burst), ANNOUNCEMENT_BURST);
         if interval < burst {
             return false;
         }
@@ -159,7 +161,7 @@ mod tests {
 
     #[test]
     fn a_new_boot_id_or_a_goodbye_is_a_restart() {
-        let mut history = History::new(0);
+        let mut history = History::new(Tick(0));
         let goodbye = notify("InternetGatewayDevice", "byebye", "");
         let television = notify("MediaRenderer", "byebye", "");
         let steps = [
@@ -174,22 +176,24 @@ mod tests {
             (goodbye, true),
         ];
         for (n, (datagram, expect)) in (0..).zip(steps) {
-            assert_eq!(history.is_restart(&datagram, n * n * 10_000), expect, "{n}");
+            assert_eq!(history.is_restart(&datagram, Tick(n * n * 10_000)), expect, "{n}");
         }
     }
 
     #[test]
     fn without_a_boot_id_the_interval_shows_a_restart() {
-        let (mut history, alive) = (History::new(0), notify("InternetGatewayDevice", "alive", ""));
+        let (mut history, alive) =
+            (History::new(Tick(0)), notify("InternetGatewayDevice", "alive", ""));
         let seconds = [10, 11, 110, 210, 211, 310, 410, 450, 451, 550, 650];
-        let restarts = seconds.into_iter().filter(|at| history.is_restart(&alive, at * 1000));
+        let restarts = seconds.into_iter().filter(|at| history.is_restart(&alive, Tick(at * 1000)));
         assert_eq!(restarts.collect::<Vec<_>>(), [10, 110, 450, 550]);
     }
 
     #[test]
     fn endless_restarts_cause_few_renewals() {
-        let mut history = History::new(0);
-        let renewals = (0..86_400 / 30).filter(|n| history.is_restart(&alive(*n), n * 30_000));
+        let mut history = History::new(Tick(0));
+        let renewals =
+            (0..86_400 / 30).filter(|n| history.is_restart(&alive(*n), Tick(n * 30_000)));
         assert!((48..=60).contains(&renewals.count()));
         assert_eq!(history.known.len(), ANNOUNCEMENTS_KEPT_MAX);
     }

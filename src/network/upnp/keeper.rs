@@ -17,8 +17,9 @@ use super::{
     pcp::{Client, Grant, Protocol},
     pinhole::Firewall,
 };
-use crate::limits::{
-    MAPPING_DOUBT, MAPPING_LOOK, MAPPING_POLL, MAPPING_QUICK_RETRIES, PINHOLE_RETRY,
+use crate::{
+    limits::{MAPPING_DOUBT, MAPPING_LOOK, MAPPING_POLL, MAPPING_QUICK_RETRIES, PINHOLE_RETRY},
+    time::Clock,
 };
 
 /// Keeps both mappings until `stop` fires, and then deletes them. `states` are for IPv4 and IPv6.
@@ -73,7 +74,7 @@ impl Signals {
         }
         let restarted = || [&self.v4, &self.v6].into_iter().for_each(Notify::notify_one);
         let router = router.map(|router| router.ip());
-        announcements::listen(*own.ip(), router, settings.ticks, restarted).await;
+        announcements::listen(*own.ip(), router, Clock(settings.ticks), restarted).await;
     }
 }
 

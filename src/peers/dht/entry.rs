@@ -74,7 +74,7 @@ impl Peers {
         })?;
         if before == Permission::None {
             let mut state = lock(&shared.dht.state);
-            (state.entering_since, state.trouble) = (Some(system::ticks()), None);
+            (state.entering_since, state.trouble) = (Some(system::tick()), None);
         }
         shared.dht.wake();
         shared.dht.wake_ipv6.notify_one();

@@ -2,10 +2,7 @@
 //!
 //! Only such nodes and reachable nodes with both families use it, so that it costs homes no traffic.
 
-use std::{
-    net::{Ipv6Addr, SocketAddr},
-    time::Duration,
-};
+use std::net::{Ipv6Addr, SocketAddr};
 
 use tokio::time::timeout;
 
@@ -21,15 +18,17 @@ use crate::{
         reachability::{RouterKind, is_global},
     },
     system,
+    time::Clock,
+    time::Tick,
 };
 
 impl Shared {
     /// Never returns.
     pub(super) async fn run_ipv6_dht(&self, settings: &DhtSettings) {
         let mut joined: Option<Dht> = None;
-        let (mut announced, mut searches, mut tries_at) = (None, 0_u32, 0);
+        let (mut announced, mut searches, mut tries_at) = (None, 0_u32, Tick::START);
         loop {
-            let (now, slot) = (system::ticks(), Topic::slot(system::now()));
+            let (now, slot) = (system::tick(), Topic::slot(system::now()));
             let reachability = self.reachability();
             let port = self.global_ipv6().map(|address| address.port());
             let is_open =
@@ -38,10 +37,10 @@ impl Shared {
                 port.filter(|_| is_open && !self.has_only_ipv6() && announced != Some(slot));
             let is_seeking = self.has_only_ipv6() && self.introducers().len() < INTRODUCERS_WANTED;
             if offered.is_none() && !is_seeking || !self.may_use_public_entries(settings) {
-                (searches, tries_at) = (0, 0);
+                (searches, tries_at) = (0, Tick::START);
             } else if now >= tries_at {
                 let pause = DHT_SEARCH_PAUSE.saturating_mul(1 << searches.min(16));
-                tries_at = now + pause.min(DHT_SEARCH_PAUSE_MAX).as_millis() as u64;
+                tries_at = now + pause.min(DHT_SEARCH_PAUSE_MAX);
                 searches += 1;
                 joined = self.join_ipv6_dht(settings, joined).await;
                 match (&joined, offered) {
@@ -71,7 +70,7 @@ impl Shared {
         }
         let entries = self.public_entries(settings, RecordType::AAAA).await?;
         let (address, seed) = ((Ipv6Addr::UNSPECIFIED, 0).into(), Id::from_bytes(system::random()));
-        let dht = Dht::bind(address, Role::Client, seed, system::ticks).ok()?;
+        let dht = Dht::bind(address, Role::Client, seed, Clock(system::ticks)).ok()?;
         dht.set_entries(entries);
         let has_joined = dht.has_joined().await;
         tracing::debug!(has_joined, "tried to join the IPv6 DHT");
@@ -87,8 +86,7 @@ impl Shared {
     /// Whether a machine without IPv4 has only just begun to look for introducers.
     pub(in crate::peers) fn is_entering_ipv6(&self) -> bool {
         let since = lock(&self.dht.state).entering_since;
-        let passed =
-            since.map(|since| Duration::from_millis(system::ticks().saturating_sub(since)));
+        let passed = since.map(|since| system::tick().since(since));
         self.has_only_ipv6() && passed.is_some_and(|passed| passed < INVITATION_PATIENCE)
     }
 

@@ -119,7 +119,7 @@ impl Shared {
     async fn find_members(&self, dht: &Dht, topic: Topic) {
         let mut found = 0;
         dht.find(topic, |address| {
-            let may_try = found < DHT_TRIED_MAX && !self.doorbell.rests(address, system::ticks());
+            let may_try = found < DHT_TRIED_MAX && !self.doorbell.rests(address, system::tick());
             if may_try && self.try_address(address.into()) {
                 found += 1;
                 self.meet(Callee::at(address.into()), false);
@@ -130,7 +130,7 @@ impl Shared {
 
     /// Connects to nodes in a slot that answer a probe. Anyone can announce there, and a probe costs less than a call.
     pub(super) async fn find_reachable_nodes(&self, dht: &Dht, topic: Topic) {
-        let (mut found, now) = (Vec::new(), system::ticks());
+        let (mut found, now) = (Vec::new(), system::tick());
         dht.find_at(topic.key(), Priority::Routine, |address| {
             let silent_until = lock(&self.dht.silent).peek(&address).copied();
             let is_new = silent_until.is_none_or(|until| until <= now) && self.is_new(&address);
@@ -148,7 +148,7 @@ impl Shared {
                     self.try_address(address);
                 }
             } else {
-                lock(&self.dht.silent).put(address, now + DHT_SILENT_REMEMBERED.as_millis() as u64);
+                lock(&self.dht.silent).put(address, now + DHT_SILENT_REMEMBERED);
             }
         };
         join_all(found.into_iter().map(try_one)).await;

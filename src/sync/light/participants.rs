@@ -16,7 +16,6 @@ use crate::{
         page_lookup::PageLookup,
         peer_manager::PeerManager,
     },
-    time::millis,
 };
 
 impl LightSync {
@@ -65,7 +64,7 @@ impl LightSync {
         manager: &mut PeerManager,
         store: &dyn LightStore,
     ) {
-        let now = manager.now.ticks;
+        let now = manager.now.tick();
         if page.lookup.is_some()
             || page.peers.is_empty()
             || self.whole_at > now
@@ -90,7 +89,7 @@ impl LightSync {
         {
             self.own_keys_checked += 1;
             if !copy.buckets.covers(&key) {
-                self.wanted.insert(key, Wanted { until: now + millis(MISS_SOUGHT), prefix: None });
+                self.wanted.insert(key, Wanted { until: now + MISS_SOUGHT, prefix: None });
                 page.wake(now);
             }
         }

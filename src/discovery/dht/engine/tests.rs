@@ -30,7 +30,7 @@ impl World {
         let mut world = World { engines: Vec::new(), now: 0, sent: Vec::new() };
         for n in 0..=servers {
             let role = if n < servers { role } else { Role::Client };
-            let mut engine = Engine::new(role, Id::hash(&[&n.to_be_bytes()]), world.now);
+            let mut engine = Engine::new(role, Id::hash(&[&n.to_be_bytes()]), Tick(world.now));
             engine.set_entries((n > 0).then(|| address(n / 2)).into_iter().collect());
             world.engines.push(engine);
             let own = world.engines[n].table.own_id();
@@ -44,12 +44,12 @@ impl World {
         let (mut responses, mut closest) = (Vec::new(), Vec::new());
         let mut due = VecDeque::from([node]);
         while let Some(from) = due.pop_front() {
-            for output in self.engines[from].advance(self.now) {
+            for output in self.engines[from].advance(Tick(self.now)) {
                 match output {
                     Output::Send(to, datagram) => {
                         let to = (0..self.engines.len()).find(|n| address(*n) == to).unwrap();
                         self.sent.push((self.now, from, to, datagram.len()));
-                        self.engines[to].receive(&datagram, address(from), self.now);
+                        self.engines[to].receive(&datagram, address(from), Tick(self.now));
                         due.push_back(to);
                     }
                     Output::Response(_, body) if from == node => responses.push(*body),
@@ -66,7 +66,7 @@ impl World {
     }
 
     fn look_up(&mut self, node: usize, key: Key, query: Query) -> (Vec<Body>, Vec<Responder>) {
-        self.engines[node].look_up(key, query, Priority::Urgent, self.now);
+        self.engines[node].look_up(key, query, Priority::Urgent, Tick(self.now));
         self.run(node)
     }
 
@@ -123,7 +123,12 @@ fn servers_take_bep_42_ids_and_list_no_client() {
 fn no_node_gets_more_than_40_queries_in_10_s() {
     let mut world = World::new(4);
     for page in 0..100 {
-        world.engines[4].look_up([page; 20], Query::GetPeers([page; 20]), Priority::Urgent, 0);
+        world.engines[4].look_up(
+            [page; 20],
+            Query::GetPeers([page; 20]),
+            Priority::Urgent,
+            Tick(0),
+        );
     }
     world.run(4);
     let to_first = world.sent.iter().filter(|(_, from, to, _)| (*from, *to) == (4, 0));
@@ -135,9 +140,9 @@ fn no_node_gets_more_than_40_queries_in_10_s() {
 /// libtorrent sends transaction ids of 2 octets.
 #[test]
 fn short_transaction_ids_are_answered() {
-    let mut engine = Engine::new(Role::Server, Id::ZERO, 0);
-    engine.receive(&Query::Ping.encode(b"aa", KEY, true), address(1), 0);
-    let [Output::Send(to, reply)] = &engine.advance(0)[..] else { panic!("one reply") };
+    let mut engine = Engine::new(Role::Server, Id::ZERO, Tick(0));
+    engine.receive(&Query::Ping.encode(b"aa", KEY, true), address(1), Tick(0));
+    let [Output::Send(to, reply)] = &engine.advance(Tick(0))[..] else { panic!("one reply") };
     let reply = Message::decode(reply).unwrap();
     assert_eq!((*to, &reply.t[..], reply.seen_as()), (address(1), &b"aa"[..], Some(address(1))));
 }
@@ -158,33 +163,33 @@ fn wrong_tokens_and_old_items_are_refused() {
 
 #[test]
 fn a_response_from_another_address_is_ignored() {
-    let mut engine = Engine::new(Role::Client, Id::ZERO, 0);
+    let mut engine = Engine::new(Role::Client, Id::ZERO, Tick(0));
     engine.send_all(vec![(address(1), Query::Ping)], Priority::Urgent);
-    let [Output::Send(_, query)] = &engine.advance(0)[..] else { panic!("one query") };
+    let [Output::Send(_, query)] = &engine.advance(Tick(0))[..] else { panic!("one query") };
     let body = Body { id: Some(KEY.into()), ..Body::default() };
     let reply = Message::reply(Message::decode(query).unwrap().t, address(0), Ok(body)).encode();
-    engine.receive(&reply, address(2), 1);
-    assert!(engine.advance(1).is_empty());
-    engine.receive(&reply, address(1), 2);
-    assert!(matches!(engine.advance(2)[..], [Output::Response(..), Output::Done(..)]));
+    engine.receive(&reply, address(2), Tick(1));
+    assert!(engine.advance(Tick(1)).is_empty());
+    engine.receive(&reply, address(1), Tick(2));
+    assert!(matches!(engine.advance(Tick(2))[..], [Output::Response(..), Output::Done(..)]));
 }
 
 /// D3 refuses: private addresses that a public node names, and the public DHT without permission.
 #[test]
 fn responses_lead_only_where_the_node_may_go() {
-    let mut engine = Engine::new(Role::Client, Id::ZERO, 0);
+    let mut engine = Engine::new(Role::Client, Id::ZERO, Tick(0));
     engine.set_private(true);
     engine.set_entries(vec![address(1), "11.9.9.9:6881".parse().unwrap()]);
-    engine.look_up(KEY, Query::GetPeers(KEY), Priority::Urgent, 0);
-    let [Output::Send(_, query)] = &engine.advance(0)[..] else { panic!("one query") };
+    engine.look_up(KEY, Query::GetPeers(KEY), Priority::Urgent, Tick(0));
+    let [Output::Send(_, query)] = &engine.advance(Tick(0))[..] else { panic!("one query") };
     let named = ["127.0.0.1:31417", "192.168.1.1:31417", "11.0.0.7:6881", "11.0.0.8:31417"];
     let named: [SocketAddr; 4] = named.map(|text| text.parse().unwrap());
     let nodes = Some(named.map(|at| [&KEY[..], &octets::of_socket(at)].concat()).concat().into());
     let values = Some(named.map(|at| octets::of_socket(at).into()).into());
     let body = Body { id: Some([1; 20].into()), nodes, values, ..Body::default() };
     let reply = Message::reply(Message::decode(query).unwrap().t, address(0), Ok(body));
-    engine.receive(&reply.encode(), address(1), 1);
-    let outputs = engine.advance(1);
+    engine.receive(&reply.encode(), address(1), Tick(1));
+    let outputs = engine.advance(Tick(1));
     let [Output::Response(_, body), Output::Send(to, _)] = &outputs[..] else {
         panic!("{outputs:?}")
     };
