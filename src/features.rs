@@ -115,6 +115,11 @@ pub(crate) mod review {
     pub(crate) use super::sites::handlers::{compare_sites, preview_url, with_changed_files};
 }
 
+/// The plain data that features add to the core's replies.
+pub(crate) mod data {
+    pub(crate) use super::sites::hosts::{Excerpt, Hosts};
+}
+
 /// The types that features add to [`crate::client`].
 pub(crate) mod client {
     pub use super::agents::client::{

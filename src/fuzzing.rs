@@ -17,6 +17,8 @@ macro_rules! targets {
 
 targets! {
     site_index => features::sites,
+    site_rules => features::sites::rules,
+    site_text => features::sites::findings,
     krpc_message => discovery::dht,
     pcp_response => network::upnp::pcp,
     relay_datagram => network::relay,

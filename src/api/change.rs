@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::quorum::QuorumWarning;
 use crate::{
     control::review::{ProposedAlbum, Votes},
+    features::data::Hosts,
     governance::{
         ballot::Choice,
         operation::{RosterChange, SetLink},
@@ -276,7 +277,23 @@ pub struct Diff {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum SiteChange {
     Removed,
-    Published { files: u32, bytes: u64, changes: FileChanges, preview: Option<String> },
+    Published {
+        files: u32,
+        bytes: u64,
+        changes: FileChanges,
+        hosts: SiteHosts,
+        preview: Option<String>,
+    },
+}
+
+/// The other hosts that this node has found in the files of a proposed site (W2).
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum SiteHosts {
+    /// The vote is over, or the list of files is unknown too.
+    NotSearched,
+    /// Some files have not arrived yet.
+    Pending,
+    Found(Box<Hosts>),
 }
 
 /// The files that differ between two versions of a site, or why they are unknown.

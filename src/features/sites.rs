@@ -5,7 +5,8 @@
 //!                          └─> data parts    the bytes of all files, in the same order
 //! ```
 //! Each part is named by its hash, so versions share the parts that did not change. [`layout`] chooses the parts,
-//! [`changes`] compares two versions, and [`retention`] decides which versions a node keeps.
+//! [`changes`] compares two versions, and [`retention`] decides which versions a node keeps. [`rules`] chooses the file for a
+//! request, and [`findings`] checks a site for its publisher.
 
 pub(crate) mod api;
 pub(crate) mod calls;
@@ -17,21 +18,26 @@ pub(crate) mod console;
 pub(crate) mod console_server;
 pub(crate) mod daemon;
 mod file_names;
+pub(crate) mod findings;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzz;
 pub(crate) mod handlers;
+pub(crate) mod hosts;
 pub(crate) mod layout;
 pub(crate) mod limits;
 pub(crate) mod node;
+pub(crate) mod paths;
 pub(crate) mod peers;
+pub(crate) mod references;
 pub(crate) mod retention;
+pub(crate) mod rules;
 pub(crate) mod store;
 #[cfg(test)]
 pub(crate) mod tests;
 mod text;
 mod zip;
 
-use std::ops::Range;
+use std::{borrow::Cow, collections::HashMap, ops::Range};
 
 use serde::{Deserialize, Serialize};
 
@@ -184,10 +190,13 @@ fn large_hash(parts: &[Part]) -> Id {
 }
 
 /// The files of a version, checked against its record and its manifest.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Index {
     /// Sorted by path.
     files: Vec<(Box<str>, File)>,
+    /// The files whose paths are not in the composed form, by that form.
+    decomposed: HashMap<String, File>,
+    has_precompressed: bool,
     data: Vec<Part>,
     /// Where each data part begins, and where the last part ends.
     starts: Vec<u64>,
@@ -204,7 +213,7 @@ impl Index {
         for part in &manifest.data {
             starts.push(starts[starts.len() - 1] + u64::from(part.size));
         }
-        let mut index = Index { files: Vec::new(), data: manifest.data.clone(), starts };
+        let mut index = Index { data: manifest.data.clone(), starts, ..Index::default() };
         let mut start = 0;
         for bytes in parts {
             let entries: Vec<Entry> =
@@ -218,6 +227,10 @@ impl Index {
                 check_path(&path).and(order).map_err(|why| refuse_path(&path, why))?;
                 let file = File { size, hash, start };
                 index.check_file(&file)?;
+                if let Cow::Owned(composed) = paths::composed(&path) {
+                    index.decomposed.entry(composed).or_insert(file);
+                }
+                index.has_precompressed |= paths::precompressed(&path).is_some();
                 index.files.push((path.into(), file));
                 start += size;
             }
@@ -254,6 +267,21 @@ impl Index {
         Some(self.files[at].1)
     }
 
+    /// The same, but an accent may be one character or two, in the path and in the file's name.
+    pub(crate) fn find_in_any_form(&self, path: &str) -> Option<File> {
+        self.find(path).or_else(|| {
+            let composed = paths::composed(path);
+            let differs = matches!(composed, Cow::Owned(_));
+            let found = differs.then(|| self.find(&composed)).flatten();
+            found.or_else(|| self.decomposed.get(&*composed).copied())
+        })
+    }
+
+    /// Whether any file is the compressed form of another path, as `app.js.gz` is.
+    pub(crate) fn has_precompressed(&self) -> bool {
+        self.has_precompressed
+    }
+
     /// Whether files lie below a path, which has no leading or trailing slash.
     pub(crate) fn is_folder(&self, path: &str) -> bool {
         let prefix = format!("{path}/");
@@ -280,7 +308,8 @@ impl Index {
     /// About how many bytes of memory the index takes.
     pub(crate) fn memory(&self) -> usize {
         let paths: usize = self.files.iter().map(|(path, _)| path.len() + 96).sum();
-        paths + self.data.len() * 48 + 512
+        let decomposed: usize = self.decomposed.keys().map(|path| path.len() + 160).sum();
+        paths + decomposed + self.data.len() * 48 + 512
     }
 }
 

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use super::Voice;
 use crate::{
-    api::change::{FileChanges, SiteChange, Tense},
+    api::change::{FileChanges, SiteChange, SiteHosts, Tense},
     console::{
         markup::{Tone, plain, sentence},
         ui::{Icon, fold, icon, notice},
@@ -39,14 +39,15 @@ pub fn details(voice: Voice<'_>, review: &Review) -> Markup {
     }
 }
 
-/// The previews of proposed sites, and how their files change.
+/// The previews of proposed sites, the other hosts that they use, and how their files change.
 pub fn sites(review: &Review) -> Markup {
     let sites = review.diffs.iter().filter_map(|diff| match &diff.site {
-        Some(SiteChange::Published { changes, .. }) => Some(changes),
+        Some(SiteChange::Published { changes, hosts, .. }) => Some((changes, hosts)),
         _ => None,
     });
-    let sites: Vec<&FileChanges> = sites.collect();
-    let files: Vec<Line> = sites.iter().flat_map(|changes| diff::file_lines(changes)).collect();
+    let sites: Vec<(&FileChanges, &SiteHosts)> = sites.collect();
+    let files: Vec<Line> =
+        sites.iter().flat_map(|(changes, _)| diff::file_lines(changes)).collect();
     html! {
         @if !review.previews.is_empty() || !sites.is_empty() {
             div .proposed-site .stack {
@@ -57,8 +58,10 @@ pub fn sites(review: &Review) -> Markup {
                         }
                     }
                 }
-                @for changes in sites {
+                @for (changes, hosts) in sites {
                     @if let Some(warning) = diff::file_warning(changes) { (notice(Tone::Notice, CHECK, html! { p { (sentence(&warning)) } })) }
+                    @let hosts = diff::other_hosts(hosts);
+                    @if !hosts.is_empty() { (notice(Tone::Notice, CHECK, html! { @for line in &hosts { p { (sentence(line)) } } })) }
                     @if let Some(totals) = diff::file_totals(changes) { p .dim .small { "Files: " (totals) } }
                 }
                 @if !files.is_empty() { (fold("Changed files", lines_list(&files))) }

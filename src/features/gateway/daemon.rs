@@ -21,10 +21,7 @@ use crate::{
     dns::{Access, Fetch, Lacking},
     features::{
         services::{self, Caller, Target},
-        sites::{
-            File, Index, Part,
-            daemon::{OpenSite, SiteError},
-        },
+        sites::{File, Index, Part, api::SiteError, daemon::OpenSite, rules::Rules},
     },
     http::Serving,
     id::Id,
@@ -184,6 +181,14 @@ impl Backend for NodeBackend {
 impl SiteFiles for OpenSite {
     fn index(&self) -> &Index {
         OpenSite::index(self)
+    }
+
+    fn known_rules(&self) -> Option<&Rules> {
+        OpenSite::known_rules(self)
+    }
+
+    async fn rules(&self) -> Result<&Rules, SiteFailure> {
+        OpenSite::rules(self).await.map_err(failure)
     }
 
     async fn stored_part(&self, part: Part) -> Option<std::fs::File> {

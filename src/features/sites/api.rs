@@ -1,7 +1,10 @@
 //! Requests about sites, and their responses: plain data with stable field names (W1).
 
+pub(crate) mod error;
+
 use serde::{Deserialize, Serialize};
 
+use super::SiteRefusal;
 use crate::{
     id::Id,
     page::{
@@ -112,4 +115,27 @@ pub struct SiteRow {
     pub error: Option<String>,
     /// The address of the site or of its preview; none if the gateway is off.
     pub url: Option<String>,
+}
+
+/// Why a site or one of its files cannot be read.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum SiteError {
+    #[error("the site is not on this machine yet, and {0}")]
+    Unavailable(String),
+    #[error("the site is invalid: {0}")]
+    Invalid(#[from] SiteRefusal),
+}
+
+impl SiteError {
+    /// The status of a response that reports it.
+    pub(crate) fn http_status(&self) -> u16 {
+        match self {
+            SiteError::Unavailable(_) => 504,
+            SiteError::Invalid(_) => 502,
+        }
+    }
+
+    pub(super) fn stopping() -> SiteError {
+        SiteError::Unavailable("the daemon is stopping".to_owned())
+    }
 }

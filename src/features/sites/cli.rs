@@ -10,6 +10,7 @@ use serde::Serialize;
 use super::{
     api::{SiteRow, SitesReport},
     client::{LeftOutReason, PublishOptions, PublishedSite},
+    findings::Findings,
 };
 use crate::{
     cli::{
@@ -42,8 +43,11 @@ enum Action {
     /// Propose the files of a folder as the site of a name.
     ///
     /// Voters see which files change, and can open a preview. Keep `djdns serve` running until another host of the page
-    /// has fetched the files. Everything in the folder becomes public, except symbolic links and names that begin with a
-    /// dot; `.well-known` is included. Other records of the name stay.
+    /// has fetched the files. Everything in the folder becomes public, except symbolic links, the files of file managers,
+    /// and names that begin with a dot; `.well-known` is included. Other records of the name stay.
+    ///
+    /// The command names the other hosts that the files mention, links that lead nowhere, and the lines of `_redirects` and
+    /// `_headers` that are not supported.
     ///
     /// To publish a new version, run the command again. Only the changed parts are transferred. `djdns propose PAGE
     /// revert ID` brings the previous version back.
@@ -55,7 +59,7 @@ enum Action {
         /// The site's full name, such as www.ourclub
         #[arg(value_name = "NAME", value_parser = args::name)]
         name: Name,
-        /// Check the folder and show what is left out. Store and propose nothing
+        /// Check the folder, its links and its rules. Store and propose nothing
         #[arg(long)]
         dry_run: bool,
         #[command(flatten)]
@@ -92,12 +96,13 @@ struct PublishedJson<'a> {
     new_bytes: u64,
     left_out: Vec<LeftOutJson<'a>>,
     operation: Option<&'a OperationReport>,
+    findings: &'a Findings,
 }
 
 #[derive(Serialize)]
 struct LeftOutJson<'a> {
     path: &'a str,
-    /// `hidden`, `link` or `special`.
+    /// `hidden`, `link`, `special` or `file-manager`.
     reason: &'static str,
 }
 
@@ -115,7 +120,7 @@ impl SiteCommand {
             Action::Get(get) => get.run(context),
             Action::Versions(versions) => versions.run(context),
             Action::List => {
-                let report = context.sites()?.report;
+                let report = context.sites_report()?;
                 if context.json {
                     return output::print_json(&report);
                 }
@@ -145,6 +150,7 @@ fn json<'a>(name: &Name, published: &'a PublishedSite) -> PublishedJson<'a> {
             LeftOutReason::Hidden => "hidden",
             LeftOutReason::Link => "link",
             LeftOutReason::Special => "special",
+            LeftOutReason::FileManager => "file-manager",
         },
     });
     PublishedJson {
@@ -155,6 +161,7 @@ fn json<'a>(name: &Name, published: &'a PublishedSite) -> PublishedJson<'a> {
         new_bytes: published.new_bytes,
         left_out: left_out.collect(),
         operation: published.proposal.as_ref().map(|proposal| &proposal.report),
+        findings: &published.findings,
     }
 }
 

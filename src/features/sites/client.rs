@@ -9,9 +9,14 @@ use folder::Folder;
 pub use folder::{LeftOut, LeftOutReason};
 
 use super::{
-    api::{SitePlace, SitesReport},
+    api::{
+        SitePlace, SitesReport,
+        error::{SiteActionError, SiteNote},
+    },
+    findings::Findings,
+    hosts::Hosts,
     layout::Layout,
-    limits::{SITE_LEFT_OUT_NAMED, SITE_PART_BYTES_MAX},
+    limits::{SITE_NOTE_ITEMS_MAX, SITE_PART_BYTES_MAX},
 };
 use crate::{
     client::{
@@ -19,16 +24,13 @@ use crate::{
         propose::entry::{self, Sets},
         report_fields as field, signing,
     },
-    control::{
-        plain_text::clean,
-        shell_word::{typed, typed_page},
-    },
+    control::{plain_text::clean, request::Failure, shell_word::typed_page},
     features::agents::daemon::secrets,
     id::Id,
     page::{
         entry::{Rdata, RecordSet},
         name::Name,
-        rdata::{self, SiteRecord, Style},
+        rdata::SiteRecord,
         record::RecordType,
     },
     text::bare,
@@ -60,11 +62,12 @@ pub struct PublishedSite {
     pub bytes: u64,
     /// The bytes that this node did not have yet. A node with the same versions fetches as many.
     pub new_bytes: u64,
-    /// Hidden files, links and special files.
+    /// Hidden files, links, special files, and the files of file managers.
     pub left_out: Vec<LeftOut>,
     /// `None` in a dry run, if this version is served already, if this machine has claimed the name, or if the user is no
     /// participant of the page.
     pub proposal: Option<Proposal>,
+    pub(crate) findings: Findings,
 }
 
 /// The sites of the pages on this machine.
@@ -75,7 +78,6 @@ pub struct SiteList {
     pub sites: Vec<Site>,
     /// The disk space of all sites, including previous versions.
     pub stored_bytes: u64,
-    pub(crate) report: SitesReport,
 }
 
 /// A served or a proposed version of a site.
@@ -98,10 +100,17 @@ pub struct Site {
     pub url: Option<String>,
 }
 
+impl From<SiteActionError> for ClientError {
+    fn from(error: SiteActionError) -> ClientError {
+        Failure::from(error).into()
+    }
+}
+
 impl Client {
     /// Stores the files of a folder on this node, and proposes them as the site of a name. Other records of the name stay.
     ///
-    /// Hidden files and links are left out, and notes name them. A name that this machine has claimed needs no vote.
+    /// Hidden files and links are left out. Notes name them, and also other hosts that the files mention, links that do not
+    /// work and rules that are not supported. A name that this machine has claimed needs no vote.
     ///
     /// # Errors
     /// If the folder is empty, too large or unreadable, has paths that a site cannot have, or has keys or data of djdns.
@@ -119,9 +128,13 @@ impl Client {
         folder.refuse_secrets(&own)?;
         let place = self.site_place(name)?;
         check_records(self, name, &place)?;
-        describe(self, &folder, &place);
-        // Hashing and a passphrase take time. Other commands can use the data directory meanwhile.
+        // Reading the files and a passphrase take time. Other commands can use the data directory meanwhile.
         self.disconnect();
+        let findings =
+            Findings::of(&folder.files, &mut |file, range, bytes| folder.read(file, range, bytes));
+        let findings = findings.map_err(ClientError::refused)?;
+        describe(self, &folder, &place);
+        report(self, &findings);
         let key = match options.dry_run || place.is_claimed {
             true => None,
             false => {
@@ -136,6 +149,7 @@ impl Client {
             new_bytes: 0,
             left_out: folder.left_out.clone(),
             proposal: None,
+            findings,
         };
         if options.dry_run {
             return Ok(published);
@@ -164,7 +178,7 @@ impl Client {
             Some(_) => suggest_request(self, name, &place, layout.record),
         }
         if !self.daemon_runs()? {
-            self.hint("other nodes can fetch the files only while `djdns serve` runs here");
+            self.hint(SiteNote::NoDaemon);
         }
         Ok(published)
     }
@@ -182,10 +196,7 @@ impl Client {
     ) -> Result<Option<Proposal>> {
         let place = self.site_place(name)?;
         if place.sets.iter().all(|set| set.rtype != RecordType::SITE) {
-            return Err(ClientError::not_found(format!(
-                "{} has no site\n`djdns site list` shows all sites",
-                bare(name)
-            )));
+            return Err(SiteActionError::NoSite { name: name.clone() }.into());
         }
         if place.is_claimed {
             return self.set_claimed_site(name, None).map(|()| None);
@@ -201,7 +212,7 @@ impl Client {
     /// # Errors
     /// If the data directory cannot be opened.
     pub fn sites(&mut self) -> Result<SiteList> {
-        let report = self.call_or_explain(super::calls::list(), UNSUPPORTED)?;
+        let report = self.sites_report()?;
         let mut sites = Vec::new();
         for row in &report.sites {
             sites.push(Site {
@@ -214,7 +225,12 @@ impl Client {
                 url: row.url.clone(),
             });
         }
-        Ok(SiteList { sites, stored_bytes: report.stored_bytes, report })
+        Ok(SiteList { sites, stored_bytes: report.stored_bytes })
+    }
+
+    /// The sites with the state of their copies, as `site list --json` prints them.
+    pub(crate) fn sites_report(&mut self) -> Result<SitesReport> {
+        self.call_or_explain(super::calls::list(), UNSUPPORTED)
     }
 
     /// The page that is authoritative for a name, and the name's records.
@@ -275,14 +291,9 @@ fn hash(client: &Client, folder: &Folder) -> Result<Layout> {
 /// Refuses a name whose records exclude a site, and notes addresses that stay.
 fn check_records(client: &Client, name: &Name, place: &SitePlace) -> Result<()> {
     let has = |rtype| place.sets.iter().any(|set| set.rtype == rtype);
-    let excluding = [(RecordType::CNAME, "an alias"), (RecordType::SERVICE, "a shared service")];
-    if let Some((rtype, what)) = excluding.into_iter().find(|(rtype, _)| has(*rtype)) {
-        return Err(ClientError::refused(format!(
-            "{name} is {what}, so it cannot have a site\n\
-             Choose another name, or first run `djdns propose {} delete {} {rtype}`",
-            typed_page(&place.selector),
-            typed(&place.owner)
-        )));
+    if let Some(by) = [RecordType::CNAME, RecordType::SERVICE].into_iter().find(|it| has(*it)) {
+        let (name, page, owner) = (name.clone(), place.selector.clone(), place.owner.clone());
+        return Err(SiteActionError::Excluded { name, page, owner, by }.into());
     }
     if has(RecordType::A) || has(RecordType::AAAA) {
         client.hint(format!(
@@ -292,18 +303,20 @@ fn check_records(client: &Client, name: &Name, place: &SitePlace) -> Result<()> 
     Ok(())
 }
 
-/// Notes what is left out, and what visitors and hosts will miss.
+/// Notes what is left out, and what hosts will miss.
 fn describe(client: &Client, folder: &Folder, place: &SitePlace) {
     for (reason, noun) in [
         (LeftOutReason::Hidden, "hidden name"),
         (LeftOutReason::Link, "symbolic link"),
         (LeftOutReason::Special, "special file"),
+        (LeftOutReason::FileManager, "system file"),
     ] {
         let all = folder.left_out.iter().filter(|one| one.reason == reason);
-        let mut paths: Vec<String> = all.map(|one| clean(&one.path).replace('\n', " ")).collect();
+        let mut paths: Vec<String> =
+            all.map(|one| clean(one.path.trim_end()).replace('\n', " ")).collect();
         let count = paths.len();
-        if count > SITE_LEFT_OUT_NAMED {
-            paths.truncate(SITE_LEFT_OUT_NAMED);
+        if count > SITE_NOTE_ITEMS_MAX {
+            paths.truncate(SITE_NOTE_ITEMS_MAX);
             paths.push("…".to_owned());
         }
         if count > 0 {
@@ -313,15 +326,35 @@ fn describe(client: &Client, folder: &Folder, place: &SitePlace) {
             );
         }
     }
-    if folder.files.iter().all(|file| file.path != "index.html") {
-        client.warn("the folder has no index.html, so the site has no start page");
-    }
     if folder.bytes > place.host_bytes_max {
         client.warn(format!(
             "hosts may not keep a copy of this site, because it is larger than {}\n\
              Each host can raise `sites-host-size` in [content] in its configuration",
             size(place.host_bytes_max)
         ));
+    }
+}
+
+/// Notes what visitors will miss, and whom their browsers may contact.
+fn report(client: &Client, findings: &Findings) {
+    let Findings { has_start_page, hosts, ignored_rules, broken_links, wrong_case_links } =
+        findings;
+    if !has_start_page {
+        client.warn("the folder has no index.html, so the site has no start page");
+    }
+    for (count, note) in [
+        (ignored_rules.count(), SiteNote::IgnoredRules(ignored_rules)),
+        (broken_links.count(), SiteNote::BrokenLinks(broken_links)),
+        (wrong_case_links.count(), SiteNote::WrongCaseLinks(wrong_case_links)),
+        (hosts.blocked.count(), SiteNote::BlockedHosts(&hosts.blocked)),
+    ] {
+        if count > 0 {
+            client.warn(note);
+        }
+    }
+    let Hosts { loaded, mentioned, unsearched_files, .. } = hosts;
+    if loaded.count() + mentioned.count() + unsearched_files > 0 {
+        client.note_of_kind(NoteKind::Result, SiteNote::OtherHosts(hosts));
     }
 }
 
@@ -333,7 +366,5 @@ fn suggest_request(client: &Client, name: &Name, place: &SitePlace, record: Site
         "nothing was proposed: {name} is in {called}, where you are not a participant\n\
          If the name is right, ask the participants to publish the stored files:"
     ));
-    let mut command = format!("djdns request {page} set {} SITE", typed(&place.owner));
-    rdata::write_text(RecordType::SITE, &record.to_rdata(), Style::Mnemonic, &mut command);
-    client.suggest(&command.replace('"', ""));
+    client.suggest(&SiteNote::Request { place, record }.to_string());
 }

@@ -1,5 +1,6 @@
 //! Reads sites for the gateway and for voters: from the disk, or else from peers. Every byte is verified (W1).
 
+mod contents;
 pub(crate) mod hosting;
 mod verified;
 
@@ -16,6 +17,7 @@ use tokio::sync::{Semaphore, watch};
 
 use super::{
     File, Index, Manifest, Part, SiteRefusal,
+    api::SiteError,
     limits::{SITE_CACHED_BYTES_MAX, SITE_FETCHES_MAX, SITE_FETCHES_PER_SITE, SITE_OPEN_BYTES_MAX},
 };
 use crate::{
@@ -27,41 +29,6 @@ use crate::{
     runtime::{self, Spawner, spawn_blocking},
     util::mutex::lock,
 };
-
-/// Why a site or one of its files cannot be read.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum SiteError {
-    #[error("the site is not on this machine yet, and {0}")]
-    Unavailable(String),
-    #[error("the site is invalid: {0}")]
-    Invalid(#[from] SiteRefusal),
-}
-
-impl SiteError {
-    /// The remedy for the visitor.
-    pub(crate) fn advice(&self) -> &'static str {
-        match self {
-            SiteError::Unavailable(_) => {
-                "Try again when the publisher's machine or a host of the page is online. `djdns peers` shows the connected peers."
-            }
-            SiteError::Invalid(_) => {
-                "The page's participants have to publish the site again, or revert the change."
-            }
-        }
-    }
-
-    /// The status of a response that reports it.
-    pub(crate) fn http_status(&self) -> u16 {
-        match self {
-            SiteError::Unavailable(_) => 504,
-            SiteError::Invalid(_) => 502,
-        }
-    }
-
-    fn stopping() -> SiteError {
-        SiteError::Unavailable("the daemon is stopping".to_owned())
-    }
-}
 
 /// The sites of a daemon.
 pub(crate) struct Sites {
@@ -80,6 +47,7 @@ pub(crate) struct OpenSite {
     /// The root of the manifest.
     root: Id,
     index: Index,
+    contents: contents::Contents,
 }
 
 impl Sites {
@@ -116,7 +84,8 @@ impl Sites {
             Err(SiteError::Invalid(refusal)) => Err(refusal),
             Err(error) => return Err(error),
         };
-        let memory = opened.as_ref().map_or(512, |site| site.index.memory());
+        let memory =
+            opened.as_ref().map_or(512, |site| site.index.memory() + contents::memory(&site.index));
         lock(&self.open).insert(*record, opened.clone(), memory);
         Ok(opened?)
     }
@@ -132,7 +101,12 @@ impl Sites {
             Index::admit(&record, &manifest, &listed)
         });
         let index = index.await.map_err(|_| SiteError::stopping())??;
-        Ok(OpenSite { parts: self.parts.clone(), root: record.root, index })
+        Ok(OpenSite {
+            parts: self.parts.clone(),
+            root: record.root,
+            index,
+            contents: Default::default(),
+        })
     }
 
     async fn manifest(&self, record: &SiteRecord) -> Result<Manifest, SiteError> {

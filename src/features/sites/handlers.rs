@@ -8,13 +8,15 @@ use std::{
 };
 
 use futures_util::future::{OptionFuture, join, join_all};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout_at};
 
 use super::{
     Index, Part,
-    api::{SiteAnswer, SitePlace, SiteRequest, SiteRow, SitesReport},
+    api::{
+        SiteAnswer, SiteError, SitePlace, SiteRequest, SiteRow, SitesReport, error::SiteActionError,
+    },
     changes,
-    daemon::{OpenSite, SiteError, Sites},
+    daemon::{OpenSite, Sites},
     limits::{
         SITE_CHANGES_LISTED, SITE_MANIFEST_BYTES_MAX, SITE_REVIEW_PATIENCE,
         SITE_REVIEW_REPEAT_PATIENCE, SITE_REVIEWS_MAX, SITE_VERSIONS_MAX,
@@ -22,7 +24,7 @@ use super::{
     retention::{self, Listed},
 };
 use crate::{
-    api::change::{FileChanges, SiteChange, Totals},
+    api::change::{FileChanges, SiteChange, SiteHosts, Totals},
     control::{
         report::{BatchReport, OperationReport},
         request::{Answer, Failure},
@@ -81,19 +83,13 @@ pub(crate) fn handle(api: Api<'_>, request: SiteRequest) -> Result<SiteAnswer, F
 
 /// The page that is authoritative for a name.
 fn place(node: &Node, name: &Name) -> Result<SitePlace, Failure> {
-    let (page, owner) = locate(node, &node.view().load(), name).ok_or_else(|| {
-        Failure::not_found(format!(
-            "no page on this machine has the name {name}\n`djdns page list` shows the pages"
-        ))
-    })?;
+    let (page, owner) = locate(node, &node.view().load(), name)
+        .ok_or_else(|| SiteActionError::NoPage { name: name.clone() })?;
     for above in std::iter::successors(Some(owner.clone()), Owner::parent) {
         let (sets, _) = page.ratified(&above);
         let at = above.at(page.page().name()).map_err(Failure::refused)?;
         if sets.page_link().is_some() {
-            return Err(Failure::not_found(format!(
-                "{name} belongs to the page {at}, which is not on this machine\n\
-                 `djdns resolve {name}` fetches the page from peers"
-            )));
+            return Err(SiteActionError::PageMissing { name: name.clone(), page: at }.into());
         }
         let is_delegated = !above.is_apex() && sets.get(RecordType::NS).is_some();
         if is_delegated || above != owner && sets.get(RecordType::DNAME).is_some() {
@@ -262,32 +258,39 @@ fn compare(api: Api<'_>, proposed: &[Proposed], patience: Duration) -> Vec<SiteC
         if api.daemon.is_some() { FileChanges::TooManySites } else { FileChanges::NoDaemon };
     let change = |site: &Proposed| {
         let Some(after) = site.after else { return SiteChange::Removed };
+        let (changes, hosts) =
+            compared.next().unwrap_or_else(|| (unknown.clone(), SiteHosts::NotSearched));
         SiteChange::Published {
             files: after.files,
             bytes: after.bytes,
-            changes: compared.next().unwrap_or_else(|| unknown.clone()),
+            changes,
+            hosts,
             preview: site.is_open.then(|| preview_url(api, after)).flatten(),
         }
     };
     proposed.iter().map(change).collect()
 }
 
-/// The changed files of each site with a new version, up to a limit.
-fn compare_files(api: Api<'_>, proposed: &[Proposed], patience: Duration) -> Vec<FileChanges> {
-    let pairs = proposed.iter().filter_map(|site| Some((site.before, site.after?)));
+/// The changed files of each site with a new version, up to a limit. An open proposal is also searched for other hosts.
+fn compare_files(
+    api: Api<'_>,
+    proposed: &[Proposed],
+    patience: Duration,
+) -> Vec<(FileChanges, SiteHosts)> {
+    let pairs = proposed.iter().filter_map(|site| Some((site.before, site.after?, site.is_open)));
     let pairs: Vec<_> = pairs.take(SITE_REVIEWS_MAX).collect();
     let running = api.daemon.and_then(|daemon| Some((daemon.runtime(), daemon.sites()?.clone())));
     let Some((runtime, sites)) = running.filter(|_| !pairs.is_empty()) else { return Vec::new() };
     let (sender, opened) = mpsc::channel();
     runtime.spawn(async move {
-        let mut opening = Vec::new();
-        for (before, after) in pairs {
-            let before = OptionFuture::from(before.map(|before| open(&sites, before, patience)));
-            opening.push(join(before, open(&sites, after, patience)));
+        let (mut opening, deadline) = (Vec::new(), Instant::now() + patience);
+        for (before, after, is_open) in pairs {
+            let before = OptionFuture::from(before.map(|before| open(&sites, before, deadline)));
+            opening.push(join(before, open_and_search(&sites, after, is_open, deadline)));
         }
         let _ = sender.send(join_all(opening).await);
     });
-    let changes = |(before, after): (Option<Opened>, Opened)| match (before.transpose(), after) {
+    let changes = |before: Option<Opened>, after: Opened| match (before.transpose(), after) {
         (_, Err(error @ SiteError::Invalid(_))) => FileChanges::Invalid(error.to_string()),
         (_, Err(error)) => FileChanges::Unavailable(error.to_string()),
         (Ok(before), Ok(after)) => {
@@ -295,14 +298,29 @@ fn compare_files(api: Api<'_>, proposed: &[Proposed], patience: Duration) -> Vec
         }
         (Err(_), Ok(after)) => files(None, after.index(), true),
     };
-    opened.recv().unwrap_or_default().into_iter().map(changes).collect()
+    let opened = opened.recv().unwrap_or_default().into_iter();
+    opened.map(|(before, (after, hosts))| (changes(before, after), hosts)).collect()
 }
 
 type Opened = Result<Arc<OpenSite>, SiteError>;
 
-async fn open(sites: &Sites, record: SiteRecord, patience: Duration) -> Opened {
+async fn open(sites: &Sites, record: SiteRecord, deadline: Instant) -> Opened {
     let late = |_| Err(SiteError::Unavailable("no peer has sent it so far".to_owned()));
-    timeout(patience, sites.open(&record)).await.unwrap_or_else(late)
+    timeout_at(deadline, sites.open(&record)).await.unwrap_or_else(late)
+}
+
+async fn open_and_search(
+    sites: &Sites,
+    record: SiteRecord,
+    is_open: bool,
+    deadline: Instant,
+) -> (Opened, SiteHosts) {
+    let site = match open(sites, record, deadline).await {
+        Ok(site) if is_open => site,
+        other => return (other, SiteHosts::NotSearched),
+    };
+    let hosts = timeout_at(deadline, site.clone().hosts()).await.ok().flatten();
+    (Ok(site), hosts.map_or(SiteHosts::Pending, |hosts| SiteHosts::Found(Box::new(hosts))))
 }
 
 fn files(before: Option<&Index>, after: &Index, is_old_unreadable: bool) -> FileChanges {

@@ -56,8 +56,22 @@ pub(crate) const SITE_REVIEW_REPEAT_PATIENCE: Duration = Duration::from_millis(2
 pub(crate) const SITE_REVIEWS_MAX: usize = 8;
 /// Changed files that the report of a proposal lists (choice: a few screens; the counts are always complete).
 pub(crate) const SITE_CHANGES_LISTED: usize = 100;
-/// Left-out files of each kind that a note names (choice: a line or two).
-pub(crate) const SITE_LEFT_OUT_NAMED: usize = 8;
+/// Left-out files, bad links or ignored rules of each kind that a note names (choice: a few lines).
+pub(crate) const SITE_NOTE_ITEMS_MAX: usize = 8;
+/// Bytes of `_redirects`, and of `_headers` (choice: the limit of IPFS gateways, about a thousand rules).
+pub(crate) const SITE_RULES_BYTES_MAX: usize = 64 * KIB;
+/// Bytes of one line of those files, and of a path that rules match (choice: a long content security policy fits).
+pub(crate) const SITE_RULE_BYTES_MAX: usize = 4 * KIB;
+/// Bytes of a text file that is searched for hosts and links, also after unpacking (choice: large bundles of scripts fit).
+pub(crate) const SITE_SEARCHED_FILE_BYTES_MAX: u64 = 8 * MIB as u64;
+/// Bytes that a voter's node fetches, and bytes that it reads, to search one version (choice: 13 seconds at 40 Mbit/s).
+pub(crate) const SITE_SEARCHED_BYTES_MAX: u64 = 64 * MIB as u64;
+/// How long that search goes on after a look at the proposal (choice: the most bytes arrive in this time).
+pub(crate) const SITE_SEARCH_TIME: Duration = Duration::from_secs(25);
+/// Hosts, links or rules of each kind that are listed (choice: a few lines of hosts).
+pub(crate) const SITE_FINDINGS_LISTED: usize = 30;
+/// Different hosts or links of each kind that are counted (choice: a few megabytes of memory).
+pub(crate) const SITE_FINDINGS_COUNTED_MAX: usize = 10_000;
 /// The shortest pause between two checks of which sites to keep (choice: votes often come in a row).
 pub(crate) const SITE_KEEPING_REST: Duration = Duration::from_millis(250);
 /// The longest pause before a host retries an incomplete site (choice: a new peer causes a retry too).

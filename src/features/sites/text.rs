@@ -1,10 +1,33 @@
-//! Describes the versions of a site.
+//! Describes the versions of a site, failures, and the notes for a publisher.
 
-use super::api::{SiteVersion, VersionState};
-use crate::{
-    time::lasted,
-    util::plural::{counted, size},
+use std::fmt;
+
+use super::{
+    api::{
+        SiteError, SiteVersion, VersionState,
+        error::{SiteActionError, SiteNote},
+    },
+    findings::BadLink,
+    hosts::Excerpt,
+    limits::SITE_NOTE_ITEMS_MAX,
+    rules::IgnoredRule,
 };
+use crate::{
+    control::{
+        plain_text::clean,
+        shell_word::{typed, typed_page},
+    },
+    page::{
+        rdata::{self, Style},
+        record::RecordType,
+    },
+    text::{bare, change::diff, shortened},
+    time::lasted,
+    util::plural::{agree, counted, size},
+};
+
+/// Characters of a link or a path in a note (choice: two fit into a line of a wide terminal).
+const PATH_CHARS_MAX: usize = 80;
 
 impl SiteVersion {
     pub(crate) fn title(&self) -> &'static str {
@@ -26,4 +49,129 @@ impl SiteVersion {
         facts.extend((!self.is_complete).then(|| "needs files from other machines".to_owned()));
         facts.join(", ")
     }
+}
+
+impl SiteError {
+    /// The remedy for the visitor.
+    pub(crate) fn advice(&self) -> &'static str {
+        match self {
+            SiteError::Unavailable(_) => {
+                "Try again when the publisher's machine or a host of the page is online. `djdns peers` shows the connected peers."
+            }
+            SiteError::Invalid(_) => {
+                "The page's participants have to publish the site again, or revert the change."
+            }
+        }
+    }
+}
+
+impl fmt::Display for SiteActionError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        use SiteActionError::*;
+        let text = match self {
+            NoPage { name } => format!(
+                "no page on this machine has the name {name}\n`djdns page list` shows the pages"
+            ),
+            PageMissing { name, page } => format!(
+                "{name} belongs to the page {page}, which is not on this machine\n\
+                 `djdns resolve {name}` fetches the page from peers"
+            ),
+            Excluded { name, page, owner, by } => format!(
+                "{name} is {}, so it cannot have a site\n\
+                 Choose another name, or first run `djdns propose {} delete {} {by}`",
+                if *by == RecordType::CNAME { "an alias" } else { "a shared service" },
+                typed_page(page),
+                typed(owner)
+            ),
+            EmptyFolder { folder, has_left_out } => format!(
+                "{} has no files to publish\n{}To remove a site, run `djdns site unpublish NAME`",
+                folder.display(),
+                if *has_left_out { "Hidden files and links are not published. " } else { "" }
+            ),
+            NoSite { name } => {
+                format!("{} has no site\n`djdns site list` shows all sites", bare(name))
+            }
+            NoVersions { name } => format!(
+                "{} has no site, and no earlier version is kept\n`djdns site list` shows all sites",
+                name.to_host()
+            ),
+            NoSuchVersion { name, has_id } => {
+                let (name, which) = (name.to_host(), if *has_id { "such" } else { "accepted" });
+                format!(
+                    "{name} has no {which} version\n`djdns site versions {name}` lists the kept versions"
+                )
+            }
+            VersionMissing { daemon_runs } => {
+                let remedy = if *daemon_runs {
+                    "No machine that is on has it. Try again when more members' machines are on"
+                } else {
+                    "To fetch it from other machines, start the daemon with `djdns serve`, and try again"
+                };
+                format!("this version is not on this machine\n{remedy}")
+            }
+            ArchiveTooLarge => "this machine has too little memory for the archive\n\
+                `djdns site get` copies the files into a folder"
+                .to_owned(),
+        };
+        f.write_str(&text)
+    }
+}
+
+impl fmt::Display for SiteNote<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let text = match *self {
+            SiteNote::NoDaemon => {
+                "other nodes can fetch the files only while `djdns serve` runs here".to_owned()
+            }
+            SiteNote::Request { place, record } => {
+                let (page, owner) = (typed_page(&place.selector), typed(&place.owner));
+                let mut command = format!("djdns request {page} set {owner} SITE");
+                let data = record.to_rdata();
+                rdata::write_text(RecordType::SITE, &data, Style::Mnemonic, &mut command);
+                command.replace('"', "")
+            }
+            SiteNote::OtherHosts(hosts) => diff::host_sentences(hosts).join("\n"),
+            SiteNote::BlockedHosts(hosts) => format!(
+                "browsers will not load from {}\nA site can load from other hosts only over https, on port 443",
+                diff::host_list(hosts)
+            ),
+            SiteNote::IgnoredRules(rules) => {
+                let rule = |IgnoredRule { file, line, text, reason }: &IgnoredRule| {
+                    let text = if text.is_empty() { String::new() } else { format!(" ({text})") };
+                    format!("{file}, line {line}{text}: {reason}")
+                };
+                let what = agree(
+                    rules.count(),
+                    "rule is not supported, and has",
+                    "rules are not supported, and have",
+                );
+                format!("{} {what} no effect:{}", rules.count(), items(rules, &rule))
+            }
+            SiteNote::BrokenLinks(links) => {
+                let what = agree(links.count(), "link leads", "links lead");
+                format!("{} {what} nowhere:{}", links.count(), items(links, &link))
+            }
+            SiteNote::WrongCaseLinks(links) => format!(
+                "{} {} only where case is ignored, and not in the published site:{}",
+                links.count(),
+                agree(links.count(), "link works", "links work"),
+                items(links, &link)
+            ),
+        };
+        f.write_str(&text)
+    }
+}
+
+fn link(BadLink { file, link, meant }: &BadLink) -> String {
+    let cut = |path: &String| shortened(path.clone(), PATH_CHARS_MAX);
+    let meant = meant.as_ref().map(|meant| format!(", but the file is {}", cut(meant)));
+    format!("{} in {}{}", cut(link), cut(file), meant.unwrap_or_default())
+}
+
+/// An indented line for each of the first items.
+fn items<T>(all: &Excerpt<T>, describe: &dyn Fn(&T) -> String) -> String {
+    let first = all.first.iter().take(SITE_NOTE_ITEMS_MAX).map(describe);
+    let more = all.count().saturating_sub(SITE_NOTE_ITEMS_MAX);
+    let lines = first.chain((more > 0).then(|| format!("and {more} more")));
+    lines.map(|line| "\n  ".to_owned() + &clean(&line).replace('\n', " ")).collect()
 }

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::{Call, Effect, Kind, Parameter, Tool, optional, required};
 use crate::{
+    api::change::{SiteChange, SiteHosts},
     client::{
         Change, ClientError, Id, LightCopy, Name, NewRecord, Page, Proposal, RecordType, Result,
         pages::export, parse, review::Reviews, signing::Acquaintances,
@@ -194,6 +195,17 @@ fn sentences(id: Id, reviews: &Reviews, people: &Acquaintances) -> Option<Vec<St
     reviews.get(&id.to_string()).map(|review| review.lines(reader))
 }
 
+/// The other hosts that this node has found in the files of each proposed site.
+fn other_hosts(id: Id, reviews: &Reviews) -> Vec<Value> {
+    let diffs = reviews.get(&id.to_string()).into_iter().flat_map(|review| &review.diffs);
+    let sites = diffs.filter_map(|diff| match diff.site.as_ref()? {
+        SiteChange::Published { hosts: SiteHosts::Found(hosts), .. } => Some(json!(hosts)),
+        SiteChange::Published { .. } => Some(json!("not known")),
+        SiteChange::Removed => None,
+    });
+    sites.collect()
+}
+
 fn proposal(proposal: &Proposal, reviews: &Reviews, people: &Acquaintances) -> Value {
     let summary = sentences(proposal.id, reviews, people);
     let votes = proposal.report.ballots.iter().take(MCP_ROWS_MAX).map(|ballot| {
@@ -207,6 +219,7 @@ fn proposal(proposal: &Proposal, reviews: &Reviews, people: &Acquaintances) -> V
             "author": people.short(&proposal.report.author),
             "summary": summary.unwrap_or_else(|| vec![people.named(&proposal.summary)]),
             "records": proposal.diff.iter().take(MCP_ROWS_MAX).collect::<Vec<_>>(),
+            "other_hosts": other_hosts(proposal.id, reviews),
             "warning": proposal.warning,
             "votes": votes.collect::<Vec<_>>(),
         },
@@ -238,6 +251,7 @@ fn list_proposals(call: &mut Call) -> Result<Value> {
             "untrusted": {
                 "author": people.short(&batch.author.to_string()),
                 "summary": sentences(batch.id, &reviews, &people),
+                "other_hosts": other_hosts(batch.id, &reviews),
             },
         })
     });

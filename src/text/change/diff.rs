@@ -3,8 +3,9 @@
 use std::fmt;
 
 use crate::{
-    api::change::{Diff, EntryChange, FileChanges, SiteChange, Totals},
+    api::change::{Diff, EntryChange, FileChanges, SiteChange, SiteHosts, Totals},
     control::shell_word::{typed, typed_page},
+    features::data::{Excerpt, Hosts},
     page::{
         change::ChangeKind,
         entry::RecordSet,
@@ -163,14 +164,53 @@ pub fn site(site: &SiteChange) -> Vec<Line> {
     [size].into_iter().chain(site_files(site)).collect()
 }
 
-/// The changed files of a proposed site, and its preview.
+/// The other hosts and the changed files of a proposed site, and its preview.
 pub fn site_files(site: &SiteChange) -> Vec<Line> {
-    let SiteChange::Published { changes, preview, .. } = site else { return Vec::new() };
+    let SiteChange::Published { changes, hosts, preview, .. } = site else { return Vec::new() };
     let mut lines = Vec::from_iter(file_warning(changes).map(Line::remark));
+    lines.extend(other_hosts(hosts).into_iter().map(Line::remark));
     lines.extend(file_totals(changes).map(|totals| Line::remark(format!("files: {totals}"))));
     lines.extend(file_lines(changes));
     lines.extend(preview.iter().map(|url| Line::remark(format!("preview: {url}"))));
     lines
+}
+
+/// What a voter has to know about other hosts. Empty if the files mention none.
+pub fn other_hosts(hosts: &SiteHosts) -> Vec<String> {
+    match hosts {
+        SiteHosts::NotSearched => Vec::new(),
+        SiteHosts::Pending => {
+            vec!["it is not known yet whether the site loads from other hosts. Look again in a moment".into()]
+        }
+        SiteHosts::Found(hosts) => host_sentences(hosts),
+    }
+}
+
+/// The hosts that a site loads from or mentions, and what that means.
+pub fn host_sentences(hosts: &Hosts) -> Vec<String> {
+    let mut lines = Vec::new();
+    if hosts.loaded.count() > 0 {
+        lines.push(format!("the site loads from other hosts: {}", host_list(&hosts.loaded)));
+        lines.push(
+            "these hosts see each visitor's address. Their files can change without a vote, and are missing offline and in a preview"
+                .to_owned(),
+        );
+    }
+    if hosts.mentioned.count() > 0 {
+        let list = host_list(&hosts.mentioned);
+        lines.push(format!("the site's links and scripts mention other hosts: {list}"));
+    }
+    if hosts.unsearched_files > 0 {
+        let files = counted(hosts.unsearched_files, "large or compressed file");
+        lines.push(format!("{files} could not be searched for other hosts"));
+    }
+    lines
+}
+
+/// "a.example, b.example, and 3 more".
+pub fn host_list(hosts: &Excerpt<String>) -> String {
+    let more = if hosts.more > 0 { format!(", and {} more", hosts.more) } else { String::new() };
+    hosts.first.join(", ") + &more
 }
 
 /// Why the changed files are missing or inexact.

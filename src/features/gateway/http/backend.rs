@@ -14,7 +14,7 @@ use super::{
 use crate::{
     features::{
         gateway::{Lookup, WebName},
-        sites::{File, Index, Part},
+        sites::{File, Index, Part, rules::Rules},
     },
     id::Id,
     page::{
@@ -63,6 +63,12 @@ pub(crate) trait Backend: Send + Sync + 'static {
 #[async_trait]
 pub(crate) trait SiteFiles: Send + Sync {
     fn index(&self) -> &Index;
+
+    /// The rules of `_redirects` and `_headers`, if they have been read.
+    fn known_rules(&self) -> Option<&Rules>;
+
+    /// Reads the rules, and fetches their files if necessary.
+    async fn rules(&self) -> Result<&Rules, SiteFailure>;
 
     /// The verified file of a part, if it is on disk.
     async fn stored_part(&self, part: Part) -> Option<std::fs::File>;

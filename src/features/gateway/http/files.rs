@@ -10,25 +10,23 @@ use hyper::{
     body::Frame,
     header::{self, HeaderValue},
 };
+use tokio::time::timeout;
 
 use super::{
     backend::{SiteFailure, SiteFiles},
     body::{Body, BodyError, full},
-    cache::Cache,
+    cache::{self, Cache},
     media_types,
     pages::error_page,
     send_file::FileQueue,
 };
 use crate::{
     features::{
-        gateway::limits::WEB_COPIED_BYTES_MAX,
-        sites::{File, Index},
+        gateway::limits::{WEB_COPIED_BYTES_MAX, WEB_FETCH_TIME},
+        sites::{File, Index, paths, rules::Route},
     },
     http::range::{self, EntityTag, Selection},
 };
-
-const INDEX: &str = "index.html";
-const NOT_FOUND: &str = "404.html";
 
 /// Capacity for the headers of a response, including the headers that `isolation` adds.
 const HEADERS: usize = 16;
@@ -39,25 +37,33 @@ pub(super) async fn serve(
     site: Arc<dyn SiteFiles>,
     cache: &Arc<Cache>,
 ) -> Result<Response<Body>, SiteFailure> {
-    let (file, media_type, status) = match find(site.index(), request.uri().path()) {
-        Found::File(file, media_type) => (file, media_type, StatusCode::OK),
-        Found::Folder => return Ok(redirect_to_folder(request)),
-        Found::BadPath => {
-            let text = "The path has a `..` segment, an encoded slash or an invalid escape.";
-            return Ok(error_page(StatusCode::BAD_REQUEST, "Invalid path", text));
-        }
-        Found::Nothing => match site.index().find(NOT_FOUND) {
-            Some(file) => (file, media_types::of(NOT_FOUND), StatusCode::NOT_FOUND),
-            None => return Ok(not_found(request.uri().path())),
-        },
+    let Some(path) = paths::decode(request.uri().path()) else {
+        let text = "The path has a `..` segment, an encoded slash or an invalid escape.";
+        return Ok(error_page(StatusCode::BAD_REQUEST, "Invalid path", text));
+    };
+    let rules = match site.known_rules() {
+        Some(rules) => rules,
+        None => timeout(WEB_FETCH_TIME, site.rules()).await.map_err(|_| cache::timed_out())??,
+    };
+    let code = |status: u16| StatusCode::from_u16(status).unwrap_or(StatusCode::NOT_FOUND);
+    let (index, query) = (site.index(), request.uri().query());
+    let route = rules.route(&path, query, &|path| choose(index, path, request.headers()));
+    let (file_path, (file, coding), status) = match route {
+        Route::File { path, file, status } => (path, file, code(status)),
+        Route::Redirect { status, location } => return Ok(redirect(code(status), &location)),
+        Route::Nothing => return Ok(not_found(request.uri().path())),
     };
     let mut response = Response::new(Body::default());
     let mut headers = HeaderMap::with_capacity(HEADERS);
     // A vote may replace the file at any time, so browsers revalidate it.
     headers.insert(header::CACHE_CONTROL, const { HeaderValue::from_static("no-cache") });
+    if index.has_precompressed() {
+        headers.insert(header::VARY, const { HeaderValue::from_static("accept-encoding") });
+    }
     let mut selection = Selection::Whole;
     if status == StatusCode::OK {
-        let (tag, is_head) = (EntityTag::of(&file.hash), request.method() == Method::HEAD);
+        let (tag, is_head) =
+            (EntityTag::of(&rules.tag(file.hash)), request.method() == Method::HEAD);
         selection = range::select(request.headers(), is_head, &tag, file.size);
         headers.extend(tag.header());
         headers.insert(header::ACCEPT_RANGES, const { HeaderValue::from_static("bytes") });
@@ -83,8 +89,12 @@ pub(super) async fn serve(
             return Ok(response);
         }
     };
-    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type));
+    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_types::of(&file_path)));
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, const { HeaderValue::from_static("nosniff") });
+    rules.set_headers(&path, &file_path, &mut headers);
+    if let Some(coding) = coding {
+        headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static(coding));
+    }
     headers.insert(header::CONTENT_LENGTH, (end - from).into());
     if request.method() == Method::GET {
         let queue = request
@@ -147,52 +157,29 @@ impl Reader {
     }
 }
 
-/// The target of a path.
-enum Found {
-    File(File, &'static str),
-    /// A folder with an index, but the final slash is missing.
-    Folder,
-    Nothing,
-    BadPath,
+/// The file at a path, or its precompressed form with the content coding. A range is a range of the plain file.
+fn choose(index: &Index, path: &str, request: &HeaderMap) -> Option<(File, Option<&'static str>)> {
+    let plain = index.find_in_any_form(path).map(|file| (file, None));
+    if !index.has_precompressed()
+        || !paths::may_be_precompressed(path)
+        || plain.is_some() && request.contains_key(header::RANGE)
+    {
+        return plain;
+    }
+    let mut accepted = paths::CODINGS.into_iter().filter(|(_, coding)| accepts(request, coding));
+    let compressed = accepted.find_map(|(extension, coding)| {
+        Some((index.find_in_any_form(&format!("{path}.{extension}"))?, Some(coding)))
+    });
+    compressed.or(plain)
 }
 
-fn find(index: &Index, encoded: &str) -> Found {
-    let Some(mut path) = decode(encoded) else { return Found::BadPath };
-    let is_folder = path.is_empty() || path.ends_with('/');
-    if is_folder {
-        path.push_str(INDEX);
-    }
-    match index.find(&path) {
-        Some(file) => Found::File(file, media_types::of(&path)),
-        None if !is_folder && index.find(&format!("{path}/{INDEX}")).is_some() => Found::Folder,
-        None => Found::Nothing,
-    }
-}
-
-/// The path of a request without its first slash and its percent escapes. `None` if no browser sends such a path.
-fn decode(encoded: &str) -> Option<String> {
-    let mut bytes = encoded.strip_prefix('/')?.bytes();
-    let mut path = Vec::with_capacity(encoded.len() + INDEX.len());
-    while let Some(byte) = bytes.next() {
-        if byte != b'%' {
-            path.push(byte);
-            continue;
-        }
-        let mut digit = || char::from(bytes.next()?).to_digit(16);
-        let byte = (digit()? * 16 + digit()?) as u8;
-        if matches!(byte, b'/' | 0) {
-            return None;
-        }
-        path.push(byte);
-    }
-    let path = String::from_utf8(path).ok()?;
-    (!path.split('/').any(|segment| matches!(segment, "." | ".."))).then_some(path)
-}
-
-/// The path begins with the name of a folder, so the location cannot name another host.
-fn redirect_to_folder(request: &Request<()>) -> Response<Body> {
-    let query = request.uri().query().map(|query| format!("?{query}")).unwrap_or_default();
-    redirect(StatusCode::MOVED_PERMANENTLY, &format!("{}/{query}", request.uri().path()))
+/// Whether `Accept-Encoding` names a content coding, with a weight above zero.
+fn accepts(request: &HeaderMap, coding: &str) -> bool {
+    let lists = request.get_all(header::ACCEPT_ENCODING).into_iter();
+    lists.filter_map(|list| list.to_str().ok()).flat_map(|list| list.split(',')).any(|item| {
+        let (name, weight) = item.split_once(';').unwrap_or((item, "q=1"));
+        name.trim().eq_ignore_ascii_case(coding) && weight.contains(|c| matches!(c, '1'..='9'))
+    })
 }
 
 /// A redirect that browsers do not reuse without asking.
@@ -207,7 +194,7 @@ pub(super) fn redirect(status: StatusCode, location: &str) -> Response<Body> {
 
 fn not_found(path: &str) -> Response<Body> {
     let text = match path.ends_with('/') {
-        true => format!("This site has no `{INDEX}` in `{path}`."),
+        true => format!("This site has no `index.html` in `{path}`."),
         false => format!("This site has no file `{path}`.\nUpper and lower case matter in paths."),
     };
     error_page(StatusCode::NOT_FOUND, "No such file", &text)
@@ -218,11 +205,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn paths_are_decoded_once_and_stay_inside() {
-        assert_eq!(decode("/a%20b/%C3%BC+%252e.txt").unwrap(), "a b/ü+%2e.txt");
-        assert_eq!(decode("/").unwrap(), "");
-        for bad in ["/../a", "/a/%2e%2E/b", "/./a", "/a%2Fb", "/%00", "/%ff", "/%4", "/%+1", "*"] {
-            assert_eq!(decode(bad), None, "{bad}");
-        }
+    fn a_coding_needs_a_weight_above_zero() {
+        let list = HeaderValue::from_static("GZip;q=0.5, br; q=0.0,zstd");
+        let request = HeaderMap::from_iter([(header::ACCEPT_ENCODING, list)]);
+        let accepted = ["gzip", "br", "zstd", "deflate"].map(|coding| accepts(&request, coding));
+        assert_eq!(accepted, [true, false, true, false]);
     }
 }

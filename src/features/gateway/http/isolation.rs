@@ -20,12 +20,32 @@ const POLICY: &str = "default-src 'self' data: blob: 'unsafe-inline' 'unsafe-eva
 const POLICY_WITH_HOSTS: &str = "default-src 'self' data: blob: 'unsafe-inline' 'unsafe-eval' https://* wss://*; \
     form-action 'self' https://*; frame-ancestors 'self'";
 
+/// The same, but the browser uses https for `http://` addresses of other hosts. `//cdn.example/a.js` is such an address.
+const POLICY_WITH_UPGRADE: &str = "default-src 'self' data: blob: 'unsafe-inline' 'unsafe-eval' https://* wss://*; \
+    form-action 'self' https://*; frame-ancestors 'self'; upgrade-insecure-requests";
+
 /// Where a document may send requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Reach {
     OwnOrigin,
     /// Also port 443 of any host, over TLS.
     OtherHosts,
+    /// The same, also for addresses that begin with `http://`.
+    UpgradedHosts,
+}
+
+impl Reach {
+    /// The reach of a site that may load from other hosts.
+    ///
+    /// An upgrade must spare the site's own address, which has no TLS below `.localhost`. Chromium and Firefox do that.
+    pub(super) fn of_site(request: &HeaderMap, host: &str, scheme: Scheme) -> Reach {
+        let agent = request.get(header::USER_AGENT).and_then(|agent| agent.to_str().ok());
+        let spares_localhost =
+            |agent: &str| agent.contains("Chrome/") || agent.contains("Firefox/");
+        let can_upgrade = matches!(scheme, Scheme::Https)
+            || host.ends_with(".localhost") && agent.is_some_and(spares_localhost);
+        if can_upgrade { Reach::UpgradedHosts } else { Reach::OtherHosts }
+    }
 }
 
 const SEC_FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
@@ -65,6 +85,7 @@ pub(super) fn confine(headers: &mut HeaderMap, reach: Reach) {
     let policy = match reach {
         Reach::OwnOrigin => const { HeaderValue::from_static(POLICY) },
         Reach::OtherHosts => const { HeaderValue::from_static(POLICY_WITH_HOSTS) },
+        Reach::UpgradedHosts => const { HeaderValue::from_static(POLICY_WITH_UPGRADE) },
     };
     // A browser enforces each policy of a response.
     headers.append(header::CONTENT_SECURITY_POLICY, policy);

@@ -118,8 +118,11 @@ impl Router {
         let must_clear = self.must_clear(&host, found.page, &request, visitor).await;
         let mut response = match &found.destination {
             Destination::Site(record) => {
-                let allows_hosts = self.backend.allows_other_hosts();
-                let reach = if allows_hosts { Reach::OtherHosts } else { Reach::OwnOrigin };
+                let reach = if self.backend.allows_other_hosts() {
+                    Reach::of_site(request.headers(), &host, visitor.scheme)
+                } else {
+                    Reach::OwnOrigin
+                };
                 self.serve_site(record, &host, &request.map(drop), reach).await
             }
             _ => {
@@ -168,7 +171,7 @@ impl Router {
         let port = port(request);
         match target {
             Target::Preview(label) => match self.backend.proposed(&label) {
-                // Nobody has accepted this version yet, so it must not tell other hosts who looks at it.
+                // This version is not accepted yet, so it must not tell other hosts who looks at it.
                 Some(record) => self.serve_site(&record, host, request, Reach::OwnOrigin).await,
                 None => {
                     let text = "No open proposal on this node has this version of a site.\n\

@@ -14,7 +14,9 @@ use crate::{
     features::{
         agents::daemon::secrets,
         sites::{
-            PathRefusal, check_path,
+            PathRefusal,
+            api::error::SiteActionError,
+            check_path,
             layout::SourceFile,
             limits::{SITE_BYTES_MAX, SITE_FILES_MAX, SITE_PATH_BYTES_MAX},
         },
@@ -42,6 +44,8 @@ pub enum LeftOutReason {
     Link,
     /// It is a socket, a pipe or a device.
     Special,
+    /// A file manager or a system has put it there, such as `Thumbs.db`.
+    FileManager,
 }
 
 /// The files of a folder.
@@ -73,14 +77,8 @@ impl Folder {
         folder.files.sort_unstable_by(|one, other| one.path.cmp(&other.path));
         folder.left_out.sort_unstable();
         if folder.files.is_empty() {
-            let why = match folder.left_out.is_empty() {
-                true => "",
-                false => "Hidden files and links are not published. ",
-            };
-            return Err(ClientError::refused(format!(
-                "{} has no files to publish\n{why}To remove a site, run `djdns site unpublish NAME`",
-                dir.display()
-            )));
+            let has_left_out = !folder.left_out.is_empty();
+            return Err(SiteActionError::EmptyFolder { folder: folder.dir, has_left_out }.into());
         }
         Ok(folder)
     }
@@ -116,6 +114,7 @@ impl Folder {
             let checked = check_path(&path);
             let reason = match checked {
                 Err(PathRefusal::Hidden) => Some(LeftOutReason::Hidden),
+                _ if is_left_by_system(&name.to_string_lossy()) => Some(LeftOutReason::FileManager),
                 _ if kind.is_symlink() => Some(LeftOutReason::Link),
                 _ if !kind.is_dir() && !kind.is_file() => Some(LeftOutReason::Special),
                 _ => None,
@@ -182,6 +181,27 @@ impl Folder {
     }
 }
 
+/// Whether a name belongs to a file manager, an archiver or a drive of any system. A folder may come from another system.
+fn is_left_by_system(name: &str) -> bool {
+    let names = [
+        // The icon of a folder on macOS, and its name on a drive that cannot store a carriage return.
+        "Icon\r",
+        "Icon\u{f00d}",
+        "__MACOSX",
+        "ehthumbs.db",
+        "ehthumbs_vista.db",
+        "$RECYCLE.BIN",
+        "System Volume Information",
+        "lost+found",
+        "@eaDir",
+    ];
+    // Windows has further streams in a file, and other systems show them as files.
+    let stream = name.rsplit_once([':', '\u{f03a}']).map(|(_, stream)| stream);
+    file_system::is_file_manager_file(name)
+        || names.iter().any(|known| known.eq_ignore_ascii_case(name))
+        || matches!(stream, Some("Zone.Identifier" | "encryptable"))
+}
+
 /// The message about a file that was written to meanwhile.
 pub(super) fn changed() -> String {
     "a file changed while the folder was read, so nothing was proposed\n\
@@ -216,6 +236,15 @@ mod tests {
         assert_eq!(folder.files.iter().map(|file| &*file.path).collect::<Vec<_>>(), shown);
         let left_out: Vec<&str> = folder.left_out.iter().map(|one| &*one.path).collect();
         assert_eq!(left_out, [".env", ".git", ".well-known/.key", "a/.well-known", "link"]);
+    }
+
+    #[test]
+    fn the_files_of_file_managers_are_left_out() {
+        let own = ["Icon\u{f00d}", "__MACOSX/a", "a/Desktop.ini", "a/Thumbs.db"];
+        let folder = scan(&[&own[..], &["Icon", "index.html"]].concat()).1.unwrap();
+        let left_out = folder.left_out.iter().filter(|it| it.reason == LeftOutReason::FileManager);
+        assert_eq!((folder.files.len(), left_out.count()), (2, own.len()));
+        assert!(is_left_by_system("Icon\r") && is_left_by_system("a.png:Zone.Identifier"));
     }
 
     #[test]

@@ -9,10 +9,10 @@ use std::{
 use super::UNSUPPORTED;
 use crate::{
     client::{Client, ClientError, Result, parse},
-    control::{plain_text::clean, request::Failure},
+    control::plain_text::clean,
     features::sites::{
         File, Index, Manifest, Part, SiteRefusal,
-        api::{SiteVersion, VersionState},
+        api::{SiteVersion, VersionState, error::SiteActionError},
         calls,
         file_names::FileNames,
         limits::SITE_COPY_FAILURES_MAX,
@@ -65,10 +65,7 @@ impl Client {
     pub(crate) fn site_versions(&mut self, name: &Name) -> Result<Vec<SiteVersion>> {
         let versions = self.kept_site_versions(name)?;
         if versions.is_empty() {
-            return Err(ClientError::not_found(format!(
-                "{} has no site, and no earlier version is kept\n`djdns site list` shows all sites",
-                name.to_host()
-            )));
+            return Err(SiteActionError::NoVersions { name: name.clone() }.into());
         }
         Ok(versions)
     }
@@ -81,10 +78,7 @@ impl Client {
             None => matches!(version.state, VersionState::Served | VersionState::Previous),
         };
         self.site_versions(name)?.into_iter().find(is_meant).ok_or_else(|| {
-            let (name, which) = (name.to_host(), if id.is_some() { "such" } else { "accepted" });
-            ClientError::not_found(format!(
-                "{name} has no {which} version\n`djdns site versions {name}` lists the kept versions"
-            ))
+            SiteActionError::NoSuchVersion { name: name.clone(), has_id: id.is_some() }.into()
         })
     }
 
@@ -126,11 +120,8 @@ impl Client {
         let (top, mut names) = (allowed(top), FileNames::new(&allowed, true));
         let sizes =
             index.files().map(|(path, file)| (top.len() + 1 + names.of(path).len(), file.size));
-        let mut zip = Zip::new(sizes, system::now()).map_err(|_| {
-            ClientError::refused(
-                "this machine has too little memory for the archive\n`djdns site get` copies the files into a folder",
-            )
-        })?;
+        let mut zip =
+            Zip::new(sizes, system::now()).map_err(|_| SiteActionError::ArchiveTooLarge)?;
         let mut copy = SiteCopy::default();
         for (path, file) in index.files() {
             let local = names.of(path);
@@ -223,12 +214,7 @@ impl<'c> Parts<'c> {
         if let Some(bytes) = self.get(part)? {
             return Ok(bytes.to_vec());
         }
-        let remedy = if self.client.daemon_runs()? {
-            "No machine that is on has it. Try again when more members' machines are on"
-        } else {
-            "To fetch it from other machines, start the daemon with `djdns serve`, and try again"
-        };
-        Err(Failure::unreachable(format!("this version is not on this machine\n{remedy}")).into())
+        Err(SiteActionError::VersionMissing { daemon_runs: self.client.daemon_runs()? }.into())
     }
 
     /// Passes the bytes of a file to `write`. Returns false if a part is missing.

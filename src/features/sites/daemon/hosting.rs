@@ -15,11 +15,12 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{SiteError, Sites};
+use super::Sites;
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy},
     features::sites::{
         Part,
+        api::SiteError,
         limits::{
             SITE_FETCHES_PER_SITE, SITE_KEEPING_REST, SITE_RETRY_MAX, SITE_VERSIONS_FETCHED,
             SITE_VERSIONS_MAX,

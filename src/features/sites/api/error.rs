@@ -1,0 +1,85 @@
+//! The failures and notes of actions on sites. The feature's `text` has their sentences.
+
+use std::path::PathBuf;
+
+use super::SitePlace;
+use crate::{
+    control::request::Failure,
+    features::sites::{
+        findings::BadLink,
+        hosts::{Excerpt, Hosts},
+        rules::IgnoredRule,
+    },
+    page::{
+        name::{Name, Owner},
+        rdata::SiteRecord,
+        record::RecordType,
+    },
+};
+
+/// Why a site cannot be published, removed or copied.
+#[derive(Clone, Debug)]
+pub(crate) enum SiteActionError {
+    /// No stored page is authoritative for the name.
+    NoPage {
+        name: Name,
+    },
+    /// The name is in a linked page that is not stored.
+    PageMissing {
+        name: Name,
+        page: Name,
+    },
+    /// The name has a CNAME or SERVICE record. `page` is the page as commands name it.
+    Excluded {
+        name: Name,
+        page: String,
+        owner: Owner,
+        by: RecordType,
+    },
+    EmptyFolder {
+        folder: PathBuf,
+        has_left_out: bool,
+    },
+    NoSite {
+        name: Name,
+    },
+    NoVersions {
+        name: Name,
+    },
+    /// No version has the given id, or none was accepted.
+    NoSuchVersion {
+        name: Name,
+        has_id: bool,
+    },
+    /// The manifest or the index of a version is missing.
+    VersionMissing {
+        daemon_runs: bool,
+    },
+    ArchiveTooLarge,
+}
+
+impl From<SiteActionError> for Failure {
+    fn from(error: SiteActionError) -> Failure {
+        use SiteActionError::*;
+        match error {
+            Excluded { .. } | EmptyFolder { .. } | ArchiveTooLarge => Failure::refused(error),
+            VersionMissing { .. } => Failure::unreachable(error),
+            _ => Failure::not_found(error),
+        }
+    }
+}
+
+/// A remark for the publisher of a site.
+pub(crate) enum SiteNote<'a> {
+    NoDaemon,
+    /// The command with which a user who is no participant requests a version.
+    Request {
+        place: &'a SitePlace,
+        record: SiteRecord,
+    },
+    OtherHosts(&'a Hosts),
+    BlockedHosts(&'a Excerpt<String>),
+    IgnoredRules(&'a Excerpt<IgnoredRule>),
+    BrokenLinks(&'a Excerpt<BadLink>),
+    WrongCaseLinks(&'a Excerpt<BadLink>),
+}

@@ -1,0 +1,256 @@
+//! Checks the files of a site before it is published: its rules, its links, and the hosts that it mentions.
+
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod fuzz;
+
+use std::collections::{BTreeSet, HashMap};
+
+use serde::Serialize;
+
+use super::{
+    hosts::{Excerpt, HostSearch, Hosts},
+    layout::{Reader, SourceFile},
+    limits::{SITE_FINDINGS_COUNTED_MAX, SITE_PATH_BYTES_MAX, SITE_RULES_BYTES_MAX},
+    paths::{self, Found},
+    references::{self, Usage, starts_with},
+    rules::{HEADERS, IgnoredRule, REDIRECTS, Route, Rules},
+};
+
+/// The results of the check, also in `site publish --json`.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(crate) struct Findings {
+    pub has_start_page: bool,
+    pub hosts: Hosts,
+    pub ignored_rules: Excerpt<IgnoredRule>,
+    /// One link for each missing target.
+    pub broken_links: Excerpt<BadLink>,
+    /// One link for each target that exists only in another case.
+    pub wrong_case_links: Excerpt<BadLink>,
+}
+
+/// A link that does not work.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub(crate) struct BadLink {
+    /// The first file that has the link.
+    pub file: String,
+    pub link: String,
+    /// The file whose path differs only in case.
+    pub meant: Option<String>,
+}
+
+impl Findings {
+    /// Reads the text files. The error is the reader's.
+    pub(crate) fn of(files: &[SourceFile], read: Reader<'_>) -> Result<Findings, String> {
+        let mut findings = Findings::default();
+        let mut rule_file = |name: &str| {
+            let mut bytes = Vec::new();
+            if let Some(file) = files.iter().find(|file| file.path == name) {
+                read(file, 0..file.size.min(SITE_RULES_BYTES_MAX as u64 + 1), &mut bytes)?;
+            }
+            Ok::<_, String>(bytes)
+        };
+        let (redirects, headers) = (rule_file(REDIRECTS)?, rule_file(HEADERS)?);
+        let rules =
+            Rules::parse(&redirects, &headers, &mut |rule| findings.ignored_rules.push(rule));
+        let (mut links, mut hosts) = (Links::new(files, &rules), HostSearch::default());
+        findings.has_start_page = links.is_answered("");
+        for target in rules.fixed_targets() {
+            links.check(REDIRECTS, "", target, &mut findings);
+        }
+        for file in files.iter().filter(|file| references::is_text(&file.path)) {
+            let (path, mut bytes) = (&*file.path, Vec::new());
+            let mut text = None;
+            if references::is_searchable(path, file.size) {
+                read(file, 0..file.size, &mut bytes)?;
+                text = references::text_of(path, &bytes);
+            }
+            let Some(text) = text else {
+                hosts.unsearched_files += 1;
+                continue;
+            };
+            hosts.add(path, &text);
+            // `None` after a base on another host.
+            let mut base = Some(path.to_owned());
+            references::find(path, &text, &mut |usage, url| match (usage, &base) {
+                (Usage::Base, _) if url.starts_with("//") || url.contains(':') => base = None,
+                (Usage::Base, _) => base = resolve(path, url).or(base.take()),
+                (_, Some(base)) => links.check(path, base, url, &mut findings),
+                (_, None) => {}
+            });
+        }
+        findings.hosts = hosts.finish();
+        Ok(findings)
+    }
+}
+
+/// Follows links as the gateway would.
+struct Links<'a> {
+    rules: &'a Rules,
+    /// The path of each file, by its composed form in lower case.
+    files: HashMap<String, &'a str>,
+    /// The targets that were reported.
+    reported: BTreeSet<String>,
+}
+
+impl<'a> Links<'a> {
+    fn new(files: &'a [SourceFile], rules: &'a Rules) -> Links<'a> {
+        let all = || files.iter().map(|file| &*file.path);
+        let plain = all().filter_map(|path| Some(paths::precompressed(path)?.0));
+        let files = plain.chain(all()).map(|path| (folded(path), path)).collect();
+        Links { rules, files, reported: BTreeSet::new() }
+    }
+
+    fn find_in_any_case(&self, path: &str) -> Option<&'a str> {
+        self.files.get(&folded(path)).copied()
+    }
+
+    fn find(&self, path: &str) -> Option<&'a str> {
+        self.find_in_any_case(path).filter(|file| paths::composed(file) == paths::composed(path))
+    }
+
+    fn is_answered(&self, path: &str) -> bool {
+        let route = self.rules.route(path, None, &|path| self.find(path));
+        matches!(route, Route::File { status: 200, .. } | Route::Redirect { .. })
+    }
+
+    fn check(&mut self, file: &str, base: &str, url: &str, findings: &mut Findings) {
+        let is_on_disk = starts_with(url.as_bytes(), "file:") && url.len() <= SITE_PATH_BYTES_MAX;
+        let Some(target) = resolve(base, url).or_else(|| is_on_disk.then(|| url.to_owned())) else {
+            return;
+        };
+        if self.reported.len() == SITE_FINDINGS_COUNTED_MAX
+            || self.reported.contains(&target)
+            || paths::look_up(&target, &|path| self.find(path)).is_some()
+        {
+            return;
+        }
+        let meant = match paths::look_up(&target, &|path| self.find_in_any_case(path)) {
+            Some(Found::File(_, meant)) => Some(meant.to_owned()),
+            Some(Found::Moved(moved)) => self.file_in_any_case(&moved),
+            None => None,
+        };
+        let list = match self.rules.route(&target, None, &|path| self.find(path)) {
+            Route::Redirect { .. } => return,
+            // The fallback of a single-page application answers this path too, but not with the file that is meant.
+            _ if meant.is_some() => &mut findings.wrong_case_links,
+            Route::File { status: 200, .. } if !is_on_disk => return,
+            _ => &mut findings.broken_links,
+        };
+        list.push(BadLink { file: file.to_owned(), link: url.to_owned(), meant });
+        self.reported.insert(target);
+    }
+
+    fn file_in_any_case(&self, path: &str) -> Option<String> {
+        match paths::look_up(path, &|path| self.find_in_any_case(path))? {
+            Found::File(_, file) => Some(file.to_owned()),
+            Found::Moved(_) => None,
+        }
+    }
+}
+
+fn folded(path: &str) -> String {
+    paths::composed(path).to_lowercase()
+}
+
+/// The decoded path for a URL in the document at `base`. `None` if it leaves the site or the document, or is not certain.
+fn resolve(base: &str, url: &str) -> Option<String> {
+    if url.len() > SITE_PATH_BYTES_MAX {
+        return None;
+    }
+    let url = url.replace("&amp;", "&").replace('\\', "/");
+    let path = url.split(['?', '#']).next()?;
+    let has_scheme = path.split('/').next()?.contains(':');
+    // Scripts fill in templates, and other character references are not decoded.
+    let is_uncertain = path.contains(['{', '<']) || path.contains('&') && url.contains(';');
+    if path.is_empty() || has_scheme || path.starts_with("//") || is_uncertain {
+        return None;
+    }
+    let path = paths::unescape(path).unwrap_or_else(|| path.to_owned());
+    let (start, path) = path.strip_prefix('/').map_or((base, &*path), |path| ("", path));
+    let mut segments: Vec<&str> = start.split('/').collect();
+    segments.pop();
+    for segment in path.split('/') {
+        match segment {
+            ".." => _ = segments.pop(),
+            "." => {}
+            _ => segments.push(segment),
+        }
+    }
+    if matches!(path.rsplit('/').next(), Some("." | "..")) {
+        segments.push("");
+    }
+    Some(segments.join("/"))
+}
+
+/// Checks files in memory.
+#[cfg(any(test, feature = "fuzzing"))]
+fn of_bytes(files: &[(&str, &[u8])]) -> Findings {
+    let source = |(path, bytes): &(&str, &[u8])| SourceFile {
+        path: (*path).to_owned(),
+        size: bytes.len() as u64,
+    };
+    let sources: Vec<SourceFile> = files.iter().map(source).collect();
+    let found = Findings::of(&sources, &mut |file, range, out| {
+        let own = files.iter().filter(|(path, _)| *path == file.path);
+        own.for_each(|(_, bytes)| out.extend(&bytes[range.start as usize..range.end as usize]));
+        Ok(())
+    });
+    found.unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write;
+
+    use super::*;
+
+    fn links(list: &Excerpt<BadLink>) -> Vec<(&str, Option<&str>)> {
+        list.first.iter().map(|bad| (&*bad.link, bad.meant.as_deref())).collect()
+    }
+
+    #[test]
+    fn links_that_lead_nowhere_are_found_once() {
+        let good = "../guide . .. / ../old gem%C3%BCse.jpg?a#b #top mailto:a //a/b {{a}} a&uuml;";
+        let bad = "gone /a/gone ../Guide.html /A file:///C:/a.png";
+        let page =
+            |all: &str| all.split(' ').map(|it| format!("<a href={it}>")).collect::<String>();
+        let findings = of_bytes(&[
+            ("_redirects", b"/old /guide\n/lost /nowhere"),
+            ("a/gemu\u{308}se.jpg", b""),
+            ("a/index.html", (page(good) + &page(bad)).as_bytes()),
+            (
+                "guide.html",
+                b"<base href=/a/><img src=gem%C3%BCse.jpg><base href=https://a/><img src=b>",
+            ),
+            ("index.htm", b""),
+        ]);
+        assert!(findings.has_start_page);
+        let broken = [("/nowhere", None), ("gone", None), ("file:///C:/a.png", None)];
+        assert_eq!(links(&findings.broken_links), broken);
+        let wrong = [("../Guide.html", Some("guide.html")), ("/A", Some("a/index.html"))];
+        assert_eq!(links(&findings.wrong_case_links), wrong);
+    }
+
+    #[test]
+    fn a_fallback_does_not_hide_a_wrong_case() {
+        let findings = of_bytes(&[
+            ("_redirects", b"/* /index.html 200"),
+            ("index.html", b"<a href=/members/7><img src=logo.png>"),
+            ("logo.PNG", b""),
+        ]);
+        assert_eq!(findings.broken_links.count(), 0);
+        assert_eq!(links(&findings.wrong_case_links), [("logo.png", Some("logo.PNG"))]);
+    }
+
+    #[test]
+    fn compressed_text_is_searched_or_counted() {
+        let zipped = |bytes: &[u8]| {
+            let mut zipped = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+            zipped.write_all(bytes).unwrap();
+            zipped.finish().unwrap()
+        };
+        let (script, bomb) = (zipped(b"import('https://a.example')"), zipped(&vec![0; 9 << 20]));
+        let hosts = of_bytes(&[("a.js.br", b"x"), ("a.js.gz", &script), ("b.js.gz", &bomb)]).hosts;
+        assert_eq!((hosts.mentioned.first, hosts.unsearched_files), (vec!["a.example".into()], 2));
+    }
+}

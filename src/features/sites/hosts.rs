@@ -1,0 +1,182 @@
+//! Finds the other hosts that the files of a site mention, for its publisher and its voters (W2).
+//!
+//! A script can compute an address, so the result informs about a site and does not limit it.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    limits::{SITE_FINDINGS_COUNTED_MAX, SITE_FINDINGS_LISTED},
+    paths,
+    references::{self, Usage, starts_with},
+};
+
+/// Bytes of a host name (RFC 1035).
+const HOST_BYTES_MAX: usize = 253;
+
+/// The beginning of a list.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Excerpt<T> {
+    pub first: Vec<T>,
+    /// The number of further items.
+    pub more: usize,
+}
+
+impl<T> Default for Excerpt<T> {
+    fn default() -> Excerpt<T> {
+        Excerpt { first: Vec::new(), more: 0 }
+    }
+}
+
+impl<T> Excerpt<T> {
+    pub(crate) fn push(&mut self, item: T) {
+        if self.first.len() < SITE_FINDINGS_LISTED {
+            self.first.push(item);
+        } else {
+            self.more += 1;
+        }
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.first.len() + self.more
+    }
+}
+
+/// The hosts in the files of one version. They are sorted, in ASCII and in lower case.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Hosts {
+    /// Pages or style sheets make the browser load from these hosts.
+    pub loaded: Excerpt<String>,
+    /// The hosts of links, and the hosts in scripts and other text.
+    pub mentioned: Excerpt<String>,
+    /// Hosts with another port, from which pages or style sheets try to load. The gateway's policy forbids that.
+    pub blocked: Excerpt<String>,
+    /// The number of text files that are too large, or are compressed in another format than gzip.
+    pub unsearched_files: usize,
+}
+
+/// Collects the hosts of one file after the other.
+#[derive(Default)]
+pub(crate) struct HostSearch {
+    loaded: BTreeSet<String>,
+    mentioned: BTreeSet<String>,
+    blocked: BTreeSet<String>,
+    pub unsearched_files: usize,
+}
+
+impl HostSearch {
+    pub(crate) fn add(&mut self, path: &str, text: &str) {
+        references::find(path, text, &mut |usage, url| {
+            let scheme = ["https://", "http://", "//"]
+                .into_iter()
+                .find(|scheme| usage != Usage::Link && starts_with(url.as_bytes(), scheme));
+            match scheme.and_then(|scheme| authority(&url[scheme.len()..])) {
+                Some((host, None)) => insert(&mut self.loaded, host),
+                Some((host, Some(port))) => insert(&mut self.blocked, format!("{host}:{port}")),
+                None => {}
+            }
+        });
+        // JSON and regular expressions escape the slashes.
+        for slashes in ["//", r"\/\/"] {
+            for at in memchr::memmem::find_iter(text.as_bytes(), slashes) {
+                if let Some(host) = mention(&text.as_bytes()[..at], &text[at + slashes.len()..]) {
+                    insert(&mut self.mentioned, host);
+                }
+            }
+        }
+    }
+
+    pub(crate) fn finish(self) -> Hosts {
+        let excerpt = |hosts: &mut dyn Iterator<Item = &String>| {
+            let mut excerpt = Excerpt::default();
+            hosts.for_each(|host| excerpt.push(host.clone()));
+            excerpt
+        };
+        Hosts {
+            loaded: excerpt(&mut self.loaded.iter()),
+            mentioned: excerpt(&mut self.mentioned.iter().filter(|it| !self.loaded.contains(*it))),
+            blocked: excerpt(&mut self.blocked.iter()),
+            unsearched_files: self.unsearched_files,
+        }
+    }
+}
+
+fn insert(hosts: &mut BTreeSet<String>, host: String) {
+    if hosts.len() < SITE_FINDINGS_COUNTED_MAX {
+        hosts.insert(host);
+    }
+}
+
+/// The host after two slashes, if they belong to a URL that a site may load.
+fn mention(before: &[u8], after: &str) -> Option<String> {
+    let follows = |end: &&str| starts_with(&before[before.len().saturating_sub(end.len())..], end);
+    let start = ["https:", "wss:", "http:", "\"", "'", "`"].into_iter().find(follows)?;
+    // The names of XML namespaces look like URLs, and nothing requests them.
+    let near = &before[before.len().saturating_sub(32)..];
+    let word = near.rsplit(u8::is_ascii_whitespace).next().unwrap_or_default();
+    if word.starts_with(b"xmlns") || start == "http:" && after.starts_with("www.w3.org/") {
+        return None;
+    }
+    let (host, port) = authority(after)?;
+    (port.is_none() && host.contains(['.', ':'])).then_some(host)
+}
+
+/// The host at the beginning of a text, and its port unless that is a default port.
+fn authority(text: &str) -> Option<(String, Option<u16>)> {
+    let text = &text[..text.floor_char_boundary(2 * HOST_BYTES_MAX)];
+    let is_bracketed = text.starts_with('[');
+    let is_part = |c: char| {
+        c.is_alphanumeric() || ".-_:@%".contains(c) || is_bracketed && matches!(c, '[' | ']')
+    };
+    // In `https://good.example@other.example`, the first name is only a user's name.
+    let all = text.split(|c| !is_part(c)).next()?.rsplit('@').next()?.trim_end_matches(['.', ':']);
+    let (host, port) = match all.rsplit_once(':').filter(|_| !all.ends_with(']')) {
+        Some((host, port)) => (host, Some(port.parse::<u16>().ok()?)),
+        None => (all, None),
+    };
+    let host = paths::unescape(host)?;
+    let host = if host.is_ascii() {
+        host.to_ascii_lowercase()
+    } else {
+        idna::domain_to_ascii(&host).ok()?
+    };
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b".-_:[]".contains(&byte);
+    let is_host = host.len() <= HOST_BYTES_MAX
+        && host.bytes().all(is_plain)
+        && host.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '[');
+    is_host.then_some((host, port.filter(|port| !matches!(port, 80 | 443))))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn search(files: &[(&str, &str)]) -> Hosts {
+        let mut search = HostSearch::default();
+        files.iter().for_each(|(path, text)| search.add(path, text));
+        search.finish()
+    }
+
+    #[test]
+    fn loaded_hosts_are_told_from_mentioned_hosts() {
+        let page = r#"<script src="//CDN.example/a.js"></script><img src="https://good.example@bücher.example:443/">
+            <a href="https://link.example/">https://cdn.example.</a><img src="http://localhost:1313/a.png">
+            <svg xmlns:a="http://names.example/"></svg>"#;
+        let script = r#"// comment.example
+            open("wss://socket.example"); x = {"a": "https:\/\/json.example\/"}; y = "http://www.w3.org/2000/svg""#;
+        let sheet = "@import url(https://[2001:db8::1]/a);";
+        let hosts = search(&[("a.html", page), ("a.js", script), ("a.css", sheet)]);
+        assert_eq!(hosts.loaded.first, ["[2001:db8::1]", "cdn.example", "xn--bcher-kva.example"]);
+        assert_eq!(hosts.mentioned.first, ["json.example", "link.example", "socket.example"]);
+        assert_eq!(hosts.blocked.first, ["localhost:1313"]);
+    }
+
+    #[test]
+    fn many_hosts_are_counted_and_not_listed() {
+        let text: String = (0..20_000).map(|n| format!("https://h{n}.example ")).collect();
+        let hosts = search(&[("a.txt", &text)]).mentioned;
+        assert_eq!(hosts.first.len(), SITE_FINDINGS_LISTED);
+        assert_eq!(hosts.count(), SITE_FINDINGS_COUNTED_MAX);
+    }
+}

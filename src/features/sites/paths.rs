@@ -1,0 +1,146 @@
+//! Finds the file for the path of a URL, as the common static hosts do (W2).
+//!
+//! A path here is decoded and has no leading slash, like the paths of an index.
+
+use std::{borrow::Cow, fmt::Write};
+
+use unicode_normalization::{UnicodeNormalization, is_nfc};
+
+/// The names of a folder's start page, in the order of preference. Old editors and Windows servers use the later names.
+const START_PAGES: [&str; 10] = [
+    "index.html",
+    "index.htm",
+    "index.xhtml",
+    "Index.html",
+    "Index.htm",
+    "INDEX.HTML",
+    "INDEX.HTM",
+    "default.html",
+    "default.htm",
+    "Default.htm",
+];
+
+/// The extensions of precompressed files with their content codings, in the order of preference.
+pub(crate) const CODINGS: [(&str, &str); 3] = [("br", "br"), ("zst", "zstd"), ("gz", "gzip")];
+
+/// Looks up the file that has exactly this path.
+pub(crate) type Find<'a, T> = &'a dyn Fn(&str) -> Option<T>;
+
+/// The result of [`look_up`].
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Found<'a, T> {
+    /// A file, with its path.
+    File(Cow<'a, str>, T),
+    /// A page whose path has a final slash more or less. Its relative links need that path.
+    Moved(String),
+}
+
+/// Finds a file, a page without its `.html`, or the start page of a folder.
+pub(crate) fn look_up<'a, T>(path: &'a str, find: Find<'_, T>) -> Option<Found<'a, T>> {
+    let file = |path: String| find(&path).map(|file| Found::File(Cow::Owned(path), file));
+    let start_page =
+        |folder: &str| START_PAGES.iter().find_map(|name| file([folder, name].concat()));
+    if path.is_empty() {
+        return start_page("");
+    }
+    if let Some(page) = path.strip_suffix('/') {
+        let moved = || find(&format!("{page}.html")).map(|_| Found::Moved(page.to_owned()));
+        return start_page(path).or_else(moved);
+    }
+    if let Some(file) = find(path) {
+        return Some(Found::File(Cow::Borrowed(path), file));
+    }
+    let folder = format!("{path}/");
+    file(format!("{path}.html")).or_else(|| start_page(&folder).map(|_| Found::Moved(folder)))
+}
+
+/// The extension of a path, or nothing.
+pub(crate) fn extension(path: &str) -> &str {
+    path.rsplit_once('.').map(|(_, end)| end).filter(|end| !end.contains('/')).unwrap_or_default()
+}
+
+/// The path and the content coding of the file that a precompressed file stands for: `app.js` for `app.js.gz`.
+pub(crate) fn precompressed(path: &str) -> Option<(&str, &'static str)> {
+    let (plain, end) = path.rsplit_once('.')?;
+    let (_, coding) = CODINGS.iter().find(|(extension, _)| *extension == end)?;
+    may_be_precompressed(plain).then_some((plain, *coding))
+}
+
+/// False for the paths that remain of archives such as `notes.gz` and `source.tar.gz`.
+pub(crate) fn may_be_precompressed(path: &str) -> bool {
+    !matches!(extension(path), "" | "tar")
+}
+
+/// A path in Unicode's composed form. macOS stores `ü` as two characters, and most editors write one.
+pub(crate) fn composed(path: &str) -> Cow<'_, str> {
+    if path.is_ascii() || is_nfc(path) { Cow::Borrowed(path) } else { path.nfc().collect() }
+}
+
+/// The path of a request without its first slash and its percent escapes. `None` if no browser sends such a path.
+pub(crate) fn decode(encoded: &str) -> Option<String> {
+    let path = unescape(encoded.strip_prefix('/')?)?;
+    (!path.split('/').any(|segment| matches!(segment, "." | ".."))).then_some(path)
+}
+
+/// Replaces percent escapes. `None` if an escape is invalid, or stands for a slash or a zero byte.
+pub(crate) fn unescape(encoded: &str) -> Option<String> {
+    let (mut bytes, mut path) = (encoded.bytes(), Vec::with_capacity(encoded.len()));
+    while let Some(byte) = bytes.next() {
+        if byte != b'%' {
+            path.push(byte);
+            continue;
+        }
+        let mut digit = || char::from(bytes.next()?).to_digit(16);
+        let byte = (digit()? * 16 + digit()?) as u8;
+        if matches!(byte, b'/' | 0) {
+            return None;
+        }
+        path.push(byte);
+    }
+    String::from_utf8(path).ok()
+}
+
+/// Appends text to a URL. Escapes all but letters, digits, the ordinary characters of a path, and the characters of `kept`.
+pub(crate) fn escape(text: &str, kept: &str, url: &mut String) {
+    for byte in text.bytes() {
+        let is_kept = b"/-._~!$'()*+,:;=@".contains(&byte) || kept.as_bytes().contains(&byte);
+        if byte.is_ascii_alphanumeric() || is_kept {
+            url.push(char::from(byte));
+        } else {
+            let _ = write!(url, "%{byte:02X}");
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn paths_are_decoded_once_and_stay_inside() {
+        assert_eq!(decode("/a%20b/%C3%BC+%252e.txt").unwrap(), "a b/ü+%2e.txt");
+        assert_eq!(decode("/").unwrap(), "");
+        for bad in ["/../a", "/a/%2e%2E/b", "/./a", "/a%2Fb", "/%00", "/%ff", "/%4", "/%+1", "*"] {
+            assert_eq!(decode(bad), None, "{bad}");
+        }
+    }
+
+    #[test]
+    fn a_page_is_found_without_its_file_name() {
+        let files = ["INDEX.HTM", "both.html", "both/index.html", "guide.html", "old/default.htm"];
+        let found = |path| look_up(path, &|path| files.contains(&path).then_some(()));
+        let file = |path: &'static str| Some(Found::File(path.into(), ()));
+        assert_eq!(found(""), file("INDEX.HTM"));
+        assert_eq!(found("guide"), file("guide.html"));
+        assert_eq!([found("both"), found("both/")], [file("both.html"), file("both/index.html")]);
+        assert_eq!(found("guide/"), Some(Found::Moved("guide".into())));
+        assert_eq!(found("old"), Some(Found::Moved("old/".into())));
+        assert_eq!([found("Guide"), found("/guide"), found("guide.html/")], [None, None, None]);
+    }
+
+    #[test]
+    fn an_archive_is_no_precompressed_file() {
+        assert_eq!(precompressed("a/app.js.br"), Some(("a/app.js", "br")));
+        assert_eq!(["a.tar.gz", "v1.0/notes.gz", "app.js"].map(precompressed), [None; 3]);
+    }
+}

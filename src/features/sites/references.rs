@@ -1,0 +1,222 @@
+//! Finds the URLs that HTML and CSS refer to. The time is linear in the length of the text.
+
+use std::{borrow::Cow, io::Read};
+
+use flate2::read::MultiGzDecoder;
+
+use super::{limits::SITE_SEARCHED_FILE_BYTES_MAX, paths};
+
+/// How a document uses a URL.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Usage {
+    /// The browser requests it by itself.
+    Load,
+    Link,
+    /// Relative URLs start from it.
+    Base,
+}
+
+/// Receives the URLs.
+pub(crate) type Visit<'a> = &'a mut dyn FnMut(Usage, &str);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Syntax {
+    Html,
+    Css,
+    Other,
+}
+
+/// `None` unless the file is text that may have URLs.
+fn syntax(path: &str) -> Option<Syntax> {
+    let plain = paths::precompressed(path).map_or(path, |(plain, _)| plain);
+    match &*paths::extension(plain).to_ascii_lowercase() {
+        "html" | "htm" | "xhtml" | "svg" => Some(Syntax::Html),
+        "css" => Some(Syntax::Css),
+        "js" | "mjs" | "cjs" | "json" | "webmanifest" | "xml" | "xsl" | "md" | "txt" | "" => {
+            Some(Syntax::Other)
+        }
+        _ => None,
+    }
+}
+
+/// Whether a file is a page, a style sheet, a script or other text, also in precompressed form.
+pub(crate) fn is_text(path: &str) -> bool {
+    syntax(path).is_some()
+}
+
+/// Whether a text file can be searched. Only gzip can be unpacked.
+pub(crate) fn is_searchable(path: &str, size: u64) -> bool {
+    size <= SITE_SEARCHED_FILE_BYTES_MAX
+        && paths::precompressed(path).is_none_or(|(_, coding)| coding == "gzip")
+}
+
+/// The text of a searchable file. `None` if it cannot be unpacked within the limit.
+pub(crate) fn text_of<'a>(path: &str, bytes: &'a [u8]) -> Option<Cow<'a, str>> {
+    if paths::precompressed(path).is_none() {
+        return Some(String::from_utf8_lossy(bytes));
+    }
+    let mut plain = Vec::new();
+    let mut unpacking = MultiGzDecoder::new(bytes).take(SITE_SEARCHED_FILE_BYTES_MAX + 1);
+    let length = unpacking.read_to_end(&mut plain).ok()? as u64;
+    (length <= SITE_SEARCHED_FILE_BYTES_MAX)
+        .then(|| Cow::Owned(String::from_utf8_lossy(&plain).into_owned()))
+}
+
+/// Visits the URLs of a page or a style sheet.
+pub(crate) fn find(path: &str, text: &str, visit: Visit<'_>) {
+    match syntax(path) {
+        Some(Syntax::Html) => in_html(text, visit),
+        Some(Syntax::Css) => in_css(text, visit),
+        _ => {}
+    }
+}
+
+fn in_html(text: &str, visit: Visit<'_>) {
+    let mut rest = text;
+    while let Some((_, after)) = rest.split_once('<') {
+        if let Some(comment) = after.strip_prefix("!--") {
+            rest = comment.split_once("-->").map_or("", |(_, after)| after);
+            continue;
+        }
+        rest = after;
+        if !rest.starts_with(|c: char| c.is_ascii_alphabetic()) {
+            continue;
+        }
+        let tag = take_until(&mut rest, &ends_name).to_ascii_lowercase();
+        in_attributes(&tag, &mut rest, visit);
+        if matches!(&*tag, "script" | "style" | "textarea") {
+            let mut ends = rest.match_indices("</").map(|(at, _)| at);
+            let end = ends.find(|at| starts_with(&rest.as_bytes()[at + 2..], &tag));
+            let (content, after) = rest.split_at(end.unwrap_or(rest.len()));
+            if tag == "style" {
+                in_css(content, visit);
+            }
+            rest = after;
+        }
+    }
+}
+
+/// Reads the attributes of a tag, up to its `>`.
+fn in_attributes(tag: &str, rest: &mut &str, visit: Visit<'_>) {
+    let (mut href, mut relation) = (None, String::new());
+    while let Some((name, value)) = attribute(rest) {
+        match &*name.to_ascii_lowercase() {
+            "href" | "xlink:href" => href = Some(value),
+            "rel" => relation = value.to_ascii_lowercase(),
+            "src" | "poster" | "background" => visit(Usage::Load, value),
+            "data" if tag == "object" => visit(Usage::Load, value),
+            "srcset" => in_source_set(value, visit),
+            "style" => in_css(value, visit),
+            _ => {}
+        }
+    }
+    let loaded = ["stylesheet", "icon", "preload", "prefetch", "preconnect", "manifest"];
+    let usage = match tag {
+        "base" => Usage::Base,
+        "link" if loaded.iter().any(|word| relation.contains(word)) => Usage::Load,
+        "image" | "use" | "script" => Usage::Load,
+        _ => Usage::Link,
+    };
+    if let Some(href) = href {
+        visit(usage, href);
+    }
+}
+
+/// Takes the name and the value of the next attribute. `None` at the end of the tag.
+fn attribute<'a>(rest: &mut &'a str) -> Option<(&'a str, &'a str)> {
+    take_until(rest, &|c| !c.is_ascii_whitespace() && !matches!(c, '/' | '='));
+    let name = Some(take_until(rest, &ends_name)).filter(|name| !name.is_empty())?;
+    let Some(after) = rest.trim_ascii_start().strip_prefix('=') else { return Some((name, "")) };
+    *rest = after;
+    Some((name, take_value(rest, '>')))
+}
+
+fn ends_name(c: char) -> bool {
+    c.is_ascii_whitespace() || matches!(c, '/' | '=' | '>')
+}
+
+/// A `srcset` is a list of URLs with optional sizes. A URL may have commas.
+fn in_source_set(mut rest: &str, visit: Visit<'_>) {
+    loop {
+        take_until(&mut rest, &|c| !c.is_ascii_whitespace() && c != ',');
+        let url = take_until(&mut rest, &|c| c.is_ascii_whitespace());
+        if url.is_empty() {
+            return;
+        }
+        visit(Usage::Load, url.trim_end_matches(','));
+        if !url.ends_with(',') {
+            take_until(&mut rest, &|c| c == ',');
+        }
+    }
+}
+
+fn in_css(text: &str, visit: Visit<'_>) {
+    let mut rest = text;
+    while let Some(at) = rest.bytes().position(|byte| matches!(byte, b'/' | b'@' | b'u' | b'U')) {
+        rest = &rest[at..];
+        if let Some(comment) = rest.strip_prefix("/*") {
+            rest = comment.split_once("*/").map_or("", |(_, after)| after);
+        } else if starts_with(rest.as_bytes(), "@namespace") {
+            take_until(&mut rest, &|c| c == ';');
+        } else if starts_with(rest.as_bytes(), "url(") {
+            rest = &rest[4..];
+            visit(Usage::Load, take_value(&mut rest, ')'));
+        } else if starts_with(rest.as_bytes(), "@import") {
+            rest = rest[7..].trim_ascii_start();
+            if rest.starts_with(['"', '\'']) {
+                visit(Usage::Load, take_value(&mut rest, ';'));
+            }
+        } else {
+            rest = &rest[1..];
+        }
+    }
+}
+
+/// Takes a value in quotes, or else a word that `end` ends too.
+fn take_value<'a>(rest: &mut &'a str, end: char) -> &'a str {
+    *rest = rest.trim_ascii_start();
+    let Some(quote) = rest.chars().next().filter(|c| matches!(c, '"' | '\'')) else {
+        return take_until(rest, &|c| c.is_ascii_whitespace() || c == end);
+    };
+    let (value, after) = rest[1..].split_once(quote).unwrap_or_default();
+    *rest = after;
+    value.trim_ascii()
+}
+
+fn take_until<'a>(rest: &mut &'a str, ends: &impl Fn(char) -> bool) -> &'a str {
+    let (taken, after) = rest.split_at(rest.find(ends).unwrap_or(rest.len()));
+    *rest = after;
+    taken
+}
+
+/// Ignores the case of ASCII letters.
+pub(crate) fn starts_with(text: &[u8], start: &str) -> bool {
+    text.get(..start.len()).is_some_and(|found| found.eq_ignore_ascii_case(start.as_bytes()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn found(path: &str, text: &str) -> String {
+        let mut all = Vec::new();
+        find(path, text, &mut |usage, url| all.push(format!("{usage:?} {url}")));
+        all.join(", ")
+    }
+
+    #[test]
+    fn urls_are_found_in_untidy_html() {
+        let page = r#"a < b <BASE HREF=/x/><!-- <img src=no> --><a title="1>2" download href = 'a b'>
+            <script src=s.js>"<img src=no>"</SCRIPT><link href="c" rel="Stylesheet"><link rel=next href=n>
+            <img srcset="i,1 1x,j, k 2x" style="background: url(l)"/><style>@import "m";</style><a href="open"#;
+        let expected = "Base /x/, Link a b, Load s.js, Load c, Link n, Load i,1, Load j, Load k, Load l, Load m, Link ";
+        assert_eq!(found("a.HTM", page), expected);
+    }
+
+    #[test]
+    fn urls_are_found_in_css() {
+        let sheet = r#"@namespace url(no); /* url(no) */ @import url( "ü" ); a { b: URL(b), url('data:url(no)') }"#;
+        assert_eq!(found("a.css", sheet), "Load ü, Load b, Load data:url(no)");
+        assert_eq!(found("a.js", sheet), "");
+    }
+}

@@ -1,0 +1,116 @@
+//! The lines of `_headers`: a path, and below it the headers for that path.
+//!
+//! Only listed headers with checked values are accepted. None of them loosens the gateway's policy, makes the browser send a
+//! report, or is remembered beyond its response.
+
+use hyper::{
+    HeaderMap,
+    header::{self, HeaderName, HeaderValue},
+};
+
+use super::{Unsupported, pattern::Pattern};
+use crate::features::sites::limits::SITE_RULE_BYTES_MAX;
+
+/// A path with its headers.
+#[derive(Debug)]
+pub(super) struct Block {
+    path: Pattern,
+    headers: Vec<(HeaderName, HeaderValue)>,
+}
+
+impl Block {
+    /// Sets the headers, in place of those of earlier blocks.
+    ///
+    /// A header that describes the bytes depends only on the file, because `404.html` or a rule may answer any path.
+    pub(super) fn apply(&self, path: &str, file_path: &str, response: &mut HeaderMap) {
+        let is_for_file = self.path.captures(file_path).is_some();
+        if !is_for_file && self.path.captures(path).is_none() {
+            return;
+        }
+        let of_bytes =
+            [header::CONTENT_TYPE, header::CONTENT_ENCODING, header::CONTENT_DISPOSITION];
+        for (name, value) in &self.headers {
+            if is_for_file || !of_bytes.contains(name) {
+                response.insert(name.clone(), value.clone());
+            }
+        }
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Reader {
+    pub blocks: Vec<Block>,
+    /// Whether the last path is the path of the last block.
+    has_path: bool,
+}
+
+impl Reader {
+    pub(super) fn add(&mut self, line: &str) -> Result<(), Unsupported> {
+        let is_path = ["/", "*", "http://", "https://"].iter().any(|start| line.starts_with(start));
+        self.has_path &= !is_path;
+        if line.len() > SITE_RULE_BYTES_MAX {
+            return Err(Unsupported::LongLine);
+        }
+        if is_path {
+            self.blocks.push(Block { path: Pattern::parse(line)?, headers: Vec::new() });
+            self.has_path = true;
+            return Ok(());
+        }
+        let block = self.blocks.last_mut().filter(|_| self.has_path);
+        let (block, (name, value)) =
+            block.zip(line.split_once(':')).ok_or(Unsupported::HeaderForm)?;
+        let name = HeaderName::try_from(name.trim()).map_err(|_| Unsupported::HeaderForm)?;
+        let value = value.trim();
+        check(name.as_str(), &value.to_ascii_lowercase())?;
+        block.headers.push((name, HeaderValue::from_str(value).map_err(|_| Unsupported::Value)?));
+        Ok(())
+    }
+}
+
+/// Both arguments are in lower case.
+fn check(name: &str, value: &str) -> Result<(), Unsupported> {
+    let is_allowed = match name {
+        "content-type" => is_ordinary_type(value),
+        "content-encoding" => matches!(value, "gzip" | "br" | "zstd"),
+        "content-disposition" | "content-language" | "x-robots-tag" => true,
+        // A browser enforces this policy in addition to the gateway's. A quote could join the two headers.
+        "content-security-policy" => !value.contains("report-") && !value.contains(['"', '\\']),
+        "cross-origin-embedder-policy" => matches!(value, "require-corp" | "credentialless"),
+        "cross-origin-opener-policy" | "cross-origin-resource-policy" => value == "same-origin",
+        "referrer-policy" => matches!(
+            value,
+            "no-referrer" | "same-origin" | "strict-origin" | "strict-origin-when-cross-origin"
+        ),
+        "x-content-type-options" => value == "nosniff",
+        "x-frame-options" => matches!(value, "deny" | "sameorigin"),
+        "cache-control" => {
+            let directives = || value.split(',').map(str::trim);
+            let asks = |directive: &str| matches!(directive, "no-cache" | "no-store" | "max-age=0");
+            let is_neutral = |it: &str| matches!(it, "public" | "private" | "must-revalidate");
+            let is_fresh =
+                directives().any(asks) && directives().all(|it| asks(it) || is_neutral(it));
+            return is_fresh.then_some(()).ok_or(Unsupported::Caching);
+        }
+        _ => return Err(Unsupported::Header),
+    };
+    (is_allowed && value.is_ascii()).then_some(()).ok_or(Unsupported::Value)
+}
+
+/// Leaves out the types that carry headers of their own, such as `multipart/x-mixed-replace`, or that a browser installs.
+fn is_ordinary_type(value: &str) -> bool {
+    let is_token = |text: &str| {
+        !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "+-._".contains(c))
+    };
+    let (essence, parameter) = value.split_once(';').unwrap_or((value, "charset=utf-8"));
+    let Some((kind, subtype)) = essence.trim().split_once('/') else { return false };
+    let is_ordinary = match kind {
+        "text" | "image" | "audio" | "video" | "font" | "model" => true,
+        "application" => {
+            let plain = ["javascript", "json", "xml", "wasm", "pdf", "zip", "gzip", "octet-stream"];
+            plain.contains(&subtype) || subtype.ends_with("+json") || subtype.ends_with("+xml")
+        }
+        _ => false,
+    };
+    let charset = parameter.trim().strip_prefix("charset=");
+    is_ordinary && is_token(subtype) && charset.is_some_and(is_token)
+}

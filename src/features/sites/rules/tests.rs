@@ -1,0 +1,126 @@
+//! Tests of `_redirects` and `_headers`.
+
+use super::*;
+
+const FILES: [&str; 5] = ["404.html", "app.js", "docs/index.html", "gone.html", "index.html"];
+
+fn parse(redirects: &str, headers: &str) -> (Rules, Vec<Unsupported>) {
+    let mut ignored = Vec::new();
+    let rules =
+        Rules::parse(redirects.as_bytes(), headers.as_bytes(), &mut |it| ignored.push(it.reason));
+    (rules, ignored)
+}
+
+/// The status with the file or the location.
+fn answer(redirects: &str, url: &str) -> String {
+    let (path, query) = url.split_once('?').map_or((url, None), |(path, it)| (path, Some(it)));
+    let path = paths::decode(path).unwrap();
+    match parse(redirects, "").0.route(&path, query, &|path| FILES.contains(&path).then_some(())) {
+        Route::File { path, status, .. } => format!("{status} {path}"),
+        Route::Redirect { status, location } => format!("{status} {location}"),
+        Route::Nothing => "nothing".to_owned(),
+    }
+}
+
+fn headers(text: &str, path: &str, file_path: &str) -> Vec<String> {
+    let mut map = HeaderMap::new();
+    parse("", text).0.set_headers(path, file_path, &mut map);
+    map.iter().map(|(name, value)| format!("{name}: {}", value.to_str().unwrap())).collect()
+}
+
+/// W2 accepts: the first rule that matches, for a path without a file.
+#[test]
+fn redirects_apply_in_order_after_files() {
+    for (rules, url, expected) in [
+        ("/* /index.html 200", "/members/7", "200 index.html"),
+        ("/* index.html 200", "/app.js", "200 app.js"),
+        ("/* /docs 200!", "/app.js", "200 docs/index.html"),
+        ("/* /missing 200", "/a", "404 404.html"),
+        ("\u{feff}# old\r\n/a /b # why\r\n/a /c", "/a/?x=1", "301 /b?x=1"),
+        ("/a /b#top 302", "/a?x=1", "302 /b?x=1#top"),
+        ("/a /b?y=2", "/a?x=1", "301 /b?y=2"),
+        ("/a /b", "/ab", "404 404.html"),
+        ("/a/b /c", "/a", "404 404.html"),
+        ("/old/* /gone 410", "/old", "410 gone.html"),
+        ("/old/* /gone 410", "/older", "404 404.html"),
+        (
+            "/n/:y/* https://a.example/:y/:splat 308",
+            "/n/7/a%20b/c",
+            "308 https://a.example/7/a%20b/c",
+        ),
+        ("/n/:y /:y", "/n/", "404 404.html"),
+        ("/gemu\u{308}se /\u{e4}", "/gem%C3%BCse", "301 /%C3%A4"),
+        ("/docs /docs/ 301!", "/docs/", "200 docs/index.html"),
+        ("", "/docs?a=b", "301 /docs/?a=b"),
+    ] {
+        assert_eq!(answer(rules, url), expected, "{rules} for {url}");
+    }
+}
+
+/// W2 refuses: a redirect to another port, whether the rule or the visitor's path names it.
+#[test]
+fn no_redirect_leads_to_another_port() {
+    let targets = ["http://a/", "https://a:9/", "https://a@b/", "https://:splat", "//a", "data:,"];
+    for target in targets {
+        assert_eq!(parse(&format!("/* {target}"), "").1, [Unsupported::Target], "{target}");
+    }
+    assert_eq!(answer("/go/* /:splat", "/go//a:9"), "301 /a:9");
+    assert_eq!(answer("/go/* /:splat", "/go/%5Ca:9%0D%0A"), "301 /%5Ca:9%0D%0A");
+    assert_eq!(answer("/go /\\a:9", "/go"), "301 /%5Ca:9");
+}
+
+#[test]
+fn rules_that_are_not_supported_are_named() {
+    use Unsupported::*;
+    let rules = "/a\n/a id=:id /b\n/a /b 302 Language=de\n/a /b 500\n/*/* /b\n/a https://b/ 200";
+    assert_eq!(parse(rules, "").1, [Form, Form, Form, Status, Path, Proxy]);
+    let text = "/*\nhttps://a/*\n  X-Frame-Options: DENY";
+    assert_eq!((parse("", text).1, headers(text, "a", "a")), (vec![Path, HeaderForm], vec![]));
+}
+
+#[test]
+fn rules_and_their_results_are_bounded() {
+    let (large, long) = ("/a /b\n".repeat(20_000), format!("/*\n/{}", "a".repeat(5000)));
+    assert_eq!(parse(&large, &long).1, [Unsupported::LargeFile, Unsupported::LongLine]);
+    assert_eq!(answer(&large, "/a"), "404 404.html");
+    let (growing, path) = (format!("/* /{}", ":splat".repeat(600)), format!("/{}", "a".repeat(99)));
+    assert_eq!(answer(&growing, &path), "404 404.html");
+}
+
+#[test]
+fn headers_of_a_file_do_not_apply_to_a_fallback() {
+    let text =
+        "/*\n X-Frame-Options: DENY\n/*.br\n Content-Encoding: br\n X-Frame-Options: SAMEORIGIN";
+    assert_eq!(
+        headers(text, "a/b.br", "a/b.br"),
+        ["x-frame-options: SAMEORIGIN", "content-encoding: br"]
+    );
+    assert_eq!(headers(text, "a/b.br", "404.html"), ["x-frame-options: SAMEORIGIN"]);
+    assert_eq!(headers(text, "", "index.html"), ["x-frame-options: DENY"]);
+    assert_ne!(parse("", text).0.tag(Id::ZERO), parse("", "").0.tag(Id::ZERO));
+}
+
+/// W2 refuses: headers that loosen the policy, set cookies, send reports or outlast a vote.
+#[test]
+fn harmful_headers_are_ignored() {
+    for header in [
+        "Set-Cookie: a=1",
+        "Strict-Transport-Security: max-age=9",
+        "Cache-Control: max-age=9",
+        "Cache-Control: public",
+        "Cache-Control: max-age=0, stale-while-revalidate=9",
+        "Access-Control-Allow-Origin: *",
+        "Cross-Origin-Opener-Policy: unsafe-none",
+        "Cross-Origin-Embedder-Policy: require-corp; report-to=a",
+        "Content-Security-Policy: img-src 'none'; Report-URI http://127.0.0.1:9/",
+        "Content-Type: multipart/x-mixed-replace",
+        "Content-Type: text/html, multipart/x-mixed-replace",
+        "Content-Language: a\rSet-Cookie: a=1",
+        "Content-Length: 1",
+        "Link: <http://127.0.0.1:9/>; rel=preconnect",
+        "Refresh: 0; url=http://127.0.0.1:9/",
+    ] {
+        let text = format!("/*\n  {header}");
+        assert_eq!((parse("", &text).1.len(), headers(&text, "a", "a")), (1, vec![]), "{header}");
+    }
+}
