@@ -227,24 +227,13 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
     let mut context = Context::new(&cli.global, &name, recent);
     // On macOS sudo keeps $HOME, so root would write the user's list of reminders.
     let is_sudo = Platform::CURRENT != Platform::Linux
-        && matches!(cli.command, Command::Feature(features::Command::System(_)));
-    let reminds = !cli.global.quiet
-        && !is_sudo
-        && !matches!(
-            cli.command,
-            Command::Feature(features::Command::Confine(_) | features::Command::Pipe(_))
-                | Command::Mcp(_)
-                | Command::Inbox(_)
-                | Command::Status(_)
-                | Command::Serve(_)
-        );
+        && matches!(&cli.command, Command::Feature(command) if command.needs_root());
     let merges = !is_sudo
-        && !matches!(
-            cli.command,
-            Command::Feature(features::Command::Confine(_) | features::Command::Pipe(_))
-                | Command::Mcp(_)
-                | Command::Serve(_)
-        );
+        && !matches!(&cli.command, Command::Feature(command) if command.is_run_by_programs())
+        && !matches!(cli.command, Command::Mcp(_) | Command::Serve(_));
+    let reminds = merges
+        && !cli.global.quiet
+        && !matches!(cli.command, Command::Inbox(_) | Command::Status(_));
     let is_everyday = reminds || matches!(cli.command, Command::Inbox(_) | Command::Status(_));
     if is_everyday {
         key::recovery::finish_replacements(&mut context);

@@ -198,12 +198,12 @@ pub(crate) fn serve_with(
         daemon.add_socket_problems(problems);
         daemon.set_certificate(certificate.clone());
         daemon.set_mirrors(config.transfers.notifier.clone());
-        let (updates, dyndns) = features::start_updates(shared, node)?;
+        let (dns_features, endpoint) = features::extend_listeners(shared, node)?;
         let service = Service::new(node.view().clone(), Some(Arc::new(forward)))
             .with_cookies(Cookies::new(system::random(), system::now))
             .with_access(config.access.clone())
             .with_transfers(config.transfers.notifier.transfers.clone())
-            .with_updates(updates)
+            .with_features(dns_features)
             .with_witness(daemon.witness.clone());
         let service = match may_fetch {
             true => service.with_fetch(started_peers.clone()),
@@ -218,8 +218,8 @@ pub(crate) fn serve_with(
         let dns = addresses.clone();
         let _features =
             features::serve(shared, node, &daemon, &started_peers, &config, sockets, dns)?;
-        let http = http
-            .map(|http| http.with_names(config.http_names.clone()).with_endpoint(Arc::new(dyndns)));
+        let http =
+            http.map(|http| http.with_names(config.http_names.clone()).with_endpoint(endpoint));
         let http =
             http.map(|http| http::serve(node, &daemon, http, config.access.clone(), console));
         let _http = http.transpose().context("serving HTTP")?;
@@ -501,12 +501,12 @@ fn announce(api: Api<'_>, addresses: &[SocketAddr], quiet: bool) {
     }
     // Earlier warnings come first on a terminal.
     log_output::flush();
-    let web = api.daemon.and_then(DaemonHandle::web);
+    let of_features = api.daemon.map(features::greeting).unwrap_or_default();
     // The reader of standard output may be gone. The daemon goes on.
-    let _ = io::stdout().write_all(greeting(&status, addresses, web).as_bytes());
+    let _ = io::stdout().write_all(greeting(&status, addresses, of_features).as_bytes());
 }
 
-fn greeting(status: &Status, addresses: &[SocketAddr], web: Option<SocketAddr>) -> String {
+fn greeting(status: &Status, addresses: &[SocketAddr], of_features: Vec<String>) -> String {
     let mut lines =
         vec![format!("djdns {} answers DNS on {}", status.version, joined(addresses, " and "))];
     if status.demonstration {
@@ -518,7 +518,7 @@ fn greeting(status: &Status, addresses: &[SocketAddr], web: Option<SocketAddr>) 
     }
     lines.extend(status.encrypted.iter().flat_map(|encrypted| status::encrypted_words(encrypted)));
     lines.extend(status.notices.iter().map(|notice| format!("note: {notice}")));
-    lines.extend(web.map(|web| format!("open: {}", features::introduction_url(web.port()))));
+    lines.extend(of_features);
     if let Some(address) = addresses.first() {
         let (ip, port) = (address.ip(), address.port());
         lines.push(format!("try:  dig @{ip} -p {port} brickwindows.ff.ct"));

@@ -24,27 +24,27 @@ pub(crate) mod system;
 pub(crate) mod updates;
 
 use std::{
-    net::{SocketAddr, TcpListener},
+    io,
+    net::{IpAddr, SocketAddr, TcpListener},
+    path::{Path, PathBuf},
     sync::{Arc, OnceLock},
 };
 
 use anyhow::Context as _;
 
-// The functions that only one feature has for the core.
-pub(crate) use {
-    gateway::{handlers::web_of, host::introduction_url},
-    music::handlers::track_count,
-    services::{handlers::restore_steps, share::Share},
-    sites::store::published_files as saved_files,
-    updates::daemon::start as start_updates,
-};
+pub(crate) use {gateway::host::introduction_url, services::share::Share};
 
 use crate::{
-    api::problem::Problem,
+    api::{
+        problem::{Problem, Remedy, RestoreStep},
+        trace::Trace,
+    },
     cli::context::{Context, commands},
+    client::Result as ClientResult,
     config::{self, door::HttpListen},
     control::{
         request::{Answer, Failure, Request},
+        running::ContentStats,
         server::Takeover,
     },
     daemon::{
@@ -53,13 +53,19 @@ use crate::{
         handle::DaemonHandle,
         live_config::LiveConfig,
     },
-    dns::Access,
+    dns::{
+        self, Access, Query, View,
+        query_name::QueryName,
+        service::{Exchange, Parsed, Route, Taken},
+        transfer::tsig::Signed,
+    },
     governance::Governance,
-    http::Http,
+    http::{Endpoint, Http},
     id::Id,
     mcp::tools::Tool,
     network::{Network, Peer},
     node::{Node, Progress},
+    page::{name::Name, record::RecordType},
     peers::{Shared, handle::PeersHandle},
     runtime::Spawner,
     store::Store,
@@ -78,6 +84,18 @@ commands! {
         Agent(agents::cli::Agent) in "Music and agents",
         #[command(hide = true)]
         Confine(agents::cli::confine::Confine),
+    }
+}
+
+impl Command {
+    /// Whether it is usually run with sudo.
+    pub(crate) fn needs_root(&self) -> bool {
+        matches!(self, Command::System(_))
+    }
+
+    /// Whether another program runs it, so that it must not remind of votes or sign anything on the side.
+    pub(crate) fn is_run_by_programs(&self) -> bool {
+        matches!(self, Command::Confine(_) | Command::Pipe(_))
     }
 }
 
@@ -107,12 +125,42 @@ pub(crate) mod console {
     pub(crate) use super::system::console_server::machine;
 }
 
-/// The functions with which features complete the review of a change.
+/// The hooks with which features complete the review of a change.
 pub(crate) mod review {
-    pub(crate) use super::music::{
-        handlers::review::of as music, text::describe as describe_music,
+    use super::{Answer, Api, Governance, Name, music, sites};
+    use crate::{
+        api::change::{Change, EntryChange, Operations},
+        text::sentence::Description,
     };
-    pub(crate) use super::sites::handlers::{compare_sites, preview_url, with_changed_files};
+
+    /// Adds what the changed entries of a batch mean as a whole, such as albums.
+    pub(crate) fn summarize(page: &Governance, entries: &[&EntryChange], into: &mut Operations) {
+        into.music = music::handlers::review::of(page, entries);
+    }
+
+    /// Describes what [`summarize`] has added.
+    pub(crate) fn describe(page: &Name, operations: &Operations) -> Description {
+        music::text::describe(page, &operations.music)
+    }
+
+    /// The address at which a browser shows an open change of an entry.
+    pub(crate) fn preview(api: Api<'_>, entry: &EntryChange) -> Option<String> {
+        sites::handlers::entry_preview(api, entry)
+    }
+
+    /// Adds details that may take a moment to fetch, such as the changed files of a site.
+    pub(crate) fn complete(api: Api<'_>, page: &Governance, changes: &mut [Change]) {
+        sites::handlers::compare_sites(api, page, changes);
+    }
+
+    /// Does the same for the released reports in an answer. `page` is the page of a list of proposals.
+    pub(crate) fn complete_answer(
+        api: Api<'_>,
+        page: Option<&Governance>,
+        answer: Answer,
+    ) -> Answer {
+        sites::handlers::with_changed_files(api, page, answer)
+    }
 }
 
 /// The plain data that features add to the core's replies.
@@ -184,9 +232,129 @@ pub(crate) fn clock_jumped(node: &Node) {
     node.features.agents.wake();
 }
 
+/// The paths in a data directory that a backup saves besides the declared files. A daemon may be running.
+pub(crate) fn backup_paths(data_dir: &Path) -> Vec<String> {
+    sites::store::backup_paths(data_dir)
+}
+
+/// The steps that are left after a restore.
+pub(crate) fn restore_steps(api: Api<'_>) -> Vec<(RestoreStep, Remedy)> {
+    services::handlers::restore_steps(api).collect()
+}
+
+/// Adds what the features know about a name.
+pub(crate) fn complete_trace(api: Api<'_>, name: &Name, trace: &mut Trace) {
+    trace.web = gateway::handlers::web_of(api, name);
+}
+
+/// Adds the numbers of the features.
+pub(crate) fn complete_stats(node: &Node, stats: &mut ContentStats) {
+    stats.tracks = music::handlers::track_count(node);
+}
+
+/// Whether [`answer_query`] may have an answer, so that the fast path has to leave the query alone. Runs for every query.
+#[inline]
+pub(crate) fn may_answer_query(
+    view: &View,
+    name: &QueryName,
+    qtype: RecordType,
+    client: IpAddr,
+) -> bool {
+    gateway::dns::may_lead_to_gateway(view, name, qtype, client)
+}
+
+/// An answer that replaces the answer of the pages to an unsigned query.
+pub(crate) fn answer_query(
+    view: &View,
+    query: &Query<'_>,
+    client: IpAddr,
+) -> Option<dns::Answer<'static>> {
+    gateway::dns::gateway_answer(view, query, client)
+}
+
+/// The state that features keep in a DNS [`dns::Service`], for updates and for messages with a TSIG signature.
+#[derive(Clone, Default)]
+pub(crate) struct DnsState {
+    updates: Option<Arc<updates::dns::UpdateService>>,
+}
+
+impl DnsState {
+    pub(crate) fn new(updates: updates::dns::UpdateService) -> DnsState {
+        DnsState { updates: Some(Arc::new(updates)) }
+    }
+
+    /// Whether a feature verifies signatures.
+    pub(crate) fn has_keys(&self) -> bool {
+        self.updates.is_some()
+    }
+
+    /// Whether a signature names the key of a feature.
+    pub(crate) fn knows_key(&self, signed: &Signed) -> bool {
+        self.updates.as_ref().is_some_and(|updates| updates.knows(signed))
+    }
+
+    /// The time for the signatures of responses, in seconds since 1970 (UTC).
+    pub(crate) fn now(&self) -> Option<u64> {
+        self.updates.as_ref().map(|updates| updates.now())
+    }
+
+    /// Routes a message that has or needs a signature, and is not from a secondary.
+    pub(crate) fn route(&self, taken: Taken, parsed: Parsed<'_>, exchange: &mut Exchange) -> Route {
+        self.updates.as_ref().map_or(Route::Query, |updates| updates.route(taken, parsed, exchange))
+    }
+
+    /// The answer to an update from a secondary.
+    pub(crate) fn refuse_update(
+        &self,
+        parsed: Parsed<'_>,
+        client: dns::Client,
+    ) -> dns::Answer<'static> {
+        updates::dns::route::refuse_transfer_key(self.updates.as_deref(), parsed, client)
+    }
+}
+
+/// Starts what the features add to the core's listeners for DNS and HTTP, before these listeners serve.
+pub(crate) fn extend_listeners(
+    runtime: &Spawner,
+    node: &Arc<Node>,
+) -> anyhow::Result<(DnsState, Arc<dyn Endpoint>)> {
+    let (dns, http) = updates::daemon::start(runtime, node)?;
+    Ok((DnsState::new(dns), Arc::new(http)))
+}
+
+/// Refuses to start a daemon for a data directory if a feature runs one for it.
+pub(crate) fn check_may_serve(data_dir: &Path) -> ClientResult<()> {
+    system::client::service::check_not_served(data_dir)
+}
+
+/// Runs `serve` for `djdns serve --service DIR`.
+pub(crate) fn run_service(
+    dir: &Path,
+    serve: impl FnOnce() -> ClientResult<()> + Send + 'static,
+) -> ClientResult<()> {
+    system::cli::runner::run_daemon(dir, serve)
+}
+
+/// Starts what only `djdns serve --service DIR` runs, until the result is dropped. `dns` has the addresses of DNS.
+pub(crate) fn serve_for_service(
+    node: &Arc<Node>,
+    dns: &[SocketAddr],
+    dir: PathBuf,
+) -> io::Result<impl Sized + use<>> {
+    system::daemon::Publisher::start(node.clone(), dns, dir.join(system::daemon::FILE))
+}
+
+/// The lines that features add to the greeting of `djdns serve`.
+pub(crate) fn greeting(daemon: &DaemonHandle) -> Vec<String> {
+    let url = daemon.web().map(|web| introduction_url(web.port()));
+    Vec::from_iter(url.map(|url| format!("open: {url}")))
+}
+
 /// The state that features keep in a [`DaemonHandle`].
 #[derive(Default)]
 pub(crate) struct DaemonState {
+    /// The address at which the gateway serves `NAME.localhost`.
+    web: OnceLock<SocketAddr>,
     https: OnceLock<gateway::daemon::https::Https>,
     sites: OnceLock<Arc<sites::daemon::Sites>>,
     streams: services::daemon::Streams,
@@ -248,6 +416,11 @@ pub(crate) fn problems(api: Api<'_>) -> Vec<Problem> {
     }
     problems.extend(services::handlers::problems(api));
     problems
+}
+
+/// The problems of the features' listeners, as sentences. They are listed with those of the core's listeners.
+pub(crate) fn listener_problems(daemon: &DaemonHandle) -> Vec<String> {
+    daemon.https().map(|https| https.report().problems).unwrap_or_default()
 }
 
 /// The problems with the settings of features. They are listed earlier, near the problems with the core's settings.

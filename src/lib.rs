@@ -123,7 +123,7 @@
 //! | W5 | `features::gateway::origin`, `features::gateway::dns`, `features::gateway::http::origin`, `features::gateway::http::origin::dane`, `features::gateway::http::proxy` | built |
 //! | U1 | `node::name_keys`, `node::follower`, `node::addresses`, `node::retention::subpages`, `peers::subpages`, `daemon::api::names` | built |
 //! | U2 | `features::updates`, `features::updates::evaluate`, `page::credential`, `features::updates::credential`, `features::updates::node`, `features::updates::http` | built |
-//! | U3 | `dns::service::signed`, `features::updates::dns`, `features::updates::dns::replays`, `features::updates::store` | built |
+//! | U3 | `dns::service::signed`, `features::updates::dns`, `features::updates::dns::route`, `features::updates::dns::replays`, `features::updates::store` | built |
 
 // Here and not in Cargo.toml: the helpers of integration tests may unwrap.
 #![warn(clippy::unwrap_used)]

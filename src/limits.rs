@@ -636,8 +636,6 @@ pub(crate) const REPAIRED_FILE_BYTES_MAX: u64 = 256 * MIB as u64;
 /// Peers that are remembered to have fetched a page from a node that may be behind (choice). After more, only a node that the
 /// page names can end the wait.
 pub(crate) const BEHIND_NEWCOMERS_MAX: usize = 64;
-/// For how long after the start an update waits for a peer, on a node that may be behind (choice: clients wait five seconds).
-pub(crate) const UPDATE_PEER_WAIT: Duration = Duration::from_secs(3);
 /// Copies of one damaged file that are set aside (choice: more only come from a failing disk). The last copy is replaced.
 pub(crate) const DAMAGED_FILES_KEPT: usize = 9;
 

@@ -27,6 +27,7 @@ pub(crate) mod port_owner;
 pub(crate) mod privileges;
 pub(crate) mod process;
 pub(crate) mod quic_socket;
+pub(crate) mod read_watch;
 pub(crate) mod resolver_settings;
 pub(crate) mod root_certificates;
 pub(crate) mod scheduling;

@@ -209,7 +209,7 @@ pub struct Threshold {
 }
 
 /// Changes of music records, as albums.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct MusicChange {
     /// The number of names whose music records change.
     pub names: usize,
@@ -230,7 +230,7 @@ pub struct MusicChange {
 }
 
 /// Numbers of albums or files.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub struct Totals {
     pub added: usize,
     pub changed: usize,

@@ -29,11 +29,7 @@ use crate::{
     control::{report::Status, request::FailureKind},
     daemon::{self, ServeOptions, Startup, log_output, sockets},
     dns::{Places, Upstream},
-    features::system::{
-        cli::runner,
-        client::service::{self, DAEMON_LOG, Service},
-        daemon::{FILE, Publisher},
-    },
+    features,
     node::Node,
     os::{autostart::LAUNCH_AGENT, process},
     store::StoreError,
@@ -177,19 +173,19 @@ impl Serve {
             context.note("the daemon has stopped");
             return Ok(());
         }
-        if let Some(dir) = &self.service {
-            let (log, recent) = (dir.join(DAEMON_LOG), context.recent.clone());
+        if let Some(dir) = self.service.clone() {
+            let recent = context.recent.clone();
             let Options { data_dir, config_file, .. } = context.options().clone();
             // The service names the user's configuration file, which need not exist.
             let config = config_file.filter(|file| !matches!(file.try_exists(), Ok(false)));
             let global = Global { data_dir, config, quiet: true, ..Global::default() };
             let serve = move || self.serve(&Context::new(&global, HOLDER, recent));
-            return runner::run(Service::Daemon, log, serve);
+            return features::run_service(&dir, serve);
         }
         // The start at login stays set up for the time after `djdns system disable`. launchd would repeat a start that fails.
         let is_login = self.background
             || env::var_os("XPC_SERVICE_NAME").is_some_and(|job| job == LAUNCH_AGENT);
-        match service::check_not_served(&context.data_dir()?) {
+        match features::check_may_serve(&context.data_dir()?) {
             Ok(()) => self.serve(context),
             Err(error) if is_login => {
                 context.note(error);
@@ -251,9 +247,8 @@ impl Serve {
         for notice in node.notices() {
             tracing::warn!("{notice}");
         }
-        let publish =
-            |dir: PathBuf| Publisher::start(node.clone(), &bound.dns_addresses(), dir.join(FILE));
-        let _suffixes = self.service.map(publish).transpose().map_err(anyhow::Error::from)?;
+        let start = |dir| features::serve_for_service(&node, &bound.dns_addresses(), dir);
+        let _service = self.service.map(start).transpose().map_err(anyhow::Error::from)?;
         Ok(daemon::serve_with(&node, bound, &options, public_address, read_only::answer, ground)?)
     }
 }

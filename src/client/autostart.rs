@@ -7,8 +7,7 @@ use std::{
 
 use super::{Client, ClientError, Result, session::service_dir};
 use crate::{
-    features::system::client::service,
-    node,
+    features, node,
     os::autostart::{self, Program},
     system,
 };
@@ -41,7 +40,7 @@ impl Client {
                 "cannot start the daemon: {why}\nRun `djdns serve` in another terminal"
             ))
         };
-        service::check_not_served(&self.data_dir()?)?;
+        features::check_may_serve(&self.data_dir()?)?;
         let command = self.login_command(program, "serve", true).map_err(|error| failed(&error))?;
         // The daemon needs the lock of the data directory.
         self.disconnect();
@@ -86,7 +85,7 @@ impl Client {
     pub(crate) fn uses_system_service(&mut self) -> Result<bool> {
         let dir = self.data_dir()?;
         Ok(service_dir() == Some(dir.as_path())
-            || service::check_not_served(&dir).is_err()
+            || features::check_may_serve(&dir).is_err()
             || self.daemon_runs()? && node::is_new(&dir))
     }
 

@@ -57,8 +57,6 @@ pub struct DaemonHandle {
     http: Mutex<Option<SocketAddr>>,
     /// The address for players.
     content: OnceLock<SocketAddr>,
-    /// The address at which the gateway serves `NAME.localhost`.
-    web: OnceLock<SocketAddr>,
     /// The certificate of the encrypted listeners, if there are any.
     certificate: Mutex<Option<Arc<Certificate>>>,
     /// The sockets that could not be opened.
@@ -117,7 +115,6 @@ impl DaemonHandle {
             dns,
             http: Mutex::default(),
             content: OnceLock::new(),
-            web: OnceLock::new(),
             certificate: Mutex::default(),
             socket_problems: Mutex::default(),
             notifier: OnceLock::new(),
@@ -180,7 +177,7 @@ impl DaemonHandle {
         let mut messages = Vec::from_iter(lock(&self.refused).clone());
         messages.extend(self.certificate().iter().flat_map(|one| one.troubles(system::now())));
         messages.extend(self.mirrors().into_iter().flatten().flat_map(|mirror| mirror.troubles));
-        messages.extend(self.https().into_iter().flat_map(|https| https.report().problems));
+        messages.extend(features::listener_problems(self));
         let mut problems = lock(&self.socket_problems).clone();
         problems
             .extend(messages.iter().map(|message| Problem::other(ProblemArea::Daemon, message)));
@@ -272,16 +269,6 @@ impl DaemonHandle {
     /// The address for players; none if there is no content server.
     pub fn content(&self) -> Option<SocketAddr> {
         self.content.get().copied()
-    }
-
-    pub(crate) fn set_web(&self, address: SocketAddr) {
-        // There is one gateway.
-        let _ = self.web.set(address);
-    }
-
-    /// The address at which the gateway serves `NAME.localhost`; none if it is off.
-    pub(crate) fn web(&self) -> Option<SocketAddr> {
-        self.web.get().copied()
     }
 
     /// This node's beacon, if it has one.

@@ -18,7 +18,7 @@ use super::{
     shutdown::Shutdown,
     view::{Authority, Group},
 };
-use crate::features::gateway;
+use crate::features;
 
 /// Takes a query that must wait, with the way back to its client.
 type Later<'a> = dyn FnMut(Answering, ReturnPath) + 'a;
@@ -145,7 +145,7 @@ impl<'s> BatchContext<'s> {
         Datagram { query: message, room: buffer, .. }: &mut Datagram<'_>,
     ) -> Result<usize, NotNow> {
         let (service, client) = (self.service, from.ip());
-        if gateway::dns::may_lead_to_gateway(view, simple.path, simple.qtype, client) {
+        if features::may_answer_query(view, simple.path, simple.qtype, client) {
             return self.begin(message, from, buffer).map(|(len, _)| len);
         }
         service.give_cookie(simple, client, &mut self.moment);

@@ -30,7 +30,7 @@ use super::{
     wire,
 };
 use crate::{
-    features::{gateway, updates::dns::UpdateService},
+    features::{self, DnsState},
     limits::{
         HOSTS_PATIENCE, HOSTS_POLL_INTERVAL, MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE,
         UDP_ANSWER_BYTES_MAX,
@@ -41,9 +41,10 @@ use crate::{
 mod signed;
 mod waiting;
 
-use signed::Route;
+pub(crate) use signed::{Parsed, Route, Taken};
+use waiting::Waiting;
 pub(super) use waiting::{Answering, Finished, Started};
-use waiting::{Waiting, Work};
+pub(crate) use waiting::{Job, JobResult, Work};
 
 #[doc(hidden)]
 pub use super::resolver::Resolver as Outside;
@@ -75,7 +76,7 @@ pub(super) enum Begun {
 
 /// How a message reaches the service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Via {
+pub(crate) enum Via {
     /// A UDP datagram from this port.
     Datagram(u16),
     /// A TCP or TLS connection, which can carry a zone transfer.
@@ -87,11 +88,11 @@ pub(super) enum Via {
 }
 
 /// The inputs of a response, apart from the query.
-pub(super) struct Exchange {
-    client: Client,
-    signing: Signing,
+pub(crate) struct Exchange {
+    pub client: Client,
+    pub signing: Signing,
     /// The credential that has signed the query.
-    credential: Option<Arc<Credential>>,
+    pub credential: Option<Arc<Credential>>,
     /// The query has the AD flag.
     wants_ad: bool,
     /// For the latency.
@@ -116,14 +117,14 @@ pub(super) struct Parts {
     cookies: Option<Cookies>,
     pub(super) observer: Option<QueryObserver>,
     transfers: Option<Transfers>,
-    updates: Option<Arc<UpdateService>>,
+    features: DnsState,
 }
 
 impl Service {
     /// Answers loopback clients from the newest of `views`. Without a resolver, names outside the pages are
     /// REFUSED.
     pub fn new(views: Arc<ArcSwap<View>>, outside: Option<Arc<dyn Resolver>>) -> Service {
-        let (access, fetch, cookies, observer, transfers, updates) = Default::default();
+        let (access, fetch, cookies, observer, transfers, features) = Default::default();
         Service(Arc::new(Parts {
             views,
             outside,
@@ -132,7 +133,7 @@ impl Service {
             cookies,
             observer,
             transfers,
-            updates,
+            features,
         }))
     }
 
@@ -172,10 +173,10 @@ impl Service {
         self.with(|parts| parts.transfers = Some(transfers))
     }
 
-    /// Adds dynamic updates, and signed queries and transfers with their credentials.
+    /// Adds the features that handle signed messages.
     #[must_use]
-    pub(crate) fn with_updates(self, updates: UpdateService) -> Service {
-        self.with(|parts| parts.updates = Some(Arc::new(updates)))
+    pub(crate) fn with_features(self, features: DnsState) -> Service {
+        self.with(|parts| parts.features = features)
     }
 
     /// Answers a message if that needs no waiting. No input makes this panic.
@@ -293,7 +294,7 @@ impl Service {
         simple.is_on_stream = client.transport != Transport::Udp;
         self.give_cookie(&mut simple, client.address, &mut None);
         let (view, recursive) = (self.0.views.load(), self.0.outside.is_some());
-        if gateway::dns::may_lead_to_gateway(&view, simple.path, simple.qtype, client.address) {
+        if features::may_answer_query(&view, simple.path, simple.qtype, client.address) {
             return None;
         }
         let mut buffer = [0; UDP_ANSWER_BYTES_MAX as usize];
@@ -510,10 +511,10 @@ impl Service {
         }
         // Clients that sign manage or copy the page, so they get its own records.
         let is_signed = !matches!(exchange.signing, Signing::None);
-        let gateway = || gateway::dns::gateway_answer(view, query, client.address);
+        let of_feature = || features::answer_query(view, query, client.address);
         let mut answer = self
             .by_options(query, client)
-            .or_else(|| if is_signed { None } else { gateway() })
+            .or_else(|| if is_signed { None } else { of_feature() })
             .unwrap_or_else(|| Answer::of(view, query));
         answer.recursive = self.0.outside.is_some();
         answer
@@ -573,11 +574,10 @@ impl Service {
             let question = query.question.as_ref();
             wire::truncate(&mut bytes, question.map_or(0, |question| question.raw.len()));
         }
-        match (&self.0.updates, &self.0.transfers) {
-            (Some(updates), _) => signing.apply(&mut bytes, updates.now()),
-            (None, Some(transfers)) => signing.apply(&mut bytes, transfers.now()),
-            // Without both there are no keys.
-            (None, None) => {}
+        // Without a clock there are no keys.
+        let now = self.0.features.now().or_else(|| self.0.transfers.as_ref().map(Transfers::now));
+        if let Some(now) = now {
+            signing.apply(&mut bytes, now);
         }
         bytes
     }

@@ -234,7 +234,7 @@ impl Transfers {
     ///
     /// # Errors
     /// The answer, if no slot is free.
-    pub(super) fn reserve(
+    pub(crate) fn reserve(
         &self,
         query: &Query<'_>,
         client: Client,
@@ -248,7 +248,7 @@ impl Transfers {
 
     /// Starts the transfer of the records of `page` that a credential may change. IXFR gets the whole page too, because
     /// changes that are not sealed have no serial of their own.
-    pub(super) fn for_credential(
+    pub(crate) fn for_credential(
         &self,
         query: &Query<'_>,
         page: &Page,

@@ -24,8 +24,6 @@ use std::{
 
 use futures_util::FutureExt;
 use tokio::{
-    io::Interest,
-    net,
     runtime::{self, Handle, RuntimeMetrics},
     sync::{Semaphore, mpsc, watch},
     task::yield_now,
@@ -44,6 +42,7 @@ use super::{
 use crate::{
     limits::{DNS_UDP_BATCH, DNS_WORKERS_MAX},
     os::{
+        read_watch::ReadWatch,
         scheduling,
         waker::{self, Waiter, Waker},
     },
@@ -136,36 +135,22 @@ const EVENT_INTERVAL: u32 = 8;
 /// A socket of a worker.
 struct Source {
     socket: Arc<UdpSocket>,
-    /// The same socket, while the runtime waits for its datagrams.
-    waiting: Option<net::UdpSocket>,
-    /// The same socket, while it is too busy for that or the worker has no tasks: for a socket in an epoll, the kernel
+    /// Stopped while the socket is too busy for it or the worker has no tasks: for a socket in an epoll, the kernel
     /// takes a lock and calls the epoll after each answer that it has sent, which is a twentieth of the time per answer.
-    busy: Option<UdpSocket>,
+    watch: ReadWatch,
 }
 
 impl Source {
     fn new(socket: UdpSocket) -> io::Result<Source> {
-        Ok(Source { busy: Some(socket.try_clone()?), socket: Arc::new(socket), waiting: None })
-    }
-
-    /// Takes the socket from the runtime.
-    fn stop_waiting(&mut self) {
-        if let Some(waiting) = self.waiting.take() {
-            self.busy = waiting.into_std().ok();
-        }
+        let socket = Arc::new(socket);
+        Ok(Source { watch: ReadWatch::new(&socket)?, socket })
     }
 
     /// Hands a busy socket back to the runtime.
     async fn wait_again(&mut self) {
-        while self.waiting.is_none() {
-            let socket = self.busy.take().map_or_else(|| self.socket.try_clone(), Ok);
-            match socket.and_then(net::UdpSocket::from_std) {
-                Ok(waiting) => self.waiting = Some(waiting),
-                Err(error) => {
-                    tracing::warn!(%error, "cannot wait for UDP queries; trying again");
-                    sleep(100 * RETRY_PAUSE).await;
-                }
-            }
+        while let Err(error) = self.watch.start() {
+            tracing::warn!(%error, "cannot wait for UDP queries; trying again");
+            sleep(100 * RETRY_PAUSE).await;
         }
     }
 }
@@ -204,7 +189,7 @@ impl Worker {
         loop {
             if runtime.num_alive_tasks() == 0 {
                 waiter.take_if(|waiter| {
-                    sources.iter_mut().for_each(Source::stop_waiting);
+                    sources.iter_mut().for_each(|source| source.watch.stop());
                     !self.answer_until_task(&sources, waiter, &runtime, &mut buffers, &alive)
                 });
             }
@@ -272,9 +257,9 @@ impl Worker {
         let socket = source.socket.clone();
         let mut answer_batch = || self.answer_batch(&socket, DNS_UDP_BATCH, buffers, alive);
         let have_tasks = || alive.strong_count() > 1;
-        if let Some(ready) = &source.waiting {
+        if source.watch.is_started() {
             // The runtime waits for new datagrams after `WouldBlock`, the only error here.
-            let many = ready.try_io(Interest::READABLE, || {
+            let many = source.watch.try_read(|| {
                 let mut total = 0;
                 loop {
                     let received = answer_batch()?;
@@ -291,7 +276,7 @@ impl Worker {
             if many.is_err() {
                 return false;
             }
-            source.stop_waiting();
+            source.watch.stop();
         }
         for round in 1..=TURN {
             match answer_batch() {
@@ -358,10 +343,7 @@ fn answer_later(answering: Answering, mut path: ReturnPath, socket: Arc<UdpSocke
 fn poll_ready(sources: &[Source], next: usize, context: &mut Context<'_>) -> Poll<usize> {
     let count = sources.len();
     let mut places = (next..next + count).map(|n| n % count);
-    let ready = places.find(|n| {
-        let waiting = sources[*n].waiting.as_ref();
-        waiting.is_none_or(|waiting| waiting.poll_recv_ready(context).is_ready())
-    });
+    let ready = places.find(|n| sources[*n].watch.poll_ready(context).is_ready());
     ready.map_or(Poll::Pending, Poll::Ready)
 }
 

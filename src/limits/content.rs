@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{ENTRY_BYTES_MAX, KIB, MIB};
+use super::{KIB, MIB};
 
 /// Bytes of a leaf of the hash tree (BEP 52).
 pub const CONTENT_BLOCK_BYTES: usize = 16 * KIB;
@@ -57,22 +57,9 @@ pub const CONTENT_CONNECTIONS_MAX: usize = 64;
 pub const CONTENT_IDLE: Duration = Duration::from_secs(120);
 /// Peers that are asked for the tree of a content at a time (choice: a few may be silent).
 pub(crate) const CONTENT_TREE_SOURCES: usize = 4;
-/// Other files in the folder of an added file that are read to recognise its album (choice: twice a large box; a folder
-/// with more is no album).
-pub(crate) const MUSIC_FOLDER_FILES_MAX: usize = 5_000;
-/// Values of one tag of a track, such as its artists (choice: more than the soloists of an opera).
-pub(crate) const MUSIC_TAG_VALUES_MAX: usize = 32;
-/// Bytes of texts and tags that are copied whole into the albums of one entry (choice: `track add` needs about half).
-pub(crate) const MUSIC_ENTRY_COPIES_BYTES_MAX: usize = 2 * ENTRY_BYTES_MAX;
-/// Words of a search that are compared (choice: more than an artist and a title have, and each costs a pass over the library).
-pub(crate) const MUSIC_SEARCH_WORDS_MAX: usize = 32;
 /// Added files that are synced together (choice: four for each of the store's 256 folders, which are synced too).
 pub(crate) const CONTENT_BATCH_FILES_MAX: usize = 1024;
 /// Bytes of added files that are synced together (choice: a few seconds of an SD card).
 pub(crate) const CONTENT_BATCH_BYTES_MAX: u64 = 64 * MIB as u64;
 /// Syncs that a batch requests at the same time (choice: the length of a SATA disk's queue).
 pub(crate) const CONTENT_SYNCS_MAX: usize = 32;
-/// Folders within each other in which music is searched (choice: collections have five).
-pub(crate) const MUSIC_FOLDER_DEPTH_MAX: usize = 32;
-/// Bytes of a music file's tags or tables that are held in memory (choice: two of the largest pictures).
-pub(crate) const MUSIC_TAGS_BYTES_MAX: u64 = 2 * CONTENT_PICTURE_BYTES_MAX as u64;

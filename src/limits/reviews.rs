@@ -10,10 +10,6 @@ pub(crate) const REVIEW_PARTS_MAX: usize = 10;
 pub(crate) const REVIEW_VALUES_MAX: usize = 6;
 /// Characters of one text in a sentence (choice: a DKIM key of 2048 bits fits).
 pub(crate) const REVIEW_TEXT_CHARS_MAX: usize = 450;
-/// Songs of an album that can be played before voting (choice: a double album).
-pub(crate) const REVIEW_SONGS_MAX: usize = 40;
-/// The largest cover that is shown. Showing a proposal downloads it without a click (choice: a large photo).
-pub(crate) const REVIEW_COVER_BYTES_MAX: u64 = 8 * 1024 * KIB as u64;
 /// Ended operations of one batch or seal that are read from the log to describe them (choice: some milliseconds).
 pub(crate) const REVIEW_ENDED_MAX: usize = 200;
 /// People that a vote count names in each group (choice: a line or two).

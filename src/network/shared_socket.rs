@@ -21,16 +21,17 @@ use tokio::{sync::oneshot, time::timeout};
 
 use super::canonical;
 use crate::{
-    os::{quic_socket, udp},
+    os::{
+        quic_socket::{self, QuicSocket},
+        udp,
+    },
     util::mutex::lock,
 };
 
 /// A socket for quinn that takes out the responses of DHT nodes.
 #[derive(Debug)]
 pub(super) struct SharedSocket {
-    quic: Arc<dyn AsyncUdpSocket>,
-    /// The same socket, for sending.
-    plain: UdpSocket,
+    quic: Arc<QuicSocket>,
     /// The addresses from which a response is awaited.
     awaited: Mutex<HashMap<SocketAddr, oneshot::Sender<Vec<u8>>>>,
     /// Bytes of the datagrams for and from quinn.
@@ -40,12 +41,8 @@ pub(super) struct SharedSocket {
 
 impl SharedSocket {
     pub fn new(socket: UdpSocket) -> io::Result<SharedSocket> {
-        let plain = socket.try_clone()?;
-        plain.set_nonblocking(true)?;
-        let quic = quic_socket::wrap(socket)?;
         Ok(SharedSocket {
-            quic,
-            plain,
+            quic: quic_socket::wrap(socket)?,
             awaited: Mutex::default(),
             received: 0.into(),
             sent: 0.into(),
@@ -70,13 +67,13 @@ impl SharedSocket {
             awaited.retain(|_, sender| !sender.is_closed());
             awaited.insert(to.into(), sender);
         }
-        udp::send_to_v4(&self.plain, query, to).ok()?;
+        udp::send_to_v4(&self.quic.raw(), query, to).ok()?;
         timeout(patience, response).await.ok()?.ok()
     }
 
     /// Sends one octet that passes at most `ttl - 1` routers.
     pub fn send_with_ttl(&self, to: SocketAddrV4, ttl: u8) -> io::Result<()> {
-        udp::send_with_ttl(&self.plain, to, ttl)
+        udp::send_with_ttl(&self.quic.raw(), to, ttl)
     }
 }
 

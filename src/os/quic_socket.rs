@@ -1,6 +1,6 @@
 //! The UDP socket below a QUIC endpoint.
 //!
-//! quinn's own socket needs options for ECN, the local address and fragmentation. Where the system refuses one of them, as wine
+//! quinn needs socket options for ECN, the local address and fragmentation. Where the system refuses one of them, as wine
 //! does, QUIC runs on plain datagrams instead.
 
 use std::{
@@ -13,37 +13,74 @@ use std::{
 };
 
 use quinn::{
-    AsyncUdpSocket, Runtime, TokioRuntime, UdpPoller,
+    AsyncUdpSocket, UdpPoller,
     udp::{RecvMeta, Transmit, UdpSocketState},
 };
-use tokio::{io::ReadBuf, net::UdpSocket};
+use socket2::SockRef;
+use tokio::{
+    io::{Interest, ReadBuf},
+    net::UdpSocket,
+};
 
 /// Registers a socket with the current tokio runtime.
-pub(crate) fn wrap(socket: std::net::UdpSocket) -> io::Result<Arc<dyn AsyncUdpSocket>> {
-    match UdpSocketState::new((&socket).into()) {
-        Ok(_) => TokioRuntime.wrap_udp_socket(socket),
-        Err(error) => {
-            tracing::debug!(%error, "the system refuses a socket option; QUIC uses plain datagrams");
-            plain(socket)
+pub(crate) fn wrap(socket: std::net::UdpSocket) -> io::Result<Arc<QuicSocket>> {
+    let options = UdpSocketState::new((&socket).into()).inspect_err(|error| {
+        tracing::debug!(%error, "the system refuses a socket option; QUIC uses plain datagrams");
+    });
+    register(socket, options.ok())
+}
+
+fn register(
+    socket: std::net::UdpSocket,
+    options: Option<UdpSocketState>,
+) -> io::Result<Arc<QuicSocket>> {
+    socket.set_nonblocking(true)?;
+    Ok(Arc::new(QuicSocket { socket: UdpSocket::from_std(socket)?, options }))
+}
+
+/// A socket for quinn. Unlike quinn's own type, it can also send other datagrams without a second descriptor.
+#[derive(Debug)]
+pub(crate) struct QuicSocket {
+    socket: UdpSocket,
+    /// `None`: plain datagrams.
+    options: Option<UdpSocketState>,
+}
+
+impl QuicSocket {
+    /// The socket, for datagrams that are not QUIC.
+    pub fn raw(&self) -> SockRef<'_> {
+        SockRef::from(&self.socket)
+    }
+
+    fn poll_plain(
+        &self,
+        context: &mut Context,
+        buffer: &mut [u8],
+        meta: &mut RecvMeta,
+    ) -> Poll<io::Result<usize>> {
+        loop {
+            let mut buffer = ReadBuf::new(buffer);
+            // An error concerns one datagram, and would end the endpoint.
+            if let Ok(addr) = ready!(self.socket.poll_recv_from(context, &mut buffer)) {
+                let len = buffer.filled().len();
+                *meta = RecvMeta { addr, len, stride: len, ecn: None, dst_ip: None };
+                return Poll::Ready(Ok(1));
+            }
         }
     }
 }
 
-fn plain(socket: std::net::UdpSocket) -> io::Result<Arc<dyn AsyncUdpSocket>> {
-    socket.set_nonblocking(true)?;
-    Ok(Arc::new(PlainSocket(UdpSocket::from_std(socket)?)))
-}
-
-#[derive(Debug)]
-struct PlainSocket(UdpSocket);
-
-impl AsyncUdpSocket for PlainSocket {
+impl AsyncUdpSocket for QuicSocket {
     fn create_io_poller(self: Arc<Self>) -> Pin<Box<dyn UdpPoller>> {
         Box::pin(Poller { socket: self, writable: None })
     }
 
     fn try_send(&self, transmit: &Transmit) -> io::Result<()> {
-        match self.0.try_send_to(transmit.contents, transmit.destination) {
+        if let Some(options) = &self.options {
+            let send = || options.send((&self.socket).into(), transmit);
+            return self.socket.try_io(Interest::WRITABLE, send);
+        }
+        match self.socket.try_send_to(transmit.contents, transmit.destination) {
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => Err(error),
             // Any other error would end the connection. The datagram counts as lost.
             _ => Ok(()),
@@ -56,25 +93,39 @@ impl AsyncUdpSocket for PlainSocket {
         buffers: &mut [IoSliceMut<'_>],
         metas: &mut [RecvMeta],
     ) -> Poll<io::Result<usize>> {
+        let Some(options) = &self.options else {
+            return self.poll_plain(context, &mut buffers[0], &mut metas[0]);
+        };
         loop {
-            let mut buffer = ReadBuf::new(&mut buffers[0]);
-            // An error concerns one datagram, and would end the endpoint.
-            if let Ok(addr) = ready!(self.0.poll_recv_from(context, &mut buffer)) {
-                let len = buffer.filled().len();
-                metas[0] = RecvMeta { addr, len, stride: len, ecn: None, dst_ip: None };
-                return Poll::Ready(Ok(1));
+            ready!(self.socket.poll_recv_ready(context))?;
+            let receive = || options.recv((&self.socket).into(), buffers, metas);
+            // After `WouldBlock` the next poll waits. Other errors concern one datagram.
+            if let Ok(count) = self.socket.try_io(Interest::READABLE, receive) {
+                return Poll::Ready(Ok(count));
             }
         }
     }
 
     fn local_addr(&self) -> io::Result<SocketAddr> {
-        self.0.local_addr()
+        self.socket.local_addr()
+    }
+
+    fn max_transmit_segments(&self) -> usize {
+        self.options.as_ref().map_or(1, UdpSocketState::max_gso_segments)
+    }
+
+    fn max_receive_segments(&self) -> usize {
+        self.options.as_ref().map_or(1, UdpSocketState::gro_segments)
+    }
+
+    fn may_fragment(&self) -> bool {
+        self.options.as_ref().is_none_or(UdpSocketState::may_fragment)
     }
 }
 
 /// Lets one connection wait until it can send. `poll_send_ready` would wake only the last of several.
 struct Poller {
-    socket: Arc<PlainSocket>,
+    socket: Arc<QuicSocket>,
     writable: Option<Pin<Box<Writable>>>,
 }
 
@@ -85,7 +136,7 @@ impl UdpPoller for Poller {
         let Poller { socket, writable } = self.get_mut();
         let waiting = writable.get_or_insert_with(|| {
             let socket = socket.clone();
-            Box::pin(async move { socket.0.writable().await })
+            Box::pin(async move { socket.socket.writable().await })
         });
         let result = ready!(waiting.as_mut().poll(context));
         *writable = None;
@@ -108,7 +159,7 @@ mod tests {
     #[tokio::test]
     async fn plain_sockets_continue_after_a_closed_port() {
         let bind = || std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
-        let (socket, closed) = (plain(bind()).unwrap(), bind().local_addr().unwrap());
+        let (socket, closed) = (register(bind(), None).unwrap(), bind().local_addr().unwrap());
         let (own, mut poller) = (socket.local_addr().unwrap(), socket.clone().create_io_poller());
         for destination in [closed, own] {
             poll_fn(|context| poller.as_mut().poll_writable(context)).await.unwrap();

@@ -19,7 +19,7 @@ use std::{
     net::{SocketAddr, SocketAddrV4, UdpSocket},
 };
 
-use socket2::SockRef;
+use socket2::{SockRef, Socket};
 
 #[cfg(target_os = "linux")]
 pub(crate) use self::linux::router_at;
@@ -84,12 +84,13 @@ pub(crate) fn send(
 }
 
 /// Sends a datagram to an IPv4 address, also on a socket for both families.
-pub(crate) fn send_to_v4(socket: &UdpSocket, datagram: &[u8], to: SocketAddrV4) -> io::Result<()> {
-    let to = match socket.local_addr()? {
-        SocketAddr::V4(_) => SocketAddr::from(to),
-        SocketAddr::V6(_) => SocketAddr::from((to.ip().to_ipv6_mapped(), to.port())),
+pub(crate) fn send_to_v4(socket: &Socket, datagram: &[u8], to: SocketAddrV4) -> io::Result<()> {
+    let to = if socket.local_addr()?.is_ipv6() {
+        SocketAddr::from((to.ip().to_ipv6_mapped(), to.port()))
+    } else {
+        SocketAddr::from(to)
     };
-    socket.send_to(datagram, to).map(drop)
+    socket.send_to(datagram, &to.into()).map(drop)
 }
 
 /// Sets the "don't fragment" bit on the IPv4 datagrams of a socket, where that saves time: on Linux.
@@ -103,7 +104,7 @@ pub(crate) fn skip_fragment_ids(socket: &UdpSocket) {
 
 #[cfg(test)]
 mod tests {
-    use socket2::{Domain, Socket, Type};
+    use socket2::{Domain, Type};
 
     use super::*;
 
@@ -133,7 +134,7 @@ mod tests {
         for socket in [both.into(), UdpSocket::bind("127.0.0.1:0").unwrap()] {
             let ttls = || (socket.ttl().ok(), SockRef::from(&socket).unicast_hops_v6().ok());
             let before = ttls();
-            send_with_ttl(&socket, to, 2).unwrap();
+            send_with_ttl(&SockRef::from(&socket), to, 2).unwrap();
             assert_eq!((server.recv(&mut [0; 16]).unwrap(), ttls()), (1, before));
         }
     }

@@ -127,8 +127,7 @@ fn expected(dir: &Path) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
             found.extend(letters.iter().map(|letter| format!("{PAGES}/{page}/{tray}/{letter}")));
         }
     }
-    found.push(format!("{SITES}/{VERSIONS}"));
-    found.extend(features::saved_files(dir));
+    found.extend(features::backup_paths(dir));
     found.extend(saved_names(Saved::WithKeys).map(str::to_owned));
     found.push(NODE_KEY.to_owned());
     let votes = names(&dir.join(VOTES))?;

@@ -54,7 +54,7 @@ fn make_changes(changes: usize) -> Clause {
 }
 
 fn of_operations(change: &Change, operations: &Operations) -> Description {
-    let Operations { count: total, listed, unlisted, music, unknown, foreign } = operations;
+    let Operations { count: total, listed, unlisted, unknown, foreign, .. } = operations;
     let mut description = Description::default();
     for effect in listed {
         let part = match effect {
@@ -65,9 +65,9 @@ fn of_operations(change: &Change, operations: &Operations) -> Description {
         description.summary.clone_from(&part.summary);
         description.extend(part);
     }
-    let music = features::review::describe_music(&change.page.name, music);
-    let music_summary = music.summary.clone();
-    description.extend(music);
+    let of_features = features::review::describe(&change.page.name, operations);
+    let feature_summary = of_features.summary.clone();
+    description.extend(of_features);
 
     if let Some((gravest, _)) = unlisted.first() {
         let list = Text::list(unlisted.iter().map(|(kind, n)| counted(*kind, *n).into()), 0, "and");
@@ -95,10 +95,10 @@ fn of_operations(change: &Change, operations: &Operations) -> Description {
             ". A vote on the batch counts only for its author's changes."
         ]);
     }
-    let is_partial = *unknown > 0 || !unlisted.is_empty() || music_summary.is_some();
+    let is_partial = *unknown > 0 || !unlisted.is_empty() || feature_summary.is_some();
     description.summary = match (total, &listed[..]) {
         (1, [Effect::Link(_) | Effect::Roster(_)]) => description.summary.take(),
-        (_, []) if *unknown == 0 => music_summary,
+        (_, []) if *unknown == 0 => feature_summary,
         (1, [Effect::Entry(effect)]) if description.clauses.len() > 2 => {
             let name = name(&change.page.name, &effect.entry.owner);
             let changes = count(description.clauses.len(), "change");

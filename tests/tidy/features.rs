@@ -8,8 +8,7 @@ use super::{
 /// Files of the core that name a feature. `control/request` lists the released requests. `dns` and `network` share their
 /// sockets with updates, web names and services. The system service is another way to start the daemon.
 pub const EXCEPTIONS: &str = "\
-    control/request dns/batch_context dns/service dns/service/signed dns/service/waiting network network/handshake \
-    cli/serve client/autostart";
+    control/request network network/handshake";
 
 /// Refuses a file of the core that names a feature, and an exception that is no longer needed.
 pub fn check(sources: &[Source], exceptions: &str) -> Vec<String> {

@@ -48,7 +48,9 @@ pub(super) fn steps(api: Api<'_>, old: &OldMachine) -> Vec<Problem> {
         let file = file.name.to_owned();
         steps.push(problem(RestoreStep::SecretMissing { file }, Remedy::RepairFromBackup));
     }
-    steps.extend(features::restore_steps(api).map(|(step, remedy)| problem(step, remedy)));
+    steps.extend(
+        features::restore_steps(api).into_iter().map(|(step, remedy)| problem(step, remedy)),
+    );
     if old.had_daemon && api.daemon.is_none() {
         steps.push(problem(RestoreStep::NoDaemon, Remedy::StartAtLogin));
     }

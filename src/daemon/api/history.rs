@@ -148,7 +148,7 @@ pub(super) fn with_changes(
     found: Answer,
 ) -> Result<Answer, Failure> {
     let found = with_replaced(api.node, page, found)?;
-    Ok(features::review::with_changed_files(api, Some(page), found))
+    Ok(features::review::complete_answer(api, Some(page), found))
 }
 
 /// Adds to an answer about operations what the ended ones replaced.

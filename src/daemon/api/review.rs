@@ -201,7 +201,7 @@ impl<'a> Reviewer<'a> {
     /// [`Reviewer::all`] with the changed files of sites, and with warnings about the quorum.
     fn complete(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<Change>, Failure> {
         let mut changes = self.all(ids, viewers)?;
-        features::review::compare_sites(self.api, self.page, &mut changes);
+        features::review::complete(self.api, self.page, &mut changes);
         let (attendance, seats) = (Attendance::of(self.api), OnceCell::new());
         for change in &mut changes {
             let proposal = self.page.proposal(&change.id);
@@ -340,9 +340,7 @@ impl<'a> Reviewer<'a> {
         let open = ids.iter().zip(&found).filter(|(id, _)| self.has_preview(id));
         let previews = open.filter_map(|(_, found)| {
             let Found::Entry(entry) = found else { return None };
-            let site =
-                entry.after.site().filter(|new| entry.known_before().site() != Some(*new))?;
-            Some((entry.owner.clone(), features::review::preview_url(self.api, site)?))
+            Some((entry.owner.clone(), features::review::preview(self.api, entry)?))
         });
         let previews = previews.take(REVIEW_PARTS_MAX).collect();
         Change { previews, ..self.change(id, author, tense, Content::Operations(Box::new(ranked))) }

@@ -201,7 +201,7 @@ impl Session for NodeSession {
             Request::OwnPetitions => petitions::own(&node, node.now())?,
             Request::Refuse { refusal } => petitions::refuse(&node, &refusal, node.now())?,
             Request::Inbox { key } => {
-                features::review::with_changed_files(api, None, api.awaiting(key, node.now())?)
+                features::review::complete_answer(api, None, api.awaiting(key, node.now())?)
             }
             Request::OfferedPages { keys } => Answer::OfferedPages(offered_pages(api, keys)?),
             Request::Stage { genesis, entries, said } => self.stage(genesis, entries, said)?,
@@ -237,7 +237,7 @@ impl Session for NodeSession {
             Request::Resolve { name, rtype, offline } => {
                 Answer::Resolved(resolve::resolve(api, &name, rtype, offline))
             }
-            Request::Explain { name } => features::review::with_changed_files(
+            Request::Explain { name } => features::review::complete_answer(
                 api,
                 None,
                 Answer::Explained(explain::explain(api, &name)),

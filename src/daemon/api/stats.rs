@@ -49,14 +49,16 @@ fn content(node: &Node, peers: Option<&Peers>) -> ContentStats {
     let count = |of: fn(&Counts) -> &AtomicU64| {
         counts.map_or(0, |counts| of(counts).load(Ordering::Relaxed))
     };
-    ContentStats {
-        tracks: features::track_count(node),
+    let mut stats = ContentStats {
+        tracks: 0,
         held_bytes: node.content().map_or(0, |store| store.room().0),
         downloaded_bytes: count(|counts| &counts.downloaded),
         uploaded_bytes: count(|counts| &counts.uploaded),
         retrieval_seconds: count(|counts| &counts.retrieval) as f64 / 1000.0,
         peer_discovery_seconds: count(|counts| &counts.discovery) as f64 / 1000.0,
-    }
+    };
+    features::complete_stats(node, &mut stats);
+    stats
 }
 
 fn queries(counted: &Counted) -> Queries {

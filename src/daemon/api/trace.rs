@@ -15,9 +15,8 @@ pub(super) fn of(api: Api<'_>, name: &Name) -> Trace {
         let version = page.page().version(&source);
         (version != origin_version(&page.page().id(), &source)).then_some(version)
     });
-    Trace {
-        unproved: resolve::unproved(api, &view, name),
-        set_by,
-        web: features::web_of(api, name),
-    }
+    let mut trace =
+        Trace { unproved: resolve::unproved(api, &view, name), set_by, ..Trace::default() };
+    features::complete_trace(api, name, &mut trace);
+    trace
 }

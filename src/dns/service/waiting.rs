@@ -1,4 +1,4 @@
-//! Messages whose response takes time: forwarded queries, updates, and transfers with a credential.
+//! Messages whose response takes time: forwarded queries, and the jobs of features, such as updates.
 //!
 //! A [`Waiting`] message keeps its parsed query and its signer, so every way to end it gives a signed response without
 //! parsing the message again.
@@ -6,26 +6,18 @@
 use std::{
     mem,
     pin::Pin,
-    sync::Arc,
     task::{Context, Poll, Waker},
 };
 
+use futures_util::future::BoxFuture;
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::{Exchange, OVERLOADED, STOPPING, Service};
-use crate::{
-    dns::{
-        Answer, Query, QueryObserver, Source,
-        answer::{EDE_NOT_READY, EDE_OTHER},
-        shutdown::Shutdown,
-        transfer::{
-            Transfer, Transfers,
-            metrics::RunningTransfer,
-            tsig::{Signer, Signing},
-        },
-    },
-    features::updates::dns::{Rejection, SignedUpdate, UpdateService},
-    page::credential::Credential,
+use crate::dns::{
+    Answer, Client, Query, QueryObserver, Source,
+    answer::{EDE_NOT_READY, EDE_OTHER},
+    shutdown::Shutdown,
+    transfer::{Transfer, tsig::Signing},
 };
 
 /// A message whose response is not known yet.
@@ -39,20 +31,22 @@ pub(in crate::dns) struct Waiting {
 }
 
 /// The work that a message waits for.
-pub(super) enum Work {
+pub(crate) enum Work {
     /// The hosts file, a missing page, or an upstream resolver.
     Query,
-    Update(Arc<UpdateService>, Box<SignedUpdate>),
-    Transfer(Box<PendingTransfer>),
+    Job(Box<dyn Job>),
 }
 
-/// A transfer with a credential, which waits for the current state of its page.
-pub(super) struct PendingTransfer {
-    pub(super) updates: Arc<UpdateService>,
-    pub(super) transfers: Transfers,
-    pub(super) credential: Arc<Credential>,
-    pub(super) signer: Signer,
-    pub(super) course: RunningTransfer,
+/// A feature's work on a signed message.
+pub(crate) trait Job: Send + Sync {
+    fn run<'q>(self: Box<Self>, query: &'q Query<'_>, client: Client) -> BoxFuture<'q, JobResult>;
+}
+
+/// The result of a [`Job`].
+pub(crate) enum JobResult {
+    /// The answer, and how it is signed if that has changed since the message was routed.
+    Answer(Box<Answer<'static>>, Option<Signing>),
+    Transfer(Box<Transfer>),
 }
 
 /// The response to a message that has waited.
@@ -104,7 +98,7 @@ impl Waiting {
             self.service.0.observer.iter().for_each(QueryObserver::overloaded);
             let text = match self.work {
                 Work::Query => OVERLOADED,
-                _ => "too many requests are waiting: try again",
+                Work::Job(_) => "too many requests are waiting: try again",
             };
             return Started::Now(self.failed(EDE_OTHER, text));
         };
@@ -139,52 +133,19 @@ impl Waiting {
                 let bytes = service.write(&query, &response, exchange.client, &exchange.signing);
                 Finished::Response(bytes, response.source)
             }
-            Work::Update(updates, update) => Box::pin(self.update(&query, &updates, update)).await,
-            Work::Transfer(pending) => Box::pin(self.transfer(&query, pending)).await,
-        }
-    }
-
-    async fn update(
-        &self,
-        query: &Query<'_>,
-        updates: &Arc<UpdateService>,
-        signed: Box<SignedUpdate>,
-    ) -> Finished {
-        let SignedUpdate { holder, update, source } = *signed;
-        let Exchange { client, signing, .. } = &self.exchange;
-        match updates.apply(&holder, update, source).await {
-            Ok(()) => {
-                self.answer(query, &Answer { source: Source::Page, ..Answer::default() }, signing)
-            }
-            Err(rejection) => {
-                let answer = updates.reject(query, *client, &rejection);
-                match rejection {
-                    Rejection::Replayed => self.answer(query, &answer, &holder.bad_time()),
-                    _ => self.answer(query, &answer, signing),
+            Work::Job(job) => match job.run(&query, exchange.client).await {
+                JobResult::Answer(answer, signing) => {
+                    let response = service.respond(&query, &answer, exchange);
+                    let signing = signing.as_ref().unwrap_or(&exchange.signing);
+                    let bytes = service.write(&query, &response, exchange.client, signing);
+                    Finished::Response(bytes, answer.source)
                 }
-            }
+                JobResult::Transfer(transfer) => {
+                    service.saw_transfer(&query, exchange);
+                    Finished::Transfer(transfer)
+                }
+            },
         }
-    }
-
-    async fn transfer(&self, query: &Query<'_>, pending: Box<PendingTransfer>) -> Finished {
-        let PendingTransfer { updates, transfers, credential, signer, course } = *pending;
-        match updates.current(credential.clone(), query).await {
-            Ok(page) => {
-                self.service.saw_transfer(query, &self.exchange);
-                let transfer = transfers.for_credential(query, &page, credential, signer, course);
-                Finished::Transfer(Box::new(transfer))
-            }
-            Err(rejection) => {
-                let answer = updates.reject(query, self.exchange.client, &rejection);
-                self.answer(query, &answer, &self.exchange.signing)
-            }
-        }
-    }
-
-    fn answer(&self, query: &Query<'_>, answer: &Answer<'_>, signing: &Signing) -> Finished {
-        let response = self.service.respond(query, answer, &self.exchange);
-        let bytes = self.service.write(query, &response, self.exchange.client, signing);
-        Finished::Response(bytes, answer.source)
     }
 
     fn failed(&self, code: u16, text: &'static str) -> Finished {

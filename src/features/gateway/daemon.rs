@@ -87,7 +87,8 @@ pub(crate) fn start(
     let gateway = Gateway::new(daemon.runtime(), Arc::new(backend), load_owners(node));
     let admits = Arc::new(move |client: IpAddr| access.load().allows(client));
     if let Some(first) = listeners.first() {
-        daemon.set_web(first.local_addr()?);
+        // There is one gateway.
+        let _ = daemon.features.web.set(first.local_addr()?);
     }
     let serving = listeners.into_iter().map(|listener| gateway.listen(listener, admits.clone()));
     let serving = serving.collect::<io::Result<_>>()?;

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use super::details::{self, Details, Tag};
+use super::{
+    details::{self, Details, Tag},
+    limits::MUSIC_ENTRY_COPIES_BYTES_MAX,
+};
 use crate::{
     id::Id,
-    limits::MUSIC_ENTRY_COPIES_BYTES_MAX,
     page::{
         entry::{RecordSet, data},
         name::Owner,

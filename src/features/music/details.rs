@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use data_encoding::HEXLOWER;
 
-use crate::{id::Id, limits::MUSIC_TAG_VALUES_MAX, page::rdata::TagsRecord, util::folding::fold};
+use super::limits::MUSIC_TAG_VALUES_MAX;
+use crate::{id::Id, page::rdata::TagsRecord, util::folding::fold};
 
 /// The artist of an album by several artists, in the spelling of MusicBrainz.
 pub(crate) const VARIOUS_ARTISTS: &str = "Various Artists";

@@ -1,10 +1,10 @@
-//! Limits of the Subsonic API and of what players save on this machine.
+//! Limits of music: files and tags, reviews, the Subsonic API, and what players save on this machine.
 //!
 //! Each saved file stays below [`NOTE_BYTES_MAX`](super::NOTE_BYTES_MAX) at these limits.
 
 use std::time::Duration;
 
-use crate::limits::MIB;
+use crate::limits::{CONTENT_PICTURE_BYTES_MAX, ENTRY_BYTES_MAX, MIB};
 
 /// Items in a list of albums or of random songs (the Subsonic API's own limit).
 pub(crate) const PLAYER_LIST_MAX: usize = 500;
@@ -32,3 +32,21 @@ pub(crate) const PLAYER_BOOKMARKS_MAX: usize = 1000;
 pub(crate) const PLAYER_NAME_BYTES_MAX: usize = 200;
 /// Bytes of the comment on a playlist or a bookmark (choice: a short paragraph).
 pub(crate) const PLAYER_COMMENT_BYTES_MAX: usize = 500;
+
+/// Other files in the folder of an added file that are read to recognise its album (choice: twice a large box; a folder
+/// with more is no album).
+pub(crate) const MUSIC_FOLDER_FILES_MAX: usize = 5_000;
+/// Values of one tag of a track, such as its artists (choice: more than the soloists of an opera).
+pub(crate) const MUSIC_TAG_VALUES_MAX: usize = 32;
+/// Bytes of texts and tags that are copied whole into the albums of one entry (choice: `track add` needs about half).
+pub(crate) const MUSIC_ENTRY_COPIES_BYTES_MAX: usize = 2 * ENTRY_BYTES_MAX;
+/// Words of a search that are compared (choice: more than an artist and a title have, and each costs a pass over the library).
+pub(crate) const MUSIC_SEARCH_WORDS_MAX: usize = 32;
+/// Folders within each other in which music is searched (choice: collections have five).
+pub(crate) const MUSIC_FOLDER_DEPTH_MAX: usize = 32;
+/// Bytes of a music file's tags or tables that are held in memory (choice: two of the largest pictures).
+pub(crate) const MUSIC_TAGS_BYTES_MAX: u64 = 2 * CONTENT_PICTURE_BYTES_MAX as u64;
+/// Songs of an album that can be played before voting (choice: a double album).
+pub(crate) const REVIEW_SONGS_MAX: usize = 40;
+/// The largest cover that is shown. Showing a proposal downloads it without a click (choice: a large photo).
+pub(crate) const REVIEW_COVER_BYTES_MAX: u64 = 8 * MIB as u64;

@@ -1,9 +1,7 @@
 //! Finds text as people type it: in any case, with or without accents and punctuation, and as several words in any order.
 
-use crate::{
-    limits::MUSIC_SEARCH_WORDS_MAX,
-    util::folding::{fold, is_letter},
-};
+use super::limits::MUSIC_SEARCH_WORDS_MAX;
+use crate::util::folding::{fold, is_letter};
 
 /// The text that a person typed into a search field.
 #[derive(Clone, Debug)]

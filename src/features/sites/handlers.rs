@@ -165,6 +165,14 @@ pub(crate) fn preview_url(api: Api<'_>, record: SiteRecord) -> Option<String> {
     Some(host::preview_url(&record.label(), daemon.web()?.port()))
 }
 
+/// The address of the preview of an entry's site, if the change has a new version.
+pub(crate) fn entry_preview(
+    api: Api<'_>,
+    entry: &crate::api::change::EntryChange,
+) -> Option<String> {
+    preview_url(api, entry.after.site().filter(|new| entry.known_before().site() != Some(*new))?)
+}
+
 /// The versions of a site before and after a proposal.
 struct Proposed {
     before: Option<SiteRecord>,

@@ -294,6 +294,11 @@ fn read_versions(dir: &Path) -> Vec<Version> {
     }
 }
 
+/// The paths that a backup saves: the list of versions, and the [`published_files`].
+pub(crate) fn backup_paths(data_dir: &Path) -> Vec<String> {
+    [vec![format!("{SITES}/{VERSIONS}")], published_files(data_dir)].concat()
+}
+
 /// The paths in a data directory of the sites that were published there. Changes nothing, so a daemon may be running.
 pub(crate) fn published_files(data_dir: &Path) -> Vec<String> {
     let (dir, mut roots) = (data_dir.join(SITES), BTreeSet::new());

@@ -33,8 +33,9 @@ use crate::{
 
 mod rejection;
 mod replays;
+pub(crate) mod route;
 
-pub(crate) use rejection::Rejection;
+use rejection::Rejection;
 use replays::{Admission, Origin, Replays, Signature};
 
 /// Takes the messages of clients that have a credential.
@@ -53,28 +54,21 @@ pub(crate) struct UpdateService {
 }
 
 /// A client that has proved a credential.
-pub(crate) struct Holder {
-    pub(crate) credential: Arc<Credential>,
+struct Holder {
+    credential: Arc<Credential>,
     key: Arc<Key>,
     /// The TSIG record, without its message.
     signed: Signed,
 }
 
-/// An update with a valid signature.
-pub(crate) struct SignedUpdate {
-    pub(crate) holder: Holder,
-    pub(crate) update: Update,
-    pub(crate) source: Origin,
-}
-
 impl Holder {
     /// The signer of the response.
-    pub(crate) fn signer(&self) -> Signer {
+    fn signer(&self) -> Signer {
         self.signed.signer(self.key.clone())
     }
 
     /// Signs a response with the TSIG error BADTIME.
-    pub(crate) fn bad_time(&self) -> Signing {
+    fn bad_time(&self) -> Signing {
         Signing::Fault(Box::new(self.signed.clone()), Fault::BadTime, Some(self.key.clone()))
     }
 }
@@ -104,7 +98,7 @@ impl UpdateService {
     ///
     /// # Errors
     /// The reason, and the TSIG error for the response.
-    pub(crate) fn verify(&self, mut signed: Signed) -> Result<Holder, Box<(Rejection, Signing)>> {
+    fn verify(&self, mut signed: Signed) -> Result<Holder, Box<(Rejection, Signing)>> {
         let fail = |rejection, signed, fault, key| {
             Err(Box::new((rejection, Signing::Fault(Box::new(signed), fault, key))))
         };
@@ -137,7 +131,7 @@ impl UpdateService {
     ///
     /// # Errors
     /// Why nothing was changed.
-    pub(crate) async fn apply(
+    async fn apply(
         self: &Arc<Self>,
         holder: &Holder,
         update: Update,
@@ -213,7 +207,7 @@ impl UpdateService {
     ///
     /// # Errors
     /// The credential is not for this page.
-    pub(crate) async fn current(
+    async fn current(
         &self,
         credential: Arc<Credential>,
         query: &Query<'_>,
@@ -225,12 +219,7 @@ impl UpdateService {
     }
 
     /// The answer to a rejected message. The reason is logged once a minute for each address.
-    pub(crate) fn reject(
-        &self,
-        query: &Query<'_>,
-        client: Client,
-        rejection: &Rejection,
-    ) -> Answer<'static> {
+    fn reject(&self, query: &Query<'_>, client: Client, rejection: &Rejection) -> Answer<'static> {
         let from = client.address.to_canonical();
         if lock(&self.logged).is_reason_due(from, rejection.kind(), self.now()) {
             let what = match (query.is_update(), query.is_transfer()) {
@@ -259,7 +248,7 @@ async fn blocking<T: Send + 'static>(
 ///
 /// # Errors
 /// The message is malformed, or is not for class IN.
-pub(crate) fn read(query: &Query<'_>, request: Option<&Request>) -> Result<Update, Rejection> {
+fn read(query: &Query<'_>, request: Option<&Request>) -> Result<Update, Rejection> {
     let request = request.ok_or(Rejection::Malformed)?;
     let zone = query.question.as_ref().filter(|zone| zone.qtype == RecordType::SOA);
     let zone = zone.ok_or(UpdateRefusal::Malformed("it needs exactly one zone, of type SOA"))?;

@@ -37,3 +37,5 @@ pub(crate) const UPDATE_RETRANSMISSION: Duration = Duration::from_secs(30);
 pub(crate) const UPDATE_SIGNATURES_MAX: usize = 32_768;
 /// Credentials that have sent an update in the last ten minutes (choice: 64 KiB on disk).
 pub(crate) const UPDATE_KEYS_MAX: usize = 4096;
+/// For how long after the start an update waits for a peer, on a node that may be behind (choice: clients wait five seconds).
+pub(crate) const UPDATE_PEER_WAIT: Duration = Duration::from_secs(3);

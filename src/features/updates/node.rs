@@ -9,8 +9,8 @@ use super::{
     Outcome, Update, UpdateRefusal,
     evaluate::{Edits, Entries},
     limits::{
-        UPDATE_GROUP_NAMES, UPDATE_SEAL_LEAD, UPDATE_UNSEALED_MAX, UPDATE_UNSEALED_TARGET,
-        UPDATE_WAITS_MAX,
+        UPDATE_GROUP_NAMES, UPDATE_PEER_WAIT, UPDATE_SEAL_LEAD, UPDATE_UNSEALED_MAX,
+        UPDATE_UNSEALED_TARGET, UPDATE_WAITS_MAX,
     },
 };
 use crate::{
@@ -21,7 +21,7 @@ use crate::{
         statement::{Body, Statement},
     },
     id::{Id, Kind},
-    limits::{BALLOT_ROWS_MAX, BATCH_ROWS_MAX, BATCH_SLOTS, SOFT_CHAIN_MAX, UPDATE_PEER_WAIT},
+    limits::{BALLOT_ROWS_MAX, BATCH_ROWS_MAX, BATCH_SLOTS, SOFT_CHAIN_MAX},
     node::{
         Node,
         log::{

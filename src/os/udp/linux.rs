@@ -18,7 +18,7 @@ use super::TIME_EXCEEDED;
 /// Sends one octet that passes at most `ttl - 1` routers. The socket's own TTL does not change.
 #[cfg(not(feature = "portable"))]
 pub(crate) fn send_with_ttl(
-    socket: &UdpSocket,
+    socket: &socket2::Socket,
     to: std::net::SocketAddrV4,
     ttl: u8,
 ) -> io::Result<()> {

@@ -57,14 +57,16 @@ pub(super) fn rank(reviewer: &Reviewer<'_>, author: &PublicKey, all: &[Found]) -
         Found::Entry(entry) => Some(entry),
         _ => None,
     });
-    Operations {
+    let mut operations = Operations {
         count: all.len(),
         listed: listed.collect(),
         unlisted: unlisted.chunk_by(|a, b| a.0 == b.0).map(|run| (run[0].0, run.len())).collect(),
-        music: features::review::music(reviewer.page, entries),
+        music: Default::default(),
         unknown: all.iter().filter(|found| matches!(found, Found::Unknown)).count(),
         foreign: 0,
-    }
+    };
+    features::review::summarize(reviewer.page, &Vec::from_iter(entries), &mut operations);
+    operations
 }
 
 fn entry_effect(reviewer: &Reviewer<'_>, author: &PublicKey, entry: &EntryChange) -> EntryEffect {

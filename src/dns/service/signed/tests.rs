@@ -1,6 +1,9 @@
 //! Signed messages from request to response, without sockets.
 
-use std::{path::Path, sync::Mutex};
+use std::{
+    path::Path,
+    sync::{Arc, Mutex},
+};
 
 use arc_swap::ArcSwap;
 use hickory_proto::{
@@ -18,7 +21,13 @@ use crate::{
         shutdown::Shutdown,
         transfer::{Algorithm, Key, Rules, tsig::Signer},
     },
-    features::updates::{Applying, Outcome, Update, UpdateRefusal, Updates, store::SignatureTimes},
+    features::{
+        DnsState,
+        updates::{
+            Applying, Outcome, Update, UpdateRefusal, Updates, dns::UpdateService,
+            store::SignatureTimes,
+        },
+    },
     id::Id,
     page::{Page, change::Change, credential::Credential, name::Name, rdata, record::RecordType},
     store::{
@@ -108,7 +117,7 @@ impl Server {
         let views = Arc::new(ArcSwap::from_pointee(View::new().with_page(meta, [])));
         let service = Service::new(views, Some(Arc::new(Upstream)))
             .with_transfers(transfers)
-            .with_updates(UpdateService::new(recorder.clone(), times, || NOW));
+            .with_features(DnsState::new(UpdateService::new(recorder.clone(), times, || NOW)));
         let (permits, stop) = (Arc::new(Semaphore::new(4)), watch::channel(()).0);
         Server { service, recorder, disk, permits, stop, client: "127.0.0.1" }
     }

@@ -295,6 +295,11 @@ fn is_own(peer: SocketAddr, local: SocketAddr) -> bool {
 }
 
 impl DaemonHandle {
+    /// The address at which the gateway serves `NAME.localhost`; none if it is off.
+    pub(crate) fn web(&self) -> Option<std::net::SocketAddr> {
+        self.features.web.get().copied()
+    }
+
     pub(crate) fn https(&self) -> Option<&Https> {
         self.features.https.get()
     }

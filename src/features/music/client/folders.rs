@@ -15,9 +15,9 @@ use crate::{
         details::{self, Details, Place},
         discs,
         grouping::{self, File, title_key},
+        limits::MUSIC_FOLDER_FILES_MAX,
     },
     id::Id,
-    limits::MUSIC_FOLDER_FILES_MAX,
     page::rdata::Track,
 };
 

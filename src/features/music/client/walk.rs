@@ -9,7 +9,7 @@ use std::{
 use super::tags::{self, Refusal};
 use crate::{
     client::{ClientError, Result},
-    limits::MUSIC_FOLDER_DEPTH_MAX,
+    features::music::limits::MUSIC_FOLDER_DEPTH_MAX,
 };
 
 /// How the names of files end that djdns reads.

@@ -5,10 +5,13 @@ use std::collections::{HashMap, HashSet};
 use crate::{
     api::change::{AlbumAction, AlbumChange, EntryChange, MusicChange, Totals},
     control::review::{ProposedAlbum, ProposedSong},
-    features::music::library::{Release, Shelf, Song},
+    features::music::{
+        library::{Release, Shelf, Song},
+        limits::{REVIEW_COVER_BYTES_MAX, REVIEW_SONGS_MAX},
+    },
     governance::Governance,
     id::Id,
-    limits::{REVIEW_COVER_BYTES_MAX, REVIEW_PARTS_MAX, REVIEW_SONGS_MAX},
+    limits::REVIEW_PARTS_MAX,
     page::{
         entry::data,
         rdata::{Album, Track},
@@ -17,11 +20,10 @@ use crate::{
 };
 
 /// The albums that these changes add, change and remove.
-pub(crate) fn of<'c>(
-    page: &Governance,
-    entries: impl Iterator<Item = &'c EntryChange>,
-) -> MusicChange {
+pub(crate) fn of(page: &Governance, entries: &[&EntryChange]) -> MusicChange {
     let entries: Vec<&EntryChange> = entries
+        .iter()
+        .copied()
         .filter(|entry| entry.changed_types().into_iter().any(RecordType::is_music))
         .collect();
     let name = page.page().name();

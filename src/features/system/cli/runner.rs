@@ -1,13 +1,18 @@
 //! Runs a command as a service of Windows or macOS, with its log in a file.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use crate::{
     client::{ClientError, Result},
     daemon::log_output,
-    features::system::client::service::Service,
+    features::system::client::service::{DAEMON_LOG, Service},
     os::windows_services,
 };
+
+/// Runs the daemon, with its log in `dir`.
+pub fn run_daemon(dir: &Path, serve: impl FnOnce() -> Result<()> + Send + 'static) -> Result<()> {
+    run(Service::Daemon, dir.join(DAEMON_LOG), serve)
+}
 
 pub fn run(
     service: Service,

@@ -8,7 +8,7 @@ use super::{
     audio::{Audio, Refusal},
     source::{Source, big, little, seconds},
 };
-use crate::limits::MUSIC_TAGS_BYTES_MAX;
+use crate::features::music::limits::MUSIC_TAGS_BYTES_MAX;
 
 /// Chunks that are looked at (choice: files have fewer than twenty).
 const CHUNKS_MAX: usize = 1000;

@@ -1,0 +1,150 @@
+//! Routes the messages of clients that have a credential: updates, zone transfers and queries (U3).
+
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+
+use super::{Holder, Rejection, UpdateService, read, replays::Origin};
+use crate::{
+    dns::{
+        Answer, Client, Query, Source,
+        answer::CLASS_IN,
+        service::{Exchange, Job, JobResult, Parsed, Route, Taken, Via, Work},
+        transfer::{
+            Transfers,
+            metrics::RunningTransfer,
+            tsig::{Malformed, Signing},
+        },
+    },
+    features::updates::Update,
+};
+
+/// An update with a valid signature.
+struct SignedUpdate {
+    updates: Arc<UpdateService>,
+    holder: Holder,
+    update: Update,
+    source: Origin,
+}
+
+/// A transfer with a credential, which waits for the current state of its page.
+struct SignedTransfer {
+    updates: Arc<UpdateService>,
+    holder: Holder,
+    transfers: Transfers,
+    running: RunningTransfer,
+}
+
+impl UpdateService {
+    /// Verifies the signature of a message, and notes in `exchange` how the response is signed.
+    pub(crate) fn route(
+        self: &Arc<Self>,
+        taken: Taken,
+        parsed: Parsed<'_>,
+        exchange: &mut Exchange,
+    ) -> Route {
+        let Parsed { query, is_allowed, .. } = parsed;
+        let verified = match taken {
+            Ok(None) if !query.is_update() => return Route::Query,
+            Ok(None) => Err(Box::new((Rejection::Unsigned, Signing::None))),
+            Err(Malformed) => Err(Box::new((Rejection::Malformed, Signing::None))),
+            Ok(Some(signed)) => self.verify(signed),
+        };
+        let routed = match verified {
+            Ok(holder) => {
+                exchange.signing = Signing::Signer(holder.signer());
+                self.route_verified(holder, parsed, exchange)
+            }
+            // It is refused like any query from that address, and learns nothing about keys.
+            Err(_) if !is_allowed => Ok(Route::Query),
+            Err(refused) => {
+                let (rejection, signing) = *refused;
+                exchange.signing = signing;
+                Err(rejection)
+            }
+        };
+        routed.unwrap_or_else(|rejection| {
+            Route::Answer(Box::new(self.reject(query, exchange.client, &rejection)))
+        })
+    }
+
+    fn route_verified(
+        self: &Arc<Self>,
+        holder: Holder,
+        Parsed { request, query, via, is_allowed, transfers }: Parsed<'_>,
+        exchange: &mut Exchange,
+    ) -> Result<Route, Rejection> {
+        if !is_allowed {
+            return Err(Rejection::NotAllowed);
+        }
+        let updates = self.clone();
+        if query.is_update() {
+            let port = if let Via::Datagram(port) = via { Some(port) } else { None };
+            let (update, source) = (read(query, request)?, (exchange.client.address, port));
+            let job = SignedUpdate { updates, holder, update, source };
+            return Ok(Route::Wait(Work::Job(Box::new(job))));
+        }
+        let is_transfer = query.is_transfer()
+            && query.fault.is_none()
+            && query.question.as_ref().is_some_and(|question| question.class == CLASS_IN);
+        let Some(transfers) = transfers.filter(|_| is_transfer).cloned() else {
+            exchange.credential = Some(holder.credential);
+            return Ok(Route::Query);
+        };
+        if via != Via::Stream {
+            return Ok(Route::needs_tcp());
+        }
+        Ok(match transfers.reserve(query, exchange.client) {
+            Ok(running) => {
+                let job = SignedTransfer { updates, holder, transfers, running };
+                Route::Wait(Work::Job(Box::new(job)))
+            }
+            Err(answer) => Route::Answer(answer),
+        })
+    }
+}
+
+/// The answer to an update that is signed with the transfer key. `updates` logs the reason.
+pub(crate) fn refuse_transfer_key(
+    updates: Option<&UpdateService>,
+    Parsed { request, query, .. }: Parsed<'_>,
+    client: Client,
+) -> Answer<'static> {
+    let rejection = read(query, request).err().unwrap_or(Rejection::TransferKey);
+    updates.map_or_else(|| rejection.answer(), |updates| updates.reject(query, client, &rejection))
+}
+
+impl Job for SignedUpdate {
+    fn run<'q>(self: Box<Self>, query: &'q Query<'_>, client: Client) -> BoxFuture<'q, JobResult> {
+        let SignedUpdate { updates, holder, update, source } = *self;
+        Box::pin(async move {
+            let (answer, signing) = match updates.apply(&holder, update, source).await {
+                Ok(()) => (Answer { source: Source::Page, ..Answer::default() }, None),
+                Err(rejection) => (
+                    updates.reject(query, client, &rejection),
+                    matches!(rejection, Rejection::Replayed).then(|| holder.bad_time()),
+                ),
+            };
+            JobResult::Answer(Box::new(answer), signing)
+        })
+    }
+}
+
+impl Job for SignedTransfer {
+    fn run<'q>(self: Box<Self>, query: &'q Query<'_>, client: Client) -> BoxFuture<'q, JobResult> {
+        let SignedTransfer { updates, holder, transfers, running } = *self;
+        Box::pin(async move {
+            match updates.current(holder.credential.clone(), query).await {
+                Ok(page) => {
+                    let (signer, credential) = (holder.signer(), holder.credential);
+                    let transfer =
+                        transfers.for_credential(query, &page, credential, signer, running);
+                    JobResult::Transfer(Box::new(transfer))
+                }
+                Err(rejection) => {
+                    JobResult::Answer(Box::new(updates.reject(query, client, &rejection)), None)
+                }
+            }
+        })
+    }
+}
