@@ -41,6 +41,7 @@ use crate::{
     page::name::Owner,
     store::{Notice, Record, Store, StoreError, files},
     system,
+    time::Timestamp,
     util::mutex::lock,
 };
 
@@ -443,6 +444,11 @@ impl Node {
     /// Seconds since 1970 (UTC), by this node's clock.
     pub fn now(&self) -> u64 {
         self.env.now()
+    }
+
+    /// [`Node::now`] with its type.
+    pub(crate) fn timestamp(&self) -> Timestamp {
+        Timestamp(self.now())
     }
 
     /// When the node was opened, in seconds since 1970 (UTC) by the present clock. It may have been set since.

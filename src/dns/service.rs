@@ -575,7 +575,7 @@ impl Service {
             wire::truncate(&mut bytes, question.map_or(0, |question| question.raw.len()));
         }
         // Without a clock there are no keys.
-        let now = self.0.features.now().or_else(|| self.0.transfers.as_ref().map(Transfers::now));
+        let now = self.0.features.now().or_else(|| self.0.transfers.as_ref().map(|it| it.now()));
         if let Some(now) = now {
             signing.apply(&mut bytes, now);
         }

@@ -5,7 +5,7 @@
 //! what is sent to which node, what is accepted, and who works on a task. Calls take the time and random octets, and collect
 //! what has to be stored as [`Change`]s. Clones are cheap, so that a change that cannot be stored is dropped.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use imbl::OrdMap;
 use serde::{Serialize, de::IgnoredAny};
@@ -16,6 +16,7 @@ use crate::{
     id::Id,
     key::{PublicKey, RawKey},
     limits::CLOCK_SET_BACK_MIN,
+    time::Timestamp,
 };
 
 pub mod api;
@@ -46,6 +47,7 @@ mod rows;
 mod senders;
 pub mod store;
 pub mod task;
+mod text;
 
 pub use attachment::Attachment;
 pub use card::{Capability, Card, NodeContact};
@@ -76,7 +78,7 @@ pub struct Agents {
     inbox_places: usize,
     inbox_from: Tally,
     /// Messages that have arrived, and until when they could be repeated.
-    seen: OrdMap<Id, u64>,
+    seen: OrdMap<Id, Timestamp>,
     /// Tasks that its agents have received.
     jobs: OrdMap<Id, Arc<Job>>,
     /// Tasks that its agents gave to other agents.
@@ -90,10 +92,10 @@ pub struct Agents {
     handover: Handover,
     relays: BTreeMap<PublicKey, Relay>,
     /// When a node that had no space for an agent's messages may get some again.
-    pauses: BTreeMap<(PublicKey, PublicKey), u64>,
+    pauses: BTreeMap<(PublicKey, PublicKey), Timestamp>,
     /// When a node may be asked again for the card of an agent.
-    card_pauses: BTreeMap<(PublicKey, PublicKey), u64>,
-    expired_at: u64,
+    card_pauses: BTreeMap<(PublicKey, PublicKey), Timestamp>,
+    expired_at: Timestamp,
     /// Counts the messages that were sent since the start.
     sent: u64,
     changes: Vec<Change>,
@@ -101,6 +103,8 @@ pub struct Agents {
 
 /// Seconds of a day, after which removed rows leave the disk.
 const DAY: u64 = 86_400;
+/// The pause between two searches for expired rows (choice: a minute is nothing in two weeks).
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(60);
 
 impl Agents {
     /// The changes to store since the last call.
@@ -205,10 +209,10 @@ impl Agents {
     }
 
     /// Deletes the keys of removed agents that have nothing left to say.
-    fn expire_own(&mut self, now: u64) {
+    fn expire_own(&mut self, now: Timestamp) {
         let is_over = |(key, own): &(&PublicKey, &Arc<OwnAgent>)| {
             let is_silent = !self.outgoing.values().any(|row| row.from == key.raw());
-            own.removed.is_some_and(|at| is_silent || now >= at + MAIL_KEY_LIFE.as_secs())
+            own.removed.is_some_and(|at| is_silent || now >= Timestamp(at) + MAIL_KEY_LIFE)
         };
         let over: Vec<PublicKey> = self.own.iter().filter(is_over).map(|(key, _)| *key).collect();
         for key in over {
@@ -311,23 +315,22 @@ impl Agents {
     }
 
     /// Drops rows whose time is over.
-    fn expire(&mut self, now: u64) {
-        // A minute is nothing in two weeks.
-        if now < self.expired_at + 60 && now >= self.expired_at {
+    fn expire(&mut self, now: Timestamp) {
+        if now < self.expired_at + EXPIRY_INTERVAL && now >= self.expired_at {
             return;
         }
-        if self.expired_at.saturating_sub(now) > CLOCK_SET_BACK_MIN.as_secs() {
+        if self.expired_at.since(now) > CLOCK_SET_BACK_MIN {
             // These hold times of the wrong clock.
             self.pauses.clear();
             self.card_pauses.clear();
             self.relays.clear();
         }
-        if now / DAY != self.expired_at / DAY {
+        if now.0 / DAY != self.expired_at.0 / DAY {
             self.changes.push(Change::Erase);
         }
         self.expired_at = now;
         self.expire_own(now);
-        let held = self.held.iter().filter(|(_, held)| now >= held.message.until);
+        let held = self.held.iter().filter(|(_, held)| now.0 >= held.message.until);
         held.map(|(id, _)| *id).collect::<Vec<_>>().iter().for_each(|id| self.drop_held(id));
         let seen = self.seen.iter().filter(|(_, until)| now >= **until).map(|(id, _)| *id);
         for id in seen.collect::<Vec<_>>() {

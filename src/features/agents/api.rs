@@ -3,7 +3,62 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Attachment, policy::Policy};
-use crate::{id::Id, key::RawKey};
+use crate::{control::request::Failure, id::Id, key::RawKey, page::name::Name};
+
+/// The values of [`Delivery::state`].
+pub(crate) const DELIVERED: &str = "delivered";
+pub(crate) const KEPT: &str = "kept";
+pub(crate) const PENDING: &str = "on its way";
+/// The [`TaskReport::state`] of a completed task whose result has not arrived. The other values are words of `TaskState`.
+pub(crate) const FETCHING: &str = "fetching the result";
+
+/// Why a request about agents has failed.
+#[derive(Debug)]
+pub(crate) enum AgentError {
+    /// A page lists another agent at this name.
+    NameTaken {
+        listed_as: String,
+        page: Name,
+        name: String,
+    },
+    /// The user may not choose a program.
+    ProgramNeedsOperator {
+        path: String,
+    },
+    /// No stored page lists an agent at this name.
+    NotListed {
+        name: String,
+    },
+    NotOffered {
+        capability: String,
+    },
+    UnknownTask {
+        prefix: String,
+    },
+    /// Agents with different keys have this name.
+    AmbiguousName {
+        name: String,
+    },
+}
+
+impl From<AgentError> for Failure {
+    fn from(error: AgentError) -> Failure {
+        use AgentError::*;
+        match error {
+            NotListed { .. } | NotOffered { .. } | UnknownTask { .. } => Failure::not_found(error),
+            _ => Failure::refused(error),
+        }
+    }
+}
+
+/// A remark of the client about an agent.
+#[derive(Debug)]
+pub(crate) enum AgentNote<'a> {
+    /// Anyone may give tasks to the agent.
+    OpenToAnyone { name: &'a str },
+    /// The command that requests an AGENT record with these strings.
+    RequestListing { page: &'a str, name: &'a str, strings: Vec<String> },
+}
 
 /// A request about agents.
 #[derive(Clone, Debug, Serialize, Deserialize)]

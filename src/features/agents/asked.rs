@@ -17,6 +17,7 @@ use super::{
 use crate::{
     id::Id,
     key::{PublicKey, RawKey},
+    time::Timestamp,
 };
 
 /// A result that is content, and not on this machine yet.
@@ -118,9 +119,10 @@ impl Agents {
         random: &mut dyn FnMut() -> [u8; 32],
         now: u64,
     ) {
+        let now = Timestamp(now);
         let open = self.asked.values().filter(|asked| !asked.state.is_final());
         for asked in open.cloned().collect::<Vec<_>>() {
-            if now >= asked.deadline {
+            if now.0 >= asked.deadline {
                 self.end_asked(&asked, TaskState::Failed, &asked.why_late(), now);
                 continue;
             }
@@ -174,18 +176,18 @@ impl Agents {
     }
 
     /// Gives a task to an agent.
-    fn give(&mut self, asked: &Asked, to: Recipient, task: Id, now: u64) {
+    fn give(&mut self, asked: &Asked, to: Recipient, task: Id, now: Timestamp) {
         let Some(input) = asked.input.clone() else { return };
         let (id, capability, deadline) = (asked.id, asked.capability.clone(), asked.deadline);
         let order = Order { id, capability, input, deadline };
         let from = PublicKey::admitted_before(asked.from);
         // Noted first: an agent of this node answers immediately.
         let (state, words) = (None, String::new());
-        let attempt = Attempt { to: to.clone(), task, since: now, state, words };
+        let attempt = Attempt { to: to.clone(), task, since: now.0, state, words };
         let mut given = asked.clone();
         given.attempts.push(attempt);
         self.put_asked(given);
-        if let Err(refusal) = self.send(&from, to, Body::Task(order), None, task, now) {
+        if let Err(refusal) = self.send(&from, to, Body::Task(order), None, task, now.0) {
             let words = refusal.to_string();
             let end = words.floor_char_boundary(REPORT_WORDS_BYTES_MAX);
             self.note_state(&asked.id, &task, TaskState::Failed, &words[..end]);
@@ -193,7 +195,7 @@ impl Agents {
     }
 
     /// Ends a task that no further agent can do. An agent that still works on it may end it.
-    fn give_up(&mut self, asked: &Asked, now: u64) {
+    fn give_up(&mut self, asked: &Asked, now: Timestamp) {
         let is_worked_on = |past: &Attempt| past.state.is_none_or(|state| !state.is_final());
         if asked.attempts.iter().any(is_worked_on) {
             return;
@@ -222,7 +224,7 @@ impl Agents {
     }
 
     /// Takes the report of an agent about a task that it got. Others are not believed.
-    pub(super) fn hear(&mut self, from: &PublicKey, report: &Report, now: u64) {
+    pub(super) fn hear(&mut self, from: &PublicKey, report: &Report, now: Timestamp) {
         let raw = from.raw();
         let is_its = |asked: &&Arc<Asked>| {
             asked.attempts.iter().any(|past| past.task == report.task && past.to.agent == raw)
@@ -253,16 +255,16 @@ impl Agents {
     }
 
     /// Tells an agent that a task and its result are not needed any longer.
-    fn send_cancel(&mut self, asked: &Asked, past: &Attempt, now: u64) {
+    fn send_cancel(&mut self, asked: &Asked, past: &Attempt, now: Timestamp) {
         let from = PublicKey::admitted_before(asked.from);
         let id = Id::hash(&[b"djdns/1/cancel/", past.task.as_bytes()]);
         let cancel = Body::Cancel(past.task);
         // Without it the agent only works in vain.
-        let _ = self.send(&from, past.to.clone(), cancel, Some(past.task), id, now);
+        let _ = self.send(&from, past.to.clone(), cancel, Some(past.task), id, now.0);
     }
 
     /// Ends a task, and tells the agents that may still work on it.
-    fn end_asked(&mut self, asked: &Asked, state: TaskState, words: &str, now: u64) {
+    fn end_asked(&mut self, asked: &Asked, state: TaskState, words: &str, now: Timestamp) {
         for past in &asked.attempts {
             if past.state.is_some_and(TaskState::is_final) {
                 continue;
@@ -272,7 +274,7 @@ impl Agents {
         }
         let input = asked.input.as_ref().and_then(Attachment::content);
         self.changes.extend(input.map(|content| Change::Forget(content.content)));
-        let (words, ended) = (words.to_owned(), Some(now));
+        let (words, ended) = (words.to_owned(), Some(now.0));
         self.put_asked(Asked { state, words, ended, input: None, ..asked.clone() });
     }
 
@@ -283,7 +285,7 @@ impl Agents {
     pub fn cancel_asked(&mut self, id: &Id, now: u64) -> Result<(), AgentRefusal> {
         let asked = self.asked.get(id).filter(|asked| asked.is_open()).cloned();
         let asked = asked.ok_or_else(|| AgentRefusal::NoTask(id.to_string()))?;
-        self.end_asked(&asked, TaskState::Canceled, "", now);
+        self.end_asked(&asked, TaskState::Canceled, "", Timestamp(now));
         Ok(())
     }
 
@@ -292,6 +294,7 @@ impl Agents {
         let Some(asked) = self.asked.get(id).filter(|asked| asked.is_open()).cloned() else {
             return;
         };
+        let now = Timestamp(now);
         match fetched {
             Ok(()) => {
                 self.put_asked(Asked { is_here: true, ..Asked::clone(&asked) });
@@ -337,8 +340,8 @@ impl Agents {
         self.changes.extend(contents.map(|content| Change::Forget(content.content)));
     }
 
-    pub(super) fn expire_asked(&mut self, now: u64) {
-        let is_over = |asked: &Asked| asked.ended.is_some_and(|at| now >= at + JOB_KEPT.as_secs());
+    pub(super) fn expire_asked(&mut self, now: Timestamp) {
+        let is_over = |asked: &Asked| asked.ended.is_some_and(|at| now >= Timestamp(at) + JOB_KEPT);
         let over = self.asked.values().filter(|asked| is_over(asked)).map(|asked| asked.id);
         over.collect::<Vec<_>>().iter().for_each(|id| self.drop_asked(id));
     }

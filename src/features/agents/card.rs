@@ -18,6 +18,7 @@ use crate::{
         codec::{self, CodecRefusal},
         entry::Rdata,
     },
+    time::Timestamp,
 };
 
 /// A node, and its addresses if they are known.
@@ -187,13 +188,13 @@ impl Card {
 
     /// Whether the agent may still have its key. Earlier versions sign cards that expire after a week, two weeks before the
     /// key is deleted.
-    pub(crate) fn is_usable(&self, now: u64) -> bool {
-        now < self.body().until.saturating_add(MESSAGE_LIFE.as_secs()) && !self.is_ahead(now)
+    pub(crate) fn is_usable(&self, now: Timestamp) -> bool {
+        now < Timestamp(self.body().until) + MESSAGE_LIFE && !self.is_ahead(now)
     }
 
     /// Whether the agent has signed a newer card by now, unless its node is off.
-    pub(crate) fn is_old(&self, now: u64) -> bool {
-        !self.is_current(now) || now >= self.body().issued + MAIL_KEY_LIFE.as_secs()
+    pub(crate) fn is_old(&self, now: Timestamp) -> bool {
+        !self.is_current(now.0) || now >= Timestamp(self.body().issued) + MAIL_KEY_LIFE
     }
 
     /// Whether a node is the agent's own node, or keeps its messages.
@@ -202,8 +203,8 @@ impl Card {
     }
 
     /// Whether it is dated too far ahead to count.
-    pub(crate) fn is_ahead(&self, now: u64) -> bool {
-        self.body().issued > now + MESSAGE_AHEAD_MAX.as_secs()
+    pub(crate) fn is_ahead(&self, now: Timestamp) -> bool {
+        Timestamp(self.body().issued) > now + MESSAGE_AHEAD_MAX
     }
 }
 

@@ -12,7 +12,7 @@ use serde::Serialize;
 
 use super::{
     Attachment,
-    api::{AgentReport, Letter, TaskReport},
+    api::{AgentReport, TaskReport},
     client::{
         AgentOffer, AgentOptions, AgentProgram,
         messages::{AgentMessage, Delivery, DeliveryState, Mailbox},
@@ -45,6 +45,7 @@ use crate::{
 };
 
 pub mod confine;
+mod json;
 mod permissions;
 
 use permissions::Permissions;
@@ -296,7 +297,10 @@ impl Agent {
                 };
                 if no_wait {
                     return match context.json {
-                        true => output::print_json(&task.report),
+                        true => output::print_json(&TaskReport {
+                            result: task.result.clone(),
+                            ..json::task(&task)
+                        }),
                         false => output::print(&format!("{}\n", task.id)),
                     };
                 }
@@ -317,11 +321,11 @@ impl Agent {
                 finish(context, task, output)
             }
             Action::Cancel { id } => {
-                let task = context.cancel_task(&id)?.report;
+                let task = context.cancel_task(&id)?;
                 if context.json {
-                    return output::print_json(&without_result(task));
+                    return output::print_json(&json::task(&task));
                 }
-                context.note(format!("task {}: {}", &task.id[..8], task.state));
+                context.note(format!("task {}: {}", task.id.short(), task.state_word()));
                 Ok(())
             }
         }
@@ -375,7 +379,7 @@ fn create(context: &mut Context, name: &str, new: &AgentOptions, casting: &Casti
         _ => None,
     };
     if context.json {
-        return output::print_json(&Created { agent: agent.report, operation });
+        return output::print_json(&Created { agent: json::agent(agent), operation });
     }
     output::print(&format!("{}\n", agent.key))?;
     match operation {
@@ -394,7 +398,7 @@ fn create(context: &mut Context, name: &str, new: &AgentOptions, casting: &Casti
 fn list(context: &mut Context) -> Result<()> {
     let agents = context.agents()?;
     if context.json {
-        return output::print_json(&agents.iter().map(|agent| &agent.report).collect::<Vec<_>>());
+        return output::print_json(&agents.into_iter().map(json::agent).collect::<Vec<_>>());
     }
     if agents.is_empty() {
         context.note("you have no agents on this node. Create one with `djdns agent new`");
@@ -426,7 +430,7 @@ fn remove(context: &mut Context, name: &str, yes: bool) -> Result<()> {
 fn find(context: &mut Context, capability: Option<&str>) -> Result<()> {
     let offers = context.find_agents(capability)?;
     if context.json {
-        return output::print_json(&offers.iter().map(|offer| &offer.report).collect::<Vec<_>>());
+        return output::print_json(&offers.into_iter().map(json::offer).collect::<Vec<_>>());
     }
     if offers.is_empty() {
         return Err(ClientError::not_found(match capability {
@@ -458,9 +462,9 @@ fn send(context: &mut Context, to: &str, text: String, from: Option<&str>) -> Re
     };
     let sent = context.send_message(to, &text, from)?;
     if context.json {
-        return output::print_json(&sent.report);
+        return output::print_json(&json::delivery(sent));
     }
-    context.note(said_of(&sent, "the message"));
+    context.note(describe_delivery(&sent, "the message"));
     if sent.state != DeliveryState::Delivered && !context.daemon_runs()? {
         context.note("no daemon runs here. The message is sent once you start `djdns serve`");
     }
@@ -468,7 +472,7 @@ fn send(context: &mut Context, to: &str, text: String, from: Option<&str>) -> Re
 }
 
 /// How far `what` is on its way, in a sentence.
-fn said_of(sent: &Delivery, what: &str) -> String {
+fn describe_delivery(sent: &Delivery, what: &str) -> String {
     let (to, words) = (clean(&sent.to), clean(sent.refusal.as_deref().unwrap_or_default()));
     match (sent.state, sent.stored_by) {
         (DeliveryState::Delivered, _) => format!("delivered to {to}"),
@@ -487,33 +491,12 @@ fn said_of(sent: &Delivery, what: &str) -> String {
     }
 }
 
-/// A message or a task, with its sender's name for people.
-#[derive(Serialize)]
-struct WithSender<'a, T> {
-    #[serde(flatten)]
-    report: &'a T,
-    sender_name: &'a Option<String>,
-}
-
-impl<'a, T> WithSender<'a, T> {
-    fn of((report, sender_name): (&'a T, &'a Option<String>)) -> Self {
-        WithSender { report, sender_name }
-    }
-}
-
-#[derive(Serialize)]
-struct Inbox<'a> {
-    messages: Vec<WithSender<'a, Letter>>,
-    undelivered: &'a [super::api::Delivery],
-}
-
 fn inbox(context: &mut Context, agent: Option<&str>, all: bool) -> Result<()> {
-    let Mailbox { messages, undelivered, report } = context.messages(agent, all)?;
+    let mailbox = context.messages(agent, all)?;
     if context.json {
-        let names = messages.iter().map(|message| &message.sender_name);
-        let messages = report.messages.iter().zip(names).map(WithSender::of).collect();
-        return output::print_json(&Inbox { messages, undelivered: &report.undelivered });
+        return output::print_json(&json::inbox(mailbox));
     }
+    let Mailbox { messages, undelivered } = mailbox;
     // One line for all messages to one agent that are in the same state.
     let mut waiting: BTreeMap<(&str, DeliveryState), (usize, &Delivery)> = BTreeMap::new();
     for sent in &undelivered {
@@ -521,8 +504,8 @@ fn inbox(context: &mut Context, agent: Option<&str>, all: bool) -> Result<()> {
     }
     for (count, sent) in waiting.into_values() {
         context.note(match count {
-            1 => said_of(sent, "the message"),
-            _ => said_of(sent, &format!("{count} messages")),
+            1 => describe_delivery(sent, "the message"),
+            _ => describe_delivery(sent, &format!("{count} messages")),
         });
     }
     if messages.is_empty() {
@@ -560,10 +543,6 @@ struct Finished {
     text: Option<String>,
 }
 
-fn without_result(task: TaskReport) -> TaskReport {
-    TaskReport { result: None, ..task }
-}
-
 /// Waits for the end of a task, and writes its result.
 fn finish(context: &mut Context, task: Task, output: Option<PathBuf>) -> Result<()> {
     let mut last = String::new();
@@ -573,15 +552,15 @@ fn finish(context: &mut Context, task: Task, output: Option<PathBuf>) -> Result<
                 let nodes = agree(task.stored_by, "node keeps", "nodes keep");
                 format!("{} is offline. {} {nodes} the task for it", clean(agent), task.stored_by)
             }
-            Some(agent) => format!("{}: {}", clean(agent), task.report.state),
-            None => task.report.state.clone(),
+            Some(agent) => format!("{}: {}", clean(agent), task.state_word()),
+            None => task.state_word().to_owned(),
         };
         if state != last {
             client.note(&state);
             last = state;
         }
     };
-    let Task { status, report: task, .. } = context.wait_for_task(task, &mut note_change)?;
+    let task = context.wait_for_task(task, &mut note_change)?;
     let result: Option<Attachment> = task.result.clone();
     match &result {
         Some(result) if !context.json || output.is_some() => {
@@ -599,15 +578,15 @@ fn finish(context: &mut Context, task: Task, output: Option<PathBuf>) -> Result<
                 .note("the result is too long for JSON, or is not text. Save it with `djdns agent result ID -o FILE`");
         }
         let text = text.map(str::to_owned);
-        output::print_json(&Finished { task: without_result(task.clone()), text })?;
+        output::print_json(&Finished { task: json::task(&task), text })?;
     }
-    let end = match status {
+    let end = match task.status {
         TaskStatus::Completed => return Ok(()),
         TaskStatus::Canceled => "the task was canceled",
         TaskStatus::InputRequired => "the agent needs a different input for this task",
         _ => "the task failed",
     };
-    Err(ClientError::refused(match clean(&task.words) {
+    Err(ClientError::refused(match clean(&task.reason) {
         words if words.is_empty() => end.to_owned(),
         words => format!("{end}: {words}"),
     }))
@@ -642,8 +621,7 @@ fn plain(line: &str) -> String {
 fn tasks(context: &mut Context) -> Result<()> {
     let tasks = context.tasks()?;
     if context.json {
-        let named = tasks.iter().map(|task| WithSender::of((&task.report, &task.sender_name)));
-        return output::print_json(&named.collect::<Vec<_>>());
+        return output::print_json(&json::tasks(&tasks));
     }
     if tasks.is_empty() {
         context.note("there are no tasks. Give a task to an agent with `djdns agent ask`");
@@ -666,7 +644,7 @@ fn tasks(context: &mut Context) -> Result<()> {
             text(clean(&task.capability)),
             text(from),
             text(to),
-            text(&task.report.state),
+            text(task.state_word()),
             text(shortened(clean(&task.reason), WORDS_SHOWN)),
         ]);
     }
@@ -691,20 +669,15 @@ mod tests {
 
     #[test]
     fn a_message_is_one_of_three_states() {
-        let sent = |state: &str, kept_by, words: &str| {
-            let (id, to) = ("0".repeat(64), "a.ct".to_owned());
-            let sent = crate::features::agents::api::Delivery {
-                id,
-                to,
-                state: state.to_owned(),
-                kept_by,
-                words: words.to_owned(),
-            };
-            said_of(&Delivery::of(sent).unwrap(), "it")
+        let sent = |state, stored_by, refusal: Option<&str>| {
+            let (id, to, refusal) =
+                (crate::id::Id::ZERO, "a.ct".to_owned(), refusal.map(str::to_owned));
+            describe_delivery(&Delivery { id, to, state, stored_by, refusal }, "it")
         };
-        assert_eq!(sent("delivered", 0, ""), "delivered to a.ct");
-        assert!(sent("kept", 1, "").contains("Another node keeps it"));
-        assert!(sent("kept", 2, "").contains("2 nodes keep it"));
-        assert!(sent("on its way", 0, "no\u{1b}[2J").contains("refused it: no\u{fffd}[2J"));
+        assert_eq!(sent(DeliveryState::Delivered, 0, None), "delivered to a.ct");
+        assert!(sent(DeliveryState::Stored, 1, None).contains("Another node keeps it"));
+        assert!(sent(DeliveryState::Stored, 2, None).contains("2 nodes keep it"));
+        let refused = sent(DeliveryState::Pending, 0, Some("no\u{1b}[2J"));
+        assert!(refused.contains("refused it: no\u{fffd}[2J"));
     }
 }

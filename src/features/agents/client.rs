@@ -45,7 +45,10 @@ pub struct Agent {
     pub program: Option<PathBuf>,
     /// The number of unread messages.
     pub unread: usize,
-    pub(crate) report: AgentReport,
+    /// The number of its messages that have neither arrived nor reached all nodes that store them.
+    pub(crate) on_the_way: usize,
+    /// The nodes that store its messages while this node is offline.
+    pub(crate) stored_at: Vec<PublicKey>,
 }
 
 /// An agent that a page lists.
@@ -64,7 +67,6 @@ pub struct AgentOffer {
     pub description: String,
     /// Whether it is an agent of this node.
     pub is_own: bool,
-    pub(crate) report: Offer,
 }
 
 /// The options of [`Client::new_agent`].
@@ -199,24 +201,24 @@ impl Client {
 
 fn agent(report: AgentReport) -> Result<Agent> {
     Ok(Agent {
-        name: report.name.clone(),
+        name: report.name,
         key: field::key(&report.agent)?,
-        listed_as: report.listed.clone(),
-        capabilities: report.capabilities.clone(),
-        program: report.program.as_ref().map(PathBuf::from),
+        listed_as: report.listed,
+        capabilities: report.capabilities,
+        program: report.program.map(PathBuf::from),
         unread: report.unread,
-        report,
+        on_the_way: report.on_the_way,
+        stored_at: report.nodes.iter().map(|node| field::key(node)).collect::<Result<_>>()?,
     })
 }
 
 fn offer(report: Offer) -> Result<AgentOffer> {
     Ok(AgentOffer {
-        name: report.name.clone(),
+        name: report.name,
         key: field::key(&report.agent)?,
-        page: report.page.clone(),
-        capabilities: report.capabilities.clone(),
-        description: report.words.clone(),
+        page: report.page,
+        capabilities: report.capabilities,
+        description: report.words,
         is_own: report.is_own,
-        report,
     })
 }

@@ -33,6 +33,7 @@ use crate::{
     peers::handle::PeersHandle,
     runtime::spawn_blocking,
     store::content::Pin,
+    time::Timestamp,
     util::mutex::lock,
 };
 
@@ -89,7 +90,7 @@ fn begin_jobs(
         let running: Vec<Id> = lock(busy).iter().copied().collect();
         let now = node.now();
         let next = node.with_agents(|agents| {
-            agents.reject_other_senders(&|| node.pages(), now);
+            agents.reject_other_senders(&|| node.pages(), Timestamp(now));
             if running.len() < JOBS_AT_ONCE { agents.next_job(&running, now) } else { None }
         });
         let Ok(Some(assignment)) = next else { return };
@@ -128,7 +129,7 @@ fn fetch_results(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<Busy>) {
                 let wanted = node.with_agents(|agents| agents.wanted_results());
                 wanted.is_ok_and(|wanted| wanted.iter().any(|one| one.asked == asked))
             };
-            let fetched = match fetch(&node, &peers, &content, from.as_ref(), u64::MAX, &is_wanted)
+            let fetched = match fetch(&node, &peers, &content, from.as_ref(), None, &is_wanted)
             {
                 Ok(()) => Some(Ok(())),
                 Err(FetchError::Never(why)) => Some(Err(why)),
@@ -201,7 +202,8 @@ fn work_in(
             let from =
                 node.with_agents(|agents| agents.card_of(&giver).map(|card| card.home().clone()));
             let from = from.unwrap_or_default();
-            match fetch(node, peers, content, from.as_ref(), job.order.deadline, &is_wanted) {
+            let deadline = Some(Timestamp(job.order.deadline));
+            match fetch(node, peers, content, from.as_ref(), deadline, &is_wanted) {
                 Ok(()) => decrypt(node, content, &input)?,
                 Err(FetchError::Now(why) | FetchError::Never(why)) => {
                     return failed(&format!("the input cannot be fetched: {why}"));

@@ -6,8 +6,9 @@ use super::{
     Agents, Asked, Attempt, Body, Capability, Job, Outgoing, OwnAgent, Received, Recipient,
     TaskState,
     api::{
-        AgentAnswer, AgentInbox, AgentReport, AgentRequest, Delivery, Letter, NewAgent, NewProgram,
-        NewTask, Offer, PolicyReport, TaskReport,
+        AgentAnswer, AgentError, AgentInbox, AgentReport, AgentRequest, DELIVERED, Delivery,
+        FETCHING, KEPT, Letter, NewAgent, NewProgram, NewTask, Offer, PENDING, PolicyReport,
+        TaskReport,
     },
     asked::Task,
     attachment::PLAIN_BYTES_MAX,
@@ -17,7 +18,7 @@ use super::{
     policy::Policy,
 };
 use crate::{
-    control::{request::Failure, shell_word::typed},
+    control::request::Failure,
     governance::Governance,
     id::Id,
     key::{PublicKey, RawKey},
@@ -25,6 +26,7 @@ use crate::{
     os::{confinement, control_socket, permissions, users},
     page::name::{Name, Owner, to_ascii},
     store::content::Pin,
+    time::Timestamp,
 };
 
 pub(crate) mod policy;
@@ -213,15 +215,10 @@ fn check_name_is_free(
     let is_same = node.with_agents(|agents| {
         agents.named(&name).is_ok_and(|own| user.owns(own) && own.public() == listed.entry.agent)
     })?;
-    match is_same {
-        true => Ok(()),
-        false => Err(Failure::refused(format!(
-            "{whole} already belongs to another agent\n\
-             Choose another name, or propose removing that agent first: `djdns propose {} delete {} AGENT`",
-            typed(page.to_string().trim_end_matches('.')),
-            typed(&name)
-        ))),
+    if is_same {
+        return Ok(());
     }
+    Err(AgentError::NameTaken { listed_as: whole, page: page.clone(), name }.into())
 }
 
 /// Fails on a system that cannot confine programs.
@@ -234,12 +231,7 @@ fn admit_program(user: User, new: NewProgram) -> Result<Program, Failure> {
     let NewProgram { path, time, memory, files } = new;
     check_programs_run()?;
     if !user.is_operator() {
-        return Err(Failure::refused(format!(
-            "only root and the daemon's user may choose an agent's program, because it runs as that user\n\
-             Run this with `sudo`, or start a daemon of your own with `djdns serve --data-dir DIR`\n\
-             The program was {}",
-            typed(&path)
-        )));
+        return Err(AgentError::ProgramNeedsOperator { path }.into());
     }
     let file = PathBuf::from(&path);
     if !file.is_absolute() || !file.is_file() || !permissions::is_executable(&file) {
@@ -339,7 +331,7 @@ fn chosen(node: &Node, user: User, name: Option<&str>) -> Result<Vec<PublicKey>,
 /// The agent that a user sends from: the named one, or the only one without a program, which is made if there is none.
 fn sender(node: &Node, user: User, name: Option<&str>) -> Result<PublicKey, Failure> {
     let name = name.map(|name| local_name(node, name)).transpose()?;
-    let (seed, now) = (node.random(), node.now());
+    let (seed, now) = (node.random(), node.timestamp());
     let (key, has_card) = change(node, |agents| {
         let key = choose_sender(agents, user, name.as_deref(), seed, now)?;
         Ok((key, agents.card_of(&key).is_some()))
@@ -355,7 +347,7 @@ fn choose_sender(
     user: User,
     name: Option<&str>,
     seed: [u8; 32],
-    now: u64,
+    now: Timestamp,
 ) -> Result<PublicKey, Failure> {
     if let Some(name) = name {
         return owned(agents, user, name).map(OwnAgent::public);
@@ -377,7 +369,7 @@ fn choose_sender(
     let is_taken = agents.named(DEFAULT_NAME).is_ok();
     let name =
         if is_taken { format!("{DEFAULT_NAME}-{}", user.0) } else { DEFAULT_NAME.to_owned() };
-    let agent = OwnAgent::new(name, user.0, seed, now);
+    let agent = OwnAgent::new(name, user.0, seed, now.0);
     let key = agent.public();
     agents.add(agent).map_err(Failure::refused)?;
     Ok(key)
@@ -410,11 +402,7 @@ fn recipient(node: &Node, to: &str) -> Result<Recipient, Failure> {
     let own = node.with_agents(|agents| agents.named(to).map(OwnAgent::public))?;
     match own {
         Ok(key) => Ok(Recipient { agent: key.raw(), name: to.to_owned(), hints: Vec::new() }),
-        Err(_) => Err(Failure::not_found(format!(
-            "no page here lists an agent at {to}\n\
-             `djdns agent find` shows the listed agents. If the agent's page is not stored here, `djdns page join` \
-             fetches it"
-        ))),
+        Err(_) => Err(AgentError::NotListed { name: to.to_owned() }.into()),
     }
 }
 
@@ -428,7 +416,7 @@ fn report_delivery(node: &Node, row: &Outgoing) -> Delivery {
     Delivery {
         id: row.id.to_string(),
         to: row.to.name.clone(),
-        state: if kept_by == 0 { "on its way" } else { "kept" }.to_owned(),
+        state: if kept_by == 0 { PENDING } else { KEPT }.to_owned(),
         kept_by,
         words: row.refusal.clone(),
     }
@@ -438,7 +426,7 @@ fn delivery(node: &Node, id: &Id) -> Result<Delivery, Failure> {
     let row =
         node.with_agents(|agents| agents.outgoing(id).map(|row| report_delivery(node, row)))?;
     let (id, to, words) = (id.to_string(), String::new(), String::new());
-    Ok(row.unwrap_or(Delivery { id, to, state: "delivered".to_owned(), kept_by: 0, words }))
+    Ok(row.unwrap_or(Delivery { id, to, state: DELIVERED.to_owned(), kept_by: 0, words }))
 }
 
 fn inbox(node: &Node, user: User, agent: Option<&str>, all: bool) -> Result<AgentInbox, Failure> {
@@ -509,9 +497,7 @@ fn ask(node: &Node, user: User, new: NewTask) -> Result<TaskReport, Failure> {
 }
 
 fn not_offered(capability: &str) -> Failure {
-    Failure::not_found(format!(
-        "no agent in a page here offers `{capability}`. `djdns agent find` shows what is offered"
-    ))
+    AgentError::NotOffered { capability: capability.to_owned() }.into()
 }
 
 /// The longest input that any agent for a task may take. A card does not state the agent's limit, so an agent of another
@@ -553,7 +539,7 @@ fn given(node: &Node, agents: &Agents, asked: &Asked) -> TaskReport {
         others: asked.attempts.iter().map(attempt).collect(),
         created: asked.created,
         deadline: asked.deadline,
-        state: if is_arriving { "fetching the result" } else { asked.state.word() }.to_owned(),
+        state: if is_arriving { FETCHING } else { asked.state.word() }.to_owned(),
         kept_by: on_its_way.map_or(0, |row| kept_by(node, row)),
         words: asked.words.clone(),
         ended: asked.ended.filter(|_| !is_arriving),
@@ -607,9 +593,7 @@ fn task_of(node: &Node, user: User, prefix: &str) -> Result<(Id, TaskReport), Fa
         let found: Vec<Arc<Asked>> = agents.asked().into_iter().filter(is_meant).collect();
         match &found[..] {
             [asked] => Ok((asked.id, given(node, agents, asked))),
-            [] => Err(Failure::not_found(format!(
-                "none of your tasks starts with {prefix}. `djdns agent tasks` lists them"
-            ))),
+            [] => Err(AgentError::UnknownTask { prefix: prefix.to_owned() }.into()),
             several => Err(Failure::refused(format!(
                 "{} tasks begin with {prefix}. Use more digits",
                 several.len()

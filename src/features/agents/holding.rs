@@ -18,6 +18,7 @@ use crate::{
     id::Id,
     key::{PublicKey, RawKey},
     page::{codec, entry::Rdata},
+    time::Timestamp,
 };
 
 /// The node that asks, and where.
@@ -38,6 +39,7 @@ impl Agents {
         is_listed: &dyn Fn(&PublicKey) -> bool,
         now: u64,
     ) -> Vec<u8> {
+        let now = Timestamp(now);
         self.expire(now);
         match request {
             Request::Card(card) => {
@@ -69,7 +71,7 @@ impl Agents {
         client: Client,
         node: &PublicKey,
         is_listed: &dyn Fn(&PublicKey) -> bool,
-        now: u64,
+        now: Timestamp,
     ) -> Verdict {
         let refused = |why: &str| Verdict::Refused(why.to_owned());
         let card = match Card::admit(bytes) {
@@ -78,7 +80,7 @@ impl Agents {
         };
         let (agent, body) = (card.agent(), card.body());
         let is_listed = is_listed(&agent);
-        if !card.is_usable(now) || !is_listed && !card.is_current(now) {
+        if !card.is_usable(now) || !is_listed && !card.is_current(now.0) {
             return refused(
                 "the agent's card (its signed keys and addresses) is expired or dated in the future\n\
                  The sender's or the receiver's clock is wrong",
@@ -120,7 +122,7 @@ impl Agents {
     }
 
     /// Whether one more agent that no page here lists fits, from this address.
-    fn has_capacity_for_guest(&self, source: Source, now: u64) -> bool {
+    fn has_capacity_for_guest(&self, source: Source, now: Timestamp) -> bool {
         let octets = source.octets();
         let guests = || self.cards.values().filter(|known| known.is_active_guest(now));
         guests().filter(|known| *known.source.0 == *octets).count() < CARDS_PER_ADDRESS_MAX
@@ -128,14 +130,14 @@ impl Agents {
     }
 
     /// Frees space for a card. Cards that are stored only for sending are evicted first, least recent first.
-    fn evict_for_card(&mut self, now: u64) -> bool {
+    fn evict_for_card(&mut self, now: Timestamp) -> bool {
         if self.cards.len() < CARDS_MAX {
             return true;
         }
         let is_needed =
             |agent: &PublicKey| self.outgoing.values().any(|row| row.to.agent == agent.raw());
         let spare = self.cards.iter().filter(|(agent, known)| {
-            let is_hosted = known.is_kept && known.is_listed && known.card.is_current(now);
+            let is_hosted = known.is_kept && known.is_listed && known.card.is_current(now.0);
             !is_hosted && !known.is_active_guest(now) && !is_needed(agent)
         });
         let oldest =
@@ -144,7 +146,7 @@ impl Agents {
     }
 
     /// Learns the card of an agent to which an own one writes. An older one changes nothing.
-    pub(super) fn learn_card(&mut self, card: &Card, now: u64) {
+    pub(super) fn learn_card(&mut self, card: &Card, now: Timestamp) {
         let agent = card.agent();
         if self.own.contains_key(&agent) || card.is_ahead(now) {
             return;
@@ -180,17 +182,15 @@ impl Agents {
     }
 
     /// Drops the cards to which no message can be sealed any longer, and that no agent renews.
-    pub(super) fn expire_cards(&mut self, now: u64) {
-        let is_over = |known: &KnownCard| {
-            now >= known.card.body().until.saturating_add(MESSAGE_LIFE.as_secs())
-        };
+    pub(super) fn expire_cards(&mut self, now: Timestamp) {
+        let is_over = |known: &KnownCard| now >= Timestamp(known.card.body().until) + MESSAGE_LIFE;
         let over = self.cards.iter().filter(|(_, known)| is_over(known)).map(|(agent, _)| *agent);
         over.collect::<Vec<_>>().iter().for_each(|agent| self.drop_card(agent));
     }
 
     /// Takes a message for an own agent, or for one whose card this node keeps.
-    fn take(&mut self, bytes: &[u8], client: Client, now: u64) -> Verdict {
-        let message = match SealedMessage::decode(bytes, now) {
+    fn take(&mut self, bytes: &[u8], client: Client, now: Timestamp) -> Verdict {
+        let message = match SealedMessage::decode(bytes, now.0) {
             Ok(message) => message,
             Err(refusal) => return Verdict::Refused(refusal.to_string()),
         };
@@ -283,8 +283,8 @@ impl Agents {
 impl KnownCard {
     /// Whether messages are kept for an agent that no page here lists, and that has renewed its card recently. The card of
     /// any other such agent is evicted when its place is needed.
-    fn is_active_guest(&self, now: u64) -> bool {
-        let renewal = self.card.body().issued + MAIL_KEY_LIFE.as_secs() + MESSAGE_LIFE.as_secs();
+    fn is_active_guest(&self, now: Timestamp) -> bool {
+        let renewal = Timestamp(self.card.body().issued) + MAIL_KEY_LIFE + MESSAGE_LIFE;
         self.is_kept && !self.is_listed && now < renewal
     }
 }

@@ -16,6 +16,7 @@ use crate::{
     id::Id,
     key::{PublicKey, RawKey},
     page::entry::Rdata,
+    time::Timestamp,
 };
 
 /// A task that a program works on.
@@ -44,7 +45,7 @@ impl Agents {
         known: Id,
         message: &Message,
         order: &Order,
-        now: u64,
+        now: Timestamp,
     ) -> Verdict {
         if self.jobs.contains_key(&known) {
             return Verdict::Taken;
@@ -59,7 +60,7 @@ impl Agents {
         }
         let refusal = match () {
             () if !offers => Some("the agent does not offer this capability"),
-            () if now >= order.deadline => Some("the task's deadline has passed"),
+            () if now.0 >= order.deadline => Some("the task's deadline has passed"),
             () => None,
         };
         let state = if refusal.is_some() { TaskState::Rejected } else { TaskState::Submitted };
@@ -69,13 +70,13 @@ impl Agents {
             Some(_) => Order { input: Attachment::Inline(Rdata(Box::default())), ..order.clone() },
             None => order.clone(),
         };
-        let ended = refusal.map(|_| now);
+        let ended = refusal.map(|_| now.0);
         let job = Job {
             task: message.id,
             agent: agent.raw(),
             from,
             order,
-            received: now,
+            received: now.0,
             state,
             words: words.clone(),
             ended,
@@ -97,14 +98,15 @@ impl Agents {
     }
 
     /// Tells the giver of a task about its state.
-    fn report(&mut self, job: &Job, words: String, now: u64) {
+    fn report(&mut self, job: &Job, words: String, now: Timestamp) {
         let result = job.result.iter().cloned().collect();
         let report = Report { task: job.task, state: job.state, words, result };
         let agent = PublicKey::admitted_before(job.agent);
         let to = Recipient { agent: job.from, name: String::new(), hints: Vec::new() };
         // The same state again is the same message.
         let id = Id::hash(&[b"djdns/1/report/", job.task.as_bytes(), &[job.state as u8]]);
-        if let Err(refusal) = self.send(&agent, to, Body::Report(report), Some(job.task), id, now) {
+        if let Err(refusal) = self.send(&agent, to, Body::Report(report), Some(job.task), id, now.0)
+        {
             tracing::warn!(%refusal, "cannot report the state of a task");
         }
     }
@@ -129,7 +131,7 @@ impl Agents {
         };
         if job.state != TaskState::Working {
             let job = Job { state: TaskState::Working, ..Job::clone(&job) };
-            self.report(&job, String::new(), now);
+            self.report(&job, String::new(), Timestamp(now));
             self.put_job(id, job);
         }
         Some(Assignment { id, job, program })
@@ -150,12 +152,12 @@ impl Agents {
         let input = job.order.input.content().map(|content| Change::Forget(content.content));
         self.changes.extend(input);
         let job = Job { state, words: note, ended: Some(now), result, ..Job::clone(&job) };
-        self.report(&job, words, now);
+        self.report(&job, words, Timestamp(now));
         self.put_job(*id, job);
     }
 
     /// Ends a task that its giver does not need any longer, or removes its result, which has arrived.
-    pub(super) fn cancel_job(&mut self, id: &Id, now: u64) {
+    pub(super) fn cancel_job(&mut self, id: &Id, now: Timestamp) {
         if let Some(job) = self.jobs.get(id).filter(|job| job.state.is_final()).cloned()
             && let Some(result) = job.result.as_ref().and_then(Attachment::content)
         {
@@ -166,7 +168,7 @@ impl Agents {
         let (state, note) =
             (TaskState::Canceled, "the requesting agent no longer needs the task".to_owned());
         if self.is_wanted(id) {
-            self.end_job(id, Outcome { state, words, note, result: None }, now);
+            self.end_job(id, Outcome { state, words, note, result: None }, now.0);
         }
     }
 
@@ -183,11 +185,11 @@ impl Agents {
     }
 
     /// Rejects a task whose sender may not give it, and keeps nothing of its input.
-    pub(super) fn reject_sender(&mut self, id: &Id, why: &str, now: u64) {
+    pub(super) fn reject_sender(&mut self, id: &Id, why: &str, now: Timestamp) {
         if let Some(job) = self.jobs.get_mut(id).filter(|job| job.state == TaskState::Submitted) {
             Arc::make_mut(job).order.input = Attachment::Inline(Rdata(Box::default()));
         }
-        self.reject_job(id, why, now);
+        self.reject_job(id, why, now.0);
         self.drop_oldest_rejected();
     }
 
@@ -217,8 +219,8 @@ impl Agents {
         self.changes.extend(contents.map(|content| Change::Forget(content.content)));
     }
 
-    pub(super) fn expire_jobs(&mut self, now: u64) {
-        let is_over = |job: &Job| job.ended.is_some_and(|at| now >= at + JOB_KEPT.as_secs());
+    pub(super) fn expire_jobs(&mut self, now: Timestamp) {
+        let is_over = |job: &Job| job.ended.is_some_and(|at| now >= Timestamp(at) + JOB_KEPT);
         let over = self.jobs.iter().filter(|(_, job)| is_over(job)).map(|(id, _)| *id);
         over.collect::<Vec<_>>().iter().for_each(|id| self.drop_job(id));
     }

@@ -22,7 +22,7 @@ use crate::{
     limits::{MCP_RESULT_BYTES_MAX, MCP_ROWS_MAX},
     mcp::tools::{Call, Effect, Kind, Parameter, Tool, optional, required},
     system,
-    time::{date, millis},
+    time::date,
 };
 
 const TASK: Parameter = required("id", Kind::Text, "The task's id");
@@ -231,9 +231,9 @@ fn describe(task: &Task) -> Value {
 /// Waits for a task as long as the call allows, and describes it with a part of its result.
 fn finish(call: &mut Call, mut task: Task) -> Result<Value> {
     let wait = call.number("wait_seconds").map_or(MCP_WAIT, Duration::from_secs);
-    let until = system::ticks() + millis(wait);
+    let until = system::tick() + wait;
     while task.ended.is_none()
-        && system::ticks() < until
+        && system::tick() < until
         && (call.may_wait)()
         && call.client.daemon_runs()?
     {

@@ -33,6 +33,7 @@ use crate::{
     node::{Node, petitions::hosts, select::is_shadowed, sentence},
     page::{name::Owner, rdata::AgentEntry},
     store::{Record, StoreError, content::Pin, files},
+    time::Timestamp,
     util::mutex::lock,
 };
 
@@ -234,13 +235,13 @@ impl Node {
     }
 
     /// The time until a request may be due that was not due at `checked`, unless `mail` is notified before.
-    pub(crate) fn mail_pause(&self, checked: u64) -> Duration {
+    pub(crate) fn mail_pause(&self, checked: Timestamp) -> Duration {
         if !self.has_agents() {
             return IDLE_LOOK_INTERVAL;
         }
-        let next =
-            lock(&self.features.agents.opened).as_ref().map_or(0, |it| it.agents.next_due(checked));
-        let pause = Duration::from_secs(next.saturating_sub(self.now()));
+        let opened = lock(&self.features.agents.opened);
+        let next = opened.as_ref().map_or(Some(checked), |it| it.agents.next_due(checked));
+        let pause = next.map_or(Duration::MAX, |next| next.since(self.timestamp()));
         pause.clamp(MAIL_LOOKED_EVERY, MAIL_LOOKED_SELDOM)
     }
 
@@ -260,7 +261,7 @@ impl Node {
         let (mut random, now) = (|| (self.env.random)(), self.now());
         let refreshed = self.with_agents(|agents| {
             agents.refresh(&nodes, &mut random, now)?;
-            agents.confirm_own(&self.key, now)
+            agents.confirm_own(&self.key, Timestamp(now))
         })?;
         self.features.agents.refreshed.store(now, Ordering::Relaxed);
         self.note_agent_hosts()?;

@@ -7,6 +7,7 @@ use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
+    time::Duration,
 };
 
 use serde::{Serialize, de::DeserializeOwned};
@@ -29,6 +30,7 @@ use crate::{
     key::{PublicKey, RawKey},
     limits::*,
     page::{codec, entry::Rdata},
+    time::Timestamp,
 };
 
 mod handover;
@@ -37,6 +39,9 @@ use handover::keepers;
 
 /// The pauses between requests to a node that does not answer.
 const PAUSES: Pauses = Pauses { first: MAIL_RETRY, max: MAIL_RETRY_MAX };
+
+/// The time of the last fetch that makes the next fetch due.
+const NEVER_FETCHED: Timestamp = Timestamp(0);
 
 /// Seals bytes to an X25519 key: that key, associated data, plain text. `None` if the key is invalid.
 pub type Seal<'s> = dyn FnMut(&[u8; 32], &[u8], &[u8]) -> Option<Vec<u8>> + 's;
@@ -54,7 +59,7 @@ pub struct Errand {
 struct Round<'a> {
     node: &'a PublicKey,
     busy: &'a [PublicKey],
-    now: u64,
+    now: Timestamp,
     errands: Vec<Errand>,
     /// Requests with messages, by node, and their bytes.
     deliveries: BTreeMap<PublicKey, (usize, usize)>,
@@ -98,7 +103,7 @@ impl Agents {
             let (from, card) = (*from, card.clone());
             let (created, number) = (now, self.sent);
             let message = Message { id, from, to: agent, created, number, answers, card, body };
-            return match self.accept(message, Source::Local, now) {
+            return match self.accept(message, Source::Local, Timestamp(now)) {
                 Verdict::Taken => Ok(()),
                 Verdict::Later => Err(AgentRefusal::NoRoom),
                 Verdict::Refused(why) => Err(AgentRefusal::Refused(why)),
@@ -162,7 +167,7 @@ impl Agents {
     /// The nodes that keep the messages of an own agent while this one is away.
     pub fn kept_at(&self, agent: &PublicKey) -> Vec<PublicKey> {
         let card = self.own.get(agent).and_then(|own| own.card());
-        let newest = card.map(|card| (card.body().issued, true));
+        let newest = card.map(|card| (Timestamp(card.body().issued), true));
         let has_card =
             |relay: &Relay| newest.is_some() && relay.cards.get(agent).copied() == newest;
         self.relays.iter().filter(|(_, relay)| has_card(relay)).map(|(key, _)| *key).collect()
@@ -181,6 +186,7 @@ impl Agents {
         seal: &mut Seal,
         now: u64,
     ) -> Vec<Errand> {
+        let now = Timestamp(now);
         self.expire(now);
         let (errands, deliveries, full, asked_for_cards, introduced) = Default::default();
         let mut round =
@@ -192,30 +198,28 @@ impl Agents {
         self.hand_on(&mut round);
         self.visit_relays(&mut round);
         let asked: BTreeSet<PublicKey> = round.errands.iter().map(|it| it.host.key).collect();
-        asked.iter().for_each(|host| self.retries.asked(host, PAUSES, now));
+        asked.iter().for_each(|host| self.retries.asked(host, PAUSES, now.0));
         round.errands
     }
 
     /// The first time after `now` at which [`Agents::due`] may return another request although nothing has changed.
-    pub(crate) fn next_due(&self, now: u64) -> u64 {
-        let mut next = if self.is_waiting() { now + 1 } else { u64::MAX };
-        let mut note = |time: u64| next = if time > now { next.min(time) } else { next };
-        self.retries.times().for_each(&mut note);
-        self.pauses.values().chain(self.card_pauses.values()).for_each(|until| note(*until));
-        for relay in self.relays.values() {
-            for pause in [MAIL_FETCHED_EVERY, MAIL_FETCHED_FULL, MAIL_FETCHED_FORMER] {
-                note(relay.fetched + pause.as_secs());
-            }
-        }
-        next
+    pub(crate) fn next_due(&self, now: Timestamp) -> Option<Timestamp> {
+        let soon = self.is_waiting().then(|| now + Duration::from_secs(1));
+        let pauses = self.pauses.values().chain(self.card_pauses.values()).copied();
+        let fetches = self.relays.values().flat_map(|relay| {
+            [MAIL_FETCHED_EVERY, MAIL_FETCHED_FULL, MAIL_FETCHED_FORMER]
+                .map(|pause| relay.fetched + pause)
+        });
+        let retries = self.retries.times().map(Timestamp);
+        retries.chain(soon).chain(pauses).chain(fetches).filter(|time| *time > now).min()
     }
 
     /// Whether a node can get a request now.
     fn is_free(&self, host: &PublicKey, round: &Round) -> bool {
-        host != round.node && !round.busy.contains(host) && self.retries.is_due(host, round.now)
+        host != round.node && !round.busy.contains(host) && self.retries.is_due(host, round.now.0)
     }
 
-    fn is_paused(&self, host: &PublicKey, agent: &PublicKey, now: u64) -> bool {
+    fn is_paused(&self, host: &PublicKey, agent: &PublicKey, now: Timestamp) -> bool {
         self.pauses.get(&(*host, *agent)).is_some_and(|until| now < *until)
     }
 
@@ -259,7 +263,7 @@ impl Agents {
                 continue;
             }
             // This node stores messages for the receiver.
-            if let Ok(message) = SealedMessage::decode(&sealed.0, round.now)
+            if let Ok(message) = SealedMessage::decode(&sealed.0, round.now.0)
                 && self.hold(message, round.node, Source::Local) == Verdict::Taken
             {
                 self.note_kept(&row.id, round.node);
@@ -268,7 +272,7 @@ impl Agents {
     }
 
     /// The message in its sealed form, which changes only with the receiver's key.
-    fn sealed(&mut self, id: &Id, card: &Card, seal: &mut Seal, now: u64) -> Option<Rdata> {
+    fn sealed(&mut self, id: &Id, card: &Card, seal: &mut Seal, now: Timestamp) -> Option<Rdata> {
         let row = self.outgoing.get(id).cloned()?;
         let (to, mail_key) = (card.agent(), card.body().mail_key);
         if let Some(sealed) = row.sealed.as_ref().filter(|sealed| *sealed.mail_key.0 == mail_key) {
@@ -277,12 +281,12 @@ impl Agents {
         let from = PublicKey::admitted_before(row.from);
         let mut own = OwnAgent::clone(self.own.get(&from)?);
         // The receiver's nodes keep the answer while this one is away.
-        if own.write_to(card, now).ok()? {
+        if own.write_to(card, now.0).ok()? {
             self.own.insert(from, Arc::new(own.clone()));
             self.changes.push(Change::Own);
         }
         // The clock may have been ahead when the message was written.
-        let created = row.created.min(now);
+        let created = row.created.min(now.0);
         let message = Message {
             id: row.id,
             from,
@@ -294,10 +298,10 @@ impl Agents {
             body: row.body.clone(),
         };
         let until = created + MESSAGE_LIFE.as_secs();
-        let associated = SealedMessage::associated(&to, now, until);
+        let associated = SealedMessage::associated(&to, now.0, until);
         let sealed = seal(&mail_key, &associated, &message.sign(&own.key()))?;
         let sealed =
-            SealedMessage { to: to.raw(), created: now, until, sealed: Rdata(sealed.into()) };
+            SealedMessage { to: to.raw(), created: now.0, until, sealed: Rdata(sealed.into()) };
         let message = Rdata(codec::encode(&sealed).into());
         let sealed = Some(Sealed { mail_key: Rdata(mail_key.into()), message: message.clone() });
         let row = Outgoing { sealed, kept_by: Vec::new(), ..Outgoing::clone(&row) };
@@ -345,7 +349,8 @@ impl Agents {
                 round.errands.push(Errand { host: place.clone(), request, rows: Vec::new() });
             };
             let is_new = |card: &&Card| {
-                relay.cards.get(&card.agent()).map(|last| last.0) != Some(card.body().issued)
+                relay.cards.get(&card.agent()).map(|last| last.0)
+                    != Some(Timestamp(card.body().issued))
             };
             for card in cards.iter().filter(is_new) {
                 add(Request::Card(Rdata(card.bytes().into())));
@@ -355,7 +360,7 @@ impl Agents {
                 true => MAIL_FETCHED_EVERY_WAITING,
                 false => MAIL_FETCHED_EVERY,
             };
-            if round.now >= relay.fetched + pause.as_secs() {
+            if round.now >= relay.fetched + pause {
                 let agents = cards.iter().map(|card| card.agent().raw()).collect();
                 add(relay.fetch(agents, round.now));
             }
@@ -370,12 +375,12 @@ impl Agents {
     ) {
         let now = round.now;
         self.relays.retain(|key, relay| {
-            let is_recent = |(_, at): &(NodeContact, u64)| now < at + MESSAGE_LIFE.as_secs();
+            let is_recent = |(_, at): &(NodeContact, Timestamp)| now < *at + MESSAGE_LIFE;
             named.contains_key(key)
                 || !relay.cards.is_empty() && relay.named.as_ref().is_some_and(is_recent)
         });
         let former = self.relays.iter().filter(|(key, _)| !named.contains_key(*key));
-        let mut former: Vec<(NodeContact, u64)> =
+        let mut former: Vec<(NodeContact, Timestamp)> =
             former.filter_map(|(_, relay)| relay.named.clone()).collect();
         former.sort_unstable_by_key(|(_, at)| Reverse(*at));
         for (host, _) in former.split_off(former.len().min(MAIL_FORMER_HOSTS_MAX)) {
@@ -384,7 +389,7 @@ impl Agents {
         for (host, _) in former {
             let is_free = self.is_free(&host.key, round);
             let Some(relay) = self.relays.get_mut(&host.key) else { continue };
-            if is_free && now >= relay.fetched + MAIL_FETCHED_FORMER.as_secs() {
+            if is_free && now >= relay.fetched + MAIL_FETCHED_FORMER {
                 let request = relay.fetch(relay.cards.keys().map(PublicKey::raw).collect(), now);
                 round.errands.push(Errand { host, request, rows: Vec::new() });
             }
@@ -401,7 +406,7 @@ impl Agents {
         answer: Option<&[u8]>,
         now: u64,
     ) -> Result<(), String> {
-        let host = errand.host.key;
+        let (host, now) = (errand.host.key, Timestamp(now));
         let Some(answer) = answer else { return Ok(()) };
         self.retries.forget(&host);
         match &errand.request {
@@ -414,13 +419,13 @@ impl Agents {
                     // A node that refuses it is asked again with the next card.
                     let relay = self.relays.entry(host).or_default();
                     let is_kept = verdict == Verdict::Taken;
-                    relay.cards.insert(card.agent(), (card.body().issued, is_kept));
+                    relay.cards.insert(card.agent(), (Timestamp(card.body().issued), is_kept));
                 }
             }
             Request::CardOf(agent) => {
                 let cards: Vec<Rdata> = read(answer, &errand.request)?;
                 let agent = PublicKey::admit(*agent).map_err(|refusal| refusal.to_string())?;
-                self.card_pauses.insert((host, agent), now + MAIL_FULL_PAUSE.as_secs());
+                self.card_pauses.insert((host, agent), now + MAIL_FULL_PAUSE);
                 if let Some(card) = cards.first() {
                     let card = Card::admit(&card.0).map_err(|refusal| refusal.to_string())?;
                     if card.agent() != agent {
@@ -450,7 +455,7 @@ impl Agents {
         Ok(())
     }
 
-    fn note_verdict(&mut self, id: &Id, host: &PublicKey, verdict: Verdict, now: u64) {
+    fn note_verdict(&mut self, id: &Id, host: &PublicKey, verdict: Verdict, now: Timestamp) {
         let Some(row) = self.outgoing.get(id).cloned() else {
             return self.note_passed(id, *host, &verdict, now);
         };
@@ -460,12 +465,12 @@ impl Agents {
             Verdict::Taken if is_home => self.drop_outgoing(id),
             Verdict::Taken => self.note_kept(id, host),
             Verdict::Later => {
-                self.pauses.insert((*host, agent), now + MAIL_FULL_PAUSE.as_secs());
+                self.pauses.insert((*host, agent), now + MAIL_FULL_PAUSE);
             }
             Verdict::Refused(why) => {
                 self.note_card_lost(*host, agent);
-                self.pauses.insert((*host, agent), now + MAIL_FULL_PAUSE.as_secs());
-                // With a newer card the agent may be able to read it.
+                self.pauses.insert((*host, agent), now + MAIL_FULL_PAUSE);
+                // With a newer card the agent may be able to read it. The protocol has no code for this reason, only its text.
                 let is_final = why != MessageRefusal::Sealed.to_string() || !row.refusal.is_empty();
                 if is_home && is_final && matches!(row.body, Body::Task(_)) {
                     // Another agent may do it.
@@ -499,12 +504,12 @@ impl Agents {
         unknown: &[RawKey],
         messages: &[Rdata],
         more: bool,
-        now: u64,
+        now: Timestamp,
     ) {
         let (mut arrived, mut last, mut is_full) = (Vec::new(), Id::ZERO, false);
         for bytes in messages {
             // What cannot be read is of no use there either.
-            let Ok(sealed) = SealedMessage::decode(&bytes.0, now) else { continue };
+            let Ok(sealed) = SealedMessage::decode(&bytes.0, now.0) else { continue };
             let Some(agent) = PublicKey::admit(sealed.to).ok() else { continue };
             last = sealed.id();
             match self.open(&agent, &sealed, Source::Local, now) {
@@ -521,26 +526,29 @@ impl Agents {
         arrived.retain(|id| !done.contains(id));
         // Soon again, for the remaining messages, and so that the node can delete these.
         if more && !messages.is_empty() || !arrived.is_empty() {
-            (relay.fetched, relay.is_full) = (0, relay.is_full && !more);
+            (relay.fetched, relay.is_full) = (NEVER_FETCHED, relay.is_full && !more);
         }
         relay.done.extend(arrived);
     }
 
     /// Makes all requests to a node due, because it has connected. Returns whether there may be any.
     pub fn met(&mut self, host: &PublicKey) -> bool {
-        let is_relay = self.relays.get_mut(host).map(|relay| relay.fetched = 0).is_some();
+        let is_relay =
+            self.relays.get_mut(host).map(|relay| relay.fetched = NEVER_FETCHED).is_some();
         self.retries.forget(host) || is_relay
     }
 
     /// Fetches messages soon, because their owner is looking.
     pub fn hurry(&mut self) {
-        self.relays.values_mut().for_each(|relay| (relay.fetched, relay.is_full) = (0, false));
+        self.relays
+            .values_mut()
+            .for_each(|relay| (relay.fetched, relay.is_full) = (NEVER_FETCHED, false));
         self.retries.clear();
     }
 
     /// Tells the owners of messages that were not delivered in their time.
-    pub(super) fn expire_outgoing(&mut self, now: u64) {
-        let is_over = |row: &Outgoing| now >= row.created + MESSAGE_LIFE.as_secs();
+    pub(super) fn expire_outgoing(&mut self, now: Timestamp) {
+        let is_over = |row: &Outgoing| now >= Timestamp(row.created) + MESSAGE_LIFE;
         let over = self.outgoing.values().filter(|row| is_over(row)).cloned();
         for row in over.collect::<Vec<_>>() {
             self.drop_outgoing(&row.id);
@@ -558,7 +566,7 @@ fn read<T: Serialize + DeserializeOwned>(answer: &[u8], request: &Request) -> Re
 
 impl Relay {
     /// The request for the messages of these agents.
-    fn fetch(&mut self, agents: Vec<RawKey>, now: u64) -> Request {
+    fn fetch(&mut self, agents: Vec<RawKey>, now: Timestamp) -> Request {
         self.fetched = now;
         let done = self.done.iter().take(MESSAGES_DONE_MAX).copied().collect();
         Request::Fetch(FetchOf { agents, done, after: self.after })

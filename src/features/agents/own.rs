@@ -14,6 +14,7 @@ use super::{
 use crate::{
     id::Id,
     key::{PublicKey, SecretKey, Signature},
+    time::Timestamp,
 };
 
 /// 32 random octets that keys are made of.
@@ -59,7 +60,7 @@ pub struct OwnAgent {
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct MailKey {
     seed: Seed,
-    since: u64,
+    since: Timestamp,
 }
 
 impl OwnAgent {
@@ -116,14 +117,14 @@ impl OwnAgent {
         random: &mut dyn FnMut() -> [u8; 32],
         now: u64,
     ) -> Result<bool, CardRefusal> {
-        let life = MAIL_KEY_LIFE.as_secs();
+        let (now, life) = (Timestamp(now), MAIL_KEY_LIFE);
         let before = self.mail_keys.len();
         // A key is in use until the next key replaces it, which takes longer while the node is off.
-        let mut replaced = u64::MAX;
+        let mut replaced = Timestamp(u64::MAX);
         self.mail_keys.retain(|key| {
-            let used_until = replaced.clamp(key.since + life, key.since + CARD_LIFE.as_secs());
+            let used_until = replaced.clamp(key.since + life, key.since + CARD_LIFE);
             replaced = key.since;
-            now < used_until + MESSAGE_LIFE.as_secs()
+            now < used_until + MESSAGE_LIFE
         });
         // Keys dated in the future stay for the life of one key: it may be the present clock that is wrong.
         if self.mail_keys.first().is_some_and(|key| now >= key.since + life) {
@@ -149,11 +150,11 @@ impl OwnAgent {
         let is_other = |place: &NodeContact| new.iter().all(|new| new.key != place.key);
         let others = self.correspondents.iter().filter(|place| is_other(place));
         self.correspondents = new.iter().chain(others).take(CARD_NODES_MAX).cloned().collect();
-        self.issue(now)
+        self.issue(Timestamp(now))
     }
 
     /// Signs a new card, if it would differ from the last one.
-    fn issue(&mut self, now: u64) -> Result<bool, CardRefusal> {
+    fn issue(&mut self, now: Timestamp) -> Result<bool, CardRefusal> {
         self.issue_with(self.card.as_ref().and_then(home_proof::signature_in), now)
     }
 
@@ -161,7 +162,7 @@ impl OwnAgent {
     pub(super) fn issue_with(
         &mut self,
         proof: Option<Signature>,
-        now: u64,
+        now: Timestamp,
     ) -> Result<bool, CardRefusal> {
         let mut capabilities = self.capabilities.clone();
         let proof = proof.as_ref().map(home_proof::to_capabilities).unwrap_or_default();
@@ -180,8 +181,8 @@ impl OwnAgent {
         let body = CardBody {
             agent: self.public(),
             mail_key: mail_key(&newest.seed.0),
-            issued: last.map_or(now, |last| now.max(last.issued + 1)),
-            until: newest.since + CARD_LIFE.as_secs(),
+            issued: last.map_or(now.0, |last| now.0.max(last.issued + 1)),
+            until: (newest.since + CARD_LIFE).0,
             nodes,
             capabilities,
         };

@@ -39,7 +39,7 @@ impl Shared {
     pub(crate) async fn exchange_mail(self: Arc<Self>) {
         let mut tasks = HostTasks::new(MAIL_HOSTS_AT_ONCE);
         loop {
-            let (looking, busy, checked) = (self.clone(), tasks.busy(), self.node.now());
+            let (looking, busy, checked) = (self.clone(), tasks.busy(), self.node.timestamp());
             let due = spawn_blocking(move || looking.mail_due(&busy)).await.unwrap_or_default();
             let mut by_host: BTreeMap<PublicKey, Vec<Errand>> = BTreeMap::new();
             for errand in due {

@@ -6,12 +6,13 @@ use super::{
     Agents,
     own::OwnAgent,
     policy::{Policy, Sender, people_of},
-    rows::{Change, Job},
+    rows::{Change, Job, SenderRefusal},
 };
 use crate::{
     governance::Governance,
     id::Id,
     key::{PublicKey, RawKey},
+    time::Timestamp,
 };
 
 impl Agents {
@@ -31,7 +32,11 @@ impl Agents {
     }
 
     /// Rejects the open tasks whose senders may not give them. `pages` returns the stored pages.
-    pub(crate) fn reject_other_senders(&mut self, pages: &dyn Fn() -> Vec<Governance>, now: u64) {
+    pub(crate) fn reject_other_senders(
+        &mut self,
+        pages: &dyn Fn() -> Vec<Governance>,
+        now: Timestamp,
+    ) {
         let mut stored: Option<Vec<Governance>> = None;
         let mut refusal = |job: &Job| {
             let agent = self.own_agent(&PublicKey::admitted_before(job.agent))?;
@@ -41,18 +46,15 @@ impl Agents {
             };
             match &senders[..] {
                 all if all.is_empty() || all.iter().any(&mut admits) => None,
-                [Sender::Participants] => Some(
-                    "the agent takes tasks only from participants of its page. \
-                     If you are one, run `djdns host PAGE` on this machine, with djdns 0.3 or newer",
-                ),
-                _ => Some("the agent takes tasks only from senders that its owner has chosen"),
+                [Sender::Participants] => Some(SenderRefusal::NotParticipant),
+                _ => Some(SenderRefusal::NotChosen),
             }
         };
         let open = self.jobs.iter().filter(|(_, job)| !job.state.is_final());
-        let refused: Vec<(Id, &str)> =
+        let refused: Vec<(Id, SenderRefusal)> =
             open.filter_map(|(id, job)| Some((*id, refusal(job)?))).collect();
         for (id, why) in refused {
-            self.reject_sender(&id, why, now);
+            self.reject_sender(&id, &why.to_string(), now);
         }
     }
 

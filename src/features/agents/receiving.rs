@@ -14,6 +14,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::entry::Rdata,
+    time::Timestamp,
 };
 
 /// The reason that the sender of a message to a removed agent gets.
@@ -31,7 +32,7 @@ impl Agents {
         agent: &PublicKey,
         sealed: &SealedMessage,
         source: Source,
-        now: u64,
+        now: Timestamp,
     ) -> Verdict {
         let Some(own) = self.own.get(agent) else { return Verdict::Later };
         match sealed.open(agent, own.mail_seeds()) {
@@ -41,9 +42,10 @@ impl Agents {
     }
 
     /// Accepts a message for an own agent. A repeated one changes nothing.
-    pub(super) fn accept(&mut self, message: Message, source: Source, now: u64) -> Verdict {
-        let (from, until) = (message.from, message.created.saturating_add(MESSAGE_LIFE.as_secs()));
-        if now >= until || message.created > now + MESSAGE_AHEAD_MAX.as_secs() {
+    pub(super) fn accept(&mut self, message: Message, source: Source, now: Timestamp) -> Verdict {
+        let (from, created) = (message.from, Timestamp(message.created));
+        let until = created + MESSAGE_LIFE;
+        if now >= until || created > now + MESSAGE_AHEAD_MAX {
             return Verdict::Refused(
                 "the message is too old, or the sender's or the receiver's clock is wrong"
                     .to_owned(),
@@ -81,10 +83,10 @@ impl Agents {
         verdict
     }
 
-    fn note_seen(&mut self, known: Id, until: u64) {
+    fn note_seen(&mut self, known: Id, until: Timestamp) {
         if self.seen.len() >= SEEN_MESSAGES_MAX {
             // A text that comes again is shown again. Tasks are known by their own rows.
-            let mut oldest: Vec<(u64, Id)> =
+            let mut oldest: Vec<(Timestamp, Id)> =
                 self.seen.iter().map(|(id, until)| (*until, *id)).collect();
             oldest.sort_unstable();
             for (_, id) in oldest.into_iter().take(SEEN_MESSAGES_MAX / 16) {
@@ -102,7 +104,7 @@ impl Agents {
         message: &Message,
         text: &str,
         source: Source,
-        now: u64,
+        now: Timestamp,
     ) -> Verdict {
         let row = Received {
             id: message.id,
@@ -110,7 +112,7 @@ impl Agents {
             to: message.to.raw(),
             created: message.created,
             number: message.number,
-            received: now,
+            received: now.0,
             answers: message.answers,
             text: text.to_owned(),
             is_read: false,
@@ -132,7 +134,7 @@ impl Agents {
     }
 
     /// Puts a text that could not be delivered into the inbox of its sender.
-    pub(super) fn return_to_sender(&mut self, row: &Outgoing, now: u64) {
+    pub(super) fn return_to_sender(&mut self, row: &Outgoing, now: Timestamp) {
         let Body::Text(text) = &row.body else { return };
         let (from, to, text, source) =
             (row.to.agent, row.from, text.clone(), Rdata(Box::default()));
@@ -145,7 +147,7 @@ impl Agents {
             to,
             created,
             number,
-            received: now,
+            received: now.0,
             answers,
             text,
             is_read,

@@ -7,10 +7,7 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use super::{
     attachment::Attachment,
     card::{Card, CardRefusal, NodeContact},
-    limits::{
-        AGENT_NAME_CHARS_MAX, AGENTS_MAX, MAIL_PLACE_BYTES, MESSAGE_TEXT_BYTES_MAX,
-        TASK_ACCEPT_PATIENCE, TASK_AWAY_PATIENCE,
-    },
+    limits::{MAIL_PLACE_BYTES, TASK_ACCEPT_PATIENCE, TASK_AWAY_PATIENCE},
     message::{Body, SealedMessage},
     task::{Order, TaskState},
 };
@@ -19,6 +16,7 @@ use crate::{
     id::Id,
     key::{PublicKey, RawKey},
     page::entry::Rdata,
+    time::Timestamp,
 };
 
 /// The kinds of stored rows.
@@ -51,35 +49,32 @@ pub enum Change {
 /// Why something cannot be done.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AgentRefusal {
-    #[error("there is no agent `{0}` on this node. `djdns agent list` shows the agents")]
+    /// This node has no agent with this name.
     Unknown(String),
-    #[error("there is an agent `{0}` here already. Remove it first with `djdns agent remove {0}`")]
+    /// This node has an agent with this name.
     Taken(String),
-    #[error(
-        "`{0}` is not a valid agent name. Use at most {AGENT_NAME_CHARS_MAX} letters, digits and hyphens"
-    )]
+    /// The name is invalid.
     Name(String),
-    #[error("this node has {AGENTS_MAX} agents already, which is the limit")]
+    /// The node has the most agents.
     Many,
-    #[error(
-        "{0} messages are waiting for delivery, which is the limit\n\
-         Try again when the recipients' nodes are reachable"
-    )]
+    /// This many messages wait, which is the limit.
     OutgoingFull(usize),
-    #[error(
-        "the text is too long: a message has at most {MESSAGE_TEXT_BYTES_MAX} bytes. Split it into several messages"
-    )]
     TooLong,
-    #[error("{0} tasks are open, which is the limit. Cancel some with `djdns agent cancel`")]
+    /// This many tasks are open, which is the limit.
     ManyTasks(usize),
-    #[error("the agent's inbox is full. Try again when its owner has read some messages")]
+    /// The recipient's inbox is full. The name is released.
     NoRoom,
-    #[error("the message is refused: {0}")]
     Refused(String),
-    #[error("the task {0} has ended already")]
+    /// The task has ended.
     NoTask(String),
-    #[error("cannot create the agent's card: {0}")]
     Card(#[from] CardRefusal),
+}
+
+/// Why an agent takes no tasks from a sender. The sender gets the sentence.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum SenderRefusal {
+    NotParticipant,
+    NotChosen,
 }
 
 impl Row {
@@ -187,9 +182,9 @@ pub(super) struct Sealed {
 #[derive(Clone, Debug, Default)]
 pub struct Relay {
     /// When the card of each agent was issued that it got last, and whether it keeps it.
-    pub(super) cards: BTreeMap<PublicKey, (u64, bool)>,
-    /// When messages were fetched last; 0 makes that due.
-    pub(super) fetched: u64,
+    pub(super) cards: BTreeMap<PublicKey, (Timestamp, bool)>,
+    /// When messages were fetched last. The default makes that due.
+    pub(super) fetched: Timestamp,
     /// Messages that have arrived here.
     pub(super) done: Vec<Id>,
     /// The last message of an answer that had not all.
@@ -197,7 +192,7 @@ pub struct Relay {
     /// Whether the inbox had no space for some.
     pub(super) is_full: bool,
     /// The node, and when a card last named it.
-    pub(super) named: Option<(NodeContact, u64)>,
+    pub(super) named: Option<(NodeContact, Timestamp)>,
 }
 
 /// The hosts of pages, and what they have accepted. It is not stored: after a restart the hosts get everything again.
@@ -295,16 +290,17 @@ impl Asked {
     }
 
     /// Whether the next agent should get it. `others`: whether there is one.
-    pub(super) fn is_due(&self, others: bool, is_away: bool, now: u64) -> bool {
+    pub(super) fn is_due(&self, others: bool, is_away: bool, now: Timestamp) -> bool {
         let Some(last) = self.attempts.last() else { return true };
+        let since = Timestamp(last.since);
         match last.state {
             Some(state) if state.is_final() => true,
             None => {
                 let patience = if is_away { TASK_AWAY_PATIENCE } else { TASK_ACCEPT_PATIENCE };
-                others && now >= last.since + patience.as_secs()
+                others && now >= since + patience
             }
             // Half of the time that was left.
-            Some(_) => others && now >= last.since + self.deadline.saturating_sub(last.since) / 2,
+            Some(_) => others && now >= since + Timestamp(self.deadline).since(since) / 2,
         }
     }
 }

@@ -12,6 +12,7 @@ use super::{
 use crate::{
     id::Id,
     key::{PublicKey, RawKey, SecretKey},
+    time::Timestamp,
 };
 
 impl Agents {
@@ -19,7 +20,11 @@ impl Agents {
     ///
     /// # Errors
     /// [`AgentRefusal::Card`].
-    pub(crate) fn confirm_own(&mut self, node: &SecretKey, now: u64) -> Result<(), AgentRefusal> {
+    pub(crate) fn confirm_own(
+        &mut self,
+        node: &SecretKey,
+        now: Timestamp,
+    ) -> Result<(), AgentRefusal> {
         for (key, agent) in self.own.clone() {
             let mut confirmed = OwnAgent::clone(&agent);
             if confirmed.issue_with(Some(home_proof::sign(node, &key)), now)? {
@@ -88,7 +93,9 @@ mod tests {
         agent.capabilities = vec![Capability { name: "x".to_owned(), words: String::new() }];
         let nodes = vec![NodeContact { key: key(home).public(), beacon: None }];
         agent.refresh(nodes, &mut || [seed; 32], NOW).unwrap();
-        agent.issue_with(Some(home_proof::sign(&key(signer), &agent.public())), NOW).unwrap();
+        agent
+            .issue_with(Some(home_proof::sign(&key(signer), &agent.public())), Timestamp(NOW))
+            .unwrap();
         agent
     }
 
@@ -116,8 +123,8 @@ mod tests {
             card: from.card().unwrap().clone(),
             body: Body::Task(Order { id, capability: "x".to_owned(), input, deadline: NOW + 9 }),
         };
-        agents.accept(message, Source::Local, NOW);
-        agents.reject_other_senders(&Vec::new, NOW);
+        agents.accept(message, Source::Local, Timestamp(NOW));
+        agents.reject_other_senders(&Vec::new, Timestamp(NOW));
         agents.jobs.values().find(|job| job.task == id).unwrap().state
     }
 
@@ -144,7 +151,9 @@ mod tests {
         assert_eq!(give(&mut agents, &agent(5, 6, 6)), TaskState::Rejected);
         assert_eq!(give(&mut agents, &agent(7, 4, 6)), TaskState::Rejected);
         let mut copier = agent(8, 4, 6);
-        copier.issue_with(home_proof::signature_in(agent(3, 4, 4).card().unwrap()), NOW).unwrap();
+        copier
+            .issue_with(home_proof::signature_in(agent(3, 4, 4).card().unwrap()), Timestamp(NOW))
+            .unwrap();
         assert_eq!(give(&mut agents, &copier), TaskState::Rejected);
         assert_eq!(agents.home_of(&copier.public()), None);
     }

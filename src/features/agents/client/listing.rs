@@ -5,7 +5,7 @@ use crate::{
     client::{
         Client, ClientError, Proposal, ProposeOptions, Result, participant, propose::entry, signing,
     },
-    control::shell_word::typed,
+    features::agents::api::AgentNote,
     key::SecretKey,
     page::{entry::Rdata, rdata::AgentEntry, record::RecordType},
 };
@@ -41,17 +41,11 @@ impl Client {
         let data = AgentEntry { agent: identity, beacon: beacon.clone(), capabilities }.to_rdata();
         let data = Rdata(data.ok_or(ClientError::UnexpectedResponse)?.into());
         if !signing::drafted(self, page, &key.public(), Vec::new(), 0)?.takes_part {
-            let strings = [&agent.report.agent, &beacon].into_iter().chain(&agent.capabilities);
-            let strings: Vec<String> = strings.map(|text| typed(text).to_string()).collect();
+            let strings = [vec![identity.to_string(), beacon], agent.capabilities.clone()].concat();
             self.note(
                 "you are not a participant of the page. Ask its participants to list the agent:",
             );
-            self.suggest(&format!(
-                "djdns request {} set {} AGENT {}",
-                typed(page),
-                typed(name),
-                strings.join(" ")
-            ));
+            self.suggest(&AgentNote::RequestListing { page, name, strings }.to_string());
             return Ok(None);
         }
         let edit =

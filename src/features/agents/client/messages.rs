@@ -1,20 +1,23 @@
 //! Sends and reads the messages of agents.
 
+use std::time::Duration;
+
 use super::POLL_INTERVAL;
 use crate::{
     client::{Client, ClientError, Result, report_fields as field},
     features::agents::{
-        api::{AgentInbox, Letter},
+        api::{self, DELIVERED, KEPT, Letter},
         calls,
     },
     id::Id,
     key::PublicKey,
     system,
+    time::Timestamp,
     util::pasted,
 };
 
-/// Milliseconds to wait for the delivery of a message (choice: most messages arrive by then).
-const DELIVERY_WAIT_MS: u64 = 3_000;
+/// The time to wait for the delivery of a message (choice: most messages arrive by then).
+const DELIVERY_WAIT: Duration = Duration::from_secs(3);
 
 /// The progress of a sent message. The node retries for 14 days.
 #[derive(Clone, Debug)]
@@ -30,7 +33,6 @@ pub struct Delivery {
     pub stored_by: usize,
     /// Why the recipient's node refused it.
     pub refusal: Option<String>,
-    pub(crate) report: crate::features::agents::api::Delivery,
 }
 
 /// How far a message has come.
@@ -53,7 +55,6 @@ pub struct Mailbox {
     pub messages: Vec<AgentMessage>,
     /// Sent messages that have not been delivered yet.
     pub undelivered: Vec<Delivery>,
-    pub(crate) report: AgentInbox,
 }
 
 /// A message that an agent of this node received.
@@ -74,6 +75,10 @@ pub struct AgentMessage {
     pub text: String,
     /// Whether it is the agent's own message, returned because it could not be delivered to `from`.
     pub is_returned: bool,
+    pub(crate) id: Id,
+    pub(crate) received: Timestamp,
+    /// Whether it was read before this call.
+    pub(crate) is_read: bool,
 }
 
 impl Client {
@@ -89,18 +94,16 @@ impl Client {
         }
         let (to, from) = (pasted::key(to), from.map(str::to_owned));
         let mut sent = Delivery::of(self.call(calls::send(from, &to, text))?)?;
-        let deadline = system::ticks() + DELIVERY_WAIT_MS;
+        let deadline = system::tick() + DELIVERY_WAIT;
         while sent.state == DeliveryState::Pending
-            && system::ticks() < deadline
+            && system::tick() < deadline
             && self.daemon_runs()?
         {
             system::pause(POLL_INTERVAL);
             sent = Delivery::of(self.call(calls::delivery(sent.id))?)?;
         }
-        match sent.to.is_empty() {
-            true => Delivery::of(crate::features::agents::api::Delivery { to, ..sent.report }),
-            false => Ok(sent),
-        }
+        // The node forgets the recipient of a delivered message.
+        Ok(if sent.to.is_empty() { Delivery { to, ..sent } } else { sent })
     }
 
     /// Returns the unread messages of one agent or of all agents, and marks them as read.
@@ -109,22 +112,15 @@ impl Client {
     /// If there is no such agent.
     pub fn messages(&mut self, agent: Option<&str>, include_read: bool) -> Result<Mailbox> {
         let report = self.call(calls::messages(agent, include_read))?;
-        let mut messages = report.messages.iter().map(message).collect::<Result<Vec<_>>>()?;
+        let mut messages = report.messages.into_iter().map(message).collect::<Result<Vec<_>>>()?;
         let unnamed: Vec<&mut AgentMessage> =
             messages.iter_mut().filter(|message| message.from_name.is_none()).collect();
         let names =
             self.sender_names(&unnamed.iter().map(|message| message.from).collect::<Vec<_>>());
         unnamed.into_iter().zip(names).for_each(|(message, name)| message.sender_name = name);
-        Ok(Mailbox {
-            messages,
-            undelivered: report
-                .undelivered
-                .iter()
-                .cloned()
-                .map(Delivery::of)
-                .collect::<Result<_>>()?,
-            report,
-        })
+        let undelivered =
+            report.undelivered.into_iter().map(Delivery::of).collect::<Result<_>>()?;
+        Ok(Mailbox { messages, undelivered })
     }
 
     /// Deletes the read messages of one agent or of all agents, and returns their number.
@@ -137,30 +133,32 @@ impl Client {
 }
 
 impl Delivery {
-    pub(crate) fn of(report: crate::features::agents::api::Delivery) -> Result<Delivery> {
+    fn of(report: api::Delivery) -> Result<Delivery> {
         Ok(Delivery {
             id: field::id(&report.id)?,
-            to: report.to.clone(),
+            to: report.to,
             state: match report.state.as_str() {
-                "delivered" => DeliveryState::Delivered,
-                "kept" => DeliveryState::Stored,
+                DELIVERED => DeliveryState::Delivered,
+                KEPT => DeliveryState::Stored,
                 _ => DeliveryState::Pending,
             },
             stored_by: report.kept_by,
-            refusal: (!report.words.is_empty()).then(|| report.words.clone()),
-            report,
+            refusal: Some(report.words).filter(|words| !words.is_empty()),
         })
     }
 }
 
-fn message(letter: &Letter) -> Result<AgentMessage> {
+fn message(letter: Letter) -> Result<AgentMessage> {
     Ok(AgentMessage {
-        agent: letter.agent.clone(),
+        agent: letter.agent,
         from: field::key(&letter.from)?,
         from_name: letter.name.clone(),
-        sender_name: letter.name.clone(),
+        sender_name: letter.name,
         created: letter.created,
-        text: letter.text.clone(),
+        text: letter.text,
         is_returned: letter.is_returned,
+        id: field::id(&letter.id)?,
+        received: Timestamp(letter.received),
+        is_read: letter.is_read,
     })
 }

@@ -5,7 +5,7 @@ use std::{fs, path::PathBuf};
 use crate::{
     client::{Client, ClientError, Result, signing},
     features::agents::{
-        api::PolicyReport,
+        api::{AgentError, AgentNote, PolicyReport},
         calls,
         policy::{Policy, Sender},
     },
@@ -64,15 +64,13 @@ impl Client {
         self.call_or_explain(calls::policy(name.to_lowercase(), new), "cannot confine tasks")
     }
 
-    /// Tells the owner what the policy does not prevent.
+    /// Warns the owner about what the policy does not prevent.
     pub(super) fn warn_about(&self, name: &str, report: &PolicyReport) {
         for warning in &report.warnings {
             self.warn(warning);
         }
         if report.policy.only_from.is_empty() {
-            self.hint(format!(
-                "anyone may give tasks to {name}. `djdns agent restrict` with --only-from limits that"
-            ));
+            self.hint(AgentNote::OpenToAnyone { name });
         }
     }
 
@@ -118,10 +116,7 @@ impl Client {
         let key = keys.next().ok_or(unknown)?;
         // Any stored page may have the name of another page, or of an agent of this node.
         if keys.any(|other| other != key) {
-            return Err(ClientError::invalid(format!(
-                "several agents are named {wanted}\n\
-                 Give the agent's key instead. `djdns agent find --json` and `djdns agent list --json` show the keys"
-            )));
+            return Err(ClientError::invalid(AgentError::AmbiguousName { name: wanted.clone() }));
         }
         Ok(Sender::Key(key.raw()))
     }

@@ -7,7 +7,7 @@ use crate::{
     client::{Client, ClientError, Result, input::Input, report_fields as field},
     features::agents::{
         Attachment,
-        api::{NewTask, TaskReport},
+        api::{FETCHING, NewTask, TaskReport},
         calls,
         limits::TASK_TIME,
         task::TaskState,
@@ -15,6 +15,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     system,
+    time::Timestamp,
     util::pasted,
 };
 
@@ -44,7 +45,19 @@ pub struct Task {
     pub reason: String,
     /// The number of nodes that store the task for an offline agent.
     pub stored_by: usize,
-    pub(crate) report: TaskReport,
+    pub(crate) deadline: Timestamp,
+    /// The state in the protocol, of which `status` is a summary.
+    pub(crate) state: TaskState,
+    /// The result, once it is on this machine. [`Client::tasks`] leaves it out.
+    pub(crate) result: Option<Attachment>,
+}
+
+impl Task {
+    /// The state as tables and JSON name it.
+    pub(crate) fn state_word(&self) -> &'static str {
+        let is_fetching = self.state == TaskState::Completed && self.ended.is_none();
+        if is_fetching { FETCHING } else { self.state.word() }
+    }
 }
 
 /// The state of a task.
@@ -147,7 +160,7 @@ impl Client {
         while task.ended.is_none() {
             on_poll(self, &task);
             system::pause(POLL_INTERVAL);
-            task = self.task(&task.report.id)?;
+            task = self.task(&task.id.to_string())?;
         }
         Ok(task)
     }
@@ -157,7 +170,7 @@ impl Client {
     /// # Errors
     /// If the result is damaged, or cannot be read or written.
     pub fn write_task_result(&mut self, task: &Task, out: &mut dyn Write) -> Result<bool> {
-        let Some(result) = &task.report.result else { return Ok(false) };
+        let Some(result) = &task.result else { return Ok(false) };
         let failed = |error| ClientError::refused(format!("cannot write the result: {error}"));
         self.read_attachment(result, &mut |bytes| out.write_all(bytes).map_err(failed))?;
         Ok(true)
@@ -206,30 +219,33 @@ impl Client {
 }
 
 fn task(report: TaskReport) -> Result<Task> {
-    let is = |state: TaskState| report.state == state.word();
-    let status = match report.ended {
-        None => TaskStatus::InProgress,
-        _ if is(TaskState::Completed) => TaskStatus::Completed,
-        _ if is(TaskState::InputRequired) => TaskStatus::InputRequired,
-        _ if is(TaskState::Canceled) => TaskStatus::Canceled,
+    let state = match report.state.as_str() {
+        FETCHING => TaskState::Completed,
+        word => TaskState::of_word(word).ok_or(ClientError::UnexpectedResponse)?,
+    };
+    let status = match state {
+        _ if report.ended.is_none() => TaskStatus::InProgress,
+        TaskState::Completed => TaskStatus::Completed,
+        TaskState::InputRequired => TaskStatus::InputRequired,
+        TaskState::Canceled => TaskStatus::Canceled,
         _ => TaskStatus::Failed,
     };
+    let is_sender_name = |name: &&String| !report.is_given && PublicKey::parse(name).is_err();
+    let sender_name = report.others.first().filter(is_sender_name).cloned();
     Ok(Task {
         id: field::id(&report.id)?,
-        agent: report.agent.clone(),
+        agent: report.agent,
         is_outgoing: report.is_given,
-        other_agents: report.others.clone(),
-        sender_name: report
-            .others
-            .first()
-            .filter(|name| !report.is_given && PublicKey::parse(name).is_err())
-            .cloned(),
-        capability: report.capability.clone(),
+        other_agents: report.others,
+        sender_name,
+        capability: report.capability,
         created: report.created,
         ended: report.ended,
         status,
-        reason: report.words.clone(),
+        reason: report.words,
         stored_by: report.kept_by,
-        report,
+        deadline: Timestamp(report.deadline),
+        state,
+        result: report.result,
     })
 }

@@ -9,15 +9,16 @@ use crate::{
     peers::{Peers, content::Progress, handle::PeersHandle},
     store::content::Pin,
     system,
+    time::{Tick, Timestamp},
 };
 
 /// Interval at which a fetch is looked at (choice).
 const LOOK: Duration = Duration::from_millis(100);
 
-/// Milliseconds between two attempts to connect to the node that has a file (choice).
-const TASK_NODE_TRIED_EVERY: u64 = 10_000;
-/// Seconds before a task's deadline at which a stalled download fails, so that the reason arrives in time (choice).
-const REPORT_MARGIN: u64 = 5;
+/// The pause between two attempts to connect to the node that has a file (choice).
+const TASK_NODE_TRIED_EVERY: Duration = Duration::from_secs(10);
+/// The time before a task's deadline at which a stalled download fails, so that the reason arrives in time (choice).
+const REPORT_MARGIN: Duration = Duration::from_secs(5);
 
 /// Why content could not be fetched.
 #[derive(Debug)]
@@ -29,13 +30,13 @@ pub(super) enum FetchError {
 
 /// Fetches encrypted content from the node of the agent that named it, or from any other node that has it.
 ///
-/// `deadline` is the task's, in seconds since 1970.
+/// `deadline` is the task's, if the download has one.
 pub(super) fn fetch(
     node: &Node,
     peers: &PeersHandle,
     content: &SealedContent,
     from: Option<&NodeContact>,
-    deadline: u64,
+    deadline: Option<Timestamp>,
     is_wanted: &dyn Fn() -> bool,
 ) -> Result<(), FetchError> {
     let store = node.content().map_err(|failure| FetchError::Now(failure.message))?;
@@ -50,9 +51,9 @@ pub(super) fn fetch(
     let peers = peers.ok_or_else(|| FetchError::Now("this node has no peers".to_owned()))?;
     let transfer = peers.fetch_content(&as_track(content), Pin::Task);
     let state = transfer.progress();
-    let (mut pieces, mut advanced, mut dialed) = (0, system::ticks(), None::<u64>);
+    let (mut pieces, mut advanced, mut dialed) = (0, system::tick(), None::<Tick>);
     loop {
-        let (progress, ticks) = (state.borrow().clone(), system::ticks());
+        let (progress, ticks) = (state.borrow().clone(), system::tick());
         let why = match &progress {
             Progress::Done => return Ok(()),
             Progress::Failed(why) => return Err(FetchError::Never(why.clone())),
@@ -64,11 +65,12 @@ pub(super) fn fetch(
                 "no peer is sending the task's file"
             }
         };
-        let idle = Duration::from_millis(ticks - advanced);
+        let idle = ticks.since(advanced);
         if !is_wanted() {
             return stop(peers, content, "the task's file is no longer needed");
         }
-        if has_stalled(idle, deadline.saturating_sub(node.now())) {
+        let left = deadline.map_or(Duration::MAX, |deadline| deadline.since(node.timestamp()));
+        if has_stalled(idle, left) {
             return stop(peers, content, why);
         }
         let is_due = dialed.is_none_or(|at| ticks > at.max(advanced) + TASK_NODE_TRIED_EVERY);
@@ -80,9 +82,9 @@ pub(super) fn fetch(
     }
 }
 
-/// Whether a download fails that has received nothing for `idle`, with `left` seconds until the task's deadline.
-fn has_stalled(idle: Duration, left: u64) -> bool {
-    idle > TASK_FILE_PATIENCE || left <= REPORT_MARGIN && idle.as_secs() > left
+/// Whether a download fails that has received nothing for `idle`, with `left` until the task's deadline.
+fn has_stalled(idle: Duration, left: Duration) -> bool {
+    idle > TASK_FILE_PATIENCE || left <= REPORT_MARGIN && idle.as_secs() > left.as_secs()
 }
 
 fn stop(peers: &Peers, content: &SealedContent, why: &str) -> Result<(), FetchError> {
@@ -107,7 +109,7 @@ mod tests {
 
     #[test]
     fn a_stalled_download_fails_before_the_deadline() {
-        let check = |idle, left| has_stalled(Duration::from_secs(idle), left);
+        let check = |idle, left| has_stalled(Duration::from_secs(idle), Duration::from_secs(left));
         assert!(!check(120, 3600) && check(121, 3600));
         assert!(!check(20, 6) && check(20, 5));
         assert!(!check(0, 2) && check(2, 1), "a short deadline leaves some time for the download");

@@ -229,7 +229,8 @@ fn an_idle_agent_knows_when_a_request_is_due() {
         world.run(1);
         if now >= due {
             // The daemon also looks when requests have ended.
-            due = if errands.is_empty() { world.node(1).next_due(now) } else { now + 1 };
+            let next = world.node(1).next_due(crate::time::Timestamp(now));
+            due = if errands.is_empty() { next.map_or(u64::MAX, |next| next.0) } else { now + 1 };
             looks += 1;
         }
     }

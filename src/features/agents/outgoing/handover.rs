@@ -20,6 +20,7 @@ use crate::{
     id::Id,
     key::{PublicKey, RawKey},
     page::{codec, entry::Rdata},
+    time::Timestamp,
 };
 
 impl Agents {
@@ -78,13 +79,13 @@ impl Agents {
         host: PublicKey,
         card: &Card,
         verdict: &Verdict,
-        now: u64,
+        now: Timestamp,
     ) {
         let at = (host, card.agent());
         match verdict {
             Verdict::Taken => _ = self.handover.cards.insert(at),
             // It may not know yet that it hosts the page.
-            _ => _ = self.pauses.insert(at, now + MAIL_FULL_PAUSE.as_secs()),
+            _ => _ = self.pauses.insert(at, now + MAIL_FULL_PAUSE),
         }
     }
 
@@ -129,7 +130,13 @@ impl Agents {
     }
 
     /// Takes the verdict of a host about a held message. The message also stays here, because the host may lose it.
-    pub(super) fn note_passed(&mut self, id: &Id, host: PublicKey, verdict: &Verdict, now: u64) {
+    pub(super) fn note_passed(
+        &mut self,
+        id: &Id,
+        host: PublicKey,
+        verdict: &Verdict,
+        now: Timestamp,
+    ) {
         let Some(held) = self.held.get(id) else { return };
         let agent = PublicKey::admitted_before(held.message.to);
         if *verdict == Verdict::Taken {
@@ -137,7 +144,7 @@ impl Agents {
             return;
         }
         self.note_card_lost(host, agent);
-        self.pauses.insert((host, agent), now + MAIL_FULL_PAUSE.as_secs());
+        self.pauses.insert((host, agent), now + MAIL_FULL_PAUSE);
     }
 }
 

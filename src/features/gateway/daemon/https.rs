@@ -296,7 +296,7 @@ fn is_own(peer: SocketAddr, local: SocketAddr) -> bool {
 
 impl DaemonHandle {
     /// The address at which the gateway serves `NAME.localhost`; none if it is off.
-    pub(crate) fn web(&self) -> Option<std::net::SocketAddr> {
+    pub(crate) fn web(&self) -> Option<SocketAddr> {
         self.features.web.get().copied()
     }
 

@@ -1,0 +1,119 @@
+//! The sentences of failures and notes about agents.
+
+use std::fmt::{self, Display, Formatter};
+
+use super::{
+    api::{AgentError, AgentNote},
+    limits::{AGENT_NAME_CHARS_MAX, AGENTS_MAX, MESSAGE_TEXT_BYTES_MAX},
+    rows::{AgentRefusal, SenderRefusal},
+};
+use crate::control::shell_word::typed;
+
+impl Display for AgentError {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use AgentError::*;
+        match self {
+            NameTaken { listed_as, page, name } => write!(
+                f,
+                "{listed_as} already belongs to another agent\n\
+                 Choose another name, or propose removing that agent first: `djdns propose {} delete {} AGENT`",
+                typed(page.to_string().trim_end_matches('.')),
+                typed(name)
+            ),
+            ProgramNeedsOperator { path } => write!(
+                f,
+                "only root and the daemon's user may choose an agent's program, because it runs as that user\n\
+                 Run this with `sudo`, or start a daemon of your own with `djdns serve --data-dir DIR`\n\
+                 The program was {}",
+                typed(path)
+            ),
+            NotListed { name } => write!(
+                f,
+                "no page here lists an agent at {name}\n\
+                 `djdns agent find` shows the listed agents. If the agent's page is not stored here, `djdns page join` \
+                 fetches it"
+            ),
+            NotOffered { capability } => write!(
+                f,
+                "no agent in a page here offers `{capability}`. `djdns agent find` shows what is offered"
+            ),
+            UnknownTask { prefix } => {
+                write!(f, "none of your tasks starts with {prefix}. `djdns agent tasks` lists them")
+            }
+            AmbiguousName { name } => write!(
+                f,
+                "several agents are named {name}\n\
+                 Give the agent's key instead. `djdns agent find --json` and `djdns agent list --json` show the keys"
+            ),
+        }
+    }
+}
+
+impl Display for AgentNote<'_> {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            AgentNote::OpenToAnyone { name } => write!(
+                f,
+                "anyone may give tasks to {name}. `djdns agent restrict` with --only-from limits that"
+            ),
+            AgentNote::RequestListing { page, name, strings } => {
+                write!(f, "djdns request {} set {} AGENT", typed(page), typed(name))?;
+                strings.iter().try_for_each(|string| write!(f, " {}", typed(string)))
+            }
+        }
+    }
+}
+
+impl Display for AgentRefusal {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use AgentRefusal::*;
+        match self {
+            Unknown(name) => write!(
+                f,
+                "there is no agent `{name}` on this node. `djdns agent list` shows the agents"
+            ),
+            Taken(name) => write!(
+                f,
+                "there is an agent `{name}` here already. Remove it first with `djdns agent remove {name}`"
+            ),
+            Name(name) => write!(
+                f,
+                "`{name}` is not a valid agent name. Use at most {AGENT_NAME_CHARS_MAX} letters, digits and hyphens"
+            ),
+            Many => write!(f, "this node has {AGENTS_MAX} agents already, which is the limit"),
+            OutgoingFull(count) => write!(
+                f,
+                "{count} messages are waiting for delivery, which is the limit\n\
+                 Try again when the recipients' nodes are reachable"
+            ),
+            TooLong => write!(
+                f,
+                "the text is too long: a message has at most {MESSAGE_TEXT_BYTES_MAX} bytes. Split it into several messages"
+            ),
+            ManyTasks(count) => write!(
+                f,
+                "{count} tasks are open, which is the limit. Cancel some with `djdns agent cancel`"
+            ),
+            NoRoom => f.write_str(
+                "the agent's inbox is full. Try again when its owner has read some messages",
+            ),
+            Refused(why) => write!(f, "the message is refused: {why}"),
+            NoTask(id) => write!(f, "the task {id} has ended already"),
+            Card(refusal) => write!(f, "cannot create the agent's card: {refusal}"),
+        }
+    }
+}
+
+impl Display for SenderRefusal {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            SenderRefusal::NotParticipant => {
+                "the agent takes tasks only from participants of its page. \
+                 If you are one, run `djdns host PAGE` on this machine, with djdns 0.3 or newer"
+            }
+            SenderRefusal::NotChosen => {
+                "the agent takes tasks only from senders that its owner has chosen"
+            }
+        })
+    }
+}
