@@ -31,6 +31,7 @@ pub(crate) mod scope;
 mod verified;
 
 pub use code::{Code, CodeRefusal, Short};
+pub(crate) use invitation::HEAD as INVITATION_HEAD;
 pub use invitation::{Invitation, InvitationRefusal};
 pub use pages::{
     beacons_among, beacons_at, beacons_of, beacons_of_link, beacons_of_node, texts_of_record,

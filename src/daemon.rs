@@ -45,6 +45,7 @@ use crate::{
     runtime::{SharedRuntime, Spawner, spawn_blocking},
     sync::Book,
     system,
+    text::error::daemon::DEMONSTRATION_ROOT,
     time::date,
     util::{mutex::lock, plural::joined},
 };
@@ -510,11 +511,7 @@ fn greeting(status: &Status, addresses: &[SocketAddr], of_features: Vec<String>)
     let mut lines =
         vec![format!("djdns {} answers DNS on {}", status.version, joined(addresses, " and "))];
     if status.demonstration {
-        lines.push(
-            "The root page is the public demonstration. Its keys are public and everyone can vote,\n\
-             so do not rely on its names. `djdns page join . PAGE-ID` chooses another root page."
-                .to_owned(),
-        );
+        lines.push(DEMONSTRATION_ROOT.to_owned());
     }
     lines.extend(status.encrypted.iter().flat_map(|encrypted| status::encrypted_words(encrypted)));
     lines.extend(status.notices.iter().map(|notice| format!("note: {notice}")));

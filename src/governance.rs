@@ -79,53 +79,23 @@ use statement::Statement;
 /// Why a statement is not admitted to a page.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    #[error("the statement is for page {0}, not this one")]
     OtherPage(Id),
-    #[error("{0} is not a participant of this page")]
     NotParticipant(PublicKey),
-    #[error("the statement is already known")]
     Known,
-    #[error("it is based on seal {0}, which is unknown here or more than 30 days old")]
     UnknownBase(Id),
-    #[error(
-        "the change is based on version {0}, which is no longer the newest\nPropose the change again"
-    )]
     PastVersion(Id),
-    #[error("operation {0} is closed: {1}")]
     Closed(Id, Outcome),
-    #[error("invalid change: {0}")]
     Entry(#[from] EntryRefusal),
-    #[error("invalid change: {0}")]
     Roster(#[from] RosterChangeRefusal),
-    #[error(
-        "{0} joined the page after the seal that the change is based on\nPropose the change again"
-    )]
     JoinedLater(PublicKey),
-    #[error("slot {slot} is out of range: the page's open_operations_max is {max}")]
     SlotOutOfRange { slot: u32, max: u32 },
-    #[error(
-        "the proposal is refused: its author already has two open proposals with the same slot number, {0}"
-    )]
     SlotTaken(u32),
-    #[error("later ballots of the same voter replace every vote in this ballot")]
     Outranked,
-    #[error(
-        "the batch of proposals is refused: its slot {0} is out of range, as an author has {BATCH_SLOTS} slots"
-    )]
     BatchSlotOutOfRange(u32),
-    #[error(
-        "{WAITING_BALLOTS_PER_VOTER_MAX} votes of this voter are already waiting for unknown operations"
-    )]
     TooManyWaiting,
-    #[error(
-        "delegate {0} is not a participant of this page\n`djdns page participants PAGE` lists the participants"
-    )]
     UnknownDelegate(PublicKey),
-    #[error("the statement was signed before its author left and rejoined this page")]
     BeforeJoining,
-    #[error("a newer presence (node and delegation settings) of this participant is already known")]
     OldPresence,
-    #[error("the operation has no signature, and no sealed batch of its author lists it")]
     NotCovered,
 }
 

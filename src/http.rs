@@ -283,10 +283,12 @@ async fn ask(
     let answered = run_limited(&RUNNING, move || site.answer(&request, here)).await;
     answered.unwrap_or_else(|error| {
         tracing::error!(%error, "an HTTP request failed");
-        let words = "The response could not be created. See `djdns logs` for the cause.\n";
-        plain(StatusCode::INTERNAL_SERVER_ERROR, words.to_owned())
+        plain(StatusCode::INTERNAL_SERVER_ERROR, HandlerPanicked.to_string())
     })
 }
+
+/// The body of the response when a [`Site`] has panicked.
+pub(crate) struct HandlerPanicked;
 
 fn answer<B>(
     request: &Request<B>,

@@ -8,7 +8,7 @@
 //!
 //! The source has nine layers: a file imports from its own
 //! layer or from a lower one, and modules on layers 2 and 3 do not import each other, except for `control`, `api` and `text`.
-//! `tests/tidy.rs` checks this, and the rule index.
+//! `text` may import all of layer 3. `tests/tidy.rs` checks this, and the rule index.
 //!
 //! ```text
 //! layer 8  main, cli, client, simulation      commands, their library, and many nodes in one process

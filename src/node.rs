@@ -19,7 +19,7 @@ use alarm::{Alarm, StateGuard};
 use anchors::Anchors;
 use env::Environment;
 use follow_policy::FollowPolicies;
-use key::UnfitKey;
+
 use load::Loading;
 use log::read_ahead::{Checkpoints, ReadAhead};
 use petitions::{inbox::Inboxes, outbox::Outboxes};
@@ -30,6 +30,7 @@ use seal_time::ClockState;
 use state::{PageState, State};
 
 use crate::{
+    api::error::seal::SealError,
     beacon::Verified,
     control::request::Failure,
     dns::{Trouble, View},
@@ -306,7 +307,7 @@ impl Node {
         // Only sealing needs the key. No participant names a replacement, so it signs nothing.
         let (key, has_key) = match key::load_or_create(&env, data_dir) {
             Ok(key) => (key, true),
-            Err(error) if error.is::<UnfitKey>() || store.is_read_only() => {
+            Err(error) if error.is::<SealError>() || store.is_read_only() => {
                 notices.push(NodeNotice::from(format!("this node seals nothing: {error}")));
                 (SecretKey::from_seed(&(env.random)()), false)
             }

@@ -21,6 +21,7 @@ use crate::{
     key::PublicKey,
     node::log::replay::PageLog,
     sync::{AskFailed, AskId, How, Input, Replica},
+    text::simulation::repeat_scenario,
 };
 
 mod actions;
@@ -100,7 +101,7 @@ pub fn run(name: &str, scenario: &Scenario, seed: u64, crowd: &mut Crowd) -> Out
         answered: world.answered,
         taken_over: world.taken_over(),
         lied: world.lied.iter().map(|(_, liar)| liar).collect::<BTreeSet<_>>().len() as u64,
-        again: format!("djdns simulate {name} --seed {seed}"),
+        again: repeat_scenario(name, seed),
     }
 }
 

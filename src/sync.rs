@@ -40,6 +40,7 @@ mod context;
 mod deferred;
 pub mod delta_codec;
 mod engine;
+pub(crate) mod error;
 mod fork_search;
 mod future_seals;
 mod in_flight;

@@ -2,6 +2,7 @@
 
 pub mod change;
 pub mod error;
+pub mod founding;
 pub mod machines;
 pub mod news;
 pub mod people;
@@ -10,6 +11,7 @@ pub mod quorum;
 pub mod recovery;
 pub mod review;
 pub mod sentence;
+pub mod simulation;
 pub mod trace;
 pub mod undo;
 pub mod uninstall;

@@ -29,20 +29,20 @@ pub struct Invitation {
 /// Why a text is not an invitation.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InvitationRefusal {
-    #[error(
-        "not an invitation: an invitation begins with `{HEAD}`. `djdns page invite` prints one"
-    )]
     Foreign,
-    #[error("the invitation is cut off or damaged: copy the whole line again")]
     Damaged,
-    #[error("the invitation has an invalid page name: {0}")]
     Name(#[from] NameRefusal),
-    #[error(transparent)]
-    Beacon(#[from] BeaconRefusal),
+    Beacon(BeaconRefusal),
+}
+
+impl From<BeaconRefusal> for InvitationRefusal {
+    fn from(cause: BeaconRefusal) -> InvitationRefusal {
+        InvitationRefusal::Beacon(cause)
+    }
 }
 
 /// The beginning of every invitation.
-const HEAD: &str = "DJDNS:";
+pub(crate) const HEAD: &str = "DJDNS:";
 
 impl Invitation {
     fn rest(&self) -> Vec<u8> {

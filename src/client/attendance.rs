@@ -157,7 +157,7 @@ impl Observer {
         participants.sort_by(|a, b| (!a.is_own, &a.name).cmp(&(!b.is_own, &b.name)));
         let page = &report.summary;
         Ok(PageAttendance {
-            founding: crate::control::admissions::founding_notice(report, is_ending, |key| {
+            founding: crate::text::founding::founding_notice(report, is_ending, |key| {
                 self.known.short(key)
             }),
             name: field::name(&page.name)?,

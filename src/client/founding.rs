@@ -119,7 +119,7 @@ impl Client {
         let strongest = ExcerptOf { participants: 2, ..ExcerptOf::only(page, Subject::Overview) };
         admissions::founder(&self.call_optional(calls::excerpt(strongest))?.page?)?;
         let (report, known) = (self.page_report(page).ok()?, Acquaintances::of(self));
-        admissions::founding_notice(&report, self.is_founding_ending(&report), |key| {
+        crate::text::founding::founding_notice(&report, self.is_founding_ending(&report), |key| {
             known.short(key)
         })
     }

@@ -12,6 +12,7 @@ use super::{
     socket_path, write_message,
 };
 use crate::{
+    api::error::daemon::DaemonError,
     limits::{CONTROL_IDLE, CONTROL_SILENCE},
     os::{
         control_socket::{self, Stream},
@@ -111,11 +112,7 @@ fn connection_lost(error: io::Error) -> Failure {
         true => format!("no response for {} s, it may be stopped", CONTROL_SILENCE.as_secs()),
         false => error.to_string(),
     };
-    let message = format!(
-        "the daemon stopped responding ({why})\n\
-             The request may or may not have been executed. Check with `djdns status`"
-    );
-    Failure { kind: FailureKind::Unreachable, message }
+    DaemonError::ConnectionLost { cause: why }.into()
 }
 
 #[cfg(test)]

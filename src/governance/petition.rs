@@ -63,26 +63,21 @@ pub struct Refusal(Arc<Signed<Refusing>>);
 /// Why bytes are not a petition or a refusal, or not one for this page.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PetitionRefusal {
-    #[error("invalid encoding: {0}")]
     Codec(#[from] CodecRefusal),
-    #[error("kind {found} is not a {}", expected.word())]
     OtherKind { found: u8, expected: Kind },
-    #[error("invalid author key: {0}")]
     Key(#[from] KeyRefusal),
-    #[error(transparent)]
-    Signature(#[from] WrongSignature),
-    #[error("{0} bytes of text are more than {REASON_BYTES_MAX}: shorten it")]
+    Signature(WrongSignature),
     WordsTooLong(usize),
-    #[error("it is for page {0}, not this one")]
     OtherPage(Id),
-    #[error(
-        "{0} is a participant of this page, and participants propose changes: see `djdns propose`"
-    )]
     Participant(PublicKey),
-    #[error("{0} is not a participant of this page, and only participants can refuse a petition")]
     NotParticipant(PublicKey),
-    #[error("invalid entry: {0}")]
     Entry(#[from] EntryRefusal),
+}
+
+impl From<WrongSignature> for PetitionRefusal {
+    fn from(cause: WrongSignature) -> PetitionRefusal {
+        PetitionRefusal::Signature(cause)
+    }
 }
 
 /// The parts that petitions and refusals share.

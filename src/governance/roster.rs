@@ -11,18 +11,17 @@ use crate::{
 /// Why a change of the roster is refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RosterChangeRefusal {
-    #[error("{0} is already a participant")]
     TakesPart(PublicKey),
-    #[error(
-        "{0} is not a participant of this page\n`djdns page participants PAGE` lists the participants"
-    )]
     TakesNoPart(PublicKey),
-    #[error(transparent)]
-    Key(#[from] KeyRefusal),
-    #[error("the resulting roster is not valid: {0}")]
+    Key(KeyRefusal),
     Roster(#[from] RosterRefusal),
-    #[error("the resulting parameters are not valid: {0}")]
     Parameters(#[from] ParameterRefusal),
+}
+
+impl From<KeyRefusal> for RosterChangeRefusal {
+    fn from(cause: KeyRefusal) -> RosterChangeRefusal {
+        RosterChangeRefusal::Key(cause)
+    }
 }
 
 /// The roster and parameters after a change.

@@ -10,7 +10,8 @@ use super::{
     sentence,
 };
 use crate::{
-    control::{request::Failure, shell_word::typed},
+    api::error::page::PageError,
+    control::request::Failure,
     governance::{Governance, chain::certificate_chain::CertificateChain},
     id::Id,
     page::{Page, PageRefusal, genesis::Genesis, name::Name},
@@ -140,19 +141,10 @@ impl Node {
     /// Checks that a page is stored, and was founded with this name (P6).
     pub(crate) fn check_bound(&self, name: &Name, id: &Id) -> Result<(), Failure> {
         let Some(bound) = self.state().name_of(id).cloned() else {
-            return Err(Failure::not_found(format!(
-                "the page {id} is not here\n\
-                 `djdns serve` fetches it from peers. To import a bundle of it: `djdns page import {} \
-                 FILE.bundle`",
-                typed(name)
-            )));
+            return Err(PageError::MissingWithoutDaemon { name: name.clone(), page: *id }.into());
         };
         if bound != *name {
-            return Err(Failure::refused(format!(
-                "the page {id} is bound to the name {bound}, not {name}: `djdns page join {} {}`",
-                typed(&bound),
-                id.short()
-            )));
+            return Err(PageError::OtherName { page: *id, name: name.clone(), bound }.into());
         }
         Ok(())
     }

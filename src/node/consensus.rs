@@ -11,7 +11,10 @@ use super::{
     sentence,
 };
 use crate::{
-    api::problem::{Problem, ProblemKind},
+    api::{
+        error::seal::SealError,
+        problem::{Problem, ProblemKind},
+    },
     governance::{
         Governance,
         height::{Clocks, News, OpenHeight, OpenRounds, Stepped},
@@ -169,14 +172,10 @@ impl Node {
         let open = journal.as_deref().and_then(OpenHeight::height_in).filter(|open| *open > next);
         match open.max(sealed.map(|vote| vote.height)).filter(|voted| *voted >= next) {
             None => Ok(height),
-            Some(voted) => Err(format!(
-                "this node does not vote on {}: it has voted at height {voted} already, but the page is at height \
-                 {} here\n\
-                 The node votes again when a peer has supplied the missing seals\n\
-                 If no node has those seals, participants must name another node with `djdns host`",
-                page.page().name(),
-                next - 1
-            )),
+            Some(voted) => {
+                let name = page.page().name().clone();
+                Err(SealError::VotedAhead { name, voted, height: next - 1 }.to_string())
+            }
         }
     }
 
@@ -191,7 +190,7 @@ impl Node {
             page.seal_alone_early(&self.key, time).map_err(|why| why.to_string())?;
         self.may_sign(&page, &proposal, true, now)?;
         if !self.write_seal(state, &record, &proposal, now) {
-            return Err("the seal could not be written. See `djdns logs`".to_owned());
+            return Err(SealError::NotWritten.to_string());
         }
         state.of(id).height = None;
         Ok(())

@@ -15,6 +15,7 @@ use std::{
 
 use super::{Node, sentence};
 use crate::{
+    api::error::page::PageError,
     control::{
         report::Following,
         request::{Failure, WishChange},
@@ -90,10 +91,7 @@ impl FollowPolicies {
             policy => _ = changed.insert(*page, policy),
         }
         if changed.len() > WISHES_MAX {
-            return Err(Failure::refused(format!(
-                "{WISHES_MAX} pages already have custom follow settings, which is the limit\n\
-                 Reset a page first: `djdns page follow PAGE --live --max-size none --max-rate none`"
-            )));
+            return Err(PageError::TooManyPolicies.into());
         }
         store.save(files::FOLLOW_POLICIES, &write(&changed)).map_err(sentence)?;
         *rows = changed;

@@ -128,7 +128,7 @@ fn unknown_address(scope: Scope, readings: [Reading; 2]) -> Option<&'static str>
 }
 
 fn publish(node: &Node, key: &NameKey, name: &Name, readings: [Reading; 2]) -> Result<(), String> {
-    let page = node.own_name_page(key)?;
+    let page = node.own_name_page(key).map_err(|error| error.to_string())?;
     let owner = name.relative_to(key.name()).map_err(|refusal| refusal.to_string())?;
     let present = page.ratified(&owner).0;
     // An update may have made the name an alias. Added addresses would be skipped without an error.

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy},
-    control::{request::Failure, shell_word::typed},
+    control::request::Failure,
     dns::Trouble,
     governance::{
         Governance,
@@ -56,16 +56,6 @@ fn fork_problem(name: &Name, page: Id, forks: &Forks) -> Option<Problem> {
     let (name, height, other_seal) = (name.clone(), seal.height, seal.id());
     let kind = ProblemKind::PageForked { page, name, height, other_seal };
     Some(Problem::new(kind).with(Remedy::ChooseSeal { page }))
-}
-
-/// Why a seal is refused at a height where the operator chose another.
-pub fn why_rejected(name: &Name, seal: &Id, height: u64, decided: &Id) -> String {
-    let (seal, decided) = (seal.short(), decided.short());
-    format!(
-        "at height {height} of {name} it has the seal {seal}, but you chose {decided}. To change \
-         that: `djdns page choose {} {seal}`",
-        typed(name)
-    )
 }
 
 impl State {

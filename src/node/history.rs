@@ -7,6 +7,7 @@ use std::{sync::Arc, time::Duration};
 
 use super::{Node, State, follow_policy, retention::choice::Choice, sentence};
 use crate::{
+    api::error::page::PageError,
     control::request::Failure,
     governance::snapshot::Window,
     id::Id,
@@ -34,10 +35,7 @@ impl Node {
         rows.remove(&id);
         rows.extend(is_whole.map(|is_whole| (id, is_whole)));
         if rows.len() > WISHES_MAX {
-            return Err(Failure::refused(format!(
-                "{WISHES_MAX} pages already have a setting for history, which is the limit\n\
-                 Reset a page first: `djdns page follow PAGE --history auto`"
-            )));
+            return Err(PageError::TooManyHistorySettings.into());
         }
         let line = |(page, is_whole): (&Id, &bool)| {
             format!("{page} {}\n", if *is_whole { "whole" } else { "recent" })

@@ -11,7 +11,7 @@ use std::{
 
 use super::{
     Node, Progress, Reopening, State, check_no_demonstration,
-    forks::{fork_message, keep_evidence, why_rejected},
+    forks::{fork_message, keep_evidence},
     log::{
         append::PendingAppend,
         replay::{self, Cause, Check, Note, PageLog, Step},
@@ -20,6 +20,7 @@ use super::{
     sentence,
 };
 use crate::{
+    api::error::page::PageError,
     control::{request::Failure, states::CarryOutcome},
     governance::{
         Governance,
@@ -302,8 +303,10 @@ fn check_decided<'s>(
     for seal in seals {
         let (height, id) = (seal.height, seal.id());
         if let Some(decided) = forks.decided(height).filter(|decided| **decided != id) {
-            let why = why_rejected(name, &id, height, decided);
-            return Err(Failure::refused(format!("nothing of the bundle is imported: {why}")));
+            let name = name.clone();
+            return Err(
+                PageError::BundleRejected { name, height, seal: id, chosen: *decided }.into()
+            );
         }
     }
     Ok(())

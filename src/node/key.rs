@@ -13,16 +13,12 @@ use zeroize::Zeroizing;
 
 use super::env::Environment;
 use crate::{
+    api::error::seal::SealError,
     key::{PublicKey, SecretKey},
     os::permissions,
     store::disk::{Access, Disk, RealDisk},
     text_file,
 };
-
-/// An existing key that cannot be used. Only sealing needs it.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub struct UnfitKey(String);
 
 pub(super) const FILE: &str = "node.key";
 
@@ -63,24 +59,12 @@ fn read(host: Option<PathBuf>, path: &Path, text: &str) -> anyhow::Result<Secret
     if let Some(host) = host
         && permissions::exposed_mode(&host)?.is_some()
     {
-        bail!(UnfitKey(format!(
-            "other users can read the node's key {}\n\
-             Run {}\n\
-             If another user may have copied the key, stop this node, remove the file, and let every participant \
-             name the new key with `djdns host`",
-            path.display(),
-            permissions::private_command(path)
-        )));
+        bail!(SealError::KeyExposed { path: path.to_owned() });
     }
     let seed = data_encoding::HEXLOWER.decode(text.trim().as_bytes()).ok();
     match seed.and_then(|seed| <[u8; 32]>::try_from(Zeroizing::new(seed).as_slice()).ok()) {
         Some(seed) => Ok(SecretKey::from_seed(&Zeroizing::new(seed))),
-        None => bail!(UnfitKey(format!(
-            "{} is not a node key\n\
-             Restore the file from a backup. Without its key, this node seals nothing until the participants name \
-             another node with `djdns host`",
-            path.display()
-        ))),
+        None => bail!(SealError::KeyInvalid { path: path.to_owned() }),
     }
 }
 

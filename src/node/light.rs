@@ -18,6 +18,7 @@ use super::{
     sentence,
 };
 use crate::{
+    api::error::page::{PageError, WholeReason},
     beacon::{Beacon, beacons_of, beacons_of_link},
     control::request::Failure,
     dns::{PageMeta, PageView, Trouble, View},
@@ -32,8 +33,7 @@ use crate::{
         participant_key,
         trie::{Trie, partial::Prefix},
     },
-    store::StoreError,
-    store::files,
+    store::{StoreError, files},
     sync::light_copy::{CopyPolicy, LightCopy, LightStore, WILDCARD},
     util::mutex::lock,
 };
@@ -178,10 +178,7 @@ impl Node {
         choices.remove(id);
         choices.extend(is_light.map(|is_light| (*id, is_light)));
         if choices.len() > WISHES_MAX {
-            return Err(Failure::refused(format!(
-                "{WISHES_MAX} pages already have --light or --whole, which is the limit\n\
-                 Delete a page first with `djdns page forget`"
-            )));
+            return Err(PageError::TooManyCopyChoices.into());
         }
         self.store.save(files::COPIES, &state::write_choices(&choices)).map_err(sentence)?;
         light.choices = choices;
@@ -198,11 +195,11 @@ impl Node {
         let salt = u64::from_be_bytes(self.nonce());
         let copy = LightCopy::new(page.genesis(), &proofs, salt, now).ok();
         let Some(mut copy) = copy.filter(|copy| copy.seal.newest.id == page.seal()) else {
-            return Err(Failure::refused(format!(
-                "{} stays whole: this node has no proof of its newest seal\n\
-                 Delete the page with `djdns page forget`, and join it again with --light",
-                page.name()
-            )));
+            return Err(PageError::StaysWhole {
+                name: page.name().clone(),
+                reason: WholeReason::NoProof,
+            }
+            .into());
         };
         let names = page.state().len() as u64;
         copy.sampled = Some(names);

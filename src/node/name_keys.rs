@@ -12,7 +12,8 @@ use zeroize::Zeroizing;
 
 use super::{Node, log::replay::PageLog, sentence};
 use crate::{
-    control::{names::Scope, request::Failure, shell_word::typed_page},
+    api::error::{claim::ClaimError, seal::SealError},
+    control::{names::Scope, request::Failure},
     governance::{
         Governance,
         presence::Presence,
@@ -137,10 +138,7 @@ impl Node {
         apex: RecordSets,
     ) -> Result<Arc<NameKey>, Failure> {
         if self.name_keys()?.len() >= NAME_KEYS_MAX {
-            return Err(Failure::refused(format!(
-                "this machine has claimed {NAME_KEYS_MAX} names, which is the limit\n\
-                 Use names below a claimed name, or free a place with `djdns name release`"
-            )));
+            return Err(ClaimError::TooMany.into());
         }
         let secret = SecretKey::from_seed(&Zeroizing::new(self.random()));
         let parameters = Parameters {
@@ -172,10 +170,8 @@ impl Node {
     /// # Errors
     /// If the page is missing, or this node has no usable key.
     pub(crate) fn host_name_page(&self, key: &NameKey) -> Result<(), Failure> {
-        let (page, author) = (self.page_of_name_key(key).map_err(Failure::refused)?, key.public());
-        let own = self.nameable_key().ok_or_else(|| {
-            Failure::refused("this node has no usable key, so it cannot seal. See `djdns status`")
-        })?;
+        let (page, author) = (self.page_of_name_key(key)?, key.public());
+        let own = self.nameable_key().ok_or(SealError::NoKey)?;
         let named = named_node(&page, key);
         if named == Some(own) {
             return Ok(());
@@ -187,7 +183,7 @@ impl Node {
         };
         self.submit(&[key.sign(Body::Presence(presence)).map_err(Failure::refused)?])?;
         // The user says that the name goes on from here (S5).
-        let page = self.page_of_name_key(key).map_err(Failure::refused)?;
+        let page = self.page_of_name_key(key)?;
         self.confirm_not_behind(&page).map(drop)
     }
 
@@ -195,30 +191,18 @@ impl Node {
     ///
     /// # Errors
     /// Why this machine must not change the page, and what to do.
-    pub(crate) fn own_name_page(&self, key: &NameKey) -> Result<Governance, String> {
+    pub(crate) fn own_name_page(&self, key: &NameKey) -> Result<Governance, ClaimError> {
         let page = self.page_of_name_key(key)?;
         if named_node(&page, key) == Some(self.key()) {
             return Ok(page);
         }
-        let is_whole = self.anchors().get(&key.name) == Some(&key.page);
-        Err(format!(
-            "this machine has the key of {0}, but another node seals its page\n\
-             First let djdns connect to a peer of the page, if there is one: it may have later changes\n\
-             If that node never runs again, move the name here: `djdns name claim {1}{0}`",
-            typed_page(&key.name),
-            if is_whole { "--page " } else { "" }
-        ))
+        let is_trusted = self.anchors().get(&key.name) == Some(&key.page);
+        Err(ClaimError::SealedElsewhere { name: key.name.clone(), is_trusted })
     }
 
-    fn page_of_name_key(&self, key: &NameKey) -> Result<Governance, String> {
-        self.page(&key.page).ok_or_else(|| {
-            format!(
-                "the page of the claimed name {0} is missing or damaged\n\
-                 Fetch it with `djdns page join {0} {1}`, or give it up with `djdns name release {0}`",
-                typed_page(&key.name),
-                key.page
-            )
-        })
+    fn page_of_name_key(&self, key: &NameKey) -> Result<Governance, ClaimError> {
+        self.page(&key.page)
+            .ok_or_else(|| ClaimError::PageMissing { name: key.name.clone(), page: key.page })
     }
 
     /// Lets a name of a key's page follow this machine's addresses, or stops that.

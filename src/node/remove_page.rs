@@ -8,10 +8,8 @@ use super::{
     damage::{self, Damage},
 };
 use crate::{
-    control::{
-        request::{Failure, PageSelector},
-        shell_word::typed,
-    },
+    api::error::page::PageError,
+    control::request::{Failure, PageSelector},
     features,
     id::Id,
     node::Node,
@@ -84,11 +82,9 @@ impl Node {
         let downloads = state.pages.iter().filter(|(_, page)| page.download.is_some());
         match (downloads.map(|(id, _)| id).find(is_meant), trusted) {
             (Some(id), _) => Ok(*id),
-            (None, Some(id)) if !is_stored(id) => Err(Failure::not_found(format!(
-                "the page {id}, trusted for {selector}, is not here\n\
-                 To stop trusting it: `djdns page forget {} --untrust`",
-                typed(selector)
-            ))),
+            (None, Some(id)) if !is_stored(id) => {
+                Err(PageError::OnlyTrusted { selector: selector.to_owned(), page: *id }.into())
+            }
             _ => Err(failure),
         }
     }

@@ -22,10 +22,8 @@ use super::{
     state::PageState,
 };
 use crate::{
-    control::{
-        request::{Failure, PageSelector},
-        shell_word::typed,
-    },
+    api::error::page::PageError,
+    control::request::{Failure, PageSelector},
     governance::{
         Governance,
         attestations::Attestations,
@@ -95,18 +93,11 @@ pub(crate) fn resolve_fork(
 
 /// The message about a page that cannot be put back, with the commands that help.
 fn cannot_put_back(page: &Governance, height: u64, refusal: &WholeRefusal) -> Failure {
-    let name = page.page().name();
-    Failure::refused(match refusal {
-        WholeRefusal::Unfinished => format!(
-            "{name} cannot be rolled back: its history below height {height} is not stored here\n\
-             The page was fetched starting at a later seal\n\
-             Keep a copy with `djdns page export {0} --format bundle -o FILE`, then remove the page with `djdns \
-             page forget {0}`. Fetch the other history from a peer that has it, or import a bundle of it: `djdns \
-             page import {0} FILE`",
-            typed(name)
-        ),
-        refusal => format!("the page cannot be rolled back: {refusal}"),
-    })
+    let name = page.page().name().clone();
+    match refusal {
+        WholeRefusal::Unfinished => PageError::NoHistoryToRollBack { name, height }.into(),
+        refusal => Failure::refused(format!("the page cannot be rolled back: {refusal}")),
+    }
 }
 
 /// All records of a page's log.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::{Node, State, state::PageState};
 use crate::{
+    api::error::seal::SealError,
     governance::{
         Governance,
         height::OpenHeight,
@@ -129,14 +130,9 @@ impl Node {
         let height = proposal.seal.height;
         match self.store.vote(&page.page().id(), &self.key().raw()) {
             Ok(Some(vote)) if vote.height >= height && vote.seal != proposal.seal.id() => {
-                Err(format!(
-                    "this node has signed a seal of {name} at height {} already, but the page is at height {} \
-                     here\n\
-                     Import the page's newer history with `djdns page carry FILE`, or let its participants name \
-                     another node with `djdns host`",
-                    vote.height,
-                    height - 1
-                ))
+                let name = page.page().name().clone();
+                Err(SealError::SignedAhead { name, signed: vote.height, height: height - 1 }
+                    .to_string())
             }
             Ok(_) => Ok(()),
             Err(error) => Err(error.to_string()),

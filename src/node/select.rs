@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use super::{Node, State, damage::is_prefix, name_source::responsible_page};
 use crate::{
+    api::error::page::PageError,
     control::{
         replacement::NameSource,
         request::{Failure, PageSelector},
-        shell_word::typed,
     },
     dns::View,
     governance::Governance,
@@ -44,32 +44,19 @@ impl Node {
             [] => Err(match self.damaged_meant(selector) {
                 Some(damage) => Failure::refused(damage.sentence),
                 None if let Some(copy) = self.select_light_copy(selector) => {
-                    Failure::refused(format!(
-                        "{} is a light copy here, and this command needs the whole page\n\
-                         To fetch the whole page: `djdns page follow {} --whole`",
-                        copy.name,
-                        typed(selector)
-                    ))
+                    PageError::OnlyLightCopy {
+                        name: copy.name.clone(),
+                        selector: selector.to_owned(),
+                    }
+                    .into()
                 }
-                None if let Some(id) = unavailable.filter(|_| has_namesake) => {
-                    Failure::not_found(format!(
-                        "`{selector}` means the page {}, which is not here\nAnother page has the \
-                         same name. To use that page, give its id from `djdns page list`",
-                        id.short()
-                    ))
+                None if let Some(page) = unavailable.filter(|_| has_namesake) => {
+                    PageError::OnlyNamesake { selector: selector.to_owned(), page }.into()
                 }
-                None if let Some((name, id)) = self.awaited_anchor(selector) => {
-                    Failure::not_found(format!(
-                        "the page {name} has not arrived yet\nThis machine trusts it ({}), and the \
-                         daemon fetches it as soon as a peer has it. `djdns status` shows why it is missing",
-                        id.short()
-                    ))
+                None if let Some((name, page)) = self.awaited_anchor(selector) => {
+                    PageError::NotArrived { name, page }.into()
                 }
-                None => Failure::not_found(format!(
-                    "there is no page `{selector}` here\n\
-                     `djdns page list` shows all pages. To fetch a page from peers: `djdns page join NAME \
-                     PAGE-ID`"
-                )),
+                None => PageError::Unknown { selector: selector.to_owned() }.into(),
             }),
             [page] => Ok(page.clone()),
             several => {

@@ -2,9 +2,11 @@
 
 use super::{Node, sentence};
 use crate::{
-    api::problem::{Problem, ProblemKind, Remedy},
-    control::files::OldMachine,
-    control::request::Failure,
+    api::{
+        error::daemon::DaemonError,
+        problem::{Problem, ProblemKind, Remedy},
+    },
+    control::{files::OldMachine, request::Failure},
     store::files::{self, Declared},
 };
 
@@ -61,11 +63,7 @@ impl Node {
     /// If no such file is lost, or the disk fails.
     pub(crate) fn reset_file(&self, name: &str) -> Result<(), Failure> {
         let lost = self.store.lost_files().into_iter().find(|lost| lost.file.name == name);
-        let lost = lost.ok_or_else(|| {
-            Failure::not_found(format!(
-                "no file named `{name}` is lost\n`djdns repair` lists the lost files"
-            ))
-        })?;
+        let lost = lost.ok_or_else(|| DaemonError::FileNotLost { name: name.to_owned() })?;
         self.store.reset_file(lost.file).map_err(sentence)?;
         if lost.file == files::ANCHORS {
             let _state = self.state();

@@ -6,6 +6,7 @@ use tokio::{net::lookup_host, time::sleep};
 
 use super::{Peers, Shared, doorbell::Callee, lock, page_beacons, sightings::Seen};
 use crate::{
+    api::error::peer::PeerError,
     beacon::{Beacon, Code, Short},
     config::peers::Contact,
     control::{peers::Connected, request::Failure},
@@ -62,11 +63,7 @@ impl Peers {
                     return Ok(Connected { key, address, before });
                 }
                 Err(ConnectError::NoAddress) => {
-                    let node = target.key.map_or_else(String::new, |key| format!(" {key}"));
-                    refusals.push(format!(
-                        "no address is known for the node{node}, and no connected peer could introduce it\n\
-                         Use its beacon, which `djdns beacon --long` shows on that node, or its address"
-                    ));
+                    refusals.push(PeerError::NoAddress { node: target.key }.to_string());
                 }
                 Err(error) => refusals.push(error.to_string()),
             }
@@ -199,21 +196,12 @@ impl Shared {
                 return Ok(vec![Callee { addresses: vec![peer.address], key: Some(peer.key) }]);
             }
             Err(Some(silent)) => {
-                return Err(Failure::unreachable(format!(
-                    "the node {short} was found at {silent}, and does not respond\n\
-                     It may be off. If it is on, `djdns peers` on that node shows what blocks the connection"
-                )));
+                return Err(PeerError::Silent { node: *short, address: silent.to_string() }.into());
             }
             Err(None) => {}
         }
         if lock(&self.discovery).is_none() {
-            let dht = self.dht.words().unwrap_or_else(|| "off".to_owned());
-            return Err(Failure::unreachable(format!(
-                "{short} cannot be found\n\
-                 Discovery on this network is off (`lan` below [peers] in the configuration), and the DHT is \
-                 {dht}\n\
-                 Use the node's long beacon, which `djdns beacon --long` shows on that node, or its address"
-            )));
+            return Err(PeerError::DiscoveryOff { node: *short, dht: self.dht.words() }.into());
         }
         let begun = system::tick();
         loop {
@@ -228,11 +216,7 @@ impl Shared {
             let waited = system::tick().since(begun);
             let left = CONNECT_LOOKED_FOR.saturating_sub(waited);
             if left.is_zero() {
-                return Err(Failure::unreachable(format!(
-                    "no node with the beacon {short} was found\n\
-                     A node on another network is found only if both nodes have joined the DHT (`djdns peers`)\n\
-                     Use the long beacon, which `djdns beacon --long` shows on that node"
-                )));
+                return Err(PeerError::NotFound { node: *short }.into());
             }
             self.wait_for_change(left);
         }

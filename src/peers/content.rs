@@ -22,6 +22,7 @@ use tokio::{
 
 use super::{Peers, Shared, ability::Family, lock};
 use crate::{
+    api::error::peer::PeerError,
     content::{
         fetch::{Ask, Fetch, Outcome},
         message::{Holding, HoldingOf, Inventory, InventoryOf, PieceAnswer, PieceOf, Request},
@@ -343,11 +344,9 @@ impl Shared {
                     return Ok(tree);
                 }
             }
-            transfer.set(Progress::Waiting(match peers.len() {
-                0 => "no peer is connected (`djdns peers`)".to_owned(),
-                1 => "the connected peer does not have it".to_owned(),
-                many => format!("none of the {many} connected peers has it"),
-            }));
+            transfer.set(Progress::Waiting(
+                PeerError::NoPeerHasContent { connected: peers.len() }.to_string(),
+            ));
             // A new peer may have it.
             sleep(CONTENT_FAST).await;
             let _ = timeout(CONTENT_ASKED_EVERY, self.introductions.next_joined()).await;

@@ -14,6 +14,7 @@ use std::{
 };
 
 use crate::{
+    api::error::peer::PeerError,
     beacon::Beacon,
     key::PublicKey,
     limits::*,
@@ -122,11 +123,7 @@ impl DuplicateKeys {
 
     fn own_warning(&self, ticks: Tick) -> Option<String> {
         let duplicate = self.own_duplicate(ticks)?;
-        let at = duplicate.at.map_or(String::new(), |at| format!(" (at {at})"));
-        Some(format!(
-            "another node uses this node's key{at}, so each closes the other's connections\n\
-             Stop one of them and give it a key of its own: {OWN_KEY}"
-        ))
+        Some(PeerError::OwnKeyDuplicated { address: duplicate.at }.to_string())
     }
 }
 
@@ -155,18 +152,10 @@ impl Origins {
     fn warnings(&self, key: &PublicKey, ticks: Tick) -> Option<String> {
         let mut newest = self.addresses.iter().rev();
         let (one, other) = (newest.next()?, newest.next()?);
-        self.are_several(ticks).then(|| {
-            format!(
-                "two nodes use the key {key} (at {one} and at {other}), so each closes the other's connections\n\
-                 One of them has to be stopped and given a key of its own: {OWN_KEY}"
-            )
-        })
+        self.are_several(ticks)
+            .then(|| PeerError::KeyDuplicated { key: *key, one: *one, other: *other }.to_string())
     }
 }
-
-/// How a node gets a key of its own.
-const OWN_KEY: &str = "remove `node.key` from its data directory while it is stopped, and run `djdns repair \
-                       --reset node.key`. `djdns serve` then makes a new key";
 
 /// Adds a time, and keeps at most `most` recent ones.
 fn count(times: &mut VecDeque<Tick>, most: usize, ticks: Tick) {

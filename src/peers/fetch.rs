@@ -4,6 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use super::{Peers, Shared, lock};
 use crate::{
+    api::error::peer::PeerError,
     control::peers::Joining,
     dns::{Fetch, Lacking, fetch::Waiting},
     id::Id,
@@ -11,6 +12,7 @@ use crate::{
     node::Progress,
     sync::{self, Input, Want},
     system,
+    text::error::peer::still_fetching,
     time::Tick,
 };
 
@@ -88,15 +90,9 @@ impl Peers {
             if let Some(why) = shared.facts().given_up.get(&lacking.page) {
                 return Err(why.clone());
             }
-            if let Some(why) = self.fetch_delay(&lacking.page) {
-                let name = &lacking.name;
-                return Ok(joining(
-                    "wanted",
-                    format!(
-                        "{why}. Names below {name} do not resolve until then. `djdns page forget \
-                         {name} --untrust` withdraws the trust"
-                    ),
-                ));
+            if let Some(cause) = self.fetch_delay(&lacking.page) {
+                let name = lacking.name.clone();
+                return Ok(joining("wanted", PeerError::FetchDelayed { name, cause }.to_string()));
             }
             let fetched = self.progress(&lacking.page).filter(|progress| progress.is_snapshot);
             let (done, total) = fetched.map_or((0, 0), |one| (one.fetched_thousandths, 1000));
@@ -104,10 +100,9 @@ impl Peers {
             shared.wait_for_change(JOIN_LOOKED_EVERY);
         }
         Ok(match self.progress(&lacking.page) {
-            Some(progress) if progress.fetched_bytes > 0 => joining(
-                "fetching",
-                format!("{}. `djdns status` shows the progress", fetched_words(&progress)),
-            ),
+            Some(progress) if progress.fetched_bytes > 0 => {
+                joining("fetching", still_fetching(&fetched_words(&progress)))
+            }
             _ => {
                 joining("wanted", [vec![self.no_source()], shared.unreached()].concat().join("; "))
             }
@@ -144,23 +139,8 @@ impl Peers {
 
     /// Why a trusted page has not arrived although nothing has failed, and what helps.
     pub fn no_source(&self) -> String {
-        if let Some(advice) = self.ipv4_advice() {
-            return advice.to_owned();
-        }
-        let reason = match self.stats().connected {
-            0 => "no peer is connected".to_owned(),
-            1 => "the connected peer does not have the page".to_owned(),
-            many => format!("none of the {many} connected peers has the page"),
-        };
-        let remedy = match self.shared.dht.is_joined() {
-            true => {
-                "The search continues in the DHT. Ask a participant who has the page to keep djdns running"
-            }
-            false => {
-                "It is fetched as soon as a connected peer has it. `djdns peers` shows how peers are found"
-            }
-        };
-        format!("{reason}. {remedy}")
+        let (connected, is_in_dht) = (self.stats().connected, self.shared.dht.is_joined());
+        self.ipv4_advice().unwrap_or(PeerError::NoPeerHasPage { connected, is_in_dht }).to_string()
     }
 
     /// Requests every trusted page that is not stored here.

@@ -109,7 +109,7 @@ impl Peers {
         let mut remarks = shared.duplicate_warnings();
         remarks.extend(shared.symmetric_router(&reports));
         remarks.extend(shared.unreached());
-        remarks.extend(self.ipv4_advice().map(str::to_owned));
+        remarks.extend(self.ipv4_advice().map(|advice| advice.to_string()));
         remarks.extend(clock_problem(&facts).map(|problem| problem.to_string()));
         remarks.extend(shared.node.voting_problems().iter().map(ToString::to_string));
         remarks.extend(facts.remarks);

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Peers;
 use crate::{
+    api::error::peer::PeerError,
     control::connections::{Connections, Reachability, Route},
     key::PublicKey,
     network::Network,
@@ -37,11 +38,8 @@ impl Peers {
     }
 
     /// Advice for a machine that has only IPv6, and has found no peer.
-    pub(super) fn ipv4_advice(&self) -> Option<&'static str> {
-        (self.shared.has_only_ipv6() && self.stats().connected == 0).then_some(
-            "this machine has no IPv4, so it needs a reachable node with IPv6, and has found none\n\
-             Run `djdns connect ADDRESS` with such a node, then exchange a new invitation",
-        )
+    pub(super) fn ipv4_advice(&self) -> Option<PeerError> {
+        (self.shared.has_only_ipv6() && self.stats().connected == 0).then_some(PeerError::NoIpv4)
     }
 
     /// For each node, the participants of stored pages who named it (S2) or list it (G6).

@@ -19,6 +19,8 @@ pub use figures::{Flood, Spread};
 use network::{Network, STARTS};
 use page::{HOSTS, Stage};
 
+use crate::text::simulation::repeat_scale;
+
 /// The smallest and the largest number of nodes (choice: the hosts with some others, and what 8 GB hold).
 pub const NODES_MIN: usize = 20;
 pub const NODES_MAX: usize = 20_000;
@@ -76,7 +78,7 @@ pub fn run(nodes: usize, seed: u64) -> Result<Report, String> {
         costs: costs?,
         eclipse: eclipse?,
         sybil: sybil?,
-        again: format!("djdns simulate --nodes {nodes} --seed {seed}"),
+        again: repeat_scale(nodes, seed),
     })
 }
 

@@ -4,6 +4,8 @@ use std::{collections::BTreeMap, net::Ipv4Addr};
 
 use serde::Deserialize;
 
+use crate::text::simulation::no_scenario;
+
 /// The embedded scenarios: names and texts.
 pub const EMBEDDED: [(&str, &str); 22] = [
     ("in-step", include_str!("scenario/in-step.toml")),
@@ -261,7 +263,7 @@ pub enum ScenarioRefusal {
     Toml { name: String, error: Box<toml::de::Error> },
     #[error("the scenario {name}: there is no {what} `{word}`")]
     Unknown { name: String, what: &'static str, word: String },
-    #[error("there is no scenario `{0}`. `djdns simulate --list` shows all")]
+    #[error("{}", no_scenario(.0))]
     NoSuch(String),
 }
 

@@ -50,19 +50,10 @@ const MAGIC: [u8; 8] = *b"djdnstr1";
 /// Why content cannot be stored or read.
 #[derive(Debug, thiserror::Error)]
 pub enum ContentError {
-    #[error(
-        "{wanted} bytes do not fit in the content store\n\
-             {held} of {max} bytes are in use, and no unpinned content is left to remove.\n\
-             Unpin a track with `djdns track pin --off`, or raise `max-size` in [content] in the configuration"
-    )]
     NoRoom { wanted: u64, held: u64, max: u64 },
-    #[error("the disk is full. Nothing was lost, and downloads resume when disk space is free")]
     DiskFull,
-    #[error("the file is empty, or longer than {CONTENT_BYTES_MAX} bytes")]
     Size,
-    #[error("the content {0} is not stored on this node")]
     Absent(Id),
-    #[error("{file}: {error}")]
     Io { file: String, error: io::Error },
 }
 

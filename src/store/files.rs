@@ -70,8 +70,6 @@ pub(crate) struct Declared {
     pub format: Format,
     pub saved: Saved,
     pub holds: &'static str,
-    /// The consequence of its loss, in sentences.
-    pub lost: &'static str,
 }
 
 impl Declared {
@@ -163,17 +161,8 @@ impl LostFile {
     }
 }
 
-impl fmt::Display for LostFile {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{}\n{}", self.title(), self.file.lost)?;
-        if matches!(self.loss, Loss::Unreadable(_)) {
-            f.write_str("Give the file to the user that runs djdns, and restart djdns\n")?;
-        }
-        let backup = if self.file.saved == Saved::Always { "" } else { " with keys" };
-        write!(
-            f,
-            "Take the file from a backup{backup}: `djdns repair --from BACKUP`. Or go on without it: `djdns repair --reset {}`",
-            self.file.name
-        )
-    }
+/// A cache that is lost, and is made again.
+pub(crate) struct LostCache<'a> {
+    pub file: &'a Declared,
+    pub loss: &'a Loss,
 }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use super::{
     Event, Moment, Pace, Postponed, Refused, Want, Wish,
+    error::SyncError,
     message::{Request, Standing},
     page_lookup::PageLookup,
     page_rate::PageRate,
@@ -67,12 +68,10 @@ impl PageContext {
     pub fn too_large_message(&self, max: u64) -> String {
         let lookup = self.lookup.as_ref().filter(|_| self.policy.bytes_max.is_none());
         match lookup {
-            Some(PageLookup { name, .. }) => format!(
-                "it is larger than {max} bytes, the limit for a page that is fetched on demand. `djdns page join \
-                 {name} {}` fetches it",
-                self.id
-            ),
-            None => format!("it is larger than its limit of {max} bytes"),
+            Some(PageLookup { name, .. }) => {
+                SyncError::OverLimitOnDemand { name, page: self.id, max }.to_string()
+            }
+            None => SyncError::OverLimit { max }.to_string(),
         }
     }
 

@@ -7,6 +7,7 @@
 use super::{
     Event, LocalPage, Replica, Verdict,
     context::PageContext,
+    error::SyncError,
     message::{CertificatesRequest, Request},
     peer_manager::PeerManager,
     peer_state::PeerState,
@@ -184,11 +185,6 @@ pub fn decided_against(height: u64) -> String {
 
 /// Reports a history that is neither followed nor proved to be a fork.
 fn report(why: &str, page: &PageContext, manager: &mut PeerManager) {
-    let why = format!(
-        "a peer follows another history of this page, which is ignored: {why}\n\
-         If that history is correct, select its seal with `djdns page choose`. `djdns page history` lists the \
-         known seals\n\
-         If the seal is not listed, run `djdns page forget`, then fetch or import the page again"
-    );
+    let why = SyncError::OtherHistory { cause: why }.to_string();
     manager.event(Event::Stuck { page: page.id, why });
 }

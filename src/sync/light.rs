@@ -17,6 +17,7 @@ use std::{
 use super::{
     Event, Pace, Replica,
     context::PageContext,
+    error::SyncError,
     light_copy::{CopyPolicy, LightCopy, LightStore, WILDCARD},
     message::{CertificatesRequest, OpenAnswer, Part, Parts, Request, StatementsRequest},
     page_lookup::PageLookup,
@@ -672,9 +673,7 @@ impl LightSync {
                 return;
             }
             Err(why @ LightRefusal::Chain(_)) => return manager.lied(peer, why.to_string()),
-            Err(why) => Some(format!(
-                "{why}\nThe light copy stays at its seal. `djdns page forget` deletes it, so that it is fetched again"
-            )),
+            Err(why) => Some(SyncError::LightCopyStuck(why).to_string()),
             Ok(Some(seal)) if !is_due(seal.newest.time, now.unix) => {
                 Some("its newest seal is dated ahead of this machine's clock".to_owned())
             }

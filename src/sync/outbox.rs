@@ -75,11 +75,7 @@ pub enum SentFate {
 /// Why a petition is not added to an outbox.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OutboxRefusal {
-    #[error("this petition was sent before, and is {0}. See `djdns request status`")]
     Known(&'static str),
-    #[error(
-        "{PETITIONS_SENT_MAX} petitions to this page are waiting for a decision. Wait until some are decided"
-    )]
     Full,
 }
 

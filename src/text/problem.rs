@@ -9,7 +9,7 @@ use crate::{
     os::platform::Platform,
     page::name::Name,
     store::files::Declared,
-    text::bare,
+    text::{bare, error::files::consequence},
     time::{date, lasted, since},
     util::plural::{agree, counted, size},
 };
@@ -467,8 +467,10 @@ fn restore_step(step: &RestoreStep, command: &str) -> String {
             typed(page)
         ),
         RestoreStep::SecretMissing { file } => {
-            let lacked = Declared::of(file)
-                .map_or_else(|| file.clone(), |file| format!("{}\n{}", file.holds, file.lost));
+            let lacked = Declared::of(file).map_or_else(
+                || file.clone(),
+                |file| format!("{}\n{}", file.holds, consequence(file)),
+            );
             format!(
                 "the backup was made without --keys, so it lacked {lacked}\n\
                  If you have a backup with keys, run {command} before you make new keys or secrets"

@@ -51,6 +51,7 @@ const FREE_TESTS: usize = 5;
 const APART: [usize; 2] = [2, 3];
 
 /// The modules of the control interface, which may import each other: its messages, their data, and their sentences.
+/// `text` also describes the errors of `dns` and `http`.
 const CONTROL: [&str; 3] = ["control", "api", "text"];
 
 /// The only files that may use the released reports: the dispatcher of the control socket, and the two sources of the status
@@ -124,7 +125,7 @@ fn refusal(from: &str, to: &str) -> Option<String> {
             "{from} (layer {layer}) imports {to} (layer {above}): \
              move the import up to layer {above}, or the imported item down to layer {layer}"
         )),
-        Some(_) if CONTROL.contains(&from) && CONTROL.contains(&to) => None,
+        Some(_) if from == "text" || CONTROL.contains(&from) && CONTROL.contains(&to) => None,
         Some(same) if same == layer && from != to && APART.contains(&layer) => Some(format!(
             "{from} imports {to}, its sibling on layer {layer}: \
              move what both need to layer {}, or connect them on layer 4",

@@ -6,7 +6,10 @@
 use super::Api;
 pub use crate::compat::paths::beacon::*;
 use crate::{
-    api::problem::{Problem, ProblemKind, Remedy},
+    api::{
+        error::seal::SealError,
+        problem::{Problem, ProblemKind, Remedy},
+    },
     beacon::{Beacon, Short, beacons_at, beacons_of, beacons_of_node},
     control::{report::BeaconReport, request::Failure},
     daemon::{attached, handle::DaemonHandle},
@@ -24,9 +27,7 @@ impl Api<'_> {
     /// When this node has no usable key.
     pub(crate) fn beacon_report(self, port: u16, letters: usize) -> Result<BeaconReport, Failure> {
         let node = self.node;
-        let key = node.nameable_key().ok_or_else(|| {
-            Failure::refused("this node has no usable key. `djdns status` says why")
-        })?;
+        let key = node.nameable_key().ok_or(SealError::NoKey)?;
         let running = self.daemon;
         let known = running.and_then(DaemonHandle::beacon);
         let addresses = known.as_ref().map_or(&[][..], Beacon::addresses);

@@ -2,6 +2,7 @@
 
 use super::operations;
 use crate::{
+    api::error::proposal::ProposalError,
     control::{
         effect::{ChangedEntry, Effect},
         report::Rival,
@@ -95,14 +96,10 @@ pub fn of(
             continue;
         };
         let Some(before) = changed.before else {
-            effect.others.push(format!(
-                "the records of `{}` before {} are not stored on this machine\n\
-                 The page was copied from a peer without its earlier history\n\
-                 Set the records with `djdns propose {} set`",
-                changed.owner,
-                id.short(),
-                typed(page.page().name())
-            ));
+            let (page, owner) = (page.page().name().clone(), changed.owner.to_string());
+            effect
+                .others
+                .push(ProposalError::RecordsNotStored { page, owner, operation: *id }.to_string());
             continue;
         };
         bytes += size(&before) + size(&changed.after);
@@ -147,13 +144,13 @@ fn size(sets: &RecordSets) -> usize {
 }
 
 fn find(page: &Governance, versions: &Versions, prefix: &str) -> Result<Id, Failure> {
-    let name = page.page().name();
     match &versions.with_prefix(prefix)[..] {
         [id] => Ok(*id),
-        [] => Err(Failure::not_found(format!(
-            "no operation or batch of {name} starts with `{prefix}`: `djdns page history {}` shows all",
-            typed(name)
-        ))),
+        [] => Err(ProposalError::NotInHistory {
+            page: page.page().name().clone(),
+            prefix: prefix.to_owned(),
+        }
+        .into()),
         [one, other, ..] => Err(Failure::refused(format!(
             "`{prefix}` matches both {one} and {other}: give more digits"
         ))),
@@ -180,12 +177,10 @@ fn without_effect(page: &Governance, versions: &Versions, id: &Id) -> String {
     }
     let state = operations::state_word(page, id);
     match state.as_deref().and_then(OperationState::parse) {
-        Some(_) => format!(
-            "{short} ({change}) has not taken effect, so there is nothing to undo\n\
-             To withdraw it, its author runs `djdns vote {} {short} --withdraw`. Other participants can vote with \
-             --reject",
-            typed(page.page().name())
-        ),
+        Some(_) => {
+            ProposalError::NotInEffect { page: page.page().name().clone(), operation: *id, change }
+                .to_string()
+        }
         None => format!("{short} ({change}) never took effect. There is nothing to undo"),
     }
 }

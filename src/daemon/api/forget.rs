@@ -2,6 +2,7 @@
 
 use super::Api;
 use crate::{
+    api::error::claim::ClaimError,
     control::{
         report::Forgotten,
         request::{Failure, PageSelector},
@@ -22,10 +23,7 @@ pub fn forget(api: Api<'_>, selector: &PageSelector, untrust: bool) -> Result<Fo
     let stored = node.select_stored(selector);
     let is_sound = |id: &&Id| node.page(id).is_some();
     if let Some(key) = stored.as_ref().ok().filter(is_sound).and_then(|id| node.name_key(id)) {
-        return Err(Failure::refused(format!(
-            "this machine has claimed {0}\nRun `djdns name release {0}` first",
-            crate::control::shell_word::typed_page(key.name())
-        )));
+        return Err(ClaimError::StillClaimed { name: key.name().clone() }.into());
     }
     let mut anchors = node.anchors().into_iter();
     let known_as = anchors.find(|(_, page)| stored.as_ref().is_ok_and(|id| id == page));

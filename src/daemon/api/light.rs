@@ -2,12 +2,14 @@
 
 use super::{Api, survey::Survey};
 use crate::{
-    api::problem::{Problem, ProblemKind, Remedy},
+    api::{
+        error::page::{PageError, WholeReason},
+        problem::{Problem, ProblemKind, Remedy},
+    },
     control::{
         light::{LightAnswer, LightFacts, LightReport, LightRequest},
         report::{PageStep, PageSummary},
         request::Failure,
-        shell_word::typed,
     },
     dns::Lacking,
     governance::Governance,
@@ -16,6 +18,7 @@ use crate::{
     node::{Progress, follow_policy},
     page::{Page, entry::Entry, name::Name},
     sync::light_copy::LightCopy,
+    text::error::page::already_whole,
 };
 
 pub(super) fn handle(
@@ -35,11 +38,7 @@ pub(super) fn handle(
             check_allowed(api, Some(&name))?;
             let before = api.node.light_choice(&page);
             if api.node.page(&page).is_some() {
-                let words = format!(
-                    "{name} is here already, and stays whole\nTo shrink it: `djdns page follow {} --light`",
-                    typed(&name)
-                );
-                return Ok(LightAnswer::Chosen { before, words });
+                return Ok(LightAnswer::Chosen { before, words: already_whole(&name) });
             }
             choose_light(api, &page)?;
             return Ok(LightAnswer::Chosen { before, words: String::new() });
@@ -99,14 +98,14 @@ fn make_light(api: Api<'_>, id: &Id, name: Option<&Name>) -> Result<String, Fail
         };
         return Ok(words.to_owned());
     };
-    if let Some(why) = reason_to_stay_whole(api, &whole) {
-        return Err(Failure::refused(format!("{} stays whole: {why}", whole.page().name())));
+    if let Some(reason) = reason_to_stay_whole(api, &whole) {
+        return Err(PageError::StaysWhole { name: whole.page().name().clone(), reason }.into());
     }
     api.node.shrink_to_light_copy(&whole)?;
     Ok("a light copy. The whole page is deleted here".to_owned())
 }
 
-fn reason_to_stay_whole(api: Api<'_>, whole: &Governance) -> Option<&'static str> {
+fn reason_to_stay_whole(api: Api<'_>, whole: &Governance) -> Option<WholeReason> {
     let (node, id) = (api.node, whole.page().id());
     let state = node.state();
     let (is_fetched, is_used) =
@@ -118,19 +117,17 @@ fn reason_to_stay_whole(api: Api<'_>, whole: &Governance) -> Option<&'static str
         progress.is_some_and(|it| it.peers.iter().any(|it| it.height >= whole.page().height()))
     };
     Some(if whole.page().is_demonstration() {
-        "it is a demonstration page, which peers do not serve"
+        WholeReason::Demonstration
     } else if node.is_hosted(whole) {
-        "participants chose this node to seal it"
+        WholeReason::SealedHere
     } else if is_used || node.name_key(&id).is_some() {
-        "a user of this machine has signed changes or requests for it"
+        WholeReason::UsedHere
     } else if !is_fetched {
-        "it was created or imported here\n\
-         If other nodes have it, delete it with `djdns page forget`, and join it again with --light"
+        WholeReason::NotFetched
     } else if has_trouble {
-        "it has two histories, or is being repaired\nSee `djdns status`"
+        WholeReason::ForkedOrInRepair
     } else if !has_peers() {
-        "no connected peer has its newest seal, so this may be the only copy\n\
-         Try again while the daemon is connected to a node that has the page"
+        WholeReason::NoPeerHasIt
     } else {
         return None;
     })

@@ -4,11 +4,14 @@ use std::time::Duration;
 
 use super::Api;
 use crate::{
-    api::problem::{Problem, ProblemArea, ProblemKind, Remedy},
+    api::{
+        error::claim::ClaimError,
+        problem::{Problem, ProblemArea, ProblemKind, Remedy},
+    },
     control::{
         names::{ClaimReport, ClaimState, FollowedName, NameRequest, Scope},
         request::{Answer, Failure, PageSelector},
-        shell_word::{typed, typed_page},
+        shell_word::typed_page,
     },
     daemon::follower::evidence,
     governance::{Governance, State},
@@ -69,12 +72,7 @@ fn claim(node: &Node, name: &Name, parent: Option<&PageSelector>) -> Result<Clai
     let records = match parent {
         Some(parent) => records_to_move(node, &node.select(parent)?, name, &own)?,
         None if node.replaced_by(name, &own).is_some() => {
-            return Err(Failure::refused(format!(
-                "{name} comes from another page, which a new page would hide on this machine\n\
-                 `djdns explain {0}` shows that page. Claim the name by a vote, without `--page`\n\
-                 If you no longer need that page, remove it with `djdns page forget`",
-                typed_page(name)
-            )));
+            return Err(ClaimError::HidesPage { name: name.clone() }.into());
         }
         None => RecordSets::default(),
     };
@@ -102,32 +100,23 @@ fn records_to_move(
     let page = typed_page(parent.page().name());
     let owner = owner
         .ok_or_else(|| Failure::refused(format!("{name} is not directly below the page {page}")))?;
-    let (sets, label) = (parent.ratified(&owner).0, typed(&owner));
+    let (sets, id) = (parent.ratified(&owner).0, parent.page().id());
+    let (name, parent) = (name.clone(), parent.page().name().clone());
     match sets.page_link() {
         Some(link) if link.page == *own => return Ok(RecordSets::default()),
         Some(link) => {
-            return Err(Failure::refused(format!(
-                "{name} is taken: it belongs to the subpage {}\n\
-                 Choose another name. Participants can free this name with `djdns propose {page} unlink {label}`",
-                link.page.short()
-            )));
+            return Err(ClaimError::Taken { name, parent, owner, subpage: link.page }.into());
         }
         None => {}
     }
     let view = node.view().load_full();
-    let served = view.page(&parent.page().id()).and_then(|page| page.node(owner.wire()));
+    let served = view.page(&id).and_then(|page| page.node(owner.wire()));
     if served.is_some_and(|served| served.children() > 0) {
-        return Err(Failure::refused(format!(
-            "{page} has names below {name}, which the claim would hide\n\
-             Delete them first. `djdns page export {page}` lists all names"
-        )));
+        return Err(ClaimError::HidesNames { name, parent }.into());
     }
     let moved = sets.into_vec().into_iter().filter(|set| set.rtype != RecordType::BEACON);
-    RecordSets::admit(moved.collect(), &Owner::apex(), name).map_err(|refusal| {
-        Failure::refused(format!(
-            "the records of {name} cannot move into a page of their own\n{refusal}\n\
-             Delete them first: `djdns propose {page} delete {label}`"
-        ))
+    RecordSets::admit(moved.collect(), &Owner::apex(), &name).map_err(|refusal| {
+        ClaimError::RecordsCannotMove { name, parent, owner, cause: refusal.to_string() }.into()
     })
 }
 
@@ -173,12 +162,10 @@ fn follow(api: Api<'_>, name: &Name, scope: Option<Scope>) -> Result<ClaimReport
     let node = api.node;
     let key = node.name_key_covering(name)?.ok_or_else(|| unclaimed(name))?;
     match scope {
-        Some(_) => check_can_follow(&node.own_name_page(&key).map_err(Failure::refused)?, name)?,
+        Some(_) => check_can_follow(&node.own_name_page(&key)?, name)?,
         None if key.followed().contains_key(name) => {}
         None => {
-            return Err(Failure::not_found(format!(
-                "{name} does not follow this machine's addresses. `djdns name list` shows the names that do"
-            )));
+            return Err(ClaimError::NotFollowed { name: name.clone() }.into());
         }
     }
     node.follow_name(&key.page(), name, scope)?;
@@ -211,11 +198,7 @@ fn check_can_follow(page: &Governance, name: &Name) -> Result<(), Failure> {
 }
 
 fn unclaimed(name: &Name) -> Failure {
-    Failure::not_found(format!(
-        "this machine has not claimed {name}\n\
-         `djdns name list` shows the claimed names. To claim it: `djdns name claim {}`",
-        typed_page(name)
-    ))
+    ClaimError::NotClaimed { name: name.clone() }.into()
 }
 
 fn report(node: &Node, key: &NameKey) -> ClaimReport {
@@ -255,7 +238,7 @@ fn report(node: &Node, key: &NameKey) -> ClaimReport {
         parent: parent.as_ref().map(|parent| parent.page().id()),
         proposal,
         followed: followed.collect(),
-        trouble: node.own_name_page(key).err(),
+        trouble: node.own_name_page(key).err().map(|error| error.to_string()),
     }
 }
 
@@ -276,7 +259,7 @@ pub(super) fn problems(node: &Node) -> Vec<Problem> {
         Err(failure) => problems.push(Problem::other(ProblemArea::General, failure.message)),
         Ok(keys) => {
             for key in keys.iter().filter(|key| !node.loading.has(&key.page())) {
-                if let Err(why) = node.own_name_page(key) {
+                if let Err(why) = node.own_name_page(key).map_err(|error| error.to_string()) {
                     problems.push(Problem::other(ProblemArea::General, why));
                     continue;
                 }

@@ -8,12 +8,12 @@ use super::{
 use crate::{
     api::{
         change::{Diff, EntryChange, PageContext},
+        error::proposal::ProposalError,
         quorum::QuorumWarning,
     },
     control::{
         report::{Away, BallotReport, OperationReport, Power, ROSTER, Rival},
         request::{Answer, Failure},
-        shell_word::typed,
         states::OperationState,
     },
     governance::{
@@ -90,10 +90,11 @@ pub fn proposal(api: Api<'_>, page: &Governance, prefix: &str) -> Result<Answer,
 /// [`Failure`] when no batch or several match.
 pub fn whole_batch(api: Api<'_>, page: &Governance, prefix: &str) -> Result<Answer, Failure> {
     match named(api, page, prefix, REPORTED_MAX)? {
-        Answer::Proposals { batch: None, .. } => Err(Failure::refused(format!(
-            "`{prefix}` is an operation, not a batch. `djdns proposals {}` lists the batches",
-            typed(page.page().name())
-        ))),
+        Answer::Proposals { batch: None, .. } => Err(ProposalError::NoBatch {
+            page: page.page().name().clone(),
+            prefix: prefix.to_owned(),
+        }
+        .into()),
         batch => Ok(batch),
     }
 }
@@ -109,11 +110,11 @@ fn named(
     let id = match found.as_slice() {
         [id] => *id,
         [] => {
-            return Err(Failure::not_found(format!(
-                "no operation of {0} starts with `{prefix}`: `djdns proposals {1} --all` shows all",
-                page.page().name(),
-                typed(page.page().name())
-            )));
+            return Err(ProposalError::NoOperation {
+                page: page.page().name().clone(),
+                prefix: prefix.to_owned(),
+            }
+            .into());
         }
         several => {
             let ids: Vec<String> = several.iter().take(5).map(Id::to_string).collect();
@@ -267,7 +268,7 @@ pub fn operation(page: &Governance, seats: &Seats, proposal: &Proposal) -> Opera
         seal_due: (waits_for_a_seal && seats.has_quorum_online && !page.awaits_nodes(proposal))
             .then_some(due),
         unsealed: (waits_for_a_seal && page.awaits_nodes(proposal))
-            .then(|| "final once every participant has run `djdns host`".to_owned()),
+            .then(|| text::error::proposal::AWAITS_NODES.to_owned()),
         warning: quorum_warning(page, seats, proposal)
             .map_or_else(String::new, |warning| text::quorum::warning(&warning).to_string()),
         ballots: counts.map(ballot).collect(),

@@ -10,6 +10,7 @@ use super::{
     removed, superseded, survey,
 };
 use crate::{
+    api::error::proposal::ProposalError,
     control::{
         report::{HostWord, InboxPage, InboxReport, PetitionReport, SENT},
         request::{Answer, Failure},
@@ -99,9 +100,7 @@ pub fn one(node: &Node, prefix: &str, now: u64) -> Result<Answer, Failure> {
     }
     match (found.len(), found.pop()) {
         (1, Some(only)) => Ok(only),
-        (_, None) => Err(Failure::not_found(format!(
-            "no petition here starts with `{prefix}`. `djdns requests PAGE --all` lists a page's petitions"
-        ))),
+        (_, None) => Err(ProposalError::NoPetition { prefix: prefix.to_owned() }.into()),
         (count, Some(last)) => {
             let ids: Vec<String> = found.iter().chain([&last]).take(5).filter_map(id_of).collect();
             Err(Failure::refused(format!(

@@ -7,6 +7,7 @@ use super::{
     operations, petitions, quorum, reading::Reading, resolve, stats, trust,
 };
 use crate::{
+    api::error::daemon::DaemonError,
     compat,
     config::peers::Contact,
     control::{
@@ -40,7 +41,7 @@ use crate::{
         resolve_fork::{self, Resolved},
         sentence, verify,
     },
-    os::{control_socket, platform::Platform, users},
+    os::{control_socket, users},
     page::{entry::Rdata, name::Owner},
     peers::Peers,
     store::Cursor,
@@ -391,14 +392,7 @@ fn peers(api: Api<'_>) -> Result<&Peers, Failure> {
 
 /// The running daemon.
 pub(crate) fn running(api: Api<'_>) -> Result<&DaemonHandle, Failure> {
-    api.daemon.ok_or_else(|| {
-        Failure::unreachable(match Platform::CURRENT {
-            Platform::Linux => {
-                "no daemon is running. Start it with `sudo systemctl start djdns` or `djdns serve`"
-            }
-            _ => "no daemon is running. Start it with `djdns serve`",
-        })
-    })
+    api.daemon.ok_or_else(|| DaemonError::NotRunning.into())
 }
 
 /// Bits of a log position that number the records of one change.

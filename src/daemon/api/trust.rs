@@ -4,11 +4,10 @@ use std::collections::BTreeSet;
 
 use super::{Api, resolve};
 use crate::{
+    api::error::page::PageError,
     control::{
-        peers::ARE_OFF,
         replacement::{Comparison, NameSource, Rosters, SomeKeys},
         request::{Answer, Failure},
-        shell_word::typed,
     },
     daemon::handle::DaemonHandle,
     dns::{Lacking, query_name::QueryName},
@@ -111,11 +110,9 @@ fn peers_to_fetch_from<'n>(
     let is_absent = node.page(page).is_none() && !node.is_damaged(page) && !is_light;
     match api.daemon.filter(|_| is_absent).map(DaemonHandle::peers) {
         Some(Some(peers)) => Ok(Some(peers)),
-        Some(None) => Err(Failure::not_found(format!(
-            "the page {page} is not here, and {ARE_OFF}\n\
-             To import it from a bundle: `djdns page import {} FILE.bundle`",
-            typed(name)
-        ))),
+        Some(None) => {
+            Err(PageError::MissingWithoutPeers { name: name.clone(), page: *page }.into())
+        }
         None => node.check_bound(name, page).map(|()| None),
     }
 }

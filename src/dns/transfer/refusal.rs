@@ -5,38 +5,20 @@
 use std::net::IpAddr;
 
 use super::tsig::{Fault, Key, Signed};
-use crate::limits::{REFUSAL_SAID_EVERY, REFUSALS_SAID_MAX, TRANSFERS_MAX};
+use crate::limits::{REFUSAL_SAID_EVERY, REFUSALS_SAID_MAX};
 
 /// Why a request for a page or its SOA is refused, with a remedy for the operator.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    #[error("its address is not in `allow` of [transfer]")]
     NotAllowed,
-    #[error("its request has no TSIG signature. Use the key {key} ({algorithm})")]
     Unsigned { key: String, algorithm: String },
-    #[error(
-        "its secret for the key {0} differs (BADSIG). Both servers need the secret from `secret-file`"
-    )]
     OtherSecret(String),
-    #[error("it signed with the unknown key {came} (BADKEY). The key of [transfer] is {key}")]
     UnknownKey { came: String, key: String },
-    #[error(
-        "it signed with {came}, but the key {key} is for {algorithm} (BADKEY). Set the same algorithm on \
-         both sides"
-    )]
     OtherAlgorithm { came: String, key: String, algorithm: String },
-    #[error("its clock is {} s {} this machine's clock (BADTIME). Correct the clock that is wrong", .0.unsigned_abs(), 
-            if *.0 < 0 { "behind" } else { "ahead of" })]
     OtherTime(i64),
-    #[error("its MAC is truncated (BADTRUNC). Configure it to send the full MAC")]
     Shortened,
-    #[error("its request or signature is malformed (FORMERR)")]
     Malformed,
-    #[error("no page of that name is stored here. See `djdns page list`")]
     NoPage,
-    #[error(
-        "{TRANSFERS_MAX} transfers are running, which is the limit. The client must retry later"
-    )]
     Busy,
 }
 

@@ -57,34 +57,14 @@ pub enum Fate {
 /// Why a petition or a decision is not added to the inbox.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InboxRefusal {
-    #[error("this petition is already known, and {0}: see `djdns request status`")]
     Known(&'static str),
-    #[error(
-        "{PETITIONS_PER_KEY_MAX} petitions from this key are already pending on this page: wait until one is decided"
-    )]
     KeyQuota,
-    #[error(
-        "{PETITIONS_PER_ADDRESS_MAX} petitions from this address are already pending on this page: wait until one \
-         is decided"
-    )]
     AddressQuota,
-    #[error(
-        "{PETITIONS_MAX} petitions are already pending on this page: its participants must decide some first"
-    )]
     Full,
-    #[error(
-        "the petition was created {0} s ago, and petitions are valid for 14 days: send a new petition"
-    )]
     TooOld(u64),
-    #[error(
-        "the petition is dated {0} s in the future: the sender's or this node's clock is wrong"
-    )]
     FromTheFuture(u64),
-    #[error("there is no petition {0} here")]
     Unknown(Id),
-    #[error("the petition is already {0}")]
     Decided(&'static str),
-    #[error("the operation does not propose exactly what the petition asks for")]
     OtherThanAsked,
 }
 

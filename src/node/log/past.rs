@@ -2,7 +2,8 @@
 
 use super::replay::{Check, PageLog};
 use crate::{
-    control::{request::Failure, shell_word::typed},
+    api::error::page::PageError,
+    control::request::Failure,
     governance::{Governance, seal::SealRecord},
     id::Kind,
     node::{Node, Progress},
@@ -31,10 +32,7 @@ impl Node {
             return Ok(Governance::new(page.page().clone()));
         }
         let unsound = |error: &dyn std::fmt::Display| {
-            Failure::refused(format!(
-                "the log of {name} is damaged: {error}\n`djdns page verify {}` shows details",
-                typed(name)
-            ))
+            Failure::from(PageError::LogDamaged { name: name.clone(), cause: error.to_string() })
         };
         let read = self.read_from(&page.page().id(), Cursor::START);
         let (mut log, _) = read.map_err(|error| unsound(&error))?;

@@ -7,7 +7,8 @@ use std::{collections::BTreeMap, net::IpAddr, sync::Mutex};
 
 use super::{decided, hosts, outbox, read_rows, requested};
 use crate::{
-    control::{request::Failure, shell_word::typed},
+    api::error::proposal::ProposalError,
+    control::request::Failure,
     governance::{
         Governance, Proposal, State,
         history::Outcome,
@@ -115,11 +116,7 @@ fn check_hosted(node: &Node, page: &Governance) -> Result<(), Failure> {
 fn check_chosen(node: &Node, page: &Governance) -> Result<(), Failure> {
     match hosts::is_host(node, page) {
         true => Ok(()),
-        false => Err(Failure::refused(format!(
-            "this node only seals the page, and keeps no petitions for it\n\
-             Its operator can change that: `djdns page follow {} --announce`",
-            page.page().id().short()
-        ))),
+        false => Err(ProposalError::NotHosted { page: page.page().id() }.into()),
     }
 }
 
@@ -128,12 +125,9 @@ fn check_current(node: &Node, page: &Governance) -> Result<(), Failure> {
     let name = page.page().name();
     match node.successor_page(page.page()) {
         None => Ok(()),
-        Some(next) => Err(Failure::refused(format!(
-            "the participants renewed {name}, as the page {}\n\
-             Ask a participant for a new invitation (`djdns page invite {}`), and run `djdns join` with it",
-            next.short(),
-            typed(name)
-        ))),
+        Some(next) => {
+            Err(ProposalError::PageRenewed { page: name.clone(), successor: next }.into())
+        }
     }
 }
 

@@ -3,6 +3,7 @@
 use std::cell::Cell;
 
 use crate::{
+    api::error::proposal::ProposalError,
     control::request::Failure,
     governance::{
         Governance,
@@ -55,13 +56,8 @@ pub(crate) fn result(node: &Node, page: &Governance, row: &Row) -> Option<Vec<Re
 
 /// The refusal to take up a petition without an [`edit`].
 pub(crate) fn unclear(row: &Row) -> Failure {
-    Failure::refused(format!(
-        "`{}` may have changed since the petition was made, so nothing was proposed\n\
-         The petition does not say which records it changes, and could remove newer records\n\
-         Propose the change yourself, or ask for a new petition. Then run `djdns request refuse {}`",
-        row.petition.asking().owner,
-        row.petition.id().short()
-    ))
+    let owner = row.petition.asking().owner.to_string();
+    ProposalError::PetitionOutdated { owner, petition: row.petition.id() }.into()
 }
 
 /// The version that an operation replaced, with its records.

@@ -201,7 +201,7 @@ static HAS_SUCCEEDED: AtomicBool = AtomicBool::new(false);
 /// [`signals`].
 ///
 /// # Errors
-/// If the service control manager has not started this process.
+/// [`io::ErrorKind::NotConnected`] if the service control manager has not started this process.
 pub(crate) fn run(
     name: &'static str,
     work: impl FnOnce() -> bool + Send + 'static,
@@ -209,7 +209,7 @@ pub(crate) fn run(
     *lock(&WORK) = Some((name, Box::new(work)));
     match service_dispatcher::start(name, service_main).map_err(cause) {
         Err(error) if has_code(&error, ERROR_FAILED_SERVICE_CONTROLLER_CONNECT) => {
-            Err(io::Error::other("only Windows starts it, after `djdns system enable`"))
+            Err(io::ErrorKind::NotConnected.into())
         }
         started => started.map(|()| HAS_SUCCEEDED.load(Ordering::SeqCst)),
     }

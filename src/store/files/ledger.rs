@@ -395,8 +395,5 @@ fn framed(file: &Declared, content: &[u8]) -> Result<Bytes, StoreError> {
 }
 
 fn dropped(file: &Declared, loss: &Loss) -> String {
-    format!(
-        "the file `{}` {loss}, and is made again: it held {}\n{}",
-        file.name, file.holds, file.lost
-    )
+    super::LostCache { file, loss }.to_string()
 }

@@ -1,6 +1,6 @@
 //! Tests of the table of files, and of what the ledger does while a process runs.
 
-use std::{fmt::Write, path::Path, sync::Arc};
+use std::{path::Path, sync::Arc};
 
 use super::*;
 use crate::store::{Store, fake::FakeDisk};
@@ -10,32 +10,6 @@ fn open(disk: &FakeDisk) -> Store {
     let (store, _) = opened.unwrap();
     assert_eq!(store.check_files(), [""; 0]);
     store
-}
-
-/// With `DJDNS_BLESS=1` in the environment it writes the table instead.
-#[test]
-fn the_docs_have_every_declared_file() {
-    const HEAD: &str =
-        "| file | class | in backups | holds | if it is lost |\n|---|---|---|---|---|\n";
-    let mut table = HEAD.to_owned();
-    for Declared { name, class, saved, holds, lost, .. } in ALL {
-        let class = format!("{class:?}").to_lowercase();
-        let saved = match saved {
-            Saved::Always => "always",
-            Saved::WithKeys => "with `--keys`",
-            Saved::SameNode => "with `--keys`, for `--same-node`",
-            Saved::Own => "your own",
-            Saved::Never => "never",
-        };
-        writeln!(table, "| `{name}` | {class} | {saved} | {holds} | {lost} |").unwrap();
-    }
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/reference/data.md");
-    let docs = std::fs::read_to_string(&path).unwrap();
-    let expect = docs.split(HEAD).next().unwrap().to_owned() + &table;
-    if std::env::var_os("DJDNS_BLESS").is_some() {
-        return std::fs::write(path, expect).unwrap();
-    }
-    assert!(docs == expect, "data.md differs from the table: run this with DJDNS_BLESS=1");
 }
 
 #[test]

@@ -28,6 +28,11 @@ pub fn run(
     match windows_services::run(service.name(), logged) {
         Ok(true) => Ok(()),
         Ok(false) => Err(ClientError::refused("the service failed. Its log has the cause")),
+        Err(error) if error.kind() == std::io::ErrorKind::NotConnected => {
+            Err(ClientError::refused(
+                "cannot run the service: only Windows starts it, after `djdns system enable`",
+            ))
+        }
         Err(error) => Err(ClientError::refused(format!("cannot run the service: {error}"))),
     }
 }

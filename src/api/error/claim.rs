@@ -1,0 +1,42 @@
+//! Failures of claimed names.
+
+use crate::{
+    control::request::Failure,
+    id::Id,
+    page::name::{Name, Owner},
+};
+
+/// Why a name cannot be claimed or changed.
+#[derive(Clone, Debug, thiserror::Error)]
+pub(crate) enum ClaimError {
+    /// This machine has no key for the name.
+    NotClaimed { name: Name },
+    /// The name does not follow this machine's addresses.
+    NotFollowed { name: Name },
+    /// The page of a claimed name cannot be forgotten.
+    StillClaimed { name: Name },
+    /// The most names are claimed.
+    TooMany,
+    /// Another page answers for the name.
+    HidesPage { name: Name },
+    /// The parent page has names below the name.
+    HidesNames { name: Name, parent: Name },
+    /// The name links to another subpage.
+    Taken { name: Name, parent: Name, owner: Owner, subpage: Id },
+    /// The name's records are not valid at the apex of a page.
+    RecordsCannotMove { name: Name, parent: Name, owner: Owner, cause: String },
+    /// The name's page is missing or damaged.
+    PageMissing { name: Name, page: Id },
+    /// Another node seals the name's page. `is_trusted`: the name was claimed without a parent page.
+    SealedElsewhere { name: Name, is_trusted: bool },
+}
+
+impl From<ClaimError> for Failure {
+    fn from(error: ClaimError) -> Failure {
+        use ClaimError::*;
+        match error {
+            NotClaimed { .. } | NotFollowed { .. } => Failure::not_found(error),
+            _ => Failure::refused(error),
+        }
+    }
+}

@@ -1,0 +1,24 @@
+//! Failures of the daemon and its files.
+
+use crate::control::request::Failure;
+
+/// Why the daemon cannot handle a request.
+#[derive(Clone, Debug, thiserror::Error)]
+pub(crate) enum DaemonError {
+    /// The request needs a daemon.
+    NotRunning,
+    /// The connection ended before the reply.
+    ConnectionLost { cause: String },
+    /// A file to reset is not lost.
+    FileNotLost { name: String },
+}
+
+impl From<DaemonError> for Failure {
+    fn from(error: DaemonError) -> Failure {
+        use DaemonError::*;
+        match error {
+            FileNotLost { .. } => Failure::not_found(error),
+            NotRunning | ConnectionLost { .. } => Failure::unreachable(error),
+        }
+    }
+}

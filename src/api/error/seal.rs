@@ -1,0 +1,28 @@
+//! Failures of the node's key and of its seals.
+
+use std::path::PathBuf;
+
+use crate::{control::request::Failure, page::name::Name};
+
+/// Why this node cannot sign a seal.
+#[derive(Clone, Debug, thiserror::Error)]
+pub(crate) enum SealError {
+    /// The node key is lost or unfit.
+    NoKey,
+    /// Other users can read the node key.
+    KeyExposed { path: PathBuf },
+    /// The file of the node key has something else.
+    KeyInvalid { path: PathBuf },
+    /// The journal has a vote above the page's height (S5).
+    VotedAhead { name: Name, voted: u64, height: u64 },
+    /// The journal has a seal above the page's height (S5).
+    SignedAhead { name: Name, signed: u64, height: u64 },
+    /// The log did not take the seal.
+    NotWritten,
+}
+
+impl From<SealError> for Failure {
+    fn from(error: SealError) -> Failure {
+        Failure::refused(error)
+    }
+}

@@ -1,0 +1,79 @@
+//! The sentences of [`ClaimError`].
+
+use std::fmt::{self, Display, Formatter};
+
+use crate::{
+    api::error::claim::ClaimError,
+    control::shell_word::{typed, typed_page},
+    limits::NAME_KEYS_MAX,
+};
+
+impl Display for ClaimError {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use ClaimError::*;
+        match self {
+            NotClaimed { name } => write!(
+                f,
+                "this machine has not claimed {name}\n\
+                 `djdns name list` shows the claimed names. To claim it: `djdns name claim {}`",
+                typed_page(name)
+            ),
+            NotFollowed { name } => write!(
+                f,
+                "{name} does not follow this machine's addresses. `djdns name list` shows the names that do"
+            ),
+            StillClaimed { name } => write!(
+                f,
+                "this machine has claimed {0}\nRun `djdns name release {0}` first",
+                typed_page(name)
+            ),
+            TooMany => write!(
+                f,
+                "this machine has claimed {NAME_KEYS_MAX} names, which is the limit\n\
+                 Use names below a claimed name, or free a place with `djdns name release`"
+            ),
+            HidesPage { name } => write!(
+                f,
+                "{name} comes from another page, which a new page would hide on this machine\n\
+                 `djdns explain {}` shows that page. Claim the name by a vote, without `--page`\n\
+                 If you no longer need that page, remove it with `djdns page forget`",
+                typed_page(name)
+            ),
+            HidesNames { name, parent } => write!(
+                f,
+                "{0} has names below {name}, which the claim would hide\n\
+                 Delete them first. `djdns page export {0}` lists all names",
+                typed_page(parent)
+            ),
+            Taken { name, parent, owner, subpage } => write!(
+                f,
+                "{name} is taken: it belongs to the subpage {}\n\
+                 Choose another name. Participants can free this name with `djdns propose {} unlink {}`",
+                subpage.short(),
+                typed_page(parent),
+                typed(owner)
+            ),
+            RecordsCannotMove { name, parent, owner, cause } => write!(
+                f,
+                "the records of {name} cannot move into a page of their own\n{cause}\n\
+                 Delete them first: `djdns propose {} delete {}`",
+                typed_page(parent),
+                typed(owner)
+            ),
+            PageMissing { name, page } => write!(
+                f,
+                "the page of the claimed name {0} is missing or damaged\n\
+                 Fetch it with `djdns page join {0} {page}`, or give it up with `djdns name release {0}`",
+                typed_page(name)
+            ),
+            SealedElsewhere { name, is_trusted } => write!(
+                f,
+                "this machine has the key of {0}, but another node seals its page\n\
+                 First let djdns connect to a peer of the page, if there is one: it may have later changes\n\
+                 If that node never runs again, move the name here: `djdns name claim {1}{0}`",
+                typed_page(name),
+                if *is_trusted { "--page " } else { "" }
+            ),
+        }
+    }
+}

@@ -1,0 +1,39 @@
+//! The sentences of [`DaemonError`].
+
+use std::fmt::{self, Display, Formatter};
+
+use crate::{api::error::daemon::DaemonError, http::HandlerPanicked, os::platform::Platform};
+
+impl Display for DaemonError {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use DaemonError::*;
+        match self {
+            NotRunning => match Platform::CURRENT {
+                Platform::Linux => write!(
+                    f,
+                    "no daemon is running. Start it with `sudo systemctl start djdns` or `djdns serve`"
+                ),
+                _ => write!(f, "no daemon is running. Start it with `djdns serve`"),
+            },
+            ConnectionLost { cause } => write!(
+                f,
+                "the daemon stopped responding ({cause})\n\
+                 The request may or may not have been executed. Check with `djdns status`"
+            ),
+            FileNotLost { name } => {
+                write!(f, "no file named `{name}` is lost\n`djdns repair` lists the lost files")
+            }
+        }
+    }
+}
+
+impl Display for HandlerPanicked {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        writeln!(f, "The response could not be created. See `djdns logs` for the cause.")
+    }
+}
+
+/// The warning at the start of a daemon whose root page is the demonstration.
+pub(crate) const DEMONSTRATION_ROOT: &str = "\
+    The root page is the public demonstration. Its keys are public and everyone can vote,\n\
+    so do not rely on its names. `djdns page join . PAGE-ID` chooses another root page.";

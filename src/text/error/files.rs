@@ -1,0 +1,155 @@
+//! Says what the loss of a stored file means, and why content cannot be stored.
+
+use std::fmt::{self, Display, Formatter};
+
+use crate::{
+    limits::CONTENT_BYTES_MAX,
+    store::{
+        content::ContentError,
+        files::{Declared, Loss, LostCache, LostFile, Saved},
+    },
+};
+
+/// What happens when a file is lost. The test below checks that every file has a sentence.
+pub(crate) fn consequence(file: &Declared) -> &'static str {
+    let row = CONSEQUENCES.iter().find(|(names, _)| names.contains(&file.name));
+    row.map_or("", |(_, consequence)| consequence)
+}
+
+#[rustfmt::skip]
+const CONSEQUENCES: &[(&[&str], &str)] = &[
+    (&["node.key"], "This node signs no seals with its earlier key. If it has a new key, participants run `djdns host PAGE --old-node-lost`"),
+    (&["name-keys"], "Claimed names keep their last records, and cannot be changed. Without their keys, the participants unlink them and you claim them again"),
+    (&["update-secrets"], "Dynamic updates are refused. Without the secrets, routers need new secrets from `djdns name secret`"),
+    (&["agents"], "No agent runs. Without their keys, create the agents again with `djdns agent new`"),
+    (&["player-password"], "Players cannot log in with the earlier password. `djdns track player` shows the password"),
+    (&["dns-key.pem"], "DoT, DoH and DoQ use another key, so clients have to trust a new certificate"),
+    (&["anchors"], "Page names do not resolve, and only names under public top-level domains are forwarded. `djdns page join NAME PAGE-ID` trusts a page again"),
+    (&["wishes"], "Every page is followed live and without limits, until you run `djdns page follow` again"),
+    (&["history"], "No log is shortened. `djdns page follow PAGE --history` sets what a page keeps"),
+    (&["copies"], "Trusted pages are fetched whole, until you run `djdns page follow PAGE --light` again"),
+    (&["announced"], "Only hosted pages are announced in the DHT, until you run `djdns page follow PAGE --announce` again"),
+    (&["keeps"], "No further music is copied for other nodes, until you run `djdns track keep` again"),
+    (&["services"], "Nothing is shared, until you run `djdns share` again"),
+    (&["joins"], "Requests for pages that have not arrived are not sent, until you run `djdns join` again"),
+    (&["dht"], "The node stays out of the public DHT until the next `found`, `page invite`, `join`, `connect` or `host`"),
+    (&["sites/versions"], "Backups leave out your sites, until you run `djdns site publish` again"),
+    (&["player-stars"], "Music players show no earlier stars and ratings"),
+    (&["player-history"], "Music players show no earlier play counts"),
+    (&["player-playlists"], "Music players show no earlier playlists"),
+    (&["player-queue"], "Music players show no earlier queue and bookmarks"),
+    (&["mail"], "Messages and tasks that were not delivered or not read are gone"),
+    (&["peers"], "Peers are discovered again"),
+    (&["met"], "The node assumes that it has had a peer"),
+    (&["asked"], "Pages that queries brought count as just queried"),
+    (&["behind"], "The node may be behind on every page"),
+    (&["recall"], "The directory counts as a copy"),
+    (&["old-machine"], "`djdns status` no longer lists the steps after a restore"),
+    (&["clock"], "Time counts from each page's newest seal until the clock is confirmed"),
+    (&["addresses"], "`djdns status` does not report names with an earlier address"),
+    (&["port"], "The router may forward another port"),
+    (&["beacon"], "After a wrong clock, peers may keep this node's old addresses"),
+    (&["visited"], "A page that has taken a visited name gets the data that browsers stored for the previous page"),
+    (&["inventory"], "It is written again. A file that is deleted together with it is not missed"),
+    (&["dns-cert.pem", "dns-cert.previous.pem"], "A new certificate is made, with the same pin"),
+    (&["update-times"], "Updates of the last five minutes can be replayed once"),
+    (&["restored"], "Commands do not suggest that your keys are on the old machine"),
+    (&["index/**"], "It is rebuilt"),
+    (&["light/*"], "They are fetched again"),
+    (&["pages/*/image", "pages/*/checkpoint", "pages/*/verified"], "The next start takes longer"),
+    (&["pages/*/carried"], "They are collected again"),
+    (&["pages/*/heard"], "The times are requested from peers, and no node counts as lost for a week"),
+    (&["pages/*/late"], "They are requested from peers"),
+    (&["pages/*/reported"], "They are shown for eight more days"),
+    (&["pages/*/log"], "The page is repaired or fetched again, if a peer has it"),
+    (&["pages/*/inbox/*"], "The request has to be sent again"),
+    (&["pages/*/outbox/*"], "The request has to be made again"),
+    (&["votes/*"], "If it is damaged, the node does not seal the page with this key. If it is deleted or old, the node may fork the page"),
+    (&["sites/*/*"], "They are fetched again, if a peer has them"),
+    (&["content/**"], "They are fetched again, if a peer has them. A lost list of pieces is rebuilt"),
+    (&["*.damaged-*", "sites/versions.damaged-*", "pages/*/log.damaged-*"], "Nothing happens"),
+    (&["*.repaired"], "Run the command again"),
+    (&["tasks/**"], "The task fails"),
+    (&["lock", "control.sock"], "It is created at the next start"),
+    (&["restore.*/**"], "Run the restore again"),
+];
+
+impl Display for LostFile {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        writeln!(f, "{}\n{}", self.title(), consequence(self.file))?;
+        if matches!(self.loss, Loss::Unreadable(_)) {
+            f.write_str("Give the file to the user that runs djdns, and restart djdns\n")?;
+        }
+        let backup = if self.file.saved == Saved::Always { "" } else { " with keys" };
+        write!(
+            f,
+            "Take the file from a backup{backup}: `djdns repair --from BACKUP`. Or go on without it: `djdns repair --reset {}`",
+            self.file.name
+        )
+    }
+}
+
+impl Display for LostCache<'_> {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let LostCache { file, loss } = self;
+        writeln!(f, "the file `{}` {loss}, and is made again: it held {}", file.name, file.holds)?;
+        f.write_str(consequence(file))
+    }
+}
+
+impl Display for ContentError {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use ContentError::*;
+        match self {
+            NoRoom { wanted, held, max } => write!(
+                f,
+                "{wanted} bytes do not fit in the content store\n\
+                 {held} of {max} bytes are in use, and no unpinned content is left to remove.\n\
+                 Unpin a track with `djdns track pin --off`, or raise `max-size` in [content] in the configuration"
+            ),
+            DiskFull => write!(
+                f,
+                "the disk is full. Nothing was lost, and downloads resume when disk space is free"
+            ),
+            Size => write!(f, "the file is empty, or longer than {CONTENT_BYTES_MAX} bytes"),
+            Absent(content) => write!(f, "the content {content} is not stored on this node"),
+            Io { file, error } => write!(f, "{file}: {error}"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{fmt::Write, path::Path};
+
+    use super::*;
+    use crate::store::files::ALL;
+
+    /// With `DJDNS_BLESS=1` in the environment it writes the table instead.
+    #[test]
+    fn the_docs_have_every_declared_file() {
+        const HEAD: &str =
+            "| file | class | in backups | holds | if it is lost |\n|---|---|---|---|---|\n";
+        let mut table = HEAD.to_owned();
+        for file @ Declared { name, class, saved, holds, .. } in ALL {
+            let lost = consequence(file);
+            assert!(!lost.is_empty(), "{name} has no row in CONSEQUENCES");
+            let class = format!("{class:?}").to_lowercase();
+            let saved = match saved {
+                Saved::Always => "always",
+                Saved::WithKeys => "with `--keys`",
+                Saved::SameNode => "with `--keys`, for `--same-node`",
+                Saved::Own => "your own",
+                Saved::Never => "never",
+            };
+            writeln!(table, "| `{name}` | {class} | {saved} | {holds} | {lost} |").unwrap();
+        }
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/reference/data.md");
+        let docs = std::fs::read_to_string(&path).unwrap();
+        let expect = docs.split(HEAD).next().unwrap().to_owned() + &table;
+        if std::env::var_os("DJDNS_BLESS").is_some() {
+            return std::fs::write(path, expect).unwrap();
+        }
+        assert!(docs == expect, "data.md differs from the table: run this with DJDNS_BLESS=1");
+    }
+}

@@ -1,0 +1,165 @@
+//! Says why a page refuses a statement or a petition.
+
+use std::fmt::{self, Display, Formatter};
+
+use crate::{
+    governance::{
+        Refusal, RosterChangeRefusal,
+        petition::{PetitionRefusal, inbox::InboxRefusal},
+    },
+    limits::*,
+    sync::outbox::OutboxRefusal,
+};
+
+impl Display for Refusal {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use Refusal::*;
+        match self {
+            OtherPage(page) => write!(f, "the statement is for page {page}, not this one"),
+            NotParticipant(key) => write!(f, "{key} is not a participant of this page"),
+            Known => write!(f, "the statement is already known"),
+            UnknownBase(seal) => write!(
+                f,
+                "it is based on seal {seal}, which is unknown here or more than 30 days old"
+            ),
+            PastVersion(version) => write!(
+                f,
+                "the change is based on version {version}, which is no longer the newest\nPropose the change again"
+            ),
+            Closed(operation, outcome) => write!(f, "operation {operation} is closed: {outcome}"),
+            Entry(cause) => write!(f, "invalid change: {cause}"),
+            Roster(cause) => write!(f, "invalid change: {cause}"),
+            JoinedLater(key) => write!(
+                f,
+                "{key} joined the page after the seal that the change is based on\nPropose the change again"
+            ),
+            SlotOutOfRange { slot, max } => {
+                write!(f, "slot {slot} is out of range: the page's open_operations_max is {max}")
+            }
+            SlotTaken(slot) => write!(
+                f,
+                "the proposal is refused: its author already has two open proposals with the same slot number, {slot}"
+            ),
+            Outranked => {
+                write!(f, "later ballots of the same voter replace every vote in this ballot")
+            }
+            BatchSlotOutOfRange(slot) => write!(
+                f,
+                "the batch of proposals is refused: its slot {slot} is out of range, as an author has {BATCH_SLOTS} slots"
+            ),
+            TooManyWaiting => write!(
+                f,
+                "{WAITING_BALLOTS_PER_VOTER_MAX} votes of this voter are already waiting for unknown operations"
+            ),
+            UnknownDelegate(key) => write!(
+                f,
+                "delegate {key} is not a participant of this page\n`djdns page participants PAGE` lists the participants"
+            ),
+            BeforeJoining => {
+                write!(f, "the statement was signed before its author left and rejoined this page")
+            }
+            OldPresence => write!(
+                f,
+                "a newer presence (node and delegation settings) of this participant is already known"
+            ),
+            NotCovered => write!(
+                f,
+                "the operation has no signature, and no sealed batch of its author lists it"
+            ),
+        }
+    }
+}
+
+impl Display for RosterChangeRefusal {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use RosterChangeRefusal::*;
+        match self {
+            TakesPart(key) => write!(f, "{key} is already a participant"),
+            TakesNoPart(key) => write!(
+                f,
+                "{key} is not a participant of this page\n`djdns page participants PAGE` lists the participants"
+            ),
+            Key(cause) => write!(f, "{cause}"),
+            Roster(cause) => write!(f, "the resulting roster is not valid: {cause}"),
+            Parameters(cause) => write!(f, "the resulting parameters are not valid: {cause}"),
+        }
+    }
+}
+
+impl Display for PetitionRefusal {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use PetitionRefusal::*;
+        match self {
+            Codec(cause) => write!(f, "invalid encoding: {cause}"),
+            OtherKind { found, expected } => write!(f, "kind {found} is not a {}", expected.word()),
+            Key(cause) => write!(f, "invalid author key: {cause}"),
+            Signature(cause) => write!(f, "{cause}"),
+            WordsTooLong(bytes) => {
+                write!(f, "{bytes} bytes of text are more than {REASON_BYTES_MAX}: shorten it")
+            }
+            OtherPage(page) => write!(f, "it is for page {page}, not this one"),
+            Participant(key) => write!(
+                f,
+                "{key} is a participant of this page, and participants propose changes: see `djdns propose`"
+            ),
+            NotParticipant(key) => write!(
+                f,
+                "{key} is not a participant of this page, and only participants can refuse a petition"
+            ),
+            Entry(cause) => write!(f, "invalid entry: {cause}"),
+        }
+    }
+}
+
+impl Display for InboxRefusal {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use InboxRefusal::*;
+        match self {
+            Known(state) => {
+                write!(f, "this petition is already known, and {state}: see `djdns request status`")
+            }
+            KeyQuota => write!(
+                f,
+                "{PETITIONS_PER_KEY_MAX} petitions from this key are already pending on this page: wait until one is decided"
+            ),
+            AddressQuota => write!(
+                f,
+                "{PETITIONS_PER_ADDRESS_MAX} petitions from this address are already pending on this page: wait until one \
+                 is decided"
+            ),
+            Full => write!(
+                f,
+                "{PETITIONS_MAX} petitions are already pending on this page: its participants must decide some first"
+            ),
+            TooOld(seconds) => write!(
+                f,
+                "the petition was created {seconds} s ago, and petitions are valid for 14 days: send a new petition"
+            ),
+            FromTheFuture(seconds) => write!(
+                f,
+                "the petition is dated {seconds} s in the future: the sender's or this node's clock is wrong"
+            ),
+            Unknown(petition) => write!(f, "there is no petition {petition} here"),
+            Decided(state) => write!(f, "the petition is already {state}"),
+            OtherThanAsked => {
+                write!(f, "the operation does not propose exactly what the petition asks for")
+            }
+        }
+    }
+}
+
+impl Display for OutboxRefusal {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use OutboxRefusal::*;
+        match self {
+            Known(state) => write!(
+                f,
+                "this petition was sent before, and is {state}. See `djdns request status`"
+            ),
+            Full => write!(
+                f,
+                "{PETITIONS_SENT_MAX} petitions to this page are waiting for a decision. Wait until some are decided"
+            ),
+        }
+    }
+}

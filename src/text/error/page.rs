@@ -1,0 +1,136 @@
+//! The sentences of [`PageError`].
+
+use std::fmt::{self, Display, Formatter};
+
+use crate::{
+    api::error::page::{PageError, WholeReason},
+    control::{peers::ARE_OFF, shell_word::typed},
+    limits::WISHES_MAX,
+    page::name::Name,
+};
+
+impl Display for PageError {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use PageError::*;
+        match self {
+            Unknown { selector } => write!(
+                f,
+                "there is no page `{selector}` here\n\
+                 `djdns page list` shows all pages. To fetch a page from peers: `djdns page join NAME PAGE-ID`"
+            ),
+            OnlyNamesake { selector, page } => write!(
+                f,
+                "`{selector}` means the page {}, which is not here\n\
+                 Another page has the same name. To use that page, give its id from `djdns page list`",
+                page.short()
+            ),
+            NotArrived { name, page } => write!(
+                f,
+                "the page {name} has not arrived yet\n\
+                 This machine trusts it ({}), and the daemon fetches it as soon as a peer has it. `djdns status` shows \
+                 why it is missing",
+                page.short()
+            ),
+            OnlyTrusted { selector, page } => write!(
+                f,
+                "the page {page}, trusted for {selector}, is not here\n\
+                 To stop trusting it: `djdns page forget {} --untrust`",
+                typed(selector)
+            ),
+            MissingWithoutDaemon { name, page } => write!(
+                f,
+                "the page {page} is not here\n\
+                 `djdns serve` fetches it from peers. To import a bundle of it: `djdns page import {} FILE.bundle`",
+                typed(name)
+            ),
+            MissingWithoutPeers { name, page } => write!(
+                f,
+                "the page {page} is not here, and {ARE_OFF}\n\
+                 To import it from a bundle: `djdns page import {} FILE.bundle`",
+                typed(name)
+            ),
+            OtherName { page, name, bound } => write!(
+                f,
+                "the page {page} is bound to the name {bound}, not {name}: `djdns page join {} {}`",
+                typed(bound),
+                page.short()
+            ),
+            OnlyLightCopy { name, selector } => write!(
+                f,
+                "{name} is a light copy here, and this command needs the whole page\n\
+                 To fetch the whole page: `djdns page follow {} --whole`",
+                typed(selector)
+            ),
+            StaysWhole { name, reason } => write!(f, "{name} stays whole: {reason}"),
+            TooManyPolicies => write!(
+                f,
+                "{WISHES_MAX} pages already have custom follow settings, which is the limit\n\
+                 Reset a page first: `djdns page follow PAGE --live --max-size none --max-rate none`"
+            ),
+            TooManyHistorySettings => write!(
+                f,
+                "{WISHES_MAX} pages already have a setting for history, which is the limit\n\
+                 Reset a page first: `djdns page follow PAGE --history auto`"
+            ),
+            TooManyCopyChoices => write!(
+                f,
+                "{WISHES_MAX} pages already have --light or --whole, which is the limit\n\
+                 Delete a page first with `djdns page forget`"
+            ),
+            LogDamaged { name, cause } => write!(
+                f,
+                "the log of {name} is damaged: {cause}\n`djdns page verify {}` shows details",
+                typed(name)
+            ),
+            BundleRejected { name, height, seal, chosen } => write!(
+                f,
+                "nothing of the bundle is imported: at height {height} of {name} it has the seal {seal}, but you chose \
+                 {}. To change that: `djdns page choose {} {seal}`",
+                chosen.short(),
+                typed(name),
+                seal = seal.short()
+            ),
+            NoHistoryToRollBack { name, height } => write!(
+                f,
+                "{name} cannot be rolled back: its history below height {height} is not stored here\n\
+                 The page was fetched starting at a later seal\n\
+                 Keep a copy with `djdns page export {0} --format bundle -o FILE`, then remove the page with `djdns \
+                 page forget {0}`. Fetch the other history from a peer that has it, or import a bundle of it: `djdns \
+                 page import {0} FILE`",
+                typed(name)
+            ),
+        }
+    }
+}
+
+impl Display for WholeReason {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use WholeReason::*;
+        f.write_str(match self {
+            Demonstration => "it is a demonstration page, which peers do not serve",
+            SealedHere => "participants chose this node to seal it",
+            UsedHere => "a user of this machine has signed changes or requests for it",
+            NotFetched => {
+                "it was created or imported here\n\
+                 If other nodes have it, delete it with `djdns page forget`, and join it again with --light"
+            }
+            ForkedOrInRepair => "it has two histories, or is being repaired\nSee `djdns status`",
+            NoPeerHasIt => {
+                "no connected peer has its newest seal, so this may be the only copy\n\
+                 Try again while the daemon is connected to a node that has the page"
+            }
+            NoProof => {
+                "this node has no proof of its newest seal\n\
+                 Delete the page with `djdns page forget`, and join it again with --light"
+            }
+        })
+    }
+}
+
+/// The note for a user who joins a stored page with `--light`.
+pub(crate) fn already_whole(name: &Name) -> String {
+    let page = typed(name);
+    format!(
+        "{name} is here already, and stays whole\nTo shrink it: `djdns page follow {page} --light`"
+    )
+}

@@ -1,0 +1,71 @@
+//! The sentences of [`ProposalError`].
+
+use std::fmt::{self, Display, Formatter};
+
+use crate::{api::error::proposal::ProposalError, control::shell_word::typed};
+
+impl Display for ProposalError {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use ProposalError::*;
+        match self {
+            NoOperation { page, prefix } => write!(
+                f,
+                "no operation of {page} starts with `{prefix}`: `djdns proposals {} --all` shows all",
+                typed(page)
+            ),
+            NotInHistory { page, prefix } => write!(
+                f,
+                "no operation or batch of {page} starts with `{prefix}`: `djdns page history {}` shows all",
+                typed(page)
+            ),
+            NoBatch { page, prefix } => write!(
+                f,
+                "`{prefix}` is an operation, not a batch. `djdns proposals {}` lists the batches",
+                typed(page)
+            ),
+            NotInEffect { page, operation, change } => write!(
+                f,
+                "{0} ({change}) has not taken effect, so there is nothing to undo\n\
+                 To withdraw it, its author runs `djdns vote {1} {0} --withdraw`. Other participants can vote with \
+                 --reject",
+                operation.short(),
+                typed(page)
+            ),
+            RecordsNotStored { page, owner, operation } => write!(
+                f,
+                "the records of `{owner}` before {} are not stored on this machine\n\
+                 The page was copied from a peer without its earlier history\n\
+                 Set the records with `djdns propose {} set`",
+                operation.short(),
+                typed(page)
+            ),
+            NoPetition { prefix } => write!(
+                f,
+                "no petition here starts with `{prefix}`. `djdns requests PAGE --all` lists a page's petitions"
+            ),
+            PetitionOutdated { owner, petition } => write!(
+                f,
+                "`{owner}` may have changed since the petition was made, so nothing was proposed\n\
+                 The petition does not say which records it changes, and could remove newer records\n\
+                 Propose the change yourself, or ask for a new petition. Then run `djdns request refuse {}`",
+                petition.short()
+            ),
+            NotHosted { page } => write!(
+                f,
+                "this node only seals the page, and keeps no petitions for it\n\
+                 Its operator can change that: `djdns page follow {} --announce`",
+                page.short()
+            ),
+            PageRenewed { page, successor } => write!(
+                f,
+                "the participants renewed {page}, as the page {}\n\
+                 Ask a participant for a new invitation (`djdns page invite {}`), and run `djdns join` with it",
+                successor.short(),
+                typed(page)
+            ),
+        }
+    }
+}
+
+/// When a passed change becomes final, if it needs a node of every participant.
+pub(crate) const AWAITS_NODES: &str = "final once every participant has run `djdns host`";

@@ -1,0 +1,49 @@
+//! Says why a page cannot be joined or kept in sync.
+
+use std::fmt::{self, Display, Formatter};
+
+use crate::{
+    beacon::{INVITATION_HEAD, InvitationRefusal},
+    sync::error::SyncError,
+};
+
+impl Display for InvitationRefusal {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use InvitationRefusal::*;
+        match self {
+            Foreign => write!(
+                f,
+                "not an invitation: an invitation begins with `{INVITATION_HEAD}`. `djdns page invite` prints one"
+            ),
+            Damaged => write!(f, "the invitation is cut off or damaged: copy the whole line again"),
+            Name(cause) => write!(f, "the invitation has an invalid page name: {cause}"),
+            Beacon(cause) => write!(f, "{cause}"),
+        }
+    }
+}
+
+impl Display for SyncError<'_> {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use SyncError::*;
+        match self {
+            OverLimit { max } => write!(f, "it is larger than its limit of {max} bytes"),
+            OverLimitOnDemand { name, page, max } => write!(
+                f,
+                "it is larger than {max} bytes, the limit for a page that is fetched on demand. `djdns page join \
+                 {name} {page}` fetches it"
+            ),
+            OtherHistory { cause } => write!(
+                f,
+                "a peer follows another history of this page, which is ignored: {cause}\n\
+                 If that history is correct, select its seal with `djdns page choose`. `djdns page history` lists the \
+                 known seals\n\
+                 If the seal is not listed, run `djdns page forget`, then fetch or import the page again"
+            ),
+            LightCopyStuck(cause) => write!(
+                f,
+                "{cause}\n\
+                 The light copy stays at its seal. `djdns page forget` deletes it, so that it is fetched again"
+            ),
+        }
+    }
+}

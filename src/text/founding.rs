@@ -1,0 +1,37 @@
+//! The notice about a page that is being founded.
+
+use super::bare;
+use crate::{
+    control::{admissions::founder, report::PageReport, shell_word::typed_page},
+    util::plural::counted,
+};
+
+/// Says who decides alone while a page is being founded, and what has to happen next. `name` names a key.
+///
+/// `is_ending`: the founder has proposed the end of the founding.
+pub(crate) fn founding_notice(
+    page: &PageReport,
+    is_ending: bool,
+    name: impl Fn(&str) -> String,
+) -> Option<String> {
+    let (founder, friends) = founder(page)?;
+    let (founder, page_name) = (name(founder), typed_page(&page.summary.name));
+    let admitted = page.summary.participants - 1;
+    let without_node = page.roster.iter().filter(|seat| seat.node.is_none());
+    let without_node: Vec<String> = without_node.map(|seat| name(&seat.key)).collect();
+    let is_open = page.parameters.iter().any(|(name, value)| name == "min_voters" && *value == 1);
+    let next = if !is_ending && is_open && admitted < friends as usize {
+        format!("{admitted} of {} admitted so far", counted(friends, "friend"))
+    } else if !is_ending {
+        format!("The founder ends the founding with `djdns admit {page_name} --done`")
+    } else if without_node.is_empty() {
+        "All votes become equal about a minute after a friend has voted for that, while the founder's machine is on".to_owned()
+    } else {
+        format!(
+            "All votes become equal after `djdns host {page_name}` is run by {}",
+            without_node.join(", ")
+        )
+    };
+    let rule = if is_open { "decides alone" } else { "still has the deciding vote" };
+    Some(format!("{} is being founded, and {founder} {rule}. {next}", bare(&page.summary.name)))
+}
