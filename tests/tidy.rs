@@ -99,6 +99,5 @@ fn every_built_rule_is_indexed_and_tested_both_ways() {
 
 #[test]
 fn sentences_have_subjects_and_test_names_are_short() {
-    let places = words::CEILINGS.map(|(place, ..)| place);
-    expect_none(words::check(&words::CEILINGS, &source::texts(&places)));
+    expect_none(words::check(&source::texts(&words::PLACES)));
 }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
     layers::as_core,
-    source::{Module, Named, Source, named, reexported, test_modules},
+    source::{Module, Named, Source, named, outside_tests, reexported},
 };
 
 /// Files that may import each other in a circle (choice: two or three can be read together).
@@ -45,7 +45,6 @@ pub fn check(sources: &[Source]) -> Vec<String> {
 /// The files that each file imports from.
 fn imports(sources: &[Source]) -> Imports {
     let modules: BTreeSet<Module> = sources.iter().map(Source::module).collect();
-    let tests = test_modules(sources);
     let offered: BTreeMap<Module, Vec<Named>> = sources
         .iter()
         .map(|source| {
@@ -55,7 +54,7 @@ fn imports(sources: &[Source]) -> Imports {
         })
         .collect();
     let mut imports = Imports::new();
-    for source in sources.iter().filter(|source| !tests.contains(&source.module())) {
+    for source in outside_tests(sources) {
         let here = source.module();
         let all = named(&source.tokens_outside_tests(), &here, &modules);
         let used = all.iter().filter(|named| !offered[&here].contains(named));

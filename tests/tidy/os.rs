@@ -5,7 +5,7 @@
 
 use super::{
     layers,
-    source::{Source, named, test_modules},
+    source::{Source, named, outside_tests},
 };
 
 /// Crates and modules that only some systems have.
@@ -35,9 +35,9 @@ const KERNEL_FILES: [&str; 4] = ["/proc", "/sys", "/dev/tty", "/dev/stdin"];
 
 /// Refuses code outside `src/os` that depends on the operating system, and imports of `src/os` from above layer 0.
 pub fn check(sources: &[Source]) -> Vec<String> {
-    let (modules, tests) = (layers::modules(sources), test_modules(sources));
+    let modules = layers::modules(sources);
     let mut refusals = Vec::new();
-    for source in sources.iter().filter(|source| !tests.contains(&source.module())) {
+    for source in outside_tests(sources) {
         let (here, tokens) = (source.module(), source.tokens_outside_tests());
         let is_os = here.first().is_some_and(|name| name == "os");
         let mut refuse = |line: usize, what: &str, why: &str| {
@@ -59,11 +59,8 @@ pub fn check(sources: &[Source]) -> Vec<String> {
         for token in tokens.iter().filter(|token| WORDS.contains(&token.text)) {
             refuse(token.line, token.text, not_portable);
         }
-        let in_tests = source.test_lines();
-        for (literals, line) in source.literals.lines().zip(1..) {
-            if !in_tests.iter().any(|lines| lines.contains(&line))
-                && let Some(file) = KERNEL_FILES.iter().find(|file| has_path(literals, file))
-            {
+        for (literals, line) in source.literals_outside_tests().lines().zip(1..) {
+            if let Some(file) = KERNEL_FILES.iter().find(|file| has_path(literals, file)) {
                 refuse(line, file, not_portable);
             }
         }

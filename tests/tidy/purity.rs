@@ -4,7 +4,7 @@
 
 use super::{
     layers,
-    source::{Source, is_at, named, test_modules},
+    source::{Source, is_at, named, outside_tests},
 };
 
 /// Crates and words of ambient randomness. A seed comes from layer 4.
@@ -31,9 +31,8 @@ const UNDONE: [&str; 3] = ["todo", "unimplemented", "dbg"];
 /// Refuses clocks and randomness below layer 4, and the outside world on layer 0.
 pub fn check(sources: &[Source]) -> Vec<String> {
     let modules = layers::modules(sources);
-    let tests = test_modules(sources);
     let mut refusals = Vec::new();
-    for source in sources.iter().filter(|source| !tests.contains(&source.module())) {
+    for source in outside_tests(sources) {
         let here = source.module();
         let Some(layer) = layers::as_core(&here).first().and_then(|name| layers::layer_of(name))
         else {
@@ -124,16 +123,9 @@ mod tests {
 
     #[test]
     fn a_file_of_tests_may_use_a_clock() {
-        let check = |store: &str, expect: usize| {
-            let tests = Source::new("src/store/tests.rs", "fn f() { Instant::now() }");
-            assert_eq!(
-                check(&[Source::new("src/store.rs", store), tests]).len(),
-                expect,
-                "{store}"
-            );
-        };
-        check("#[cfg(test)] mod tests;", 0);
-        check("mod tests;", 1);
+        let tests = Source::new("src/store/tests.rs", "fn f() { Instant::now() }");
+        let count = |store| check(&[Source::new("src/store.rs", store), tests.clone()]).len();
+        assert_eq!(["#[cfg(test)] mod tests;", "mod tests;"].map(count), [0, 1]);
     }
 
     #[test]

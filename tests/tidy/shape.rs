@@ -22,16 +22,9 @@ pub fn check_no_mod_rs(sources: &[Source]) -> Vec<String> {
 
 /// Refuses files that are too long.
 pub fn check_sizes(sources: &[Source]) -> Vec<String> {
-    let lines = |source: &Source| source.text.lines().count();
-    let long = sources.iter().filter(|source| lines(source) > LINES_MAX);
-    long.map(|source| {
-        format!(
-            "{}: {} lines, more than {LINES_MAX}: divide it by subject",
-            source.path,
-            lines(source)
-        )
-    })
-    .collect()
+    let long = sources.iter().filter(|source| source.text.lines().count() > LINES_MAX);
+    long.map(|source| format!("{}: over {LINES_MAX} lines: divide it by subject", source.path))
+        .collect()
 }
 
 /// Refuses files that no `mod` leads to. The fuzz targets are a crate of their own.
@@ -79,33 +72,21 @@ mod tests {
 
     #[test]
     fn a_file_without_a_header_is_refused() {
-        let check = |text: &str, expect: usize| {
-            assert_eq!(check_headers(&[Source::new("src/x.rs", text)]).len(), expect, "{text}");
-        };
-        check("//! What it is.\nfn f() {}", 0);
-        check("// What it is.", 1);
-        check("use x;\n//! Too late.", 1);
-        check("", 1);
+        let count = |text| check_headers(&[Source::new("src/x.rs", text)]).len();
+        let texts = ["//! What it is.\nfn f() {}", "// What it is.", "use x;\n//! Too late.", ""];
+        assert_eq!(texts.map(count), [0, 1, 1, 1]);
     }
 
     #[test]
     fn a_file_has_at_most_800_lines() {
-        let check = |lines: usize, expect: usize| {
-            let source = Source::new("src/x.rs", &"x\n".repeat(lines));
-            assert_eq!(check_sizes(&[source]).len(), expect, "{lines}");
-        };
-        check(LINES_MAX - 1, 0);
-        check(LINES_MAX, 0);
-        check(LINES_MAX + 1, 1);
+        let count = |lines| check_sizes(&[Source::new("src/x.rs", &"x\n".repeat(lines))]).len();
+        assert_eq!([LINES_MAX - 1, LINES_MAX, LINES_MAX + 1].map(count), [0, 0, 1]);
     }
 
     #[test]
     fn mod_rs_is_refused() {
-        let check = |path: &str, expect: usize| {
-            assert_eq!(check_no_mod_rs(&[Source::new(path, "")]).len(), expect, "{path}");
-        };
-        check("src/page/mod.rs", 1);
-        check("src/page.rs", 0);
+        let count = |path| check_no_mod_rs(&[Source::new(path, "")]).len();
+        assert_eq!(["src/page/mod.rs", "src/page.rs"].map(count), [1, 0]);
     }
 
     #[test]

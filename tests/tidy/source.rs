@@ -6,7 +6,6 @@
 use std::{
     collections::BTreeSet,
     fs,
-    ops::RangeInclusive,
     path::{Path, PathBuf},
 };
 
@@ -128,13 +127,14 @@ impl Source {
         kept
     }
 
-    /// The lines of each item behind `#[cfg(test)]`.
-    pub fn test_lines(&self) -> Vec<RangeInclusive<usize>> {
-        let tokens = self.tokens();
-        let starts = (0..tokens.len()).filter(|at| is_at(&tokens, *at, &CFG_TEST));
-        starts
-            .map(|at| tokens[at].line..=tokens[item_end(&tokens, at + CFG_TEST.len()) - 1].line)
-            .collect()
+    /// The string literals without those behind `#[cfg(test)]`. Lines stay where they are.
+    pub fn literals_outside_tests(&self) -> String {
+        let (tokens, mut lines) = (self.tokens(), Vec::from_iter(self.literals.lines()));
+        for at in (0..tokens.len()).filter(|at| is_at(&tokens, *at, &CFG_TEST)) {
+            let last = tokens[item_end(&tokens, at + CFG_TEST.len()) - 1].line;
+            lines[tokens[at].line - 1..last].fill("");
+        }
+        lines.join("\n")
     }
 }
 
@@ -153,6 +153,12 @@ pub fn test_modules(sources: &[Source]) -> BTreeSet<Module> {
     let all: Vec<Module> = sources.iter().map(Source::module).filter(below).collect();
     found.extend(all);
     found
+}
+
+/// The files that are not [`test_modules`].
+pub fn outside_tests(sources: &[Source]) -> impl Iterator<Item = &Source> {
+    let tests = test_modules(sources);
+    sources.iter().filter(move |source| !tests.contains(&source.module()))
 }
 
 /// Whether these words stand at `at`.
@@ -249,26 +255,21 @@ pub fn reexported(tokens: &[Token<'_>], here: &Module, modules: &BTreeSet<Module
 
 /// The modules that a file declares with `mod name;`, below the inline ones they stand in.
 pub fn declared(tokens: &[Token<'_>]) -> Vec<Module> {
-    let mut found = Vec::new();
-    walk(tokens, |inside, at| {
-        if tokens[at].text == "mod" && is_at(tokens, at + 2, &[";"]) {
-            let name = tokens[at + 1].text.to_owned();
-            found.push(inside.iter().cloned().chain([name]).collect());
-        }
-        at + 1
-    });
-    found
+    declarations(tokens, &[])
 }
 
 /// Those of [`declared`] that only the declaring file can name: `mod` without `pub`.
 pub fn private(tokens: &[Token<'_>]) -> Vec<Module> {
+    declarations(tokens, &["pub", ")"])
+}
+
+fn declarations(tokens: &[Token<'_>], not_after: &[&str]) -> Vec<Module> {
     let mut found = Vec::new();
     walk(tokens, |inside, at| {
         let before = at.checked_sub(1).map_or("", |i| tokens[i].text);
-        let public = ["pub", ")"].contains(&before);
-        if tokens[at].text == "mod" && is_at(tokens, at + 2, &[";"]) && !public {
-            let name = tokens[at + 1].text.to_owned();
-            found.push(inside.iter().cloned().chain([name]).collect());
+        if tokens[at].text == "mod" && is_at(tokens, at + 2, &[";"]) && !not_after.contains(&before)
+        {
+            found.push([inside, &[tokens[at + 1].text.to_owned()]].concat());
         }
         at + 1
     });

@@ -8,18 +8,9 @@ use super::source::Text;
 /// The longest name of a test, in letters.
 pub const TEST_NAME_MAX: usize = 50;
 
-/// What each place may still have of [`WORDS`], and of test names over [`TEST_NAME_MAX`]. Numbers only shrink.
-pub const CEILINGS: [(&str, usize, usize); 9] = [
-    (".ci", 0, 0),
-    ("CHANGELOG.md", 0, 0),
-    ("README.md", 0, 0),
-    ("benches", 0, 0),
-    ("docs", 0, 0),
-    ("pages", 0, 0),
-    ("src", 0, 0),
-    ("systemd", 0, 0),
-    ("tests", 0, 0),
-];
+/// The files and folders that the rule reads.
+pub const PLACES: [&str; 9] =
+    [".ci", "CHANGELOG.md", "README.md", "benches", "docs", "pages", "src", "systemd", "tests"];
 
 /// In two halves each, so that this file has none of them.
 const WORDS: [&[&str]; 6] = [
@@ -42,31 +33,11 @@ const DATA: [&str; 6] = [
     concat!("some", "body plays here tonight"),
 ];
 
-/// Refuses more of [`WORDS`] and of long test names in a place than [`CEILINGS`] has for it.
-pub fn check(ceilings: &[(&str, usize, usize)], texts: &[Text]) -> Vec<String> {
-    let mut refusals = Vec::new();
-    for (place, words_max, names_max) in ceilings {
-        let here = || texts.iter().filter(|text| text.path.split('/').next() == Some(place));
-        let words: Vec<String> = here().flat_map(words).collect();
-        if words.len() > *words_max {
-            let all = words.join("\n  ");
-            refusals.push(format!(
-                "{place} has {} of these words, at most {words_max} are allowed. Name the subject \
-                 instead:\n  {all}",
-                words.len()
-            ));
-        }
-        let names: Vec<String> = here().flat_map(long_names).collect();
-        if names.len() > *names_max {
-            let all = names.join("\n  ");
-            refusals.push(format!(
-                "{place} has {} test names over {TEST_NAME_MAX} letters, at most {names_max} are \
-                 allowed:\n  {all}",
-                names.len()
-            ));
-        }
-    }
-    refusals
+/// Refuses [`WORDS`] and long test names.
+pub fn check(texts: &[Text]) -> Vec<String> {
+    let words = texts.iter().flat_map(words).map(|found| found + ": name the subject instead");
+    let too_long = |found| format!("{found}: a test name has at most {TEST_NAME_MAX} letters");
+    words.chain(texts.iter().flat_map(long_names).map(too_long)).collect()
 }
 
 /// Each of [`WORDS`] in a text, with its place. Words may stand on two lines, or be parts of a name.
@@ -139,13 +110,5 @@ mod tests {
         check_one(&format!("#[test]\nfn {}() {{}}\nfn {long}() {{}}", &long[1..]), &[]);
         let test = format!("#[tokio::test(x = 1)]\nasync fn {long}() {{}}");
         check_one(&test, &[&format!("src/x.rs:2: {long}")]);
-    }
-
-    #[test]
-    fn a_place_has_at_most_what_its_ceiling_allows() {
-        let text = Text { path: "src/x.rs".to_owned(), text: WORDS[0][0].to_owned() };
-        let check = |ceilings: &[_]| check(ceilings, std::slice::from_ref(&text)).len();
-        assert_eq!(check(&[("src", 1, 0), ("tests", 0, 0)]), 0);
-        assert_eq!(check(&[("src", 0, 0)]), 1);
     }
 }
