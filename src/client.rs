@@ -79,6 +79,7 @@ mod machines;
 mod maintenance;
 mod monitoring;
 mod names;
+mod notes;
 pub(crate) mod notices;
 mod options;
 pub(crate) mod pages;
@@ -105,6 +106,7 @@ pub(crate) mod undo;
 pub(crate) mod uninstall;
 mod vote;
 
+#[doc(inline)]
 pub use error::{ClientError, ErrorKind, Result};
 pub use options::Options;
 pub use session::Client;

@@ -185,11 +185,11 @@ pub(crate) mod client {
     pub use super::sites::client::{
         LeftOut, LeftOutReason, PublishOptions, PublishedSite, Site, SiteList,
     };
+    pub use super::system::api::{
+        ChangedFile, FileState, HttpsStatus, ServiceStatus, SystemState, SystemStatus,
+    };
     pub use super::system::client::{
-        NameserverOptions, SystemChange, SystemOptions, SystemPlan,
-        https::{HttpsOptions, HttpsStatus},
-        record::FileState,
-        show::{ChangedFile, ServiceStatus, SystemState, SystemStatus},
+        NameserverOptions, SystemChange, SystemOptions, SystemPlan, https::HttpsOptions,
     };
     pub use super::updates::api::{NewSecret, UpdateSecret};
 }

@@ -6,3 +6,6 @@ pub mod page;
 pub mod peer;
 pub mod proposal;
 pub mod seal;
+pub mod action;
+pub mod client;
+pub mod note;

@@ -17,7 +17,7 @@ use self::{
     target::Target,
 };
 use crate::{
-    api::calls,
+    api::{calls, error::action::ActionError},
     client::{
         Client, ClientError, Progress, Result,
         keys::{copies, people::People, ring::Keyring},
@@ -88,12 +88,9 @@ impl Client {
         written.notes.iter().for_each(|note| self.note(note));
         match beside {
             None => Ok(written.contents),
-            Some(beside) => Err(ClientError::refused(format!(
-                "{} was not replaced, because it may have what is damaged or missing here\n\
-                 The new backup is {}. `djdns status` shows how to repair the damage",
-                file.display(),
-                beside.display()
-            ))),
+            Some(beside) => {
+                Err(ActionError::IncompleteBackup { kept: file.to_owned(), written: beside }.into())
+            }
         }
     }
 
@@ -403,11 +400,7 @@ impl Saving<'_> {
             self.contents.music_bytes += bytes;
         }
         if damaged > 0 {
-            self.damage.push(format!(
-                "the backup has {}, which `djdns restore` will skip\n\
-                 `djdns track verify` lists the damaged music",
-                counted(damaged, "damaged music file")
-            ));
+            self.damage.push(ActionError::DamagedMusicInBackup { files: damaged }.to_string());
         }
         Ok(())
     }

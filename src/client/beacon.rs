@@ -11,9 +11,9 @@ use super::{
     session::Client,
 };
 use crate::{
-    api::calls,
+    api::{calls, error::action::ActionError},
     beacon::{Code, Short},
-    control::{peers::ARE_OFF, report::BeaconReport},
+    control::report::BeaconReport,
     key::PublicKey,
     limits::{BEACON_RECORD_LETTERS, PEERS_PORT, PRESENCE_BEACON_BYTES_MAX},
     page::{entry::RecordSet, record::RecordType},
@@ -171,19 +171,9 @@ fn has_no_peers(client: &mut Client, report: &BeaconReport) -> Result<bool> {
 /// Why there is no long form.
 fn no_address(client: &mut Client, report: &BeaconReport) -> Result<ClientError> {
     if !report.daemon {
-        return Ok(ClientError::refused(
-            "the long form needs the addresses that only a running daemon knows\n\
-                 Start the daemon with `djdns serve`",
-        ));
+        return Ok(ActionError::NoDaemonForBeacon.into());
     }
-    let why = match has_no_peers(client, report)? {
-        true => ARE_OFF,
-        false => "no address has been found. See `djdns status`",
-    };
-    Ok(ClientError::refused(format!(
-        "the long form needs an address at which other nodes reach this node\n\
-             There is none, because {why}"
-    )))
+    Ok(ActionError::NoAddress { are_peers_off: has_no_peers(client, report)? }.into())
 }
 
 /// Removes the BEACON records of this node from the record sets.

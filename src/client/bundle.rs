@@ -2,7 +2,8 @@
 
 use super::{Client, ClientError, Result, input, pages::stage, parse, report_fields as field};
 use crate::{
-    control::{report::Carried, shell_word::typed, states::CarryOutcome},
+    api::error::action::ActionError,
+    control::{report::Carried, states::CarryOutcome},
     id::{Id, Kind},
     limits::FOUNDING_ENTRIES_MAX,
     node::log::replay,
@@ -151,11 +152,12 @@ fn check_named(page: &str, genesis: &[u8]) -> Result<()> {
     if by_name || by_id {
         return Ok(());
     }
-    Err(ClientError::refused(format!(
-        "the bundle has the page {} ({id}), not `{page}`\nTo import it, run `djdns page import {} FILE`",
-        genesis.raw().name,
-        typed(&genesis.raw().name)
-    )))
+    Err(ActionError::OtherPageInBundle {
+        page: page.to_owned(),
+        name: genesis.raw().name.clone(),
+        id,
+    }
+    .into())
 }
 
 #[cfg(test)]

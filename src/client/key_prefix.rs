@@ -8,7 +8,7 @@ use super::{
     keys::ring::{Keyring, StoredKey},
 };
 use crate::{
-    api::calls,
+    api::{calls, error::action::ActionError},
     demo,
     key::{PublicKey, STUB_CHARS},
     util::plural::joined,
@@ -58,10 +58,7 @@ pub(crate) fn meant(client: &mut Client, text: &str) -> Result<Option<PublicKey>
     known.sort_unstable();
     known.dedup();
     match &known[..] {
-        [] => Err(ClientError::not_found(format!(
-            "no known key begins with `{prefix}`\n\
-                 Give the whole key. Its owner sees it with `djdns key show`, and `djdns peers` lists node keys"
-        ))),
+        [] => Err(ActionError::UnknownKeyPrefix { prefix: prefix.to_owned() }.into()),
         [one] => {
             client.note(format!("`{prefix}` is {one}"));
             Ok(Some(*one))

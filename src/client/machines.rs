@@ -6,7 +6,7 @@ use super::{
     signing,
 };
 use crate::{
-    api::{calls, machines::FIRST_MACHINE},
+    api::{calls, error::action::ActionError, machines::FIRST_MACHINE},
     control::{plain_text::clean, request::Draft, shell_word::typed_page},
     governance::{
         machines::{Lane, MACHINES_MAX, Machine, MachineList, is_same_name},
@@ -168,9 +168,7 @@ impl Client {
 
 /// The key of this node.
 pub(super) fn own_node(draft: &Draft) -> Result<RawKey> {
-    draft.node.ok_or_else(|| {
-        ClientError::refused("this node has no usable key, so it cannot seal. See `djdns status`")
-    })
+    Ok(draft.node.ok_or(ActionError::NoNodeKey)?)
 }
 
 /// Lists this machine, if the list has room. A demonstration key is public, and has no machines of its own.

@@ -6,7 +6,12 @@ use super::{
     error::{ClientError, Result},
     session::Client,
 };
-use crate::{api::calls, control::client::Client as Connection, os::signals, system};
+use crate::{
+    api::{calls, error::action::ActionError},
+    control::client::Client as Connection,
+    os::signals,
+    system,
+};
 
 impl Client {
     /// Removes all answers of upstream resolvers from the daemon's cache, and returns their number.
@@ -24,9 +29,7 @@ impl Client {
     pub fn stop_daemon(&mut self) -> Result<()> {
         match self.signal_daemon(signals::Request::Stop, "stop")?.wait_for_end() {
             true => Ok(()),
-            false => Err(ClientError::refused(
-                "the daemon was asked to stop, but has not ended yet\nCheck with `djdns status`",
-            )),
+            false => Err(ActionError::DaemonNotEnded.into()),
         }
     }
 

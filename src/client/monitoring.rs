@@ -3,12 +3,12 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use super::{
-    error::{ClientError, ErrorKind, Result},
+    error::{ErrorKind, Result},
     session::Client,
 };
 use crate::{
-    api::calls,
-    control::{day::HourReport, request::Failure, running},
+    api::{calls, error::action::ActionError},
+    control::{day::HourReport, running},
 };
 
 /// Counters since the start of the daemon. Nothing is counted by name or by client.
@@ -108,9 +108,7 @@ impl Client {
     /// Of kind [`ErrorKind::Unreachable`] if the daemon has stopped.
     pub fn wait_for_logs(&mut self, next: u64) -> Result<Log> {
         self.read_log(next, true).map_err(|error| match error.kind() {
-            ErrorKind::Unreachable => ClientError::Failed(Failure::unreachable(
-                "the daemon has stopped. Run `djdns logs -f` again after it restarts",
-            )),
+            ErrorKind::Unreachable => ActionError::NoDaemonForLog.into(),
             _ => error,
         })
     }

@@ -8,17 +8,21 @@ use super::{
     Client, ClientError, KeyRef, Result, dht_entry,
     keys::ring::Keyring,
     machines::{list_this_machine, own_node, unlist_machine},
-    participant,
-    signing::{self, Acquaintances},
+    participant, signing,
 };
 use crate::{
-    api::calls,
+    api::{
+        calls,
+        error::{
+            action::ActionError,
+            note::{ActionNote, HostingStep},
+        },
+    },
     control::{
         plain_text::clean,
         report::{PageReport, Participant},
         request::Draft,
         shares::Shares,
-        shell_word::{typed, typed_page},
     },
     governance::{
         machines::{Lane, MachineList},
@@ -31,10 +35,8 @@ use crate::{
     limits::PERSON_NAME_CHARS_MAX,
     page::name::Name,
     system,
-    text::bare,
-    text::shortened,
+    text::{bare, shortened},
     time,
-    util::plural::agree,
 };
 
 /// Options of [`Client::host`].
@@ -129,28 +131,42 @@ impl Client {
                     presence.set_name(name.as_deref());
                 }
             }
-            name_node(draft, presence, node, options.old_node_lost).map_err(ClientError::refused)
+            name_node(draft, presence, node, options.old_node_lost)
         })?;
         let report = self.call(calls::page(page))?;
         dht_entry::permit(self, Id::from_hex(&report.summary.page_id), false);
         if options.old_node_lost {
             self.warn("if the old node still runs, both may vote, and the page can fork");
         }
-        let own = updated.participant.to_string();
         self.continue_founding(&report, key)?;
-        let unmet = named.and_then(|named| unmet(&report, &own, &named));
-        let is_elsewhere =
-            |node: &PublicKey| self.node_key().is_some_and(|own| own != node.to_string());
-        let elsewhere = named.filter(|_| !report.summary.demonstration).filter(is_elsewhere).map(|_| {
-            format!(
-                "that node keeps the page's sites, petitions and messages only if its operator chose the page\n\
-                 If the page is not joined there, run on that machine: `djdns page follow {} --announce`",
-                typed(&report.summary.name)
-            )
-        });
-        let notes = [unmet, elsewhere, handover(&report, &own), outlook(&report, &own)];
-        notes.into_iter().flatten().for_each(|note| self.note(note));
+        self.note_hosting(&report, updated.participant, named);
         Ok(updated)
+    }
+
+    /// Says what else is needed before changes become final. `named` is the node that the user gave by its key.
+    fn note_hosting(&mut self, report: &PageReport, own: PublicKey, named: Option<PublicKey>) {
+        let Some(seat) = report.roster.iter().find(|seat| seat.key == own.to_string()) else {
+            return;
+        };
+        let key = |node: &Option<String>| PublicKey::parse(node.as_deref()?).ok();
+        let (voting, page) = (key(&seat.voting_node), || report.summary.name.clone());
+        if let Some(node) = named.filter(|_| named == voting && seat.there == Some(false)) {
+            let node = self.name_of_node(report, own, node);
+            self.show(&ActionNote::NodeNotMet { page: page(), node });
+        }
+        if let Some(node) = named.filter(|_| !report.summary.demonstration)
+            && self.node_key().is_some_and(|own| own != node.to_string())
+        {
+            self.show(&ActionNote::HostedElsewhere { page: page() });
+        }
+        if let Some((old, new)) = voting.zip(key(&seat.node)).filter(|(old, new)| old != new) {
+            let old = self.name_of_node(report, own, old);
+            self.show(&ActionNote::Handover { page: page(), old, new });
+        }
+        if let Some(step) = next_step(report, seat) {
+            let (shares, quorum) = (shares(report), report.quorum);
+            self.show(&ActionNote::Outlook { page: page(), shares, quorum, step });
+        }
     }
 
     /// Withdraws the choice of [`Client::host`]. After the next seal, no node signs for the participant.
@@ -168,7 +184,7 @@ impl Client {
             }
             // The lost node would vote again where its replacement may have voted.
             if let (Some(_), Some(now)) = (draft.sealed_node, draft.unsealed_node) {
-                return Err(ClientError::refused(voted_already(draft, &now)));
+                return Err(voted_already(draft, &now));
             }
             presence.beacons.retain(|entry| entry != OLD_NODE_LOST);
             if let Some(node) = presence.node.pop().filter(|node| draft.node == Some(*node)) {
@@ -220,13 +236,8 @@ impl Client {
         if updated.until.is_some() {
             let report = self.call(calls::page(page))?;
             if report.hosted < report.quorum {
-                self.warn(format!(
-                    "the delegation ends only with a final change after that time\n\
-                     Changes of {0} become final once the machines of {1} have signed\n\
-                     `djdns delegate {0} --back` ends it at any time",
-                    typed_page(&updated.page),
-                    shares(&report).members(report.quorum)
-                ));
+                let (name, shares) = (updated.page.clone(), shares(&report));
+                self.show(&ActionNote::DelegationOutlasts { name, shares, quorum: report.quorum });
             }
         }
         Ok(updated)
@@ -253,7 +264,7 @@ pub(super) fn name_node(
     presence: &mut Presence,
     node: RawKey,
     is_old_lost: bool,
-) -> Result<(), String> {
+) -> Result<()> {
     presence.node = vec![node];
     let is_replacement = draft.unsealed_node == Some(node) && draft.sealed_node.is_some();
     if is_replacement && !is_old_lost {
@@ -264,10 +275,10 @@ pub(super) fn name_node(
     if is_old_lost {
         let old = [draft.sealed_node, draft.unsealed_node];
         if old.into_iter().flatten().all(|old| old == node) {
-            return Err(format!(
+            return Err(ClientError::refused(format!(
                 "no other node has signed for you on {}, so none is lost. Leave out --old-node-lost",
                 draft.name
-            ));
+            )));
         }
         presence.beacons.push(OLD_NODE_LOST.to_owned());
         return Ok(());
@@ -284,38 +295,16 @@ fn check_is_node(client: &mut Client, page: &str, named: &PublicKey) -> Result<(
     let key = named.to_string();
     let is_person = report.roster.iter().any(|seat| seat.key == key)
         || signing::names(client).iter().any(|(person, _)| *person == key);
-    match is_person && report.roster.iter().all(|seat| seat.voting_node.as_ref() != Some(&key)) {
-        true => Err(ClientError::invalid(format!(
-            "{key} is the key of a person, not of a node\n\
-             Run `djdns peers` on the other machine: its first line has the node key"
-        ))),
-        false => Ok(()),
+    if is_person && report.roster.iter().all(|seat| seat.voting_node.as_ref() != Some(&key)) {
+        return Err(ActionError::PersonAsNode { key: *named }.into());
     }
-}
-
-/// A note about a node that was named by its key, and that this machine has not met.
-fn unmet(report: &PageReport, participant: &str, named: &PublicKey) -> Option<String> {
-    let seat = report.roster.iter().find(|seat| seat.key == participant)?;
-    let named = named.to_string();
-    (seat.voting_node.as_ref() == Some(&named) && seat.there == Some(false)).then(|| {
-        format!(
-            "this machine has had no contact with the node {named} in the last hour\n\
-             Check the node key, and that the node has the page: `djdns page join {} …`",
-            typed(&report.summary.name)
-        )
-    })
+    Ok(())
 }
 
 /// Why a participant cannot name another node before the next seal.
-fn voted_already(draft: &Draft, node: &RawKey) -> String {
-    format!(
-        "the node {} that you named before may have voted on the next final change of {1}\n\
-         A second vote for you can fork the page\n\
-         Try again after that change, or run `djdns host {1} --old-node-lost` if that \
-         node never runs again",
-        text(node),
-        typed(&draft.name)
-    )
+fn voted_already(draft: &Draft, node: &RawKey) -> ClientError {
+    let node = PublicKey::admit(*node).map(|key| key.to_string()).unwrap_or_default();
+    ActionError::NodeMayHaveVoted { name: draft.name.clone(), node }.into()
 }
 
 /// The power of the participants of a page, for messages.
@@ -323,61 +312,28 @@ fn shares(report: &PageReport) -> Shares {
     Shares::of(report.roster.iter().map(|seat| seat.power))
 }
 
-/// A note for a participant who moves to another node: the previous node signs until the next seal (S2).
-fn handover(report: &PageReport, participant: &str) -> Option<String> {
-    let seat = report.roster.iter().find(|seat| seat.key == participant)?;
-    let (old, new) = (seat.voting_node.as_ref()?, seat.node.as_ref()?);
-    (old != new).then(|| {
-        format!(
-            "{old} signs for you until the next final change\nIf that node is permanently lost and too few other nodes \
-             can sign, run `djdns host {} --node {new} --old-node-lost`",
-            typed(&report.summary.name)
-        )
-    })
-}
-
-/// When changes of a page become final, and what the participants can do for that. `None` if all is well.
-fn outlook(report: &PageReport, participant: &str) -> Option<String> {
-    let PageReport { quorum, hosted, roster, summary, .. } = report;
-    let (page, who) = (typed_page(&summary.name), shares(report).members(*quorum));
-    let chosen = roster.iter().filter(|seat| seat.node.is_some());
-    let named: u64 = chosen.clone().map(|seat| u64::from(seat.power)).sum();
-    let count = chosen.count();
-    let so_far = format!("{count} {} chosen a machine", agree(count, "has", "have"));
-    if summary.demonstration {
-        return (hosted < quorum).then(|| {
-            format!(
-                "changes of {page} become final once {who} have chosen this machine; so far {so_far}\n\
-                 Run `djdns host {page}` as the other members, too"
-            )
-        });
+/// What the participants can do so that changes of a page become final. `None` if all is well.
+fn next_step(report: &PageReport, own: &Participant) -> Option<HostingStep> {
+    let with_node = report.roster.iter().filter(|seat| seat.node.is_some());
+    let power: u64 = with_node.clone().map(|seat| u64::from(seat.power)).sum();
+    let (chosen, is_short) = (with_node.count(), report.hosted < report.quorum);
+    if report.summary.demonstration {
+        return is_short.then_some(HostingStep::HostAsOthers { chosen });
     }
-    if let Some(node) = common_node(report, participant) {
-        return Some(format!(
-            "changes of {page} become final only once the machines of {who} have signed\n\
-             To depend on only one machine, let each member choose the same machine that is always on: `djdns host \
-             {page} --node {node}`"
-        ));
+    if let Some(node) = common_node(report, own) {
+        return Some(HostingStep::ChooseCommonNode(node));
     }
-    if hosted >= quorum {
-        return None;
-    }
-    Some(match named < *quorum {
-        true => format!(
-            "changes of {page} become final once the machines of {who} have signed; so far {so_far}\n\
-             The other members run `djdns host {page}` on their own machines"
-        ),
-        false => format!(
-            "changes of {page} become final once the machines of {who} have signed\n\
-             The machines need not be on together: `djdns status` says whose turn it is"
-        ),
+    is_short.then_some(if power < report.quorum {
+        HostingStep::OthersHost { chosen }
+    } else {
+        HostingStep::Wait
     })
 }
 
 /// The node that all participants should name, if a seal needs all of them and they have not agreed on one.
 ///
 /// That is the reachable node with the most power behind it, or the new node after a move.
-fn common_node<'a>(report: &'a PageReport, participant: &str) -> Option<&'a str> {
+fn common_node(report: &PageReport, own: &Participant) -> Option<PublicKey> {
     let least = report.roster.iter().map(|seat| seat.power).min()?;
     let is_all_needed = report.total_power - u64::from(least) < report.quorum;
     if report.roster.len() < 2 || !is_all_needed {
@@ -391,9 +347,8 @@ fn common_node<'a>(report: &'a PageReport, participant: &str) -> Option<&'a str>
         }
     }
     let (node, power) = named.into_iter().max_by_key(|(node, power)| (*power, *node))?;
-    let own = report.roster.iter().find(|seat| seat.key == participant)?;
     let moved = own.node.as_deref().filter(|_| own.node != own.voting_node);
-    (power < report.quorum).then_some(moved.unwrap_or(node))
+    PublicKey::parse(moved.unwrap_or(node)).ok().filter(|_| power < report.quorum)
 }
 
 /// Checks that lending ends in the future.
@@ -428,13 +383,8 @@ pub(super) fn update_node(
         drop_gone(presence, &dropped);
         change(draft, presence)
     })?;
-    let known = Acquaintances::of(client);
-    for delegate in dropped {
-        let delegate = known.short(&text(&delegate));
-        client.note(format!(
-            "{delegate} has left {}, so your vote is not lent to them any more",
-            bare(&updated.page)
-        ));
+    for delegate in dropped.into_iter().filter_map(|key| PublicKey::admit(key).ok()) {
+        client.show(&ActionNote::DelegateLeft { name: updated.page.clone(), delegate });
     }
     Ok(updated)
 }
@@ -481,10 +431,6 @@ fn update(
             .collect(),
         until: (presence.until > 0).then_some(presence.until),
     })
-}
-
-fn text(key: &RawKey) -> String {
-    PublicKey::admit(*key).map(|key| key.to_string()).unwrap_or_default()
 }
 
 /// Signs the successor of a presence.
@@ -554,73 +500,43 @@ mod tests {
         check(&[2], &[2], (&[], 0));
     }
 
-    fn page(nodes: &[(Option<&str>, u32, Option<bool>)], hosted: u64) -> PageReport {
-        let seat = |(n, (node, power, there)): (usize, &(Option<&str>, u32, Option<bool>))| {
-            let node = node.map(str::to_owned);
-            Participant {
-                key: n.to_string(),
-                name: None,
-                power: *power,
-                share_bp: 0,
-                voting_node: node.clone(),
-                node,
-                there: *there,
-                last_met: None,
-                away: Vec::new(),
-                until: None,
-                contradiction: None,
-            }
-        };
-        let roster: Vec<Participant> = nodes.iter().enumerate().map(seat).collect();
-        let total_power = nodes.iter().map(|(_, power, _)| u64::from(*power)).sum();
-        let quorum = crate::governance::seal::quorum(7000, total_power);
-        PageReport { roster, total_power, quorum, hosted, ..signing::tests::report(0) }
-    }
-
     #[test]
-    fn a_chosen_node_is_notified_when_changes_are_final() {
-        let check = |nodes: &[(Option<&str>, u32, Option<bool>)],
-                     hosted,
-                     expect: Option<&[&str]>| {
-            let said = outlook(&page(nodes, hosted), "0");
-            assert_eq!(said.is_some(), expect.is_some(), "{said:?}");
-            let said = said.unwrap_or_default();
-            assert!(expect.unwrap_or_default().iter().all(|words| said.contains(words)), "{said}");
+    fn the_next_step_follows_from_the_chosen_nodes() {
+        let node = |n: u8| SecretKey::from_seed(&[n; 32]).public();
+        let check = |seats: &[(Option<u8>, u32, Option<bool>)], hosted, expect| {
+            let example = signing::tests::report(0);
+            let seat = |&(n, power, there): &(Option<u8>, u32, Option<bool>)| {
+                let node = n.map(|n| node(n).to_string());
+                Participant {
+                    power,
+                    voting_node: node.clone(),
+                    node,
+                    there,
+                    ..example.roster[0].clone()
+                }
+            };
+            let roster: Vec<Participant> = seats.iter().map(seat).collect();
+            let total_power = seats.iter().map(|(_, power, _)| u64::from(*power)).sum();
+            let quorum = crate::governance::seal::quorum(7000, total_power);
+            let report = PageReport { roster, total_power, quorum, hosted, ..example };
+            assert_eq!(next_step(&report, &report.roster[0]), expect, "{seats:?}");
         };
-        let (a, b, c) = ((Some("a"), 1, Some(true)), (Some("b"), 1, Some(true)), (None, 1, None));
-        let off = (Some("off"), 1, Some(false));
+        let (a, b, c) = ((Some(1), 1, Some(true)), (Some(2), 1, Some(true)), (None, 1, None));
+        let off = (Some(3), 1, Some(false));
+        let others = |chosen| Some(HostingStep::OthersHost { chosen });
         check(&[a], 1, None);
         check(&[a, b, a, c], 3, None);
-        let few = [
-            "3 of 4 members have signed; so far 2 have chosen a machine",
-            "`djdns host ct` on their",
-        ];
-        check(&[a, b, c, c], 2, Some(&few));
-        check(&[a, c, c, c], 1, Some(&["so far 1 has chosen a machine"]));
-        check(&[a, b, off, off], 2, Some(&["need not be on together: `djdns status` says whose"]));
-        check(
-            &[(Some("a"), 2, None), (None, 5, None)],
-            2,
-            Some(&["with 71 % of the votes have signed; so far 1"]),
-        );
-        // All of two or three are needed, unless they name one node. It is never one that is missing.
-        let common = ["2 of 2 members have signed\nTo", "`djdns host ct --node a`"];
-        check(&[a, c], 1, Some(&common));
-        check(&[a, off], 1, Some(&common));
-        check(&[a, b, b], 3, Some(&["3 of 3 members", "--node b`"]));
+        check(&[a, b, c, c], 2, others(2));
+        check(&[a, c, c, c], 1, others(1));
+        check(&[a, b, off, off], 2, Some(HostingStep::Wait));
+        check(&[(Some(1), 2, None), (None, 5, None)], 2, others(1));
+        // All of two or three are needed, unless they name one node. It is never a node that is missing.
+        let common = |n| Some(HostingStep::ChooseCommonNode(node(n)));
+        check(&[a, c], 1, common(1));
+        check(&[a, off], 1, common(1));
+        check(&[a, b, b], 3, common(2));
         check(&[a, a, a], 3, None);
-        check(&[off, off], 0, Some(&["whose turn it is"]));
-    }
-
-    #[test]
-    fn a_node_that_hands_over_has_to_be_on() {
-        let mut report = page(&[(Some("old"), 1, None), (Some("b"), 1, None)], 2);
-        assert_eq!(handover(&report, "0"), None);
-        report.roster[0].node = Some("new".to_owned());
-        let said = handover(&report, "0").unwrap();
-        assert!(said.starts_with("old signs for you until"), "{said}");
-        assert!(said.contains("`djdns host ct. --node new --old-node-lost`"), "{said}");
-        assert_eq!(handover(&report, "1"), None);
+        check(&[off, off], 0, Some(HostingStep::Wait));
     }
 
     /// S2: two nodes never vote for one participant on one seal, unless the first is lost.

@@ -16,7 +16,7 @@ use zeroize::Zeroizing;
 
 use self::untouched::is_untouched;
 use crate::{
-    api::calls,
+    api::{calls, error::note::ActionNote},
     client::{
         BackupContents, Client, ClientError, Progress, Result,
         backup::archive::{self, About, Member},
@@ -45,6 +45,7 @@ use crate::{
         content::{ContentError, ContentStore},
     },
     system,
+    text::error::action::host_command,
     util::plural::counted,
 };
 
@@ -150,7 +151,7 @@ impl Client {
                 report.troubles.iter().chain(&report.steps).for_each(|step| self.note(step));
             }
             _ if host.is_err() => {}
-            _ => self.warn("it is unknown what does not work yet. Run `djdns status`"),
+            _ => self.show(&ActionNote::RestoreUnchecked),
         }
         // The daemon may belong to another user than the one who restores.
         self.disconnect();
@@ -490,16 +491,12 @@ fn hosting(
             [&seat.node, &seat.voting_node].into_iter().flatten().any(|node| node == old)
         });
         for seat in chosen {
-            let (name, own) = (typed(&page.name), named(&seat.key));
-            let command = match &own {
-                Some(own) => format!("djdns host {name} --as {own}"),
-                None => format!("djdns host {name} --node {new}"),
-            };
+            let own = named(&seat.key);
             found.push(HostingChange {
                 page: field::name(&page.name)?,
                 name: known.short(&seat.key),
                 participant: field::key(&seat.key)?,
-                command,
+                command: host_command(&page.name, own.as_deref(), &new),
                 is_own: own.is_some(),
             });
         }

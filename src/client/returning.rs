@@ -11,6 +11,7 @@ use super::{
     report_fields as field,
 };
 use crate::{
+    api::error::action::ActionError,
     control::{peers::Alongside, report::PageReport, shell_word::typed_page},
     governance::petition::is_namesake,
     id::Id,
@@ -152,13 +153,9 @@ impl Client {
         let seat =
             seat.ok_or_else(|| ClientError::not_found(format!("{club} has no such member")))?;
         if seat.away.is_empty() && is_indispensable(&report, &lost) {
-            return Err(ClientError::refused(format!(
-                "{club} cannot replace your key, because that needs the vote of the lost key too\n\
-                 Look for your recovery code, or for a backup of your key\n\
-                 Otherwise another member renews the club with its names, and invites you again: \
-                 `djdns page renew {club} --without {}`",
-                lost.stub().trim_end_matches('…')
-            )));
+            return Err(
+                ActionError::LostKeyNeeded { page: report.summary.name.clone(), lost }.into()
+            );
         }
         let options = JoinOptions {
             name: seat.name.clone(),

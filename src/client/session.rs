@@ -14,7 +14,10 @@ use super::{
     ui::{Progress, Silent, Ui},
 };
 use crate::{
-    api::calls::{self, Call},
+    api::{
+        calls::{self, Call},
+        error::action::ActionError,
+    },
     config::{self, Config, paths, sites::SiteSettings},
     control::{
         client::{self, Client as Connection},
@@ -96,17 +99,8 @@ fn nothing_in(dir: &Path) -> ClientError {
     if let Some(cause) = path_error::obstacle(dir) {
         return ClientError::not_found(format!("the data directory cannot be used\n{cause}"));
     }
-    let (exists, dir) = (dir.try_exists(), dir.display());
-    ClientError::not_found(match exists {
-        Ok(false) => format!(
-            "the data directory {dir} does not exist\n\
-                 `djdns serve` or `djdns page create` creates it"
-        ),
-        _ => format!(
-            "the data directory {dir} is empty\n\
-                 `djdns serve` or `djdns page create` sets it up"
-        ),
-    })
+    let exists = dir.try_exists().unwrap_or(true);
+    ActionError::NoData { dir: dir.to_owned(), exists }.into()
 }
 
 /// The node that answers requests.

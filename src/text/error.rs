@@ -11,3 +11,6 @@ pub mod proposal;
 pub mod seal;
 pub mod sync;
 pub mod transfer;
+pub mod action;
+pub mod client;
+pub mod note;

@@ -22,6 +22,7 @@ use zeroize::Zeroizing;
 
 use crate::{
     key::{KeyRefusal, PublicKey, SecretKey},
+    text::error::client::WRONG_PASSPHRASE,
     text_file,
     util::pasted,
 };
@@ -67,7 +68,7 @@ pub(crate) enum KeyFileRefusal {
     OtherKey,
     #[error("decrypting the key would need too much memory or time. The file may be forged")]
     TooCostly,
-    #[error("the passphrase is wrong, or the file was changed")]
+    #[error("{WRONG_PASSPHRASE}")]
     WrongPassphrase,
 }
 

@@ -11,6 +11,7 @@ use std::{
 
 use super::ring::check_name;
 use crate::{
+    api::error::action::ActionError,
     client::{
         Client, ClientError, Result,
         input::{self, Limit},
@@ -77,10 +78,9 @@ impl People {
     pub(crate) fn check_free(&self, name: &str, key: &PublicKey) -> Result<()> {
         match self.key(name).filter(|other| other != key) {
             None => Ok(()),
-            Some(other) => Err(ClientError::refused(format!(
-                "`{name}` is already your name for {other}\n\
-                     Choose another name, or run `djdns key name {name} --forget` first"
-            ))),
+            Some(other) => {
+                Err(ActionError::PersonNameTaken { person: name.to_owned(), key: other }.into())
+            }
         }
     }
 

@@ -14,6 +14,7 @@ use crate::{
     api::news::{ClubNews, NewsItem},
     id::Id,
     store::lock::{Lock, LockError},
+    text::error::action::WATCHER,
 };
 
 /// The most entries that are kept beside the entries of the current news (choice: years of a busy club).
@@ -37,7 +38,7 @@ fn entry(item: &NewsItem) -> Id {
 impl Sent {
     /// Locks and reads a file. Damaged lines are skipped.
     pub fn open(file: &Path) -> Result<Sent, LockError> {
-        let lock = Lock::take(&file.with_extension("lock"), "djdns watch")?;
+        let lock = Lock::take(&file.with_extension("lock"), WATCHER)?;
         let mut bytes = Vec::new();
         if let Ok(opened) = fs::File::open(file) {
             let _ = opened.take(FILE_BYTES_MAX).read_to_end(&mut bytes);

@@ -16,7 +16,7 @@ use crate::{
     key::PublicKey,
     store::lock::{Lock, LockError},
     system,
-    text::news::Notice,
+    text::{error::action::WATCHER, news::Notice},
 };
 
 /// The pause before the news is read again (choice: it bounds the daemon's work while changes do not stop).
@@ -60,7 +60,7 @@ impl<'c> Watcher<'c> {
     /// The watcher of the login. `None` if it runs already.
     pub fn at_login(client: &'c mut Client) -> Result<Option<Watcher<'c>>> {
         let file = client.create_notices_dir()?.join("login.lock");
-        let login = match Lock::take(&file, "djdns watch") {
+        let login = match Lock::take(&file, WATCHER) {
             Ok(lock) => Some(lock),
             Err(LockError::Held(_)) => return Ok(None),
             Err(LockError::Io(error)) => return Err(ClientError::file("written", &file, &error)),

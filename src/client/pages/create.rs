@@ -1,6 +1,7 @@
 //! Founds a page.
 
 use crate::{
+    api::error::note::ActionNote,
     client::{
         Client, ClientError, Page, Result, ZoneFile,
         pages::{
@@ -88,7 +89,7 @@ impl Client {
         let entries = entries.map(|(owner, sets)| Rdata(Entry::initial(owner, sets)));
         warn_of_others(self, name)?;
         if let Some(taken) = taken(name) {
-            self.warn(taken);
+            self.show(&taken);
         }
         let page = stage::found(self, Rdata(genesis.encode().into()), entries)?;
         if let Some(warning) = &warning {
@@ -127,22 +128,14 @@ fn warn_of_others(client: &mut Client, name: &Name) -> Result<()> {
 }
 
 /// A warning if the name exists outside the pages: as `localhost`, or in the public DNS.
-fn taken(name: &Name) -> Option<String> {
+fn taken(name: &Name) -> Option<ActionNote> {
     let text = name.to_string();
     let top = text.trim_end_matches('.').rsplit('.').next()?;
     if top == "localhost" {
-        return Some(format!(
-            "{text} never resolves from a page, because every machine answers it itself (RFC 6761)"
-        ));
+        return Some(ActionNote::NameNeverResolves { name: name.clone() });
     }
-    icann::is_delegated(top.as_bytes()).then(|| {
-        format!(
-            "{top}. also exists in the public DNS\n\
-             If the root page links {text}, the page resolves only on machines whose configuration has \
-             `allow-tld = [\"{top}\"]`\n\
-             If you trust the page with `djdns page join`, it replaces the public {text} on your machine"
-        )
-    })
+    icann::is_delegated(top.as_bytes())
+        .then(|| ActionNote::NameInPublicDns { name: name.clone(), top: top.to_owned() })
 }
 
 /// The page's first statement, without the state root, which the node computes.
@@ -166,7 +159,8 @@ mod tests {
     #[test]
     fn a_name_of_the_public_dns_gives_a_warning() {
         let check = |name: &str, expect: Option<&str>| {
-            let said = taken(&Name::parse(name).unwrap());
+            let note = taken(&Name::parse(name).unwrap());
+            let said = note.map(|note| crate::text::error::note::describe(&note, &PublicKey::stub));
             assert_eq!(said.is_some(), expect.is_some(), "{name}: {said:?}");
             assert!(said.is_none_or(|said| said.contains(expect.unwrap_or_default())), "{name}");
         };

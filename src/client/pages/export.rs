@@ -5,9 +5,12 @@ use std::io::{self, Write};
 use serde::Serialize;
 
 use crate::{
-    api::calls::{self, ContentsPart},
+    api::{
+        calls::{self, ContentsPart},
+        error::note::ActionNote,
+    },
     client::{Client, ClientError, Page, Result},
-    control::{report::AnswerRow, request::PageSelector, shell_word::typed},
+    control::{report::AnswerRow, request::PageSelector},
     governance::{covered::is_covered, seal::SealRecord},
     id::Kind,
     page::{
@@ -208,15 +211,12 @@ fn zone(client: &mut Client, source: &Source, out: &mut Output<'_>) -> Result<()
         writer.end(&mut text);
     }
     out.write(text.as_bytes())?;
-    let page = typed(&source.page);
+
     for server in
         without_address.filter(|_| are_public && source.height.is_none()).unwrap_or_default()
     {
-        client.warn(format!(
-            "the nameserver `{server}` is inside the page but has no address record\n\
-             Other nameservers will refuse the zone.\n\
-             Add an address: `djdns propose {page} set {server} A ADDRESS`"
-        ));
+        let (page, server) = (source.page.to_string(), server.to_string());
+        client.show(&ActionNote::NameserverWithoutAddress { page, server });
     }
     if !are_public {
         client.hint(

@@ -3,13 +3,11 @@
 use crate::{
     api::calls,
     client::{Client, ClientError, Result, report_fields as field},
-    control::{
-        report::{Forgotten, PageSummary},
-        shell_word::typed,
-    },
+    control::report::{Forgotten, PageSummary},
     id::Id,
     node::log::replay::Cause,
     page::name::Name,
+    text::error::action::keep_a_copy,
     util::plural::counted,
 };
 
@@ -93,9 +91,7 @@ fn lost(client: &mut Client, page: &str) -> Result<Option<(String, String)>> {
     }
     let rows = client.audit_log(page)?.rows;
     let lost = lost_of(&report, rows.iter().filter_map(|row| Cause::parse(&row.cause)));
-    let page = typed(page);
-    let copy = format!("Keep a copy with `djdns page export {page} --format bundle -o FILE`");
-    Ok(lost.map(|lost| (lost, copy)))
+    Ok(lost.map(|lost| (lost, keep_a_copy(page))))
 }
 
 /// [`lost`] for a damaged page, whose log cannot say where its statements were made.

@@ -1,11 +1,9 @@
 //! Makes the line with which people join a page.
 
 use crate::{
-    api::calls,
-    client::{
-        Client, ClientError, HostOptions, Result, dht_entry, participant, report_fields as field,
-    },
-    control::{report::PageSummary, shell_word::typed},
+    api::{calls, error::action::ActionError},
+    client::{Client, HostOptions, Result, dht_entry, participant, report_fields as field},
+    control::report::PageSummary,
     id::Id,
     page::name::Name,
 };
@@ -35,20 +33,11 @@ impl Client {
         let report = self.page_report(page)?;
         let page = &report.summary;
         if page.demonstration {
-            return Err(ClientError::refused(format!(
-                "{} is a demonstration page. Its keys are public, so it never leaves this machine\n\
-                 Found your own page with `djdns found`",
-                page.name
-            )));
+            return Err(ActionError::InvitationToDemonstration { page: page.name.clone() }.into());
         }
         if report.roster.iter().all(|seat| seat.node.is_none()) {
             let Some(own) = participant::members(self, &page.page_id)?.into_iter().next() else {
-                return Err(ClientError::refused(format!(
-                    "no node hosts {}, so requests to join would reach no participant\n\
-                     A participant has to run `djdns host {}` first",
-                    page.name,
-                    typed(&page.name)
-                )));
+                return Err(ActionError::InvitationWithoutHost { page: page.name.clone() }.into());
             };
             self.host(
                 &page.page_id,

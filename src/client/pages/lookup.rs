@@ -1,7 +1,7 @@
 //! Finds pages by their id, or by its first digits if the page is on this machine.
 
 use crate::{
-    api::calls,
+    api::{calls, error::action::ActionError},
     client::{Client, ClientError, Result, report_fields as field},
     control::report::{PageSummary, UNKNOWN_NAME},
     id::Id,
@@ -41,10 +41,7 @@ fn among(pages: &[PageSummary], digits: &str) -> Result<Meant> {
         }
         [] => match Id::from_hex(digits) {
             Some(id) => Ok(Meant { id, name: None }),
-            None => Err(ClientError::not_found(format!(
-                "no page on this machine has an id that begins with `{digits}`\n\
-                 See `djdns page list`, or give all 64 digits"
-            ))),
+            None => Err(ActionError::UnknownPagePrefix { digits: digits.to_owned() }.into()),
         },
         _ => {
             let list: Vec<String> =

@@ -1,13 +1,13 @@
 //! Founds a page again, after keys were lost or a seal was dated far ahead.
 
 use crate::{
-    api::calls,
+    api::{calls, error::action::ActionError},
     client::{
         Client, ClientError, Page, Result,
         pages::{anchor::NewAnchor, create, export, stage},
         report_fields as field,
     },
-    control::{report::PageReport, shell_word::typed},
+    control::report::PageReport,
     governance::{seal::quorum, sealing::is_far_ahead},
     id::Id,
     key::PublicKey,
@@ -73,7 +73,7 @@ impl Client {
 
 /// The participants without the lost ones, with their power.
 fn left(old: &PageReport, lost: &[PublicKey], now: u64) -> Result<Vec<(PublicKey, u32)>> {
-    let (page, name) = (&old.summary, typed(&old.summary.name));
+    let page = &old.summary;
     if page.demonstration {
         return Err(ClientError::refused(format!(
             "{} is a demonstration page, whose keys are public",
@@ -94,23 +94,19 @@ fn left(old: &PageReport, lost: &[PublicKey], now: u64) -> Result<Vec<(PublicKey
         left.push((PublicKey::parse(&seat.key).map_err(ClientError::refused)?, seat.power));
     }
     if let Some(stranger) = lost.iter().find(|lost| left.iter().all(|(key, _)| key != *lost)) {
-        return Err(ClientError::refused(format!(
-            "{stranger} is not a participant of {}\n`djdns page participants {name}` lists all participants",
-            page.name
-        )));
+        return Err(
+            ActionError::LostKeyNotParticipant { page: page.name.clone(), key: *stranger }.into()
+        );
     }
     left.retain(|(key, _)| !lost.contains(key));
     let power: u64 = left.iter().map(|(_, power)| u64::from(*power)).sum();
     let track2_bp = parameters(old)?.track2_bp;
-    match (&left[..], !is_dated_ahead && power >= quorum(track2_bp, old.total_power)) {
-        ([], _) => Err(ClientError::refused(format!(
-            "no participant would be left\nTo found a page with new participants, run `djdns page create {name}`"
-        ))),
-        (_, true) => Err(ClientError::refused(format!(
-            "the page needs no renewal: the other participants have enough votes to remove the lost keys\n\
-             The page then keeps its id. Run `djdns propose {name} participant remove {}`",
-            lost.first().map(ToString::to_string).unwrap_or_default()
-        ))),
+    let page = page.name.clone();
+    match lost.first().copied() {
+        _ if left.is_empty() => Err(ActionError::RenewalWithoutParticipants { page }.into()),
+        Some(lost) if !is_dated_ahead && power >= quorum(track2_bp, old.total_power) => {
+            Err(ActionError::RenewalNotNeeded { page, lost }.into())
+        }
         _ => Ok(left),
     }
 }

@@ -1,9 +1,8 @@
 //! Asks or warns before a page takes over a name of the public DNS, or a special name (T2).
 
 use crate::{
-    api::calls,
+    api::{calls, error::note::ActionNote},
     client::{Client, ClientError, Result},
-    control::shell_word::typed,
     page::{name::Name, outside_use::OutsideUse},
 };
 
@@ -44,14 +43,7 @@ impl Client {
         if name.parent().is_some_and(|above| self.has_anchor_at_or_above(&above).unwrap_or(false)) {
             return;
         }
-        self.warn(format!(
-            "{name} {}\n\
-             On this machine the page now replaces all {} below {name}\n\
-             To undo this, run `djdns page forget {} --untrust`",
-            usage.fact(),
-            usage.names(),
-            typed(name)
-        ));
+        self.show(&ActionNote::NamesTakenOver { name: name.clone(), usage });
     }
 
     /// Whether a trusted page other than the root page has taken over the name already.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::entry;
 use crate::{
+    api::error::action::ActionError,
     id::Id,
     page::{
         entry::{RecordSet, RecordSets},
@@ -62,30 +63,15 @@ impl Difference {
     }
 }
 
-/// Why a zone file needs more than changes of names.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum DiffRefusal {
-    #[error(
-        "the file links `{0}` to a different subpage than the page does\n\
-         To change the link, use `djdns propose PAGE relink`"
-    )]
-    OtherSubpage(Owner),
-    #[error(
-        "the file has records at `{0}`, where the page links a subpage\n\
-         A link allows no other records: remove them from the file, or `unlink` the subpage first"
-    )]
-    RecordsAtLink(Owner),
-}
-
 /// Compares a page's contents with a zone file's.
 ///
 /// # Errors
-/// Any [`DiffRefusal`].
+/// If the file needs a change of a link.
 pub fn compare(
     page: &Name,
     present: Vec<(Owner, Vec<RecordSet>)>,
     zone: Vec<(Owner, RecordSets)>,
-) -> Result<Difference, DiffRefusal> {
+) -> Result<Difference, ActionError> {
     let mut present: BTreeMap<Owner, Vec<RecordSet>> = present.into_iter().collect();
     let mut difference = Difference::default();
     for (owner, after) in zone {
@@ -114,11 +100,11 @@ fn keep_link(
     before: &[RecordSet],
     mut after: Vec<RecordSet>,
     kept: &mut Vec<Owner>,
-) -> Result<Vec<RecordSet>, DiffRefusal> {
+) -> Result<Vec<RecordSet>, ActionError> {
     let Some(present) = entry::linked(before) else { return Ok(after) };
     match entry::linked(&after) {
         Some(same) if same == present => return Ok(after),
-        Some(_) => return Err(DiffRefusal::OtherSubpage(owner.clone())),
+        Some(_) => return Err(ActionError::ZoneFileRelinks { owner: owner.clone() }),
         None => {}
     }
     after.extend(before.iter().filter(|set| set.rtype == RecordType::PAGE).cloned());
@@ -126,7 +112,7 @@ fn keep_link(
     kept.push(owner.clone());
     RecordSets::admit(after, owner, page)
         .map(RecordSets::into_vec)
-        .map_err(|_| DiffRefusal::RecordsAtLink(owner.clone()))
+        .map_err(|_| ActionError::ZoneFileFillsLink { owner: owner.clone() })
 }
 
 impl Differing {
@@ -206,13 +192,15 @@ mod tests {
 
     #[test]
     fn a_link_to_a_subpage_is_never_changed() {
-        let check = |text: &str, expect: fn(Owner) -> DiffRefusal| {
+        let check = |text: &str, expect: fn(Owner) -> ActionError| {
             let owner = Owner::parse("ff", &ct()).unwrap();
             assert_eq!(compare(&ct(), page(""), zone(text)), Err(expect(owner)));
         };
-        check("ff A 192.0.2.1\n", DiffRefusal::RecordsAtLink);
+        check("ff A 192.0.2.1\n", |owner| ActionError::ZoneFileFillsLink { owner });
         let other = Id::hash(&[b"other"]);
-        check(&format!("ff TYPE65280 \\# 32 {other}\n"), DiffRefusal::OtherSubpage);
+        check(&format!("ff TYPE65280 \\# 32 {other}\n"), |owner| ActionError::ZoneFileRelinks {
+            owner,
+        });
         let same = format!("ff 3600 TYPE65280 \\# 32 {}\n", Id::hash(&[b"ff"]));
         assert_eq!(compare(&ct(), page(""), zone(&same)), Ok(Difference::default()));
     }

@@ -1,13 +1,14 @@
 //! Edits of one entry's record sets, for `set`, `add`, `delete` and `link`.
 
 use crate::{
+    api::error::action::ActionError,
     beacon::{Code, texts_of_record},
     client::{Client, ClientError, Result},
-    control::{request::Draft, shell_word::typed as quoted},
+    control::request::Draft,
     governance::operation::{Change, SetEntry},
     id::Id,
     page::{
-        entry::{EntryRefusal, Rdata, RecordSet, RecordSets},
+        entry::{Rdata, RecordSet, RecordSets},
         name::{Name, Owner, to_ascii},
         rdata,
         record::{PageLink, RecordType},
@@ -49,16 +50,8 @@ pub fn edited(
     if let Some(present) = linked(before).filter(|present| linked(&sets) != Some(*present)) {
         return Err(taken(&present));
     }
-    let sets = RecordSets::admit(sets, &owner, &draft.name).map_err(|refusal| {
-        let name = quoted(draft.name.to_string().trim_end_matches('.'));
-        let way_out = match refusal {
-            EntryRefusal::CnameNotAlone => format!(
-                "\nFirst delete the other records: `djdns propose {name} delete {}`",
-                quoted(owner.to_string())
-            ),
-            _ => String::new(),
-        };
-        ClientError::refused(format!("invalid entry at `{owner}`: {refusal}{way_out}"))
+    let sets = RecordSets::admit(sets, &owner, &draft.name).map_err(|cause| {
+        ActionError::InvalidEntry { name: draft.name.clone(), owner: owner.clone(), cause }
     })?;
     Ok(SetEntry { owner, parent: *parent, sets: sets.into_vec() })
 }

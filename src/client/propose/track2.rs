@@ -2,6 +2,7 @@
 
 use super::entry;
 use crate::{
+    api::error::action::ActionError,
     client::{ClientError, Result},
     control::request::Draft,
     governance::operation::{Change, RosterChange, SetLink, SetRoster, read_acceptance},
@@ -13,11 +14,8 @@ use crate::{
 
 /// Parses an acceptance code. The node checks its key and page.
 pub fn acceptance(code: &str) -> Result<Signature> {
-    read_acceptance(&pasted::code(code)).ok_or_else(|| {
-        ClientError::invalid(format!(
-            "`{code}` is not an acceptance code: expected accept:… from `djdns page accept`"
-        ))
-    })
+    read_acceptance(&pasted::code(code))
+        .ok_or_else(|| ActionError::NotAnAcceptance { code: code.to_owned() }.into())
 }
 
 /// The operation for a roster change.

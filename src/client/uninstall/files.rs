@@ -15,6 +15,7 @@ use crate::{
         lock::{Lock, LockError},
     },
     system,
+    text::error::action::UNINSTALLER,
 };
 
 /// Hexadecimal digits in a row that make a name an id (choice: the shortest id in a file's name).
@@ -65,7 +66,7 @@ pub(super) fn delete_data(dir: &Path) -> Result<Vec<PathBuf>> {
     let lock_file = dir.join("lock");
     let mut tries = 0;
     let lock = loop {
-        match Lock::take(&lock_file, "djdns uninstall") {
+        match Lock::take(&lock_file, UNINSTALLER) {
             Err(LockError::Held(_)) if tries < LOCK_TRIES_MAX => system::pause(LOCK_PAUSE),
             taken => break taken,
         }

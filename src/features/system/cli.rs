@@ -11,7 +11,7 @@ use serde_json::json;
 
 use super::client::{
     NameserverOptions, SystemChange, SystemOptions, SystemPlan,
-    https::{self, HttpsOptions, ports},
+    https::{HttpsOptions, ports},
     service::{self, Service},
 };
 use crate::{
@@ -291,7 +291,7 @@ impl System {
 
 impl Https {
     fn run(self, context: &Context, options: &SystemOptions) -> Result<()> {
-        options.require_linux(https::COMMAND)?;
+        options.require_https()?;
         match self.ports {
             Some(Ports::Serve) => return ports::serve(),
             Some(Ports::Start) => return ports::start(options.program()),

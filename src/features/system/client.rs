@@ -29,7 +29,6 @@ use apply::{Done, Due};
 use files::{Root, Thing};
 use plan::{DesiredSetup, Plan};
 use service::Machine;
-use show::SystemStatus;
 
 use crate::{
     client::{
@@ -37,6 +36,7 @@ use crate::{
         session::Client,
     },
     config::patterns,
+    features::system::api::{SystemError, SystemStatus},
     os::{platform::Platform, privileges},
     page::name::Name,
     system,
@@ -166,11 +166,11 @@ impl SystemOptions {
         self.root().platform()
     }
 
-    /// Refuses an action that only Linux has.
-    pub(crate) fn require_linux(&self, action: &str) -> Result<()> {
+    /// Refuses https on a system that has no setup for it.
+    pub(crate) fn require_https(&self) -> Result<()> {
         match self.platform() {
             Platform::Linux => Ok(()),
-            other => Err(ClientError::refused(format!("{action} is not available on {other} yet"))),
+            other => Err(SystemError::HttpsUnavailable(other).into()),
         }
     }
 
@@ -305,7 +305,7 @@ impl Client {
         }
         let (root, mut ending) = (options.writable_root()?, "");
         let mut schedule = || {
-            ending = later::schedule(&root, options.program(), until)?;
+            ending = later::schedule(&root, options.program(), until)?.sentence();
             Ok(())
         };
         let done =
@@ -348,7 +348,7 @@ impl Client {
                 enable(self, root, record.desired, false)
             }
             Due::Later(until) => {
-                let ending = later::schedule(root, options.program(), until)?;
+                let ending = later::schedule(root, options.program(), until)?.sentence();
                 Ok(SystemChange::Paused { until, ending })
             }
             Due::Enable(desired) => {
@@ -421,11 +421,8 @@ fn enable(
         && let Err(why) = probe::by_system(&desired)
     {
         let back = apply::disable(root, true, &mut runner(client, root))?;
-        let failed = back.failed.iter().map(|failed| format!(". {failed}")).collect::<String>();
-        return Err(ClientError::refused(format!(
-            "programs on this machine got no response through djdns ({why})\n\
-                 Therefore the nameservers from before are restored\n`djdns system enable --dry-run` shows what was tried{failed}"
-        )));
+
+        return Err(SystemError::NoResponseAfterChange { cause: why, failed: back.failed }.into());
     }
     finish(client, &done)?;
     let domains = if desired.split { desired.domains } else { Vec::new() };

@@ -8,9 +8,12 @@ use super::{
     files::{Root, Thing},
     managers::plan,
     plan::{DesiredSetup, HEAD, Plan},
-    record::{Change, FileState, Phase, RECORD, RECORD_DIR, Record},
+    record::{Change, Phase, RECORD, RECORD_DIR, Record},
 };
-use crate::client::{ClientError, Result};
+use crate::{
+    client::{ClientError, Result},
+    features::system::api::FileState,
+};
 
 /// Runs commands and returns a sentence for each that failed.
 pub type Run<'a> = &'a mut dyn FnMut(&[Vec<String>]) -> Vec<String>;

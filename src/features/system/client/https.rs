@@ -2,9 +2,7 @@
 //!
 //! This file has the actions. Its submodules find the daemon, and plan and apply the changes.
 
-use std::{net::Ipv4Addr, path::PathBuf};
-
-use serde::Serialize;
+use std::net::Ipv4Addr;
 
 mod daemon;
 pub(crate) mod ports;
@@ -20,27 +18,26 @@ use super::{
     detect::Governor,
     files::Root,
     finish, probe,
-    record::{FileState, Phase, RECORD_DIR},
-    runner,
-    show::{self, ChangedFile},
+    record::{Phase, RECORD_DIR},
+    runner, show,
 };
 use crate::{
     client::{Client, ClientError, Result},
-    features::gateway::{
-        self,
-        daemon::https::{
-            authority::{Authority, check_label},
-            settings::{Settings, key_file},
+    features::{
+        gateway::{
+            self,
+            daemon::https::{
+                authority::{Authority, check_label},
+                settings::{Settings, key_file},
+            },
+            limits::https::HTTPS_LABELS_MAX,
         },
-        limits::https::HTTPS_LABELS_MAX,
+        system::api::{Advice, ChangedFile, FileState, HttpsStatus, SystemError},
     },
     os::privileges,
     page::name::Name,
     system,
 };
-
-/// For the refusal on other systems.
-pub(crate) const COMMAND: &str = "`djdns system https`";
 
 /// The options of [`Client::system_https`].
 #[derive(Clone, Debug, Default)]
@@ -50,20 +47,6 @@ pub struct HttpsOptions {
     pub labels: Vec<Name>,
     /// The gateway's address on the loopback interface. Default: the present address, or 198.18.0.53.
     pub address: Option<Ipv4Addr>,
-}
-
-/// The https setup of this machine.
-#[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
-pub struct HttpsStatus {
-    /// The top-level labels whose roots this machine trusts.
-    pub labels: Vec<String>,
-    /// The gateway's address.
-    pub address: Ipv4Addr,
-    /// The data directory of the daemon that serves the gateway.
-    pub data_dir: PathBuf,
-    /// The files that djdns changed.
-    pub changes: Vec<ChangedFile>,
 }
 
 impl Client {
@@ -78,7 +61,7 @@ impl Client {
         https: &HttpsOptions,
         options: &SystemOptions,
     ) -> Result<SystemChange> {
-        options.require_linux(COMMAND)?;
+        options.require_https()?;
         let labels = labels(&https.labels)?;
         labels.iter().try_for_each(|label| check_label(label)).map_err(ClientError::invalid)?;
         let root = options.writable_root()?;
@@ -106,7 +89,7 @@ impl Client {
         https: &HttpsOptions,
         options: &SystemOptions,
     ) -> Result<SystemPlan> {
-        options.require_linux(COMMAND)?;
+        options.require_https()?;
         let root = options.root();
         let (_, transition, obstacle) = self.enabling(&root, https, options)?;
         Ok(SystemPlan { obstacle, ..shown(&root, transition) })
@@ -122,7 +105,7 @@ impl Client {
         labels: &[Name],
         options: &SystemOptions,
     ) -> Result<SystemChange> {
-        options.require_linux(COMMAND)?;
+        options.require_https()?;
         let labels = self.turn_https_off(&options.writable_root()?, labels, options)?;
         Ok(SystemChange::HttpsDisabled { labels })
     }
@@ -136,7 +119,7 @@ impl Client {
         labels: &[Name],
         options: &SystemOptions,
     ) -> Result<Option<SystemPlan>> {
-        options.require_linux(COMMAND)?;
+        options.require_https()?;
         let root = options.root();
         Ok(disabling(&root, labels, options)?.map(|(_, transition, _)| shown(&root, transition)))
     }
@@ -145,7 +128,7 @@ impl Client {
     /// demonstration is left out.
     pub fn system_https_candidates(&self, options: &SystemOptions) -> Vec<Name> {
         let root = options.root();
-        let is_offered = root.is_real() && options.require_linux(COMMAND).is_ok();
+        let is_offered = root.is_real() && options.require_https().is_ok();
         let Some((status, mut domains)) = is_offered.then(|| probe::daemon(self)).flatten() else {
             return Vec::new();
         };
@@ -173,9 +156,7 @@ impl Client {
         let old = machine.held.as_ref().map(|held| &held.settings);
         let old = old.filter(|old| !old.authorities.is_empty());
         if labels.is_empty() && old.is_none() {
-            return Err(ClientError::invalid(
-                "name the label for which to enable https, as in `sudo djdns system https ourclub`",
-            ));
+            return Err(SystemError::HttpsWithoutLabel.into());
         }
         let address = https.address.or(old.map(|old| old.address)).unwrap_or(DEFAULT_ADDRESS);
         ports::check_address(address)?;
@@ -183,11 +164,7 @@ impl Client {
         if let Some(old) =
             old.filter(|old| (&old.data_dir, old.owner) != (&daemon.data_dir, daemon.owner))
         {
-            return Err(ClientError::refused(format!(
-                "https is already set up for another daemon or user, and a machine has one gateway\n\
-                 Its data directory is {}\nRun `sudo djdns system https --off` first",
-                old.data_dir.display()
-            )));
+            return Err(SystemError::HttpsOfOtherDaemon { data_dir: old.data_dir.clone() }.into());
         }
         let mut authorities = old.map_or(Vec::new(), |old| old.authorities.clone());
         let is_new = |label: &&String| !authorities.iter().any(|one| one.label == **label);
@@ -212,10 +189,7 @@ impl Client {
             }
         }
         if authorities.len() > HTTPS_LABELS_MAX {
-            return Err(ClientError::refused(format!(
-                "https can be enabled for at most {HTTPS_LABELS_MAX} labels\n\
-                 Turn one off with `sudo djdns system https --off LABEL`"
-            )));
+            return Err(SystemError::TooManyLabels { max: HTTPS_LABELS_MAX }.into());
         }
         authorities.sort_by(|a, b| a.label.cmp(&b.label));
         // The daemon may have the ports of the present address.
@@ -347,20 +321,9 @@ fn nameserver_advice(root: &Root, settings: &Settings) -> Option<String> {
     };
     let dns = probe::status_at(&settings.data_dir).map_or(Vec::new(), |daemon| daemon.dns);
     let is_used = super::asks(&dns) == Some(true) && settings.labels().iter().all(is_sent);
-    let remedy = match dns.first().filter(|_| !dns.iter().any(|one| one.ends_with(":53"))) {
-        None => "Run `sudo djdns system enable`".to_owned(),
-        Some(address) if status.manager == Governor::Resolved.name() => {
-            format!("Run `sudo djdns system enable --split --address {address}`")
-        }
-        Some(address) => format!(
-            "That needs port 53, but the daemon is at {address}. \
-             Run it as a service, or restart it after\n\
-             `sudo setcap cap_net_bind_service=+ep PATH-OF-DJDNS`. Then run `sudo djdns system enable`"
-        ),
-    };
-    (!is_used).then(|| {
-        format!("browsers find these names only if djdns is this machine's nameserver\n{remedy}")
-    })
+    let other_port = dns.first().filter(|_| !dns.iter().any(|one| one.ends_with(":53"))).cloned();
+    let has_resolved = status.manager == Governor::Resolved.name();
+    (!is_used).then(|| Advice::HttpsNeedsNameserver { other_port, has_resolved }.to_string())
 }
 
 /// The https setup, if there is one, with advice.
@@ -376,15 +339,13 @@ pub(super) fn status(root: &Root) -> Result<Option<(HttpsStatus, Vec<String>)>> 
         .collect();
     let (labels, Settings { address, data_dir, .. }) = (held.settings.labels(), &held.settings);
     let running = Running::of(root, Some(&held.settings));
-    let repair = format!("sudo djdns system https {}", labels.join(" "));
     let mut advice = Vec::new();
     if held.phase != Phase::Enabled {
-        let again = if labels.is_empty() { "sudo djdns system https --off" } else { &repair };
-        advice.push(format!("a change of https was not finished\nRun `{again}`"));
+        advice.push(Advice::HttpsInterrupted { labels: labels.clone() }.to_string());
     } else if changes.iter().any(|change| change.state == FileState::AsBefore) {
-        advice.push(format!("files for https were removed\n`{repair}` writes them again"));
+        advice.push(Advice::HttpsFilesRemoved { labels: labels.clone() }.to_string());
     } else if !running.helper || running.address != Some(*address) {
-        advice.push(format!("the gateway's address or its port helper is missing\nRun `{repair}`"));
+        advice.push(Advice::HttpsPortsMissing { labels: labels.clone() }.to_string());
     } else if root.is_real() {
         match daemon::call(data_dir, gateway::calls::https()) {
             Some(Ok(report)) => advice.extend(report.problems),

@@ -11,6 +11,7 @@ use std::{
 use super::{detect, files::Root, record::Record};
 use crate::{
     client::{ClientError, Result},
+    features::system::api::PauseEnd,
     os::process,
     system, time,
 };
@@ -22,18 +23,13 @@ const TIMER: &str = "djdns-system-pause";
 /// stay).
 pub const AGAIN: Duration = Duration::from_secs(30);
 
-/// Schedules the end of a pause, and returns a sentence about it.
-pub fn schedule(root: &Root, program: &Path, until: u64) -> Result<&'static str> {
+/// Schedules the end of a pause.
+pub fn schedule(root: &Root, program: &Path, until: u64) -> Result<PauseEnd> {
     if !root.is_real() {
-        return Ok(
-            "No timer is set for a test directory. End the pause with `djdns system enable`",
-        );
+        return Ok(PauseEnd::User);
     }
     if root.has("/run/systemd/system") && timer(program, until) {
-        return Ok(match detect::is_kept(root) {
-            true => "A systemd timer ends the pause, also after a restart",
-            false => "A systemd timer ends the pause. After a restart, run `djdns system resume`",
-        });
+        return Ok(if detect::is_kept(root) { PauseEnd::LastingTimer } else { PauseEnd::Timer });
     }
     process::detached(program)
         .args(["system", "resume", "--wait"])
@@ -44,7 +40,7 @@ pub fn schedule(root: &Root, program: &Path, until: u64) -> Result<&'static str>
         .map_err(|error| {
             ClientError::refused(format!("the end of the pause cannot be scheduled: {error}"))
         })?;
-    Ok("A background process ends the pause. After a restart, run `djdns system resume`")
+    Ok(PauseEnd::Process)
 }
 
 /// Starts the systemd timer, after stopping an earlier one.

@@ -19,6 +19,7 @@ use crate::{
     },
     config::{self, Config},
     control::{client::Client as Connection, report::Status},
+    features::system::api::SystemError,
     os::users,
     system,
 };
@@ -97,19 +98,15 @@ fn check_one(address: SocketAddr, desired: &DesiredSetup) -> Result<()> {
         if tried > 0 {
             system::pause(BETWEEN);
         }
-        rcode = ask(address, name).map_err(|error| silent(address, &error))?;
+        rcode = ask(address, name)
+            .map_err(|error| SystemError::Silent { address, cause: why(&error) })?;
         if rcode != SERVFAIL {
             break;
         }
     }
     match rcode {
         NOERROR | NXDOMAIN => Ok(()),
-        SERVFAIL => Err(ClientError::refused(format!(
-            "djdns at {address} cannot resolve `{name}` (SERVFAIL), so nothing was changed\n\
-                 This machine could not resolve names through it\n\
-                 Check the network, and the resolvers in `djdns config show`\n\
-                 With --split, only page names go to djdns"
-        ))),
+        SERVFAIL => Err(SystemError::CannotResolve { address, name: name.to_owned() }.into()),
         rcode => Err(ClientError::refused(format!(
             "the server at {address} does not resolve `{name}` (RCODE {rcode}), so nothing was changed\n\
                  This machine could not resolve names outside the pages through it\n\
@@ -157,15 +154,6 @@ fn why(error: &std::io::Error) -> String {
 /// Why djdns does not answer at an address; `None` if it does, with any response code.
 pub fn silence(address: SocketAddr) -> Option<String> {
     ask(address, "localhost").err().map(|error| why(&error))
-}
-
-fn silent(address: SocketAddr, error: &std::io::Error) -> ClientError {
-    let why = why(error);
-    ClientError::refused(format!(
-        "djdns does not answer at {address} ({why})\n\
-             This machine could not resolve names through it, so nothing was changed\n\
-             Start it with `systemctl start djdns` or `djdns serve`, or give its address with --address"
-    ))
 }
 
 /// Queries the A records of a name and returns the response code.

@@ -9,7 +9,10 @@ use super::{
     files::{Root, Thing},
     plan::DesiredSetup,
 };
-use crate::client::{ClientError, Result};
+use crate::{
+    client::{ClientError, Result},
+    features::system::api::FileState,
+};
 
 /// The directory of the record, which only root can write.
 ///
@@ -57,19 +60,6 @@ pub struct Record {
     pub directories: Vec<String>,
     /// Commands to run after files have changed, in either direction.
     pub commands: Vec<Vec<String>>,
-}
-
-/// The state of a file, compared with the record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
-pub enum FileState {
-    /// It is as djdns wrote it.
-    AsWritten,
-    /// It is as it was before djdns.
-    AsBefore,
-    /// A person or another program has changed it.
-    Edited,
 }
 
 /// Reads a record of version 1, if there is one.

@@ -25,7 +25,10 @@ pub(super) use status::status;
 use super::{NameserverOptions, SystemChange, SystemOptions, SystemPlan, files::Root};
 use crate::{
     client::{Client, ClientError, Result},
-    features::system::daemon::is_suffix,
+    features::system::{
+        api::{Advice, RollBack, SystemError},
+        daemon::is_suffix,
+    },
     os::platform::Platform,
     system,
 };
@@ -39,8 +42,9 @@ pub(super) fn enable(
     let (previous, record, steps) = enabling(client, machine, nameserver, options)?;
     let already = steps == plan::reroute(&record) && previous.as_ref() == Some(&record);
     if let Err(error) = apply::run(client, machine, &steps) {
-        let outcome = roll_back(client, machine, previous, &record);
-        return Err(ClientError::refused(format!("{error}\n{outcome}")));
+        let (platform, cause) = (machine.platform(), error.to_string());
+        let roll_back = roll_back(client, machine, previous, &record);
+        return Err(SystemError::EnableFailed { platform, cause, roll_back }.into());
     }
     if !already {
         client.note(format!("the service serves the pages in {}", record.daemon.data_dir));
@@ -77,10 +81,7 @@ fn enabling(
     }
     let previous = machine.record()?;
     if !machine.has_traces()? && machine.is_installed(Service::Daemon)? {
-        return Err(ClientError::refused(
-            "this machine has a service named djdns that `djdns system enable` did not install\n\
-             Remove that service first",
-        ));
+        return Err(SystemError::ForeignService.into());
     }
     let allowed = match &previous {
         Some(previous) if !nameserver.split && nameserver.domains.is_empty() => {
@@ -128,43 +129,29 @@ fn program(options: &SystemOptions) -> Result<PathBuf> {
     })
 }
 
-/// Restores the services from before a failed `enable`, or else removes them. Returns a sentence about the result.
+/// Restores the services from before a failed `enable`, or else removes them.
 fn roll_back(
     client: &Client,
     machine: &Machine,
     previous: Option<Record>,
     failed: &Record,
-) -> String {
+) -> RollBack {
     let (steps, outcome) = match previous.filter(|previous| previous.is_complete) {
         Some(previous) => {
             let kept = machine.root.at(&machine.layout.previous_program());
             let program =
                 if kept.exists() { kept } else { machine.root.at(&machine.layout.program()) };
             let steps = plan::install(&machine.layout, &previous, program);
-            (steps, "The service runs as before".to_owned())
+            (steps, RollBack::RunsAsBefore)
         }
         None => {
             let steps = plan::uninstall(machine.platform(), Some(failed));
-            (steps, format!("The changes were undone{}", restart_advice(machine)))
+            (steps, RollBack::Removed)
         }
     };
     match apply::run(client, machine, &steps) {
         Ok(()) => outcome,
-        Err(error) => format!(
-            "Undoing the changes failed too: {error}\nFix the cause and run {}, or run {}",
-            machine.command("enable"),
-            machine.command("disable")
-        ),
-    }
-}
-
-/// On Windows a daemon that this process started would have administrator rights.
-fn restart_advice(machine: &Machine) -> &'static str {
-    match machine.platform() {
-        Platform::Windows => {
-            "\nTo run your own daemon, run `djdns serve --background` without administrator rights"
-        }
-        _ => "",
+        Err(error) => RollBack::Failed(error.to_string()),
     }
 }
 
@@ -183,14 +170,10 @@ pub(super) fn disable(
 ) -> Result<SystemChange> {
     let steps = disabling(machine, options)?;
     if let Some(steps) = &steps {
-        apply::run(client, machine, steps).map_err(|error| {
-            let again = machine.command("disable");
-            ClientError::refused(format!("{error}\nFix the cause, and run {again} again"))
-        })?;
-        client.note(format!(
-            "the service is removed. Your pages and keys stay{}",
-            restart_advice(machine)
-        ));
+        let platform = machine.platform();
+        apply::run(client, machine, steps)
+            .map_err(|error| SystemError::DisableFailed { platform, cause: error.to_string() })?;
+        client.note(Advice::ServiceRemoved(platform));
     }
     Ok(SystemChange::Disabled { already: steps.is_none(), https: Vec::new() })
 }
@@ -276,11 +259,7 @@ pub(crate) fn check_not_served(data_dir: &Path) -> Result<()> {
     {
         return Ok(());
     }
-    Err(ClientError::refused(format!(
-        "the system service serves this data directory\n\
-         `djdns system status` shows its state. If it has stopped, run {}",
-        machine.command("enable")
-    )))
+    Err(SystemError::ServedByService(machine.platform()).into())
 }
 
 #[cfg(test)]

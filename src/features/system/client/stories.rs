@@ -148,7 +148,7 @@ fn servers_of_a_dhcp_client_become_upstreams() {
         let server = lease.trim_end().rsplit(' ').next().unwrap();
         // Before the unit runs, the machine's own file has priority over the saved copy.
         assert_eq!(asks(dir.path()), server);
-        let advice = show::render(&show::status(&root, 0).unwrap());
+        let advice = show::status(&root, 0).unwrap().to_string();
         assert!(advice.contains("`djdns system resume`"), "{advice}");
         assert!(resume(&root, 0));
         assert!(text(dir.path(), at).contains("nameserver 127.0.0.1\n"));

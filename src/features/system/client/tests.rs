@@ -4,9 +4,9 @@ use std::{collections::BTreeMap, fs, os::unix::fs::symlink, path::Path};
 
 use super::{
     record::{RECORD, Record},
-    show::SystemState,
     *,
 };
+use crate::features::system::api::SystemState;
 
 const STUB: &str = "# This is /run/systemd/resolve/stub-resolv.conf managed by man:systemd-resolved(8).\n\
                     nameserver 127.0.0.53\noptions edns0 trust-ad\nsearch lan\n";
@@ -329,7 +329,7 @@ fn edited_files_stay_unless_forced() {
     assert!(apply::pause(&root, 9, false, &mut |_| Vec::new(), &mut schedule).is_err());
     assert_eq!(picture(dir.path()), edited);
     let status = show::status(&root, 0).unwrap();
-    assert!(!status.points_to_djdns && show::render(&status).contains("edited since"));
+    assert!(!status.points_to_djdns && status.to_string().contains("edited since"));
     enable_on(&root, true).unwrap();
     assert!(text(dir.path(), "/etc/resolv.conf").contains("nameserver 127.0.0.1\n"));
     fs::remove_file(dir.path().join("etc/resolv.conf")).unwrap();
@@ -345,7 +345,7 @@ fn status_reports_a_djdns_that_does_not_answer() {
     let shown = |why: Option<&str>| {
         let mut status = show::status(&root, 0).unwrap();
         show::add_silence(&mut status, |_| why.map(str::to_owned));
-        show::render(&status)
+        status.to_string()
     };
     assert!(!shown(Some("no server listens there")).contains("does not answer"));
     enable_on(&root, false).unwrap();
@@ -388,7 +388,7 @@ fn a_pause_restores_old_files_until_it_ends() {
     let status = show::status(&root, 0).unwrap();
     assert_eq!((status.state, status.paused_until), (SystemState::Paused, Some(900)));
     assert_eq!(apply::due(&root, 899).unwrap(), Due::Later(900));
-    let overdue = show::render(&show::status(&root, 900).unwrap());
+    let overdue = show::status(&root, 900).unwrap().to_string();
     assert!(overdue.contains("the pause is over"), "{overdue}");
     assert_eq!(apply::due(&root, 900).unwrap(), Due::Enable(desired(false)));
     apply::enable(&root, &desired(false), false, &mut run).unwrap();

@@ -21,10 +21,13 @@ use crate::{
             self,
             daemon::https::settings::{HELPER_SOCKET, SETTINGS_FILE, Settings},
         },
-        system::client::{
-            files::{Root, Target, Thing},
-            has_services,
-            plan::Plan,
+        system::{
+            api::SystemError,
+            client::{
+                files::{Root, Target, Thing},
+                has_services,
+                plan::Plan,
+            },
         },
     },
     os::{
@@ -219,9 +222,7 @@ pub fn serve() -> Result<()> {
     let (file, socket) = (Path::new(SETTINGS_FILE), Path::new(HELPER_SOCKET));
     let settings = Settings::load(file).map_err(|error| ClientError::file("read", file, &error))?;
     let Some(Settings { address, data_dir, owner: (user, _), .. }) = settings else {
-        return Err(ClientError::refused(
-            "https is not set up. Run `sudo djdns system https LABEL`",
-        ));
+        return Err(SystemError::HttpsNotSetUp.into());
     };
     let failed = |error| ClientError::file("written", socket, &error);
     let helper = Helper::bind(socket).map_err(failed)?;

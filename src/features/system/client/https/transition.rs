@@ -16,11 +16,14 @@ use crate::{
     client::{ClientError, Result},
     features::{
         gateway::daemon::https::settings::{SETTINGS_FILE, Settings, key_file},
-        system::client::{
-            apply::{Done, Run, refuse_differences},
-            files::{Content, Root, Thing},
-            plan::Plan,
-            record::{self, Change, FileState, Phase, RECORD_DIR},
+        system::{
+            api::{Advice, FileState},
+            client::{
+                apply::{Done, Run, refuse_differences},
+                files::{Content, Root, Thing},
+                plan::Plan,
+                record::{self, Change, Phase, RECORD_DIR},
+            },
         },
     },
     os::permissions,
@@ -184,10 +187,7 @@ impl Machine<'_> {
         trust::firefox(self.root, firefox_base, &settings.authorities, &mut plan)?;
         match self.running.systemd {
             true => ports::unit(settings, self.program, &mut plan)?,
-            false => plan.note(
-                "systemd does not run here, so the gateway's address and ports end with a reboot\n\
-                 Run `djdns system resume` as root when the machine starts",
-            ),
+            false => plan.note(Advice::HttpsEndsWithReboot.to_string()),
         }
         Ok(plan)
     }

@@ -15,6 +15,7 @@ use crate::{
     client::{ClientError, Result},
     config::file,
     features::system::{
+        api::SystemError,
         client::files::Root,
         daemon::{FILE, SuffixList},
         limits::SUFFIX_LIST_BYTES_MAX,
@@ -53,14 +54,6 @@ impl Machine {
         self.layout.platform
     }
 
-    /// How the user runs a subcommand of `djdns system` with privileges.
-    pub fn command(&self, words: &str) -> String {
-        match self.platform() {
-            Platform::Windows => format!("`djdns system {words}` as administrator"),
-            _ => format!("`sudo djdns system {words}`"),
-        }
-    }
-
     pub fn record(&self) -> Result<Option<Record>> {
         let path = self.root.at(&self.layout.record());
         if matches!(path.try_exists(), Ok(false)) {
@@ -70,12 +63,7 @@ impl Machine {
             .map_err(|error| ClientError::file("read", &path, &error))?;
         match serde_json::from_slice::<Record>(&bytes) {
             Ok(record) if record.version == 1 => Ok(Some(record)),
-            _ => Err(ClientError::refused(format!(
-                "the record of the service is damaged, or is from another version of djdns\n\
-                 It is {}\nTo remove the service without it, run {}",
-                path.display(),
-                self.command("disable --force")
-            ))),
+            _ => Err(SystemError::RecordDamaged { platform: self.platform(), path }.into()),
         }
     }
 

@@ -9,6 +9,7 @@ use super::{
 use crate::{
     client::{Client, ClientError, Result, session::environment},
     config::{self, Config},
+    features::system::api::SystemError,
     node,
     os::{platform::Platform, users},
 };
@@ -27,13 +28,12 @@ pub fn daemon(client: &Client, machine: &Machine, installed: Option<&Daemon>) ->
         if named_dir.is_some_and(|dir| !is_same_path(&dir, installed.data_dir.as_ref()))
             || config_file.is_some_and(is_other_config)
         {
-            return Err(ClientError::refused(format!(
-                "the service is already set up for another data directory or configuration\n\
-                 It uses {} and {}\nRun {} first",
-                installed.data_dir,
-                installed.config,
-                machine.command("disable")
-            )));
+            return Err(SystemError::OtherSetup {
+                platform: machine.platform(),
+                data_dir: installed.data_dir.clone(),
+                config: installed.config.clone(),
+            }
+            .into());
         }
         return Ok(installed.clone());
     }
@@ -111,10 +111,7 @@ fn sudo_user(machine: &Machine) -> Result<(User, Option<PathBuf>)> {
         }
     };
     match (name, id.parse()) {
-        (_, Ok(0)) => Err(ClientError::refused(
-            "the service runs as the user who calls sudo, and never as root\n\
-             Run `sudo djdns system enable` from your own account",
-        )),
+        (_, Ok(0)) => Err(SystemError::ServiceAsRoot.into()),
         (Some(name), Ok(id)) => Ok((User { name, id, group }, home)),
         _ => Err(ClientError::refused(format!("this machine has no user with the id {id}"))),
     }

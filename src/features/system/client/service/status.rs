@@ -8,9 +8,9 @@ use super::{
 };
 use crate::{
     client::Result,
-    features::system::client::{
-        probe,
-        show::{ServiceStatus, SystemState, SystemStatus},
+    features::system::{
+        api::{Advice, ServiceStatus, SystemState, SystemStatus},
+        client::probe,
     },
     os::{nrpt, platform::Platform},
 };
@@ -35,29 +35,24 @@ pub fn status(machine: &Machine, now: u64) -> Result<SystemStatus> {
         None => None,
     };
     let addresses = table.servers();
-    let enable = machine.command("enable");
-    let mut advice = Vec::new();
-    match state {
-        SystemState::Off => advice.push(format!("{enable} installs the service")),
-        SystemState::Interrupted => advice.push(format!(
-            "a change was interrupted\nFinish it with {enable}, or undo it with {}",
-            machine.command("disable")
-        )),
+    let platform = machine.platform();
+    let advice = match state {
+        SystemState::Off => vec![Advice::Off(platform)],
+        SystemState::Interrupted => vec![Advice::Interrupted(platform)],
         _ if service.as_ref().is_some_and(|its| !its.daemon_runs || !its.routes_follow) => {
-            advice.push(format!("a service is not running. Start it with {enable}"));
+            vec![Advice::ServiceStopped(platform)]
         }
-        SystemState::Paused => advice.push(format!("{} ends the pause", machine.command("resume"))),
-        SystemState::Enabled if addresses.is_empty() => {
-            advice.push(format!("the service has set no routes. Read its log, or run {enable}"));
-        }
+        SystemState::Paused => vec![Advice::Paused(platform)],
+        SystemState::Enabled if addresses.is_empty() => vec![Advice::NoRoutes(platform)],
         SystemState::Enabled => {
-            let asked = addresses.iter().filter(|_| machine.root.is_real());
-            advice.extend(asked.filter_map(|address| {
-                let why = probe::silence(*address)?;
-                Some(format!("djdns does not answer at {address} ({why})\nRun {enable}"))
-            }));
+            let asked = addresses.iter().copied().filter(|_| machine.root.is_real());
+            let silent = |address| {
+                Some(Advice::ServiceSilent { platform, address, cause: probe::silence(address)? })
+            };
+            asked.filter_map(silent).collect()
         }
-    }
+    };
+    let mut advice: Vec<String> = advice.iter().map(Advice::to_string).collect();
     if state != SystemState::Off {
         advice.extend(obstacles(machine, &routes));
     }
@@ -93,13 +88,9 @@ pub fn obstacles(machine: &Machine, routes: &Routes) -> Vec<String> {
                 .to_owned(),
         );
     }
-    if let Some(first) = routes.public.first() {
-        obstacles.push(format!(
-            "not routed, because the public DNS or a local network may have these names: {}\n\
-             To let a page replace them for all users, run {}",
-            routes.public.join(", "),
-            machine.command(&format!("enable --domain {first}"))
-        ));
+    if !routes.public.is_empty() {
+        let (platform, domains) = (machine.platform(), routes.public.clone());
+        obstacles.push(Advice::PublicNamesNotRouted { platform, domains }.to_string());
     }
     if !routes.taken.is_empty() {
         obstacles.push(format!(

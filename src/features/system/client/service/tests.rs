@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{plan::Daemon, *};
 use crate::{
     client::Options,
-    features::system::{client::show::SystemState, daemon::FILE},
+    features::system::{api::SystemState, daemon::FILE},
 };
 
 struct Mac {

@@ -1,0 +1,252 @@
+//! Failures of the client's actions whose remedy is a command.
+//!
+//! A field `page` is the page as a command names it. A field `name` is its domain name.
+
+use std::path::PathBuf;
+
+use super::client::ClientError;
+use crate::{
+    control::{request::Failure, shares::Shares},
+    id::Id,
+    key::PublicKey,
+    page::{
+        entry::EntryRefusal,
+        name::{Name, Owner},
+    },
+};
+
+/// Why an action failed. Programs see it as a [`ClientError`] of the fitting kind.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum ActionError {
+    // The daemon and its data.
+    NoData {
+        dir: PathBuf,
+        exists: bool,
+    },
+    DaemonNotStarted {
+        cause: String,
+    },
+    DaemonNotEnded,
+    NoDaemonForLog,
+    NoDaemonForBeacon,
+    NoDaemonForJoin,
+    NoAddress {
+        are_peers_off: bool,
+    },
+    NoNodeKey,
+    IncompleteBackup {
+        kept: PathBuf,
+        written: PathBuf,
+    },
+    DamagedMusicInBackup {
+        files: usize,
+    },
+
+    // Keys and people.
+    NotAKey {
+        text: String,
+    },
+    UnknownKeyPrefix {
+        prefix: String,
+    },
+    /// Only the owners of these keys use the name, and anyone can choose any name.
+    UnconfirmedName {
+        person: String,
+        keys: Vec<String>,
+    },
+    PersonNameTaken {
+        person: String,
+        key: PublicKey,
+    },
+    PersonAsNode {
+        key: PublicKey,
+    },
+    /// A second node of the participant could fork the page.
+    NodeMayHaveVoted {
+        name: Name,
+        node: String,
+    },
+    LostKeyNeeded {
+        page: String,
+        lost: PublicKey,
+    },
+
+    // Founding, joining and leaving.
+    FriendsOutOfRange {
+        friends: u32,
+    },
+    NoFriendAdmitted {
+        page: String,
+    },
+    NotFounding {
+        page: String,
+    },
+    NotFounder {
+        page: String,
+    },
+    FoundingAlreadyEnding {
+        page: String,
+    },
+    FoundingTakesNoFriends {
+        page: String,
+    },
+    TooFewPlaces {
+        page: String,
+        applicants: usize,
+        places: u32,
+    },
+    InvitationToDemonstration {
+        page: String,
+    },
+    InvitationWithoutHost {
+        page: String,
+    },
+    PageIdAsInvitation {
+        page: Option<String>,
+        id: String,
+    },
+    BeaconAsInvitation {
+        code: String,
+    },
+    JoinRequestExpired {
+        page: String,
+    },
+    AdmissionFailed {
+        page: String,
+    },
+    OnlyParticipant {
+        name: Name,
+        page: String,
+    },
+
+    // Pages and claimed names.
+    UnknownPagePrefix {
+        digits: String,
+    },
+    OtherPageInBundle {
+        page: String,
+        name: Name,
+        id: Id,
+    },
+    LostKeyNotParticipant {
+        page: String,
+        key: PublicKey,
+    },
+    RenewalWithoutParticipants {
+        page: String,
+    },
+    RenewalNotNeeded {
+        page: String,
+        lost: PublicKey,
+    },
+    NotClaimed {
+        name: Name,
+    },
+    ClaimBelowDemonstration {
+        name: Name,
+    },
+    ClaimWithoutParent {
+        name: Name,
+        cause: String,
+    },
+
+    // Proposals and petitions. Their ids are short.
+    InvalidEntry {
+        name: Name,
+        owner: Owner,
+        cause: EntryRefusal,
+    },
+    ZoneFileRelinks {
+        owner: Owner,
+    },
+    ZoneFileFillsLink {
+        owner: Owner,
+    },
+    NotAnAcceptance {
+        code: String,
+    },
+    RevertOverwrites {
+        page: String,
+        newest: Option<String>,
+    },
+    PetitionOfOtherPage {
+        petition: String,
+        its_page: String,
+        its_page_id: String,
+        name: Name,
+        id: Id,
+    },
+    PetitionDecided {
+        page: String,
+        state: String,
+        open_proposal: Option<String>,
+    },
+    VoteOnWaitingPetition {
+        page: String,
+        petition: String,
+    },
+    VoteOnEndedPetition {
+        petition: String,
+        state: String,
+    },
+    /// `state` is the state of the proposal, if it is known.
+    VoteOnProposedPetition {
+        page: String,
+        petition: String,
+        proposal: String,
+        state: Option<String>,
+    },
+}
+
+impl From<ActionError> for ClientError {
+    fn from(error: ActionError) -> ClientError {
+        use ActionError::*;
+        match error {
+            NotAKey { .. }
+            | PersonAsNode { .. }
+            | FriendsOutOfRange { .. }
+            | PageIdAsInvitation { .. }
+            | BeaconAsInvitation { .. }
+            | NotAnAcceptance { .. } => ClientError::invalid(error),
+            NoData { .. }
+            | UnknownKeyPrefix { .. }
+            | UnknownPagePrefix { .. }
+            | NotClaimed { .. }
+            | ClaimWithoutParent { .. }
+            | VoteOnWaitingPetition { .. }
+            | VoteOnEndedPetition { .. }
+            | VoteOnProposedPetition { .. } => ClientError::not_found(error),
+            NoDaemonForLog => Failure::unreachable(error).into(),
+            _ => ClientError::refused(error),
+        }
+    }
+}
+
+/// The proposal that gives every participant this many slots.
+pub(crate) struct MoreSlots {
+    pub page: String,
+    pub slots: u32,
+    /// The share of the votes that it needs, in basis points.
+    pub needed_bp: u32,
+}
+
+/// A participant's slots, of which none is free for the next proposal.
+pub(crate) struct FullSlots {
+    pub name: Name,
+    pub slots: u32,
+    /// The slots that are reserved for changes of participants and parameters.
+    pub reserved: usize,
+    /// The states of the proposals in the slots, each with its count.
+    pub occupied: Vec<(String, usize)>,
+    /// When the accepted proposals among them become final.
+    pub sealing: Option<Sealing>,
+    pub has_open: bool,
+    pub more: MoreSlots,
+}
+
+/// When accepted proposals become final.
+pub(crate) enum Sealing {
+    Alone { seconds: u32 },
+    WhileOnline { seconds: u32, shares: Shares, quorum: u64 },
+    AfterSignatures { shares: Shares, quorum: u64 },
+}

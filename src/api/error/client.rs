@@ -1,0 +1,204 @@
+//! The error of the client library.
+
+use std::{fmt::Display, io, path::PathBuf};
+
+use crate::{
+    api::calls::UnexpectedAnswer,
+    control::request::{Failure, FailureKind},
+    id::Id,
+};
+
+/// Why an action failed.
+///
+/// A condition that a program can act on has a variant with its data. The `Display` text says what happened, why, and
+/// what to do. [`ClientError::kind`] sorts all errors into a few classes.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum ClientError {
+    /// The action needs a running daemon.
+    #[non_exhaustive]
+    NoDaemon {
+        /// The data directory in which the daemon was looked for.
+        data_dir: PathBuf,
+    },
+    /// The daemon's response does not belong to the request.
+    UnexpectedResponse,
+    /// The key is encrypted, and the [`Ui`](crate::client::Ui) has no passphrase for it.
+    #[non_exhaustive]
+    PassphraseRequired {
+        /// The name of the key.
+        key: String,
+    },
+    /// A page cannot be founded with a name that another page has on this machine.
+    #[non_exhaustive]
+    NameInUse {
+        /// The name, as it is typed in a command.
+        name: String,
+    },
+    /// The name comes from another page, and the user has not agreed to replace that page.
+    #[non_exhaustive]
+    WouldReplacePage {
+        /// The page that the name comes from.
+        current: Id,
+        /// The comparison of both pages, and what the user can do.
+        message: String,
+    },
+    /// The page may exist only on this machine, and the user has not agreed to delete it.
+    #[non_exhaustive]
+    OnlyCopy {
+        /// The data that would be lost, and how to make a copy.
+        message: String,
+    },
+    /// A file cannot be used.
+    #[non_exhaustive]
+    File {
+        /// The attempted action: "read", "written", "made" or "removed".
+        action: String,
+        /// The file or directory.
+        path: PathBuf,
+        /// The class of the operating system's error.
+        io_kind: io::ErrorKind,
+        /// The cause, which may be a parent directory.
+        cause: String,
+    },
+    /// The signing key is not a participant of the page.
+    #[non_exhaustive]
+    NotParticipant {
+        /// The key's name, or its `did:key`.
+        key: String,
+        /// The page's name.
+        page: String,
+        /// The page as an argument of a shell command.
+        command_page: String,
+    },
+    /// The signing key has requested to become a participant, and the request is not decided yet.
+    #[non_exhaustive]
+    AdmissionPending {
+        /// The page's name.
+        page: String,
+        /// The request.
+        petition: Id,
+    },
+    /// A participant tried to send a petition. Participants propose instead.
+    #[non_exhaustive]
+    AlreadyParticipant {
+        /// The key, as a `did:key`.
+        key: String,
+        /// The page's name.
+        page: String,
+        /// The page as an argument of a shell command.
+        command_page: String,
+    },
+    /// Several of the user's keys are participants, so the signing key has to be named.
+    #[non_exhaustive]
+    AmbiguousSigner {
+        /// The page, as it was given.
+        page: String,
+        /// The names of the keys.
+        keys: Vec<String>,
+    },
+    /// Proposals that are not final yet occupy all of the proposer's slots.
+    #[non_exhaustive]
+    NoFreeSlot {
+        /// The number of slots that each participant has.
+        slots: u32,
+        /// The statements that occupy the slots, and how to get more slots.
+        message: String,
+    },
+    /// The name already has the requested records.
+    #[non_exhaustive]
+    Unchanged {
+        /// The name, relative to the page.
+        name: String,
+    },
+    /// An argument is malformed, or contradicts another argument.
+    InvalidInput(String),
+    /// The user has no identity key with this name, or no identity key at all.
+    #[non_exhaustive]
+    NoKey {
+        /// The requested name, if there was one.
+        name: Option<String>,
+        /// Whether the key probably exists elsewhere and should be imported: the data directory was restored from a
+        /// backup, or the node hosts a participant whose key is missing.
+        is_elsewhere: bool,
+    },
+    /// Changing the machine's nameserver or its trusted roots requires root.
+    RootRequired,
+    /// The node or the client refused the action for another reason. The node reports its reasons as text.
+    Failed(Failure),
+    /// The caller's output or callback ended the action early.
+    Cancelled,
+    /// The page would replace names of the public DNS or special names, and the user has not agreed to that.
+    #[non_exhaustive]
+    WouldReplacePublicNames {
+        /// The names, and what the user can do.
+        message: String,
+    },
+    /// The passphrase does not decrypt the key.
+    #[non_exhaustive]
+    WrongPassphrase {
+        /// The key's file.
+        path: PathBuf,
+    },
+}
+
+/// The class of a [`ClientError`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ErrorKind {
+    /// The action was refused or failed.
+    Refused,
+    /// The arguments are wrong.
+    InvalidInput,
+    /// A page, name, key or proposal does not exist.
+    NotFound,
+    /// The daemon or a peer cannot be reached.
+    Unreachable,
+    /// The caller ended the action.
+    Cancelled,
+}
+
+impl ClientError {
+    /// The class of the error.
+    pub fn kind(&self) -> ErrorKind {
+        match self {
+            ClientError::NoDaemon { .. } => ErrorKind::Unreachable,
+            ClientError::InvalidInput(_) => ErrorKind::InvalidInput,
+            ClientError::Cancelled => ErrorKind::Cancelled,
+            ClientError::NoKey { .. } => ErrorKind::NotFound,
+            ClientError::Failed(failure) => match failure.kind {
+                FailureKind::Refused | FailureKind::Overtaken => ErrorKind::Refused,
+                FailureKind::NotFound => ErrorKind::NotFound,
+                FailureKind::Unreachable => ErrorKind::Unreachable,
+            },
+            _ => ErrorKind::Refused,
+        }
+    }
+
+    /// An error of kind [`ErrorKind::Refused`] with this message, for implementations of [`Ui`](crate::client::Ui).
+    pub fn refused(message: impl Display) -> ClientError {
+        Failure::refused(message).into()
+    }
+
+    pub(crate) fn not_found(message: impl Display) -> ClientError {
+        Failure::not_found(message).into()
+    }
+
+    pub(crate) fn invalid(message: impl Display) -> ClientError {
+        ClientError::InvalidInput(message.to_string())
+    }
+}
+
+impl std::error::Error for ClientError {}
+
+impl From<Failure> for ClientError {
+    fn from(failure: Failure) -> ClientError {
+        ClientError::Failed(failure)
+    }
+}
+
+impl From<UnexpectedAnswer> for ClientError {
+    fn from(_: UnexpectedAnswer) -> ClientError {
+        ClientError::UnexpectedResponse
+    }
+}

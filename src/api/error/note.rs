@@ -1,0 +1,132 @@
+//! Notes of the client's actions that name a person, a machine or a command.
+//!
+//! A field `page` is the page as a command names it.
+
+use crate::{
+    control::shares::Shares,
+    id::Id,
+    key::PublicKey,
+    page::{
+        name::{Name, Owner},
+        outside_use::OutsideUse,
+    },
+};
+
+/// A remark on an action. People are keys, which the reader's names replace.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum ActionNote {
+    /// The chosen node is not this node.
+    HostedElsewhere {
+        page: String,
+    },
+    /// This machine has had no contact with the chosen node.
+    NodeNotMet {
+        page: String,
+        node: NamedNode,
+    },
+    /// The previous node signs until the next seal (S2).
+    Handover {
+        page: String,
+        old: NamedNode,
+        new: PublicKey,
+    },
+    /// When changes become final.
+    Outlook {
+        page: String,
+        shares: Shares,
+        quorum: u64,
+        step: HostingStep,
+    },
+    DelegationOutlasts {
+        name: Name,
+        shares: Shares,
+        quorum: u64,
+    },
+    DelegateLeft {
+        name: Name,
+        delegate: PublicKey,
+    },
+    /// `proposal` is a short id.
+    AlreadyProposed {
+        page: String,
+        proposal: String,
+        author: PublicKey,
+        approval: Approval,
+    },
+    SubpageUnknown {
+        id: Id,
+        name: String,
+    },
+    ReleasedNameLinked {
+        name: Name,
+        parent: Name,
+        label: Owner,
+    },
+    NameNeverResolves {
+        name: Name,
+    },
+    NameInPublicDns {
+        name: Name,
+        top: String,
+    },
+    NamesTakenOver {
+        name: Name,
+        usage: OutsideUse,
+    },
+    NameserverWithoutAddress {
+        page: String,
+        server: String,
+    },
+    RestoreUnchecked,
+}
+
+/// A node, with what the page says about it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum NamedNode {
+    This,
+    /// A machine of the user, by its name.
+    Own(String),
+    /// A machine of this member.
+    Of(PublicKey),
+    Unknown(PublicKey),
+}
+
+/// What the participants can do so that changes become final.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum HostingStep {
+    /// More demonstration keys choose this node. `chosen` participants have a node.
+    HostAsOthers {
+        chosen: usize,
+    },
+    /// All participants are needed, so they choose this node.
+    ChooseCommonNode(PublicKey),
+    OthersHost {
+        chosen: usize,
+    },
+    Wait,
+}
+
+/// The user's vote on an open proposal that equals the user's own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Approval {
+    NotCast,
+    Earlier,
+    Cast,
+}
+
+impl ActionNote {
+    /// Whether something did not work, or may cause harm.
+    pub fn is_warning(&self) -> bool {
+        use ActionNote::*;
+        !matches!(
+            self,
+            HostedElsewhere { .. }
+                | NodeNotMet { .. }
+                | Handover { .. }
+                | Outlook { .. }
+                | DelegateLeft { .. }
+                | AlreadyProposed { .. }
+                | ReleasedNameLinked { .. }
+        )
+    }
+}

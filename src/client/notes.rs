@@ -1,0 +1,54 @@
+//! Shows typed notes with the user's names for people and machines.
+
+use std::cell::LazyCell;
+
+use super::{
+    Client, MemberMachines, NoteKind,
+    signing::{self, Acquaintances},
+};
+use crate::{
+    api::error::note::{ActionNote, NamedNode},
+    control::report::PageReport,
+    key::PublicKey,
+    text::error::note::describe,
+};
+
+/// The most members whose machines are searched for a node (choice: more than a club has; each costs a request).
+const MEMBERS_SEARCHED_MAX: usize = 100;
+
+impl Client {
+    /// Shows a note. The names of people are read only if the note has a person.
+    pub(crate) fn show(&self, note: &ActionNote) {
+        let known = LazyCell::new(|| Acquaintances::of(&mut self.sharing_link()));
+        let kind = if note.is_warning() { NoteKind::Warning } else { NoteKind::Detail };
+        self.note_of_kind(kind, describe(note, &|key| known.short(&key.to_string())));
+    }
+
+    /// Finds out whose machine a node is. `own` is the user's key in the page.
+    pub(super) fn name_of_node(
+        &mut self,
+        page: &PageReport,
+        own: PublicKey,
+        node: PublicKey,
+    ) -> NamedNode {
+        let members = page.roster.iter().filter_map(|seat| PublicKey::parse(&seat.key).ok());
+        let others = members.filter(|member| *member != own).take(MEMBERS_SEARCHED_MAX);
+        for member in [own].into_iter().chain(others) {
+            let Ok(draft) = signing::drafted(self, &page.summary.page_id, &member, Vec::new(), 0)
+            else {
+                break;
+            };
+            if draft.node == Some(node.raw()) {
+                return NamedNode::This;
+            }
+            // A machine that a member has only chosen for sealing may belong to another person.
+            let mut listed = MemberMachines::of(&draft, member).machines.into_iter();
+            match listed.find(|machine| machine.node == node && machine.added.is_some()) {
+                Some(machine) if member == own => return NamedNode::Own(machine.name),
+                Some(_) => return NamedNode::Of(member),
+                None => {}
+            }
+        }
+        NamedNode::Unknown(node)
+    }
+}

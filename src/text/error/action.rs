@@ -1,0 +1,300 @@
+//! The sentences of [`ActionError`], and the commands in the client's other results.
+
+use std::fmt::{self, Display, Formatter};
+
+use crate::{
+    api::error::action::{ActionError, FullSlots, MoreSlots, Sealing},
+    control::{
+        peers::ARE_OFF,
+        shell_word::{typed, typed_page},
+        states::{OperationState, state_text},
+    },
+    governance::founding::FRIENDS_MAX,
+    os::service_manager::OR_START_SERVICE,
+    page::{entry::EntryRefusal, name::Name},
+    util::plural::{counted, whole_or_padded_percent},
+};
+
+/// How other processes name the holder of a lock.
+pub const WATCHER: &str = "djdns watch";
+pub const UNINSTALLER: &str = "djdns uninstall";
+
+const JOIN_AGAIN: &str = "Run `djdns join` again to send a new request";
+const OVERWRITES: &str = "nothing was proposed, because later changes touched the same records";
+
+impl Display for ActionError {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use ActionError::*;
+        f.write_str(&match self {
+            NoData { dir, exists } => {
+                let (state, does) = if *exists { ("is empty", "sets it up") } else { ("does not exist", "creates it") };
+                let dir = dir.display();
+                format!("the data directory {dir} {state}\n`djdns serve` or `djdns page create` {does}")
+            }
+            DaemonNotStarted { cause } => format!("cannot start the daemon: {cause}\nRun `djdns serve` in another terminal"),
+            DaemonNotEnded => "the daemon was asked to stop, but has not ended yet\nCheck with `djdns status`".into(),
+            NoDaemonForLog => "the daemon has stopped. Run `djdns logs -f` again after it restarts".into(),
+            NoDaemonForBeacon => "the long form needs the addresses that only a running daemon knows\n\
+                                  Start the daemon with `djdns serve`".into(),
+            NoDaemonForJoin => format!(
+                "no daemon runs, and only the daemon can fetch the page\n\
+                 Run this command again with --start-daemon, or start it with `djdns serve`{OR_START_SERVICE}"
+            ),
+            NoAddress { are_peers_off } => format!(
+                "the long form needs an address at which other nodes reach this node\n\
+                 There is none, because {}",
+                if *are_peers_off { ARE_OFF } else { "no address has been found. See `djdns status`" }
+            ),
+            NoNodeKey => "this node has no usable key, so it cannot seal. See `djdns status`".into(),
+            IncompleteBackup { kept, written } => format!(
+                "{} was not replaced, because it may have what is damaged or missing here\n\
+                 The new backup is {}. `djdns status` shows how to repair the damage",
+                kept.display(), written.display()
+            ),
+            DamagedMusicInBackup { files } => format!(
+                "the backup has {}, which `djdns restore` will skip\n\
+                 `djdns track verify` lists the damaged music",
+                counted(*files, "damaged music file")
+            ),
+
+            NotAKey { text } => format!(
+                "`{text}` is not a key\n\
+                 Give did:key:z6Mk…, the name of one of your keys (see `djdns key list`), or \
+                 a demonstration key such as demo:alice\n\
+                 Other people print their key with `djdns key show`, and \
+                 `djdns key name NAME did:key:z6Mk…` lets you use a name for it"
+            ),
+            UnknownKeyPrefix { prefix } => format!(
+                "no known key begins with `{prefix}`\n\
+                 Give the whole key. Its owner sees it with `djdns key show`, and `djdns peers` lists node keys"
+            ),
+            UnconfirmedName { person, keys } => match &keys[..] {
+                [key] => format!(
+                    "{key} calls itself `{person}`\n\
+                     If that is the person you mean, confirm it once: `djdns key name {} {key}`",
+                    typed(person)
+                ),
+                _ => format!(
+                    "{} participants call themselves `{person}`: {}\n\
+                     Ask the person you mean for the key that `djdns key show` prints on their machine\n\
+                     Then confirm it once: `djdns key name {} KEY`",
+                    keys.len(), keys.join(", "), typed(person)
+                ),
+            },
+            PersonNameTaken { person, key } => format!(
+                "`{person}` is already your name for {key}\n\
+                 Choose another name, or run `djdns key name {person} --forget` first"
+            ),
+            PersonAsNode { key } => format!(
+                "{key} is the key of a person, not of a node\n\
+                 Run `djdns peers` on the other machine: its first line has the node key"
+            ),
+            NodeMayHaveVoted { name, node } => format!(
+                "the node {node} that you named before may have voted on the next final change of {0}\n\
+                 A second vote for you can fork the page\n\
+                 Try again after that change, or run `djdns host {0} --old-node-lost` if that \
+                 node never runs again",
+                typed(name)
+            ),
+            LostKeyNeeded { page, lost } => format!(
+                "{0} cannot replace your key, because that needs the vote of the lost key too\n\
+                 Look for your recovery code, or for a backup of your key\n\
+                 Otherwise another member renews the club with its names, and invites you again: \
+                 `djdns page renew {0} --without {1}`",
+                typed_page(page), lost.stub().trim_end_matches('…')
+            ),
+
+            FriendsOutOfRange { friends } => format!(
+                "a page is founded with 1 to {FRIENDS_MAX} friends, not {friends}\n\
+                 `djdns page create` founds a page with any list of participants"
+            ),
+            NoFriendAdmitted { page } => format!(
+                "no friend is admitted yet, so the founding cannot end\n\
+                 `djdns admit {}` shows who has requested to join",
+                typed_page(page)
+            ),
+            NotFounding { page } => format!("{} is not being founded, so --done has no effect", typed_page(page)),
+            NotFounder { page } => format!("{} is being founded, and only its founder can admit people now", typed_page(page)),
+            FoundingAlreadyEnding { page } => format!(
+                "the founding of {} is already ending\n\
+                 `djdns status` shows what it waits for. If you are removing a friend, try again once that is final",
+                typed_page(page)
+            ),
+            FoundingTakesNoFriends { page } => format!(
+                "the founding of {} is ending, so no more friends can be admitted now\n\
+                 Try again when all friends host the page. `djdns status` shows who is missing",
+                typed_page(page)
+            ),
+            TooFewPlaces { page, applicants, places } => format!(
+                "{1} to join {0}, but it has {2} left\n\
+                 Anyone who has the invitation can send a request. Name the people that you know: `djdns admit {0} NAME…`",
+                typed_page(page), counted(*applicants, "request"), counted(*places, "place")
+            ),
+            InvitationToDemonstration { page } => format!(
+                "{page} is a demonstration page. Its keys are public, so it never leaves this machine\n\
+                 Found your own page with `djdns found`"
+            ),
+            InvitationWithoutHost { page } => format!(
+                "no node hosts {page}, so requests to join would reach no participant\n\
+                 A participant has to run `djdns host {}` first",
+                typed(page)
+            ),
+            PageIdAsInvitation { page, id } => format!(
+                "this is not an invitation, but a page id. To trust that page: `djdns page join {} {id}`",
+                typed(page.as_deref().unwrap_or("NAME"))
+            ),
+            BeaconAsInvitation { code } => format!(
+                "this is not an invitation, but the beacon of a node. To connect to it: `djdns connect {code}`"
+            ),
+            JoinRequestExpired { page } => format!("your request to join {page} has expired\n{JOIN_AGAIN}"),
+            AdmissionFailed { page } => format!("the proposal to admit you to {page} has failed\n{JOIN_AGAIN}"),
+            OnlyParticipant { name, page } => format!(
+                "you are the only participant of {name}, so you cannot leave\n\
+                 A page without participants could never change\n\
+                 Add another participant first, or remove the page from this machine with `djdns page forget {} --yes`",
+                typed(page)
+            ),
+
+            UnknownPagePrefix { digits } => format!(
+                "no page on this machine has an id that begins with `{digits}`\n\
+                 See `djdns page list`, or give all 64 digits"
+            ),
+            OtherPageInBundle { page, name, id } => format!(
+                "the bundle has the page {name} ({id}), not `{page}`\n\
+                 To import it, run `djdns page import {} FILE`",
+                typed(name)
+            ),
+            LostKeyNotParticipant { page, key } => format!(
+                "{key} is not a participant of {page}\n`djdns page participants {}` lists all participants",
+                typed(page)
+            ),
+            RenewalWithoutParticipants { page } => format!(
+                "no participant would be left\n\
+                 To found a page with new participants, run `djdns page create {}`",
+                typed(page)
+            ),
+            RenewalNotNeeded { page, lost } => format!(
+                "the page needs no renewal: the other participants have enough votes to remove the lost keys\n\
+                 The page then keeps its id. Run `djdns propose {} participant remove {lost}`",
+                typed(page)
+            ),
+            NotClaimed { name } => format!("this machine has not claimed {name}\n`djdns name list` shows the claimed names"),
+            ClaimBelowDemonstration { name } => format!(
+                "{name} is not below a page that could grant it\nClaim a name such as `home.ourclub`. {}",
+                claim_page(name)
+            ),
+            ClaimWithoutParent { name, cause } => format!(
+                "{cause}\nOnly a name directly below a page can be claimed. {}",
+                claim_page(name)
+            ),
+
+            InvalidEntry { name, owner, cause: cause @ EntryRefusal::CnameNotAlone } => format!(
+                "invalid entry at `{owner}`: {cause}\n\
+                 First delete the other records: `djdns propose {} delete {}`",
+                typed(name.to_string().trim_end_matches('.')), typed(owner)
+            ),
+            InvalidEntry { owner, cause, .. } => format!("invalid entry at `{owner}`: {cause}"),
+            ZoneFileRelinks { owner } => format!(
+                "the file links `{owner}` to a different subpage than the page does\n\
+                 To change the link, use `djdns propose PAGE relink`"
+            ),
+            ZoneFileFillsLink { owner } => format!(
+                "the file has records at `{owner}`, where the page links a subpage\n\
+                 A link allows no other records: remove them from the file, or `unlink` the subpage first"
+            ),
+            NotAnAcceptance { code } => format!("`{code}` is not an acceptance code: expected accept:… from `djdns page accept`"),
+            RevertOverwrites { newest: None, .. } => OVERWRITES.into(),
+            RevertOverwrites { page, newest: Some(newest) } => format!(
+                "{OVERWRITES}\nTo undo the later changes first, run `djdns propose {} revert {newest}`",
+                typed(page)
+            ),
+            PetitionOfOtherPage { petition, its_page, its_page_id, name, id } => format!(
+                "the petition {petition} is for the page {its_page} ({its_page_id}), not for {name} ({})\n\
+                 To propose it there: `djdns propose {its_page_id} --from-request {petition}`",
+                id.short()
+            ),
+            PetitionDecided { state, open_proposal: None, .. } => format!("the petition is already {state}"),
+            PetitionDecided { page, state, open_proposal: Some(proposal) } => format!(
+                "the petition is already {state}. To vote on it: `djdns vote {} {proposal}`",
+                typed(page)
+            ),
+            VoteOnWaitingPetition { page, petition } => format!(
+                "`{petition}` is a petition, which no participant has proposed yet\n\
+                 To propose it: `djdns propose {} --from-request {petition}`",
+                typed(page)
+            ),
+            VoteOnEndedPetition { petition, state } => format!("`{petition}` is a petition, not a proposal. Its state is: {state}"),
+            VoteOnProposedPetition { page, petition, proposal, state } => {
+                use OperationState::{Dropped, Expired, Sealed, Superseded};
+                let rest = state.as_deref().map(|state| match OperationState::parse(state) {
+                    Some(Sealed | Superseded | Expired | Dropped) => format!(", which is {}", state_text(state)),
+                    _ => format!("\nVote on the operation: `djdns vote {} {proposal}`", typed(page)),
+                });
+                let rest = rest.unwrap_or_default();
+                format!("`{petition}` is a petition, proposed as operation {proposal}{rest}")
+            }
+        })
+    }
+}
+
+fn claim_page(name: &Name) -> String {
+    format!("For a page of your own: `djdns name claim --page {}`", typed_page(name))
+}
+
+/// How to copy a page before it is deleted.
+pub fn keep_a_copy(page: &str) -> String {
+    format!("Keep a copy with `djdns page export {} --format bundle -o FILE`", typed(page))
+}
+
+/// The command with which a participant chooses a node: here with the key `own`, or else on the participant's machine.
+pub fn host_command(page: &str, own: Option<&str>, node: &str) -> String {
+    let option = own.map_or_else(|| format!("--node {node}"), |own| format!("--as {own}"));
+    format!("djdns host {} {option}", typed(page))
+}
+
+impl Display for MoreSlots {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let (page, slots, needed) =
+            (typed(&self.page), self.slots, whole_or_padded_percent(self.needed_bp));
+        write!(
+            f,
+            "`djdns propose {page} params open_operations_max={slots}`, which needs {needed} of the votes"
+        )
+    }
+}
+
+impl Display for FullSlots {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let FullSlots { name, slots, reserved, occupied, sealing, has_open, more } = self;
+        let states: Vec<String> =
+            occupied.iter().map(|(state, count)| format!("{count} {state}")).collect();
+        let (states, page) = (states.join(", "), typed(&more.page));
+        let all = if *reserved == 0 { "all".into() } else { format!("all but {reserved}") };
+        writeln!(
+            f,
+            "{all} of your {slots} slots on {name} are taken by earlier changes ({states})"
+        )?;
+        if *reserved > 0 {
+            writeln!(f, "The last slot is reserved for changes of participants and parameters")?;
+        }
+        if let Some(sealing) = sealing {
+            let when = match sealing {
+                Sealing::Alone { seconds } => format!("within {seconds} s"),
+                Sealing::WhileOnline { seconds, shares, quorum } => format!(
+                    "within {seconds} s while the machines of {} are on",
+                    shares.members(*quorum)
+                ),
+                Sealing::AfterSignatures { shares, quorum } => format!(
+                    "once the machines of {} have signed: `djdns proposals {page}` shows the missing signatures",
+                    shares.members(*quorum)
+                ),
+            };
+            writeln!(f, "Changes with enough votes become final {when}")?;
+        }
+        if *has_open {
+            writeln!(f, "Open changes wait for votes: see `djdns proposals {page}`")?;
+        }
+        let who = if *reserved == 0 { "Another participant" } else { "You" };
+        write!(f, "{who} can propose more slots: {more}")
+    }
+}

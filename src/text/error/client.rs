@@ -1,0 +1,69 @@
+//! The sentences of [`ClientError`].
+
+use std::fmt::{self, Display, Formatter};
+
+use crate::api::{calls::UnexpectedAnswer, error::client::ClientError};
+
+pub const WRONG_PASSPHRASE: &str = "the passphrase is wrong, or the file was changed";
+
+impl Display for ClientError {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use ClientError::*;
+        f.write_str(&match self {
+            NoDaemon { data_dir } => format!("no daemon runs for {}. Start it with `djdns serve`", data_dir.display()),
+            UnexpectedResponse => UnexpectedAnswer.to_string(),
+            PassphraseRequired { key } => format!("the key `{key}` needs a passphrase"),
+            NameInUse { name } => format!(
+                "this machine already uses a page named {name}\n\
+                 Choose another name. To invite people to the existing page: `djdns page invite {name}`"
+            ),
+            File { action, path, cause, .. } => format!("{} cannot be {action}: {cause}", path.display()),
+            NotParticipant { key, page, command_page } => format!(
+                "{key} is not a participant of {page}, so it cannot vote or propose there\n\
+                 Choose another key with --as. `djdns page participants {command_page}` lists the participants"
+            ),
+            AdmissionPending { page, petition } => format!(
+                "the participants of {page} have not decided yet on your request to join\n\
+                 `djdns request status {}` shows their decision",
+                petition.short()
+            ),
+            AlreadyParticipant { key, page, command_page } => format!(
+                "{key} is a participant of {page}\n\
+                 Participants do not send requests. Propose the change instead: `djdns propose {command_page} …`"
+            ),
+            AmbiguousSigner { page, keys } => format!(
+                "several of your keys are participants of {page}: {}\nChoose one with --as",
+                keys.join(", ")
+            ),
+            Unchanged { name } => format!("`{name}` already has exactly these records"),
+            NoKey { name, is_elsewhere } => no_key(name.as_deref(), *is_elsewhere),
+            RootRequired => "only root can change this machine's settings".into(),
+            Cancelled => "the output was closed".into(),
+            WrongPassphrase { path } => format!("{}: {WRONG_PASSPHRASE}", path.display()),
+            Failed(failure) => failure.to_string(),
+            InvalidInput(message) | WouldReplacePage { message, .. } | WouldReplacePublicNames { message } | OnlyCopy { message } | NoFreeSlot { message, .. } => message.clone(),
+        })
+    }
+}
+
+fn no_key(name: Option<&str>, is_elsewhere: bool) -> String {
+    let problem = match name {
+        Some(name) => format!("you have no key `{name}`. See `djdns key list`"),
+        None => "you have no identity key".to_owned(),
+    };
+    let remedy = match is_elsewhere {
+        true => {
+            "Import your key from its exported copy: `djdns key import NAME FILE`\n\
+             With a recovery code, run `djdns join INVITATION --recover`\n\
+             A key from `djdns key new NAME` cannot vote until the participants add it"
+        }
+        false => {
+            "Create a key with `djdns key new NAME`, or import a copy with `djdns key import NAME FILE`"
+        }
+    };
+    let demo = match name {
+        None if !is_elsewhere => "\nTo try the demonstration, add `--as demo:alice`",
+        _ => "",
+    };
+    format!("{problem}\n{remedy}{demo}")
+}
