@@ -13,3 +13,4 @@ pub mod quorum;
 pub mod trace;
 pub mod undo;
 pub mod uninstall;
+pub mod user_files;

@@ -104,6 +104,7 @@ pub(crate) mod text;
 mod ui;
 pub(crate) mod undo;
 pub(crate) mod uninstall;
+pub(crate) mod user_files;
 mod vote;
 
 #[doc(inline)]

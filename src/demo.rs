@@ -7,7 +7,7 @@ use anyhow::Context;
 
 use crate::{
     id::{Id, Kind},
-    key::SecretKey,
+    key::{PublicKey, SecretKey},
     page::{
         Page, RawPage, bundle,
         entry::{Rdata, RecordSets},
@@ -42,6 +42,11 @@ const PAGES: [(&str, &str, &[u8]); 4] = [
 pub fn key(name: &str) -> Option<SecretKey> {
     let seed = |name: &&str| *Id::hash(&[b"djdns/demo/", name.as_bytes()]).as_bytes();
     NAMES.iter().find(|known| **known == name).map(seed).map(|seed| SecretKey::from_seed(&seed))
+}
+
+/// Each participant's name and public key.
+pub(crate) fn people() -> impl Iterator<Item = (&'static str, PublicKey)> {
+    NAMES.into_iter().filter_map(|name| Some((name, key(name)?.public())))
 }
 
 /// The embedded bundles. Subpages come before the page that links to them, and the root page is last.

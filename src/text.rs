@@ -15,6 +15,7 @@ pub mod simulation;
 pub mod trace;
 pub mod undo;
 pub mod uninstall;
+pub mod user_files;
 
 /// A text with its first letter in upper case.
 pub(crate) fn capitalized(text: &str) -> String {

@@ -1,11 +1,11 @@
 //! Failures and notes as plain data, in one file for each area. [`crate::text::error`] has their sentences.
 
+pub mod action;
 pub mod claim;
+pub mod client;
 pub mod daemon;
+pub mod note;
 pub mod page;
 pub mod peer;
 pub mod proposal;
 pub mod seal;
-pub mod action;
-pub mod client;
-pub mod note;

@@ -17,7 +17,7 @@ use self::{
     target::Target,
 };
 use crate::{
-    api::{calls, error::action::ActionError},
+    api::{calls, error::action::ActionError, user_files::UserFile},
     client::{
         Client, ClientError, Progress, Result,
         keys::{copies, people::People, ring::Keyring},
@@ -36,6 +36,7 @@ use crate::{
         files::{Class, Declared, Format, LostFile},
     },
     system,
+    text::user_files::{damaged, holds},
     util::plural::counted,
 };
 
@@ -43,7 +44,8 @@ use crate::{
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct BackupOptions {
-    /// Include the identity keys as they are stored, the node key, the name keys, and the password for music players.
+    /// Include the identity keys as they are stored, the node key, the name keys, the password for music players, and the
+    /// options for notices.
     pub keys: bool,
     /// Leave out the music.
     pub no_music: bool,
@@ -163,6 +165,7 @@ impl Selection {
             writer: Writer::new(out, &about)?,
             contents: BackupContents::default(),
             also: Vec::new(),
+            left_out: Vec::new(),
             damage: Vec::new(),
             progress: client.progress(),
             done: 0,
@@ -178,9 +181,10 @@ impl Selection {
             saving.music(dir, music)?;
         }
         saving.writer.finish()?;
-        let Saving { contents, also, mut damage, .. } = saving;
+        let Saving { contents, also, mut left_out, mut damage, .. } = saving;
+        left_out.extend(self.left_out());
         let also = (!also.is_empty()).then(|| format!("the backup also has: {}", also.join("; ")));
-        let left_out = format!("the backup leaves out: {}", self.left_out().join("; "));
+        let left_out = format!("the backup leaves out: {}", left_out.join("; "));
         damage.dedup();
         let warnings = damage.iter().map(|damage| format!("warning: {damage}"));
         let notes = also.into_iter().chain([left_out]).chain(warnings).collect();
@@ -261,6 +265,8 @@ struct Saving<'a> {
     contents: BackupContents,
     /// The contents beside the [`BackupContents`].
     also: Vec<&'static str>,
+    /// The user's files that the backup lacks.
+    left_out: Vec<String>,
     /// A message for everything that is damaged or missing.
     damage: Vec<String>,
     progress: Progress,
@@ -309,10 +315,8 @@ impl Saving<'_> {
                 ));
             }
         }
-        let people = People::open(client)?;
-        if !people.rows.is_empty() {
-            self.text(archive::PEOPLE, &people.text())?;
-            self.contents.people = people.rows.len();
+        for file in UserFile::all(&client.key_dir()?) {
+            self.user_file(client, file, with_keys)?;
         }
         if with_keys {
             let (keys, errors) = Keyring::open(client)?.all()?;
@@ -325,6 +329,37 @@ impl Saving<'_> {
                 copies::stop_reminding(client, key.file.public());
                 self.contents.keys.push(key.name);
             }
+        }
+        Ok(())
+    }
+
+    /// Adds a file that is beside the keys, unless it is missing, damaged, or a secret that was not requested.
+    fn user_file(
+        &mut self,
+        client: &Client,
+        file: UserFile,
+        with_keys: bool,
+    ) -> Result<(), Failed> {
+        let dir = client.key_dir()?;
+        let bytes = if file == UserFile::People {
+            // The user may edit this file, so its usable lines count.
+            let people = People::open(client)?;
+            self.contents.people = people.rows.len();
+            people.text().into_bytes()
+        } else if file.is_secret() && !with_keys {
+            self.left_out.extend(file.path(&dir).exists().then(|| holds(file).to_owned()));
+            Vec::new()
+        } else if file.is_damaged(&dir) {
+            self.damage.extend((!file.is_cache()).then(|| damaged(&file.path(&dir), file)));
+            Vec::new()
+        } else {
+            file.try_read(&dir)
+                .map_err(|error| unreadable(&file.path(&dir), &error))?
+                .unwrap_or_default()
+        };
+        if !bytes.is_empty() {
+            self.writer.add(&file.name(), bytes.len() as u64, &mut &bytes[..], &mut |_| {})?;
+            self.also.extend(file.is_secret().then(|| holds(file)));
         }
         Ok(())
     }

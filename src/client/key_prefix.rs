@@ -51,7 +51,7 @@ pub(crate) fn meant(client: &mut Client, text: &str) -> Result<Option<PublicKey>
     let Some(prefix) = beginning(text) else { return Ok(None) };
     let node = client.call(calls::keys(prefix))?;
     let own = Keyring::open(client)?.all()?.0.into_iter().map(|stored| stored.file.public());
-    let demo = demo::NAMES.iter().filter_map(|name| Some(demo::key(name)?.public()));
+    let demo = demo::people().map(|(_, key)| key);
     let known = node.iter().filter_map(|key| PublicKey::parse(key).ok()).chain(own).chain(demo);
     let mut known: Vec<PublicKey> =
         known.filter(|key| key.short_form().starts_with(prefix)).collect();

@@ -154,8 +154,7 @@ impl Client {
                 let own = own_node(draft)?;
                 let has_signed =
                     [draft.sealed_node, draft.unsealed_node].contains(&Some(node.raw()));
-                name_node(draft, presence, own, options.is_lost && has_signed)
-                    .map_err(ClientError::refused)?;
+                name_node(draft, presence, own, options.is_lost && has_signed)?;
             }
             unlist_machine(presence, &node.raw());
             removed = Some(machine);

@@ -1,6 +1,6 @@
 //! A participant's sealing node and lent votes (G6).
 
-mod merge;
+pub(super) mod merge;
 
 use std::collections::BTreeMap;
 

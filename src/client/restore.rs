@@ -16,25 +16,25 @@ use zeroize::Zeroizing;
 
 use self::untouched::is_untouched;
 use crate::{
-    api::{calls, error::note::ActionNote},
+    api::{calls, error::note::ActionNote, user_files::UserFile},
     client::{
         BackupContents, Client, ClientError, Progress, Result,
         backup::archive::{self, About, Member},
         keys::{
             copies,
             file::{KeyFile, TEXT_BYTES_MAX},
-            people::People,
             ring::{self, Keyring},
         },
         report_fields as field,
         session::{CONFIGURATION, DEFAULT, environment, service_dir},
         signing::Acquaintances,
+        user_files::SENT_LISTS_MAX,
     },
     config::{self, Config},
     control::{files::OldMachine, report::PageSummary, shell_word::typed},
     demo,
     id::Id,
-    key::{PublicKey, SecretKey},
+    key::PublicKey,
     limits::{BACKUP_KEYS_MAX, BACKUP_PEOPLE_BYTES_MAX, CONFIG_BYTES_MAX},
     node,
     os::{file_names, permissions, platform::Platform, privileges},
@@ -127,7 +127,7 @@ impl Client {
             machine: OldMachine::default(),
             settings: None,
             settings_notes: Vec::new(),
-            people: None,
+            user_files: Vec::new(),
             keys: Vec::new(),
             destination: None,
             contents: BackupContents::default(),
@@ -177,7 +177,7 @@ struct Arriving<'a> {
     settings: Option<String>,
     /// Notes about settings that come from another system.
     settings_notes: Vec<String>,
-    people: Option<String>,
+    user_files: Vec<(UserFile, Zeroizing<Vec<u8>>)>,
     keys: Vec<(String, KeyFile)>,
     destination: Option<Destination>,
     contents: BackupContents,
@@ -211,8 +211,8 @@ impl Arriving<'_> {
             // It only improves advice.
             self.machine =
                 serde_json::from_str(&member.text(CONFIG_BYTES_MAX as usize)?).unwrap_or_default();
-        } else if name == archive::PEOPLE {
-            self.people = Some(member.text(BACKUP_PEOPLE_BYTES_MAX)?.to_string());
+        } else if let Some(file) = UserFile::named(&name) {
+            self.take_user_file(file, member)?;
         } else if let Some(key) = name.strip_prefix(archive::KEYS) {
             self.take_key(key, &member.text(TEXT_BYTES_MAX as usize)?)?;
         } else if let Some(file) = name.strip_prefix(archive::DATA).and_then(SavedFile::named) {
@@ -221,6 +221,23 @@ impl Arriving<'_> {
             self.take_music(&music, member)?;
         }
         // Other files come from a later version that knows how to do without them.
+        Ok(())
+    }
+
+    fn take_user_file(&mut self, file: UserFile, member: &mut Member<'_>) -> Result<()> {
+        if self.user_files.len() == UserFile::FIXED.len() + SENT_LISTS_MAX {
+            return Ok(());
+        }
+        let is_people = file == UserFile::People;
+        let bytes = member.bytes(if is_people {
+            BACKUP_PEOPLE_BYTES_MAX
+        } else {
+            file.bytes_max() as usize
+        })?;
+        if is_people {
+            self.contents.people = String::from_utf8_lossy(&bytes).lines().count();
+        }
+        self.user_files.push((file, bytes));
         Ok(())
     }
 
@@ -308,9 +325,8 @@ impl Arriving<'_> {
                 self.contents.keys.push(add_key(self.client, &ring, &name, key)?);
             }
         }
-        if let Some(people) = &self.people {
-            People::open(self.client)?.add(people)?;
-            self.contents.people = people.lines().count();
+        for (file, bytes) in &self.user_files {
+            self.client.restore_user_file(*file, bytes)?;
         }
         let Some(Destination { dir, restoring, .. }) = self.destination.take() else {
             return Err(ClientError::UnexpectedResponse);
@@ -474,10 +490,10 @@ fn hosting(
     let own = Keyring::open(client)?.all()?.0;
     let named = |key: &str| -> Option<String> {
         let key = PublicKey::parse(key).ok()?;
-        let is_demo =
-            |name: &&&str| demo::key(name).is_some_and(|demo: SecretKey| demo.public() == key);
+
         let stored = own.iter().find(|own| own.file.public() == key).map(|own| own.name.clone());
-        stored.or_else(|| Some(format!("demo:{}", demo::NAMES.iter().find(is_demo)?)))
+        stored
+            .or_else(|| Some(format!("demo:{}", demo::people().find(|(_, demo)| *demo == key)?.0)))
     };
     let known = Acquaintances::of(client);
     let mut found = Vec::new();

@@ -3,25 +3,17 @@
 //! The file `dismissed` in the key directory has one id on each line, newest first. It is a cache: without it, the notices
 //! appear again.
 
-use std::{
-    fs,
-    io::{self, Read},
-    path::Path,
-    sync::Mutex,
-};
+use std::{io, path::Path, sync::Mutex};
 
 use super::submission::{AtField, Parsed, Refusal, Submission, action};
 use crate::{
-    client::{Client, Id},
-    os::{file_system, permissions},
+    api::user_files::UserFile,
+    client::{Client, Id, user_files},
     util::mutex::lock,
 };
 
-const FILE_NAME: &str = "dismissed";
 /// The most notices that are remembered (choice: a notice every working day for a year).
 const IDS_MAX: usize = 256;
-/// An id in hexadecimal, and a line break.
-const LINE_BYTES: usize = 65;
 
 /// Held while the file is changed, because forms are handled in several threads.
 static FILE: Mutex<()> = Mutex::new(());
@@ -48,12 +40,7 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
 }
 
 fn read(dir: &Path) -> Vec<Id> {
-    let mut bytes = Vec::new();
-    if let Ok(file) = fs::File::open(dir.join(FILE_NAME)) {
-        // The lines before an error are still usable.
-        let _ = file.take((IDS_MAX * LINE_BYTES) as u64).read_to_end(&mut bytes);
-    }
-    String::from_utf8_lossy(&bytes).lines().filter_map(Id::from_hex).collect()
+    user_files::ids(&UserFile::Dismissed.read(dir))
 }
 
 fn add(dir: &Path, id: Id) -> io::Result<()> {
@@ -62,11 +49,7 @@ fn add(dir: &Path, id: Id) -> io::Result<()> {
     ids.retain(|known| *known != id);
     ids.insert(0, id);
     ids.truncate(IDS_MAX);
-    let text: String = ids.iter().map(|id| format!("{id}\n")).collect();
-    let (path, new) = (dir.join(FILE_NAME), dir.join(FILE_NAME).with_extension("new"));
-    permissions::create_private_dirs(dir)?;
-    fs::write(&new, text)?;
-    file_system::rename(&new, &path)
+    UserFile::Dismissed.replace(dir, &user_files::id_lines(&ids))
 }
 
 #[cfg(test)]
@@ -77,7 +60,7 @@ mod tests {
     fn the_newest_ids_stay_despite_damage() {
         let dir = tempfile::tempdir().unwrap();
         let id = |n: usize| Id::hash(&[n.to_string().as_bytes()]);
-        fs::write(dir.path().join(FILE_NAME), b"\xff\xfe damaged\n").unwrap();
+        std::fs::write(UserFile::Dismissed.path(dir.path()), b"\xff\xfe damaged\n").unwrap();
         for n in 0..=IDS_MAX {
             add(dir.path(), id(n)).unwrap();
         }

@@ -3,7 +3,7 @@
 //! ```text
 //! djdns-backup            format, time and node, as JSON
 //! settings/djdns.toml     the configuration
-//! people                  names that the user gave to keys of others
+//! people, notices/…, …    the user's files beside the keys (see [`UserFile`](crate::api::user_files::UserFile))
 //! keys/NAME.key           identity keys, as they are stored
 //! data/…                  files of the data directory (see [`SavedFile`](crate::store::backup::SavedFile))
 //! music/HASH              whole contents, by the SHA-256 of their bytes
@@ -32,7 +32,6 @@ const CHECKSUM: &str = "checksum";
 pub const SETTINGS: &str = "settings/djdns.toml";
 /// The set-up of the machine that is not in its files, as JSON.
 pub const MACHINE: &str = "machine";
-pub const PEOPLE: &str = "people";
 pub const KEYS: &str = "keys/";
 pub const KEY_ENDING: &str = ".key";
 pub const DATA: &str = "data/";
@@ -230,8 +229,8 @@ impl Member<'_> {
     /// Reads a small file whole.
     ///
     /// # Errors
-    /// [`Refusal`], also if it has more than `bytes_max` bytes or is no text.
-    pub fn text(&mut self, bytes_max: usize) -> Result<Zeroizing<String>, Refusal> {
+    /// [`Refusal`], also if it has more than `bytes_max` bytes.
+    pub fn bytes(&mut self, bytes_max: usize) -> Result<Zeroizing<Vec<u8>>, Refusal> {
         let damaged = || Refusal::Damaged(self.backup.to_owned());
         if self.size > bytes_max as u64 {
             return Err(damaged());
@@ -242,6 +241,12 @@ impl Member<'_> {
         while self.left > 0 {
             at += self.next(&mut bytes[at..])?.len();
         }
+        Ok(bytes)
+    }
+
+    /// [`Member::bytes`] of a file that has to be text.
+    pub fn text(&mut self, bytes_max: usize) -> Result<Zeroizing<String>, Refusal> {
+        let bytes = self.bytes(bytes_max)?;
         let text = str::from_utf8(&bytes).map(|text| Zeroizing::new(text.to_owned()));
         text.map_err(|_| Refusal::Damaged(self.backup.to_owned()))
     }

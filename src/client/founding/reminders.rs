@@ -3,13 +3,13 @@
 //! The file is in the key directory. Each line has a page id, a key, and the time of the request. The page's name may follow,
 //! and then the petition's id if the console is to host the page. Losing the file loses only the reminders.
 
-use std::{fs, io::Read, path::PathBuf, sync::Mutex};
+use std::sync::Mutex;
 
 use crate::{
+    api::user_files::UserFile,
     client::{Client, Result, signing},
     id::Id,
     key::PublicKey,
-    os::file_system,
     page::name::Name,
     system,
     util::mutex::lock,
@@ -20,9 +20,6 @@ const ROWS_MAX: usize = 64;
 
 /// Seconds after which a request is forgotten: a petition waits for 14 days, and then its proposal for 30.
 const ROW_LIFETIME: u64 = 44 * 86_400;
-
-/// The longest line: two ids, a key, a time, and a name in which every octet is escaped.
-const ROW_BYTES_MAX: u64 = 1280;
 
 /// Held while the file is read or changed. The console uses it from several threads.
 static FILE: Mutex<()> = Mutex::new(());
@@ -39,7 +36,7 @@ pub(crate) struct Reminder {
 }
 
 impl Reminder {
-    fn parse(line: &str) -> Option<Reminder> {
+    pub(crate) fn parse(line: &str) -> Option<Reminder> {
         let mut words = line.split(' ');
         Some(Reminder {
             page: Id::from_hex(words.next()?)?,
@@ -119,16 +116,9 @@ impl Client {
         self.read_reminders()
     }
 
-    fn reminders_path(&self) -> Option<PathBuf> {
-        Some(self.key_dir().ok()?.join("joining"))
-    }
-
     fn read_reminders(&self) -> Vec<Reminder> {
-        let mut text = String::new();
-        if let Some(Ok(file)) = self.reminders_path().map(fs::File::open) {
-            // A damaged file has no usable lines.
-            let _ = file.take(ROWS_MAX as u64 * ROW_BYTES_MAX).read_to_string(&mut text);
-        }
+        let bytes = self.read_user_file(UserFile::Joining);
+        let text = String::from_utf8_lossy(&bytes);
         text.lines().filter_map(Reminder::parse).take(ROWS_MAX).collect()
     }
 
@@ -137,15 +127,9 @@ impl Client {
         let before = self.read_reminders();
         let mut rows = before.clone();
         change(&mut rows);
-        let Some(path) = self.reminders_path().filter(|_| rows != before) else { return };
-        let text: String = rows.iter().map(Reminder::line).collect();
-        let new = path.with_extension("new");
-        let written = match rows.is_empty() {
-            true => fs::remove_file(&path),
-            false => fs::write(&new, text).and_then(|()| file_system::rename(&new, &path)),
-        };
-        if let Err(error) = written {
-            tracing::debug!(%error, "{} cannot be written", path.display());
+        if rows != before {
+            let text: String = rows.iter().map(Reminder::line).collect();
+            self.try_to_write_user_file(UserFile::Joining, text.as_bytes());
         }
     }
 }

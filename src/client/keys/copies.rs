@@ -3,21 +3,13 @@
 //! The file `recovery` in the key directory has these lists. It has no secret. Without it, the user is reminded again, and
 //! completes a replacement with `djdns host`.
 
-use std::{fs, path::PathBuf, sync::Mutex};
+use std::sync::Mutex;
 
 use serde::{Deserialize, Serialize};
 
 use super::ring::Keyring;
 use crate::{
-    client::{
-        Client,
-        input::{self, Limit},
-    },
-    id::Id,
-    key::PublicKey,
-    limits::TEXT_FILE_BYTES_MAX,
-    os::file_system,
-    page::codec,
+    api::user_files::UserFile, client::Client, id::Id, key::PublicKey, page::codec,
     util::mutex::lock,
 };
 
@@ -44,15 +36,27 @@ pub(crate) struct PendingReplacement {
     pub name: Option<String>,
 }
 
-fn path(client: &Client) -> Option<PathBuf> {
-    Some(client.key_dir().ok()?.join("recovery"))
+impl RecoveryState {
+    /// Adds the rows that are new.
+    pub(crate) fn add(&mut self, other: RecoveryState) {
+        fn add<T: PartialEq>(rows: &mut Vec<T>, mut more: Vec<T>) {
+            more.retain(|row| !rows.contains(row));
+            rows.extend(more);
+        }
+        add(&mut self.reminded, other.reminded);
+        add(&mut self.replacements, other.replacements);
+        add(&mut self.early_requests, other.early_requests);
+    }
+}
+
+/// `None` if the bytes are damaged.
+pub(crate) fn parse(bytes: &[u8]) -> Option<RecoveryState> {
+    codec::decode(bytes, bytes.len()).ok()
 }
 
 /// Reads the file. A missing or damaged file is empty.
 pub(crate) fn read(client: &Client) -> RecoveryState {
-    let limit = Limit { bytes: TEXT_FILE_BYTES_MAX, of: "the recovery state", remedy: "Delete it" };
-    let bytes = path(client).and_then(|path| input::read_file(&path, limit).ok());
-    bytes.and_then(|bytes| codec::decode(&bytes, bytes.len()).ok()).unwrap_or_default()
+    parse(&client.read_user_file(UserFile::Recovery)).unwrap_or_default()
 }
 
 /// Changes the file. A failure is only logged.
@@ -69,12 +73,8 @@ pub(crate) fn change(client: &Client, edit: impl FnOnce(&mut RecoveryState)) {
         state.replacements.retain(|row| is_own(&row.new));
         state.early_requests.retain(|(_, key, _)| is_own(key));
     }
-    let Some(path) = path(client).filter(|_| state != before) else { return };
-    let new = path.with_extension("new");
-    let written =
-        fs::write(&new, codec::encode(&state)).and_then(|()| file_system::rename(&new, &path));
-    if let Err(error) = written {
-        tracing::debug!(%error, "{} cannot be written", path.display());
+    if state != before {
+        client.try_to_write_user_file(UserFile::Recovery, &codec::encode(&state));
     }
 }
 

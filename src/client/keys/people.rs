@@ -3,29 +3,21 @@
 //! Participants name themselves on their pages, and two may choose the same name. Only a name from this file works in
 //! place of a key. Each line is a key and its name.
 
-use std::{
-    fs,
-    io::{self, Write},
-    path::PathBuf,
-};
+use std::{io, path::PathBuf};
 
 use super::ring::check_name;
 use crate::{
-    api::error::action::ActionError,
-    client::{
-        Client, ClientError, Result,
-        input::{self, Limit},
-    },
+    api::{error::action::ActionError, user_files::UserFile},
+    client::{Client, ClientError, Result},
     key::PublicKey,
-    limits::{PEOPLE_MAX, TEXT_FILE_BYTES_MAX},
-    os::{file_system, permissions},
+    limits::PEOPLE_MAX,
     text_file,
     util::pasted,
 };
 
 /// The names, in the order of their keys.
 pub(crate) struct People {
-    path: PathBuf,
+    dir: PathBuf,
     pub rows: Vec<(PublicKey, String)>,
 }
 
@@ -33,17 +25,13 @@ impl People {
     /// Reads the names. There are none without the file.
     ///
     /// # Errors
-    /// When the file cannot be read, or a line of it is damaged.
+    /// When the file cannot be read as text.
     pub(crate) fn open(client: &Client) -> Result<People> {
-        let path = client.key_dir()?.join("people");
-        if !path.try_exists().map_err(|error| ClientError::file("read", &path, &error))? {
-            return Ok(People { path, rows: Vec::new() });
-        }
-        let remedy = "Restore it from a backup, or delete it";
-        let limit = Limit { bytes: TEXT_FILE_BYTES_MAX, of: "the list of people", remedy };
-        let text = text_file::read(&input::read_file(&path, limit)?)
-            .map_err(|error| ClientError::file("read", &path, &io::Error::other(error)))?;
-        Ok(People { path, rows: read(&text) })
+        let dir = client.key_dir()?;
+        let failed = |error| ClientError::file("read", &UserFile::People.path(&dir), &error);
+        let bytes = UserFile::People.try_read(&dir).map_err(failed)?.unwrap_or_default();
+        let text = text_file::read(&bytes).map_err(|error| failed(io::Error::other(error)))?;
+        Ok(People { dir, rows: read(&text) })
     }
 
     /// The file's text.
@@ -115,27 +103,22 @@ impl People {
 
     fn save(&mut self) -> Result<()> {
         self.rows.sort();
-        let text = self.text();
-        let new = self.path.with_extension("new");
-        let written =
-            self.path.parent().map_or(Ok(()), permissions::create_private_dirs).and_then(|()| {
-                let mut file = fs::File::create(&new)?;
-                file.write_all(text.as_bytes())?;
-                file_system::sync(&file)?;
-                drop(file);
-                file_system::rename(&new, &self.path)
-            });
-        written.map_err(|error| ClientError::file("written", &self.path, &error))
+        let written = UserFile::People.replace(&self.dir, self.text().as_bytes());
+        written.map_err(|error| {
+            ClientError::file("written", &UserFile::People.path(&self.dir), &error)
+        })
     }
+}
+
+/// Reads a key and its name.
+pub(crate) fn row(line: &str) -> Option<(PublicKey, String)> {
+    let (key, name) = line.trim().split_once(char::is_whitespace)?;
+    let (key, name) = (PublicKey::parse(&pasted::key(key)).ok()?, name.trim_start());
+    check_name(name).is_ok().then(|| (key, name.to_owned()))
 }
 
 /// Reads lines of a key and its name. Unusable lines are skipped.
 fn read(text: &str) -> Vec<(PublicKey, String)> {
-    let row = |line: &str| {
-        let (key, name) = line.split_once(char::is_whitespace)?;
-        let (key, name) = (PublicKey::parse(&pasted::key(key)).ok()?, name.trim_start());
-        check_name(name).is_ok().then(|| (key, name.to_owned()))
-    };
     let row = |(n, line): (usize, &str)| {
         row(line).or_else(|| {
             tracing::warn!(

@@ -4,14 +4,17 @@
 
 use std::{
     collections::HashSet,
-    fs,
-    io::{self, Read},
+    io,
     path::{Path, PathBuf},
 };
 
-use super::{items, settings::replace_file};
+use super::items;
 use crate::{
-    api::news::{ClubNews, NewsItem},
+    api::{
+        news::{ClubNews, NewsItem},
+        user_files::UserFile,
+    },
+    client::user_files::{id_lines, ids},
     id::Id,
     store::lock::{Lock, LockError},
     text::error::action::WATCHER,
@@ -19,11 +22,10 @@ use crate::{
 
 /// The most entries that are kept beside the entries of the current news (choice: years of a busy club).
 const PAST_MAX: usize = 4096;
-/// The most bytes that are read: room for the largest news that a daemon sends.
-const FILE_BYTES_MAX: u64 = 8 << 20;
 
 pub(super) struct Sent {
-    file: PathBuf,
+    key_dir: PathBuf,
+    file: UserFile,
     order: Vec<Id>,
     entries: HashSet<Id>,
     is_changed: bool,
@@ -37,16 +39,11 @@ fn entry(item: &NewsItem) -> Id {
 
 impl Sent {
     /// Locks and reads a file. Damaged lines are skipped.
-    pub fn open(file: &Path) -> Result<Sent, LockError> {
-        let lock = Lock::take(&file.with_extension("lock"), WATCHER)?;
-        let mut bytes = Vec::new();
-        if let Ok(opened) = fs::File::open(file) {
-            let _ = opened.take(FILE_BYTES_MAX).read_to_end(&mut bytes);
-        }
-        let text = String::from_utf8_lossy(&bytes);
-        let order: Vec<Id> = text.lines().filter_map(Id::from_hex).collect();
+    pub fn open(key_dir: &Path, file: UserFile) -> Result<Sent, LockError> {
+        let lock = Lock::take(&file.path(key_dir).with_extension("lock"), WATCHER)?;
+        let (key_dir, order) = (key_dir.to_owned(), ids(&file.read(key_dir)));
         let entries = order.iter().copied().collect();
-        Ok(Sent { file: file.to_owned(), order, entries, is_changed: false, _lock: lock })
+        Ok(Sent { key_dir, file, order, entries, is_changed: false, _lock: lock })
     }
 
     /// The items that were not sent yet. Decisions from before a club was first seen count as sent.
@@ -85,8 +82,7 @@ impl Sent {
         kept.extend(current);
         self.entries = kept.iter().copied().collect();
         self.order = kept;
-        let lines: Vec<String> = self.order.iter().map(Id::to_string).collect();
-        replace_file(&self.file, &(lines.join("\n") + "\n"))
+        self.file.replace(&self.key_dir, &id_lines(&self.order))
     }
 }
 
@@ -105,15 +101,16 @@ mod tests {
     #[test]
     fn only_the_oldest_past_news_is_forgotten() {
         let dir = tempfile::tempdir().unwrap();
-        let file = dir.path().join("sent");
-        let mut sent = Sent::open(&file).unwrap();
-        assert!(Sent::open(&file).is_err());
+        let file = UserFile::SentNotices([1; 4]);
+        std::fs::create_dir(file.path(dir.path()).parent().unwrap()).unwrap();
+        let mut sent = Sent::open(dir.path(), file).unwrap();
+        assert!(Sent::open(dir.path(), file).is_err());
         let all = votes(0..PAST_MAX + 3);
         for (_, item) in sent.unsent(&all) {
             sent.add(item);
         }
         sent.save(&votes(0..1)).unwrap();
-        assert_eq!(fs::read_to_string(&file).unwrap().lines().count(), PAST_MAX + 2);
+        assert_eq!(ids(&file.read(dir.path())).len(), PAST_MAX + 2);
         let forgotten: Vec<Id> = sent.unsent(&all).iter().map(|(_, item)| item.id).collect();
         assert_eq!(forgotten, [all[0].items[1].id, all[0].items[2].id]);
     }

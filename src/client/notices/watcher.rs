@@ -1,6 +1,6 @@
 //! The loop of `djdns watch`: waits for a change in the daemon, reads the news, and sends what is new.
 
-use std::{path::PathBuf, time::Duration};
+use std::time::Duration;
 
 use super::{
     channel::{Channel, Show},
@@ -10,7 +10,7 @@ use super::{
     settings::NoticeSettings,
 };
 use crate::{
-    api::{calls, news::ClubNews},
+    api::{calls, news::ClubNews, user_files::UserFile},
     client::{Client, ClientError, ErrorKind, Result},
     id::Id,
     key::PublicKey,
@@ -27,7 +27,7 @@ const CONNECT_PAUSE: Duration = Duration::from_secs(2);
 /// A channel with its state.
 struct Outlet {
     channel: Channel,
-    file: PathBuf,
+    file: UserFile,
     /// `None` while another process sends through the channel.
     sent: Option<Sent>,
     has_tried_lock: bool,
@@ -152,10 +152,10 @@ fn outlets(
 ) -> Result<Vec<Outlet>> {
     channels.extend(settings.url.as_deref().map(post::parse).transpose()?.map(Channel::Url));
     channels.extend(settings.command.clone().map(Channel::Command));
-    let dir = client.create_notices_dir()?;
+    client.create_notices_dir()?;
     let outlet = |channel: Channel| {
-        let name = Id::hash(&[channel.identity().as_bytes()]).short();
-        let file = dir.join(format!("sent-{name}"));
+        let [a, b, c, d, ..] = *Id::hash(&[channel.identity().as_bytes()]).as_bytes();
+        let file = UserFile::SentNotices([a, b, c, d]);
         Outlet { channel, file, sent: None, has_tried_lock: false, pace: Pace::default() }
     };
     Ok(channels.into_iter().map(outlet).collect())
@@ -176,9 +176,10 @@ impl Outlet {
         let Outlet { channel, file, sent: Some(sent), pace, .. } = self else {
             return Ok(u64::MAX);
         };
+        let path = file.path(&client.key_dir()?);
         let save = |sent: &mut Sent, client: &Client| {
             if let Err(error) = sent.save(clubs) {
-                client.warn(ClientError::file("written", file, &error));
+                client.warn(ClientError::file("written", &path, &error));
             }
         };
         let (unsent, now) = (sent.unsent(clubs), system::milliseconds_since_boot());
@@ -213,7 +214,8 @@ impl Outlet {
         if self.sent.is_some() {
             return Ok(());
         }
-        match Sent::open(&self.file) {
+        let dir = client.key_dir()?;
+        match Sent::open(&dir, self.file) {
             Ok(sent) => self.sent = Some(sent),
             Err(LockError::Held(_)) if self.has_tried_lock => {}
             Err(LockError::Held(_)) => client.hint(format!(
@@ -221,7 +223,7 @@ impl Outlet {
                 self.channel.name()
             )),
             Err(LockError::Io(error)) => {
-                return Err(ClientError::file("written", &self.file, &error));
+                return Err(ClientError::file("written", &self.file.path(&dir), &error));
             }
         }
         self.has_tried_lock = true;

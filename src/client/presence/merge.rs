@@ -4,26 +4,24 @@
 //! directory has the settings that this machine knows, for each page and key. It is a cache of signed statements: without the
 //! file, the newest presence stays as it is.
 
-use std::{fs, io::Read, path::PathBuf, process, sync::Mutex};
+use std::sync::Mutex;
 
 use serde::{Deserialize, Serialize};
 
 use super::{drop_gone, name_node, update_node};
 use crate::{
+    api::user_files::UserFile,
     client::{Client, Result, keys::ring::Keyring, signing},
     control::request::Draft,
     governance::{machines::MachineList, presence::Presence},
     id::Id,
     key::{PublicKey, RawKey},
-    os::file_system,
     page::name::Name,
     util::mutex::lock,
 };
 
 /// The most presences that are remembered (choice: people are in a few clubs).
 const ROWS_MAX: usize = 32;
-/// More than the longest presence with its page and node.
-const ROW_BYTES_MAX: u64 = 8192;
 
 /// Held while the file is changed. The console uses it from several threads.
 static FILE: Mutex<()> = Mutex::new(());
@@ -124,30 +122,23 @@ impl Client {
         }
         rows.insert(0, Row { page: draft.page, node: draft.node, presence });
         rows.truncate(ROWS_MAX);
-        let (Some(path), Ok(bytes)) = (self.presences_path(), rmp_serde::to_vec(&rows)) else {
-            return;
-        };
-        let new = path.with_extension(format!("{}.new", process::id()));
-        if let Err(error) = fs::write(&new, bytes).and_then(|()| file_system::rename(&new, &path)) {
-            tracing::debug!(%error, "{} cannot be written", path.display());
-            let _ = fs::remove_file(new);
+        if let Ok(bytes) = rmp_serde::to_vec(&rows) {
+            self.try_to_write_user_file(UserFile::Presences, &bytes);
         }
-    }
-
-    fn presences_path(&self) -> Option<PathBuf> {
-        Some(self.key_dir().ok()?.join("presences"))
     }
 
     /// The rows of the file, newest first. A damaged file has none.
     fn known_presences(&self) -> Vec<Row> {
-        let mut bytes = Vec::new();
-        if let Some(Ok(file)) = self.presences_path().map(fs::File::open) {
-            let _ = file.take(ROWS_MAX as u64 * ROW_BYTES_MAX).read_to_end(&mut bytes);
-        }
+        let bytes = self.read_user_file(UserFile::Presences);
         let mut rows: Vec<Row> = rmp_serde::from_slice(&bytes).unwrap_or_default();
         rows.retain(|row| row.presence.check().is_ok());
         rows
     }
+}
+
+/// Whether the bytes are a whole file.
+pub(crate) fn is_intact(bytes: &[u8]) -> bool {
+    rmp_serde::from_slice::<Vec<Row>>(bytes).is_ok()
 }
 
 /// Merges the known presence into the newest. A participant that has joined again starts afresh.

@@ -6,6 +6,7 @@ use std::{
 };
 
 use crate::{
+    api::user_files::{DAMAGED_SUFFIX, NOTICES, UserFile},
     client::{ClientError, Result, session::LOCK_PAUSE},
     key::PublicKey,
     os::file_system,
@@ -21,12 +22,8 @@ use crate::{
 /// Hexadecimal digits in a row that make a name an id (choice: the shortest id in a file's name).
 const ID_DIGITS_MIN: usize = 16;
 
-/// The lists that djdns keeps beside the keys.
-const BESIDE_KEYS: [&str; 5] = ["people", "joining", "recovery", "presences", "dismissed"];
 /// Attempts to lock the data directory (choice: 30 s; a daemon closes its connections before it releases the lock).
 const LOCK_TRIES_MAX: usize = 1000;
-/// The folder of `djdns watch` in the key directory.
-const NOTICES: &str = "notices";
 
 fn has_id(text: &str) -> bool {
     text.split(|letter: char| !letter.is_ascii_hexdigit()).any(|run| run.len() >= ID_DIGITS_MIN)
@@ -41,18 +38,16 @@ fn is_beside_keys(dir: &Path, path: &str) -> bool {
     if let Some(stem) = path.strip_suffix(".replaced") {
         return stem.rsplit_once('.').is_some_and(|(_, key)| PublicKey::parse(key).is_ok());
     }
-    let is_row = |line: &str| line.contains("z6Mk") || has_id(line);
-    // A list is an array of MessagePack, or text with a key or an id on each line.
-    let is_list = |bytes: Vec<u8>| {
-        matches!(bytes.first(), Some(0x90..=0x9f | 0xdc))
-            || String::from_utf8_lossy(&bytes).lines().all(is_row)
-    };
-    BESIDE_KEYS.contains(&path.strip_suffix(NEW_SUFFIX).unwrap_or(path))
-        && fs::read(dir.join(path)).is_ok_and(is_list)
+    // Other programs may have files with these names, so only the contents or an ending of djdns count.
+    let (name, ending) = path.split_at(path.find('.').unwrap_or(path.len()));
+    let Some(file) = UserFile::named(name) else { return false };
+    let is_intact = || fs::read(dir.join(path)).is_ok_and(|bytes| file.is_intact(&bytes));
+    ending == DAMAGED_SUFFIX || (ending.is_empty() || ending.ends_with(NEW_SUFFIX)) && is_intact()
 }
 
 pub(super) fn has_files_beside_keys(dir: &Path) -> bool {
-    dir.join(NOTICES).is_dir() || BESIDE_KEYS.iter().any(|name| is_beside_keys(dir, name))
+    dir.join(NOTICES).is_dir()
+        || UserFile::FIXED.iter().any(|file| is_beside_keys(dir, &file.name()))
 }
 
 /// Deletes these key files, and the other files of djdns beside them. Returns what remains.
@@ -150,6 +145,27 @@ mod tests {
         let key = crate::key::SecretKey::from_seed(&[1; 32]).public().short_form();
         assert!(is_beside_keys(Path::new("keys"), &format!("ann.{key}.replaced")));
         assert!(!is_beside_keys(Path::new("keys"), "notes.txt.replaced"));
+    }
+
+    #[test]
+    fn other_programs_files_beside_the_keys_stay() {
+        let dir = tempfile::tempdir().unwrap();
+        let ids = format!("{}\n", "ab".repeat(32));
+        for file in [UserFile::Dismissed, UserFile::NoticeSettings, UserFile::SentNotices([7; 4])] {
+            file.replace(dir.path(), ids.as_bytes()).unwrap();
+        }
+        for (name, text) in [
+            ("dismissed.7.new", &*ids),
+            ("recovery.damaged", "x"),
+            ("people", "my friends"),
+            ("dismissed.txt", &ids),
+        ] {
+            fs::write(dir.path().join(name), text).unwrap();
+        }
+        assert_eq!(
+            delete_keys(dir.path(), &[]).unwrap(),
+            ["dismissed.txt", "people"].map(|name| dir.path().join(name))
+        );
     }
 
     #[test]

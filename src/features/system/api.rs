@@ -199,7 +199,7 @@ pub(crate) enum SystemError {
 }
 
 /// The result of undoing a failed installation of the service.
-#[derive(Debug)]
+#[derive(Debug, PartialEq, Eq)]
 pub(crate) enum RollBack {
     RunsAsBefore,
     Removed,

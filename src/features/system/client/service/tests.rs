@@ -148,10 +148,7 @@ fn an_update_replaces_the_copy_or_rolls_back() {
     let started = steps.iter().position(|step| *step == Step::AwaitDaemon).unwrap();
     apply::run(&mac.client, &mac.machine, &steps[..started]).unwrap();
     assert_eq!(mac.text(copy), "version 2");
-    assert_eq!(
-        roll_back(&mac.client, &mac.machine, previous, &record),
-        "The service runs as before"
-    );
+    assert_eq!(roll_back(&mac.client, &mac.machine, previous, &record), RollBack::RunsAsBefore);
     assert_eq!(mac.tree(), before);
     assert!(matches!(mac.enable(), Ok(SystemChange::Enabled { already: false, .. })));
     assert_eq!(mac.text(copy), "version 2");

@@ -1,0 +1,80 @@
+//! The one list of the user's files in the key directory, beside the keys. Backups, `status` and uninstalling follow it.
+
+use crate::limits::TEXT_FILE_BYTES_MAX;
+
+/// The folder of the watcher's files.
+pub(crate) const NOTICES: &str = "notices";
+/// Ends the name under which a damaged file is kept after it was replaced.
+pub(crate) const DAMAGED_SUFFIX: &str = ".damaged";
+
+/// A file in the key directory that is not a key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum UserFile {
+    /// The names that the user gave to other people's keys.
+    People,
+    /// Requests to join whose pages are not hosted yet.
+    Joining,
+    /// The keys that have a copy, or are being replaced.
+    Recovery,
+    /// The user's settings in each page, for a merge with another machine's settings.
+    Presences,
+    /// The notices that the user dismissed in the console.
+    Dismissed,
+    /// Where notices go after the start at login.
+    NoticeSettings,
+    /// The notices that a channel has sent, by the first bytes of the channel's hash.
+    SentNotices([u8; 4]),
+}
+
+impl UserFile {
+    /// All files with a fixed name.
+    pub const FIXED: [UserFile; 6] = [
+        UserFile::People,
+        UserFile::Joining,
+        UserFile::Recovery,
+        UserFile::Presences,
+        UserFile::Dismissed,
+        UserFile::NoticeSettings,
+    ];
+
+    /// Its path in the key directory, and in a backup.
+    pub fn name(self) -> String {
+        match self {
+            UserFile::People => "people".into(),
+            UserFile::Joining => "joining".into(),
+            UserFile::Recovery => "recovery".into(),
+            UserFile::Presences => "presences".into(),
+            UserFile::Dismissed => "dismissed".into(),
+            UserFile::NoticeSettings => format!("{NOTICES}/login.json"),
+            UserFile::SentNotices(hash) => {
+                format!("{NOTICES}/sent-{:08x}", u32::from_be_bytes(hash))
+            }
+        }
+    }
+
+    /// The file with exactly this [`UserFile::name`].
+    pub fn named(name: &str) -> Option<UserFile> {
+        let hash = name.rsplit_once('-').and_then(|(_, hash)| u32::from_str_radix(hash, 16).ok());
+        let sent = hash.map(|hash| UserFile::SentNotices(hash.to_be_bytes()));
+        UserFile::FIXED.into_iter().chain(sent).find(|file| file.name() == name)
+    }
+
+    /// A longer file is damaged (choice: more than the most rows of the file, or than a command line).
+    pub fn bytes_max(self) -> u64 {
+        match self {
+            UserFile::People | UserFile::Recovery => TEXT_FILE_BYTES_MAX,
+            UserFile::SentNotices(_) => 8 << 20,
+            _ => 1 << 20,
+        }
+    }
+
+    /// Whether a loss only repeats notices or a merge. A damaged cache is overwritten, and other damaged files are kept.
+    pub fn is_cache(self) -> bool {
+        matches!(self, UserFile::Presences | UserFile::Dismissed | UserFile::SentNotices(_))
+    }
+
+    /// Whether only a backup with keys has the file. Anyone who knows the address of an ntfy topic can read its notices.
+    pub fn is_secret(self) -> bool {
+        self == UserFile::NoticeSettings
+    }
+}

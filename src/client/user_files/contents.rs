@@ -1,0 +1,55 @@
+//! Checks the contents of the user's files, and takes the files of a backup.
+
+use crate::{
+    api::user_files::UserFile,
+    client::{
+        Client, Result,
+        founding::reminders::Reminder,
+        keys::{
+            copies,
+            people::{self, People},
+        },
+        notices::settings::NoticeSettings,
+        presence::merge,
+    },
+    id::Id,
+    text_file,
+};
+
+impl UserFile {
+    /// Whether all of these bytes can be read as this file.
+    pub(crate) fn is_intact(self, bytes: &[u8]) -> bool {
+        let has_rows = |is_row: fn(&str) -> bool| {
+            let is_fine = |line: &str| line.trim().is_empty() || is_row(line);
+            text_file::read(bytes).is_ok_and(|text| text.lines().all(is_fine))
+        };
+        match self {
+            UserFile::People => has_rows(|line| people::row(line).is_some()),
+            UserFile::Joining => has_rows(|line| Reminder::parse(line).is_some()),
+            UserFile::Recovery => copies::parse(bytes).is_some(),
+            UserFile::Presences => merge::is_intact(bytes),
+            UserFile::NoticeSettings => NoticeSettings::parse(bytes).is_some(),
+            UserFile::Dismissed | UserFile::SentNotices(_) => {
+                has_rows(|line| Id::from_hex(line).is_some())
+            }
+        }
+    }
+}
+
+impl Client {
+    /// Takes a file of a backup, after its keys. What this machine has stays as it is.
+    pub(crate) fn restore_user_file(&self, file: UserFile, bytes: &[u8]) -> Result<()> {
+        let dir = self.key_dir()?;
+        let is_needed = self.read_user_file(file).is_empty() || file.is_damaged(&dir);
+        match file {
+            UserFile::People => People::open(self)?.add(&String::from_utf8_lossy(bytes)),
+            // Restoring a key has just written this file.
+            UserFile::Recovery => {
+                copies::change(self, |state| state.add(copies::parse(bytes).unwrap_or_default()));
+                Ok(())
+            }
+            _ if is_needed && file.is_intact(bytes) => self.write_user_file(file, bytes),
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,39 @@
+//! Describes the user's files in the key directory, and their loss.
+
+use std::path::Path;
+
+use crate::api::user_files::UserFile;
+
+/// The contents of a file, as a noun.
+pub(crate) fn holds(file: UserFile) -> &'static str {
+    match file {
+        UserFile::People => "your names for people",
+        UserFile::Joining => "your requests to join",
+        UserFile::Recovery => "the state of your keys' copies and replacements",
+        UserFile::Presences => "the settings for a merge between your machines",
+        UserFile::Dismissed => "the dismissed notices",
+        UserFile::NoticeSettings => "the options for notices",
+        UserFile::SentNotices(_) => "the list of sent notices",
+    }
+}
+
+/// The problem of a damaged file, or of the copy that was kept of it.
+pub(crate) fn damaged(path: &Path, file: UserFile) -> String {
+    let effect = match file {
+        UserFile::People => "Name the missing people again with `djdns key name`",
+        UserFile::Joining => "If a club admits you, run `djdns host CLUB` yourself",
+        UserFile::Recovery => {
+            "If you are replacing your key, run `djdns host CLUB --as NAME-new` once that is final"
+        }
+        UserFile::Presences => {
+            "If your machines changed your settings while apart, the later settings stay"
+        }
+        UserFile::Dismissed | UserFile::SentNotices(_) => "Some notices may appear again",
+        UserFile::NoticeSettings => "Give the options again with `djdns autostart`",
+    };
+    format!(
+        "the file with {} is damaged: {}\n{effect}\nDelete the file to end this warning",
+        holds(file),
+        path.display()
+    )
+}
